@@ -107,6 +107,8 @@ impl<D: Disk> Loader<'_, D> {
         let mut epochs = Epochs { found: stored.clone(), stored };
         let mut report = Recovery::default();
         let (found, end) = self.scan(&mut segments, first, point, &mut epochs, &mut report)?;
+        // The process may have ended between the creation of a segment and the sync of its name.
+        self.files.disk().sync_dir(self.dir)?;
         let active = segments.pop().expect("the one that was scanned last").segment;
         let active = Writer::new(active, self.config.limits(), found);
         let sealed = segments.into_iter().map(FoundSegment::sealed).collect();

@@ -22,7 +22,7 @@ use super::{Log, Sealed, Unsynced};
 use crate::disk::Disk;
 use crate::producer::Producers;
 use crate::producer::snapshot::file_name;
-use crate::segment::name::{FileKind, FileName};
+use crate::segment::name::{Fate, FileKind, FileName};
 use crate::segment::writer::{Found, Writer};
 use crate::segment::{Access, Segment};
 
@@ -217,7 +217,9 @@ impl<D: Disk> Log<D> {
     fn snapshots(&self) -> io::Result<Vec<Offset>> {
         let entries = self.disk().list(&self.dir)?;
         let names = entries.iter().filter_map(|entry| FileName::parse(&entry.name));
-        let snapshots = names.filter(|name| name.kind == FileKind::ProducerSnapshot);
+        // The snapshots of deleted segments stay for a while, under other names.
+        let live = names.filter(|name| name.fate == Fate::Live);
+        let snapshots = live.filter(|name| name.kind == FileKind::ProducerSnapshot);
         Ok(snapshots.map(|name| name.base).collect())
     }
 

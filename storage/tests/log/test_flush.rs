@@ -63,3 +63,36 @@ fn a_producer_snapshot_without_space_is_written_later() {
     let (mut log, _) = open_with(&disk, Path::new(DIR), config, opening(true, end));
     assert!(append(&mut log, sent(0)).expect("known").duplicate);
 }
+
+/// Found by a seed: recovery took a segment for durable whose name was only in the page cache, and no later flush synced the folder.
+#[test]
+fn a_segment_that_was_created_just_before_a_kill_survives_a_later_power_cut() {
+    for seed in 0..16 {
+        let disk = mem_disk();
+        let config = LogConfig { segment_bytes: 1000, ..LogConfig::default() };
+        let mut log = open(&disk, config);
+        append(&mut log, batch(&[1], 700)).expect("appended");
+        flush(&mut log);
+        append(&mut log, batch(&[2], 700)).expect("appended to a new segment");
+        drop(log);
+        let reopen = || open_with(&disk, Path::new(DIR), config, opening(false, Offset::ZERO)).0;
+        assert_eq!(reopen().flushed_offset(), Offset(2));
+        disk.crash(seed);
+        assert_eq!(reopen().end_offset(), Offset(2), "seed {seed}");
+    }
+}
+
+/// Found by a seed: a truncation failed on the producer snapshots of deleted segments, which took the whole log dir offline.
+#[test]
+fn a_log_can_be_truncated_while_deleted_segments_wait_for_their_removal() {
+    let mut log = open(&mem_disk(), LogConfig { segment_bytes: 1000, ..LogConfig::default() });
+    let mut sequences = 0..;
+    while log.segments().count() < 6 {
+        append(&mut log, sent(sequences.next().expect("endless"))).expect("appended");
+        flush(&mut log);
+    }
+    let bases: Vec<Offset> = log.segments().map(|segment| segment.base_offset).collect();
+    log.advance_start(bases[3]).expect("within the log");
+    assert_eq!(log.delete_before_start(bases[5]).expect("the disk works").segments, 3);
+    assert_eq!(log.truncate_to(bases[5], |_| Ok(())).expect("the disk works"), bases[5]);
+}

@@ -70,6 +70,25 @@ fn a_new_replica_accepts_the_batch_in_which_its_leaders_log_begins() {
     assert_eq!(log.epochs().epoch_at(Offset(5)), Some(LeaderEpoch(3)));
 }
 
+/// Found by a seed: the segment of that batch counted as synced by a flush that had begun before it existed.
+#[test]
+fn the_first_batch_of_a_new_replica_is_synced_even_if_it_arrives_during_a_flush() {
+    for seed in 0..16 {
+        let disk = mem_disk();
+        let config = LogConfig { segment_bytes: 1_500, ..LogConfig::default() };
+        let mut log = open(&disk, config);
+        log.truncate_fully_and_start_at(Offset(5), |_| Ok(())).expect("an empty log");
+        let early = log.unflushed().expect("the epochs have changed").run().expect("synced");
+        follow(&mut log, at(0, 10)).expect("appended");
+        follow(&mut log, at(10, 10)).expect("appended to a second segment");
+        log.flushed(early);
+        flush(&mut log);
+        drop(log);
+        disk.crash(seed);
+        assert_eq!(bases(&open_after_a_crash(&disk, config, 5)), [0, 10], "seed {seed}");
+    }
+}
+
 /// A replica whose records had all been deleted kept the epoch of the last one. If its leader did not know that epoch, the replica
 /// never joined the ISR again.
 #[test]
