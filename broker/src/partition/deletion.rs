@@ -2,8 +2,8 @@
 //!
 //! The leader advances its log start at once. Its followers learn it from their next fetch response, after `replica.fetch.wait.max.ms` at
 //! the latest, write it to their checkpoint, and report it with a later fetch. The *low watermark* is the lowest start that the in-sync
-//! replicas have on disk. Once it reaches the new start, the deletion survives any crash or election: no replica with a lower start can
-//! join the ISR.
+//! and eligible replicas have on disk. Once it reaches the new start, the deletion survives any crash or election: no replica with a lower
+//! start can join the ISR.
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset};
@@ -32,10 +32,10 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         Ok(Deletion { epoch, start: before })
     }
 
-    /// Returns the lowest log start that the in-sync replicas have on disk, or this broker's own if it is not the leader.
+    /// Returns the lowest log start that the possible leaders have on disk, or this broker's own if it is not the leader.
     pub fn low_watermark(&self) -> Offset {
         match &self.role {
-            Role::Leader(leader) => leader.replicas.lowest_start(self.start_on_disk()),
+            Role::Leader(leader) => leader.lowest_start(self.start_on_disk()),
             Role::Follower(_) | Role::Offline(_) => self.start_on_disk(),
         }
     }

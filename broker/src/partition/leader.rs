@@ -54,6 +54,10 @@ pub struct Leader {
     epoch_start: Offset,
     settled: usize,
     has_eligible: bool,
+    /// The offset up to which the eligible replicas are known to have synced their logs, if there are any.
+    eligible_synced: Offset,
+    /// The log start that they are known to have on disk.
+    eligible_start: Offset,
     pub(super) replicas: Replicas,
 }
 
@@ -64,7 +68,17 @@ impl Leader {
             given;
         let replicas = Replicas::new(me, assigned, in_sync, partition_epoch, now);
         let first_epoch = epoch;
-        Self { epoch, first_epoch, epoch_start, settled, has_eligible, replicas }
+        let (eligible_synced, eligible_start) = (Offset::ZERO, Offset::ZERO);
+        Self {
+            epoch,
+            first_epoch,
+            epoch_start,
+            settled,
+            has_eligible,
+            eligible_synced,
+            eligible_start,
+            replicas,
+        }
     }
 
     /// Returns the next leadership of the same broker, without another leader in between. The progress of the followers is reset.
@@ -76,6 +90,9 @@ impl Leader {
     pub(super) fn change_replicas(&mut self, given: Leadership, now: Instant) {
         let Leadership { partition_epoch, assigned, settled, in_sync, has_eligible, .. } = given;
         if partition_epoch > self.replicas.partition_epoch() {
+            // Replicas become eligible by leaving the ISR, so they have counted until now.
+            self.eligible_synced = self.lowest_synced(Offset(i64::MAX));
+            self.eligible_start = self.lowest_start(Offset(i64::MAX));
             (self.settled, self.has_eligible) = (settled, has_eligible);
             self.replicas.decided(assigned, in_sync, partition_epoch, now);
         }
@@ -133,6 +150,18 @@ impl Leader {
             true => current,
             false => self.replicas.lowest_end(own_end).max(current),
         }
+    }
+
+    /// Returns the offset up to which every replica that may be elected has synced its log. The leader's is `own`.
+    pub fn lowest_synced(&self, own: Offset) -> Offset {
+        let in_sync = self.replicas.lowest_synced(own);
+        if self.has_eligible { in_sync.min(self.eligible_synced) } else { in_sync }
+    }
+
+    /// Returns the lowest log start on the disk of any replica that may be elected. The leader's is `own`.
+    pub fn lowest_start(&self, own: Offset) -> Offset {
+        let in_sync = self.replicas.lowest_start(own);
+        if self.has_eligible { in_sync.min(self.eligible_start) } else { in_sync }
     }
 
     /// Checks the leader epoch of a request.
@@ -194,6 +223,27 @@ mod tests {
         leader.has_eligible = true;
         assert_eq!(leader.high_watermark(Offset(5), Offset(9)), Offset(5));
         assert!(!leader.has_enough_in_sync(1));
+    }
+
+    /// Found by a seed: a coordinator confirmed a commit as soon as the replica that had not synced it left the ISR.
+    #[test]
+    fn a_replica_that_becomes_eligible_still_limits_what_is_confirmed() {
+        let (mut leader, now) = (leader(0, 2, 2), Instant::default());
+        let progress =
+            crate::partition::Progress { end: Offset(9), synced: Offset(5), start: Offset(1) };
+        leader.replicas.heard(NodeId(2), 0, progress, Offset(9), now);
+        for (partition_epoch, has_eligible, synced, start) in
+            [(1, true, 5, 1), (2, true, 5, 1), (3, false, 9, 3)]
+        {
+            let assigned = vec![NodeId(1), NodeId(2)];
+            let alone = Leadership::alone(NodeId(1), LeaderEpoch(0));
+            leader.change_replicas(
+                Leadership { partition_epoch, has_eligible, assigned, ..alone },
+                now,
+            );
+            assert_eq!(leader.lowest_synced(Offset(9)), Offset(synced));
+            assert_eq!(leader.lowest_start(Offset(3)), Offset(start));
+        }
     }
 
     #[test]

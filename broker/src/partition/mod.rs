@@ -166,7 +166,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
             end: self.log.end_offset(),
             flushed: self.log.flushed_offset(),
             synced: match &self.role {
-                Role::Leader(leader) => leader.replicas.lowest_synced(self.log.flushed_offset()),
+                Role::Leader(leader) => leader.lowest_synced(self.log.flushed_offset()),
                 Role::Follower(_) | Role::Offline(_) => self.log.flushed_offset(),
             },
         }

@@ -331,31 +331,37 @@ fn seeds() -> std::ops::Range<u64> {
     wanted.map_or(0..200, |(from, to)| number(from)..number(to))
 }
 
+/// Runs a seed, and returns the number of acknowledged records.
+fn run(seed: u64) -> usize {
+    let mut world = World::new(seed);
+    (0..800).for_each(|_| world.step());
+    // All brokers restart, learn the last decision and fetch until nothing is left to copy.
+    NODES.iter().for_each(|id| world.revive(*id));
+    for _ in 0..200 {
+        for id in NODES {
+            world.tell(id);
+            world.copy(id);
+            world.flush(id);
+        }
+    }
+    world.note_promises();
+    let leader = world.decision.leader.expect("all brokers are alive");
+    let logs = NODES.map(|id| content(&world.held[&id], world.held[&id].log().end_offset()));
+    let theirs =
+        &logs[NODES.iter().position(|id| *id == leader).expect("the leader is one of the nodes")];
+    for (offset, value) in &world.promised {
+        assert_eq!(theirs.get(offset), Some(value), "offset {offset}");
+    }
+    assert!(logs.iter().all(|log| log == theirs), "the logs differ");
+    world.promised.len()
+}
+
 #[test]
 fn acknowledged_records_are_in_the_log_of_every_later_leader() {
     let mut acknowledged = 0;
     for seed in seeds() {
-        let mut world = World::new(seed);
-        (0..800).for_each(|_| world.step());
-        // All brokers restart, learn the last decision and fetch until nothing is left to copy.
-        NODES.iter().for_each(|id| world.revive(*id));
-        for _ in 0..200 {
-            for id in NODES {
-                world.tell(id);
-                world.copy(id);
-                world.flush(id);
-            }
-        }
-        world.note_promises();
-        let leader = world.decision.leader.expect("all brokers are alive");
-        let logs = NODES.map(|id| content(&world.held[&id], world.held[&id].log().end_offset()));
-        let theirs = &logs
-            [NODES.iter().position(|id| *id == leader).expect("the leader is one of the nodes")];
-        for (offset, value) in &world.promised {
-            assert_eq!(theirs.get(offset), Some(value), "seed {seed}: offset {offset}");
-        }
-        assert!(logs.iter().all(|log| log == theirs), "seed {seed}: the logs differ");
-        acknowledged += world.promised.len();
+        let outcome = std::panic::catch_unwind(|| run(seed));
+        acknowledged += outcome.unwrap_or_else(|_| panic!("seed {seed}: the run failed"));
     }
     assert!(acknowledged > 3_000, "only {acknowledged} records were acknowledged");
 }

@@ -77,7 +77,15 @@ fn deleted_records_do_not_reappear_with_a_new_leader() {
 #[test]
 fn a_deletion_waits_for_a_silent_replica_until_it_leaves_the_isr() {
     let cluster = Cluster::start_with(3, impatient).expect("three brokers");
-    let words = ["topic", "create", "deleted", "--replica-assignment", "1:2"];
+    let words = [
+        "topic",
+        "create",
+        "deleted",
+        "--replica-assignment",
+        "1:2",
+        "-c",
+        "min.insync.replicas=1",
+    ];
     assert_eq!(said(&cluster, &words).code, Some(0));
     write(&cluster.brokers[0], 10);
     let follower = cluster.brokers[1].pid();
@@ -87,4 +95,26 @@ fn a_deletion_waits_for_a_silent_replica_until_it_leaves_the_isr() {
     signal::thaw(follower);
     assert_eq!(late, (TIMED_OUT, -1));
     assert_eq!(done, (0, 6), "one replica remains in sync");
+}
+
+/// Below `min.insync.replicas`, a replica that leaves the ISR may still be elected, and would bring the records back.
+#[test]
+fn a_deletion_is_not_confirmed_while_an_eligible_replica_has_the_records() {
+    let mut cluster = Cluster::start_with(3, impatient).expect("three brokers");
+    let words = [
+        "topic",
+        "create",
+        "deleted",
+        "--replica-assignment",
+        "1:2",
+        "-c",
+        "min.insync.replicas=2",
+    ];
+    assert_eq!(said(&cluster, &words).code, Some(0));
+    write(&cluster.brokers[0], 10);
+    cluster.brokers[1].stop().expect("a clean shutdown");
+    assert_eq!(delete(&cluster.brokers[0], 5, 3_000), (TIMED_OUT, -1));
+    assert_eq!(start(&cluster.brokers[0]), Some(5), "the leader can free the space all the same");
+    cluster.brokers[1].restart().expect("the broker restarts");
+    assert_eq!(delete(&cluster.brokers[0], 5, 30_000), (0, 5));
 }
