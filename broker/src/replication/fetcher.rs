@@ -150,6 +150,9 @@ impl Fetcher {
                 let (Some(hosted), Some(asked)) = (self.source.partition(key), asked) else {
                     continue;
                 };
+                if data.diverging_epoch.epoch >= 0 {
+                    session.ignore_pending(key);
+                }
                 match self.copy(&hosted, asked.epoch, data).await {
                     Ok(None) => {}
                     Ok(Some(until)) => session.pause(key, until),

@@ -4,6 +4,10 @@
 //! partition does not report again. It proposes to remove a follower as soon as the metadata shows that its broker is
 //! fenced, stopping or restarted, and checks for lagging ones twice per `replica.lag.time.max.ms`. If the controller's
 //! response is lost, the leader repeats the proposal until it gets one, because the high watermark depends on it.
+//!
+//! A rejection of the repeated proposal does not say what became of the first one, which may be committed or still on its
+//! way. So the joining replicas keep counting, and the leader proposes the same change without them. That raises the
+//! partition epoch, which fences the first proposal.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,7 +34,12 @@ const AGAIN: Duration = Duration::from_millis(500);
 const REPORT: Duration = Duration::from_secs(3);
 
 /// A proposal in flight.
-type Proposed = (Arc<Hosted>, IsrProposal);
+struct Proposed {
+    hosted: Arc<Hosted>,
+    proposal: IsrProposal,
+    /// True if an earlier attempt had no response, and may still take effect.
+    is_in_doubt: bool,
+}
 
 /// Runs until it is aborted.
 pub(super) async fn run(broker: Arc<Broker>) {
@@ -58,7 +67,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
         let serves = |id, epoch| image.brokers().check_in_sync(id, epoch).is_ok();
         let propose = |hosted: Arc<Hosted>| {
             let proposal = hosted.lock().ok()?.propose(now, lag_max, serves)?;
-            Some((hosted, proposal))
+            Some(Proposed { hosted, proposal, is_in_doubt: false })
         };
         open.extend(candidates.into_iter().filter_map(propose));
         if !open.is_empty() {
@@ -85,11 +94,29 @@ impl Unsettled {
     fn is_empty(&self) -> bool {
         self.open.is_empty() && self.refused.is_empty()
     }
+
+    fn rejected(&mut self, mut one: Proposed, code: ErrorCode) {
+        match fate(code, one.is_in_doubt) {
+            Fate::Void => {
+                if let Ok(mut partition) = one.hosted.lock() {
+                    partition.proposal_refused(&one.proposal);
+                }
+                self.refused.push(one.hosted);
+            }
+            Fate::Overtaken => {}
+            Fate::Open => self.open.push(one),
+            Fate::Withdrawn => {
+                let joining = std::mem::take(&mut one.proposal.joining);
+                one.proposal.in_sync.retain(|id| joining.iter().all(|(other, _)| other != id));
+                self.open.push(one);
+            }
+        }
+    }
 }
 
 /// Submits proposals to the controller.
 async fn submit(broker: &Broker, proposed: Vec<Proposed>) -> Unsettled {
-    let change = |(hosted, proposal): &Proposed| IsrChange {
+    let change = |Proposed { hosted, proposal, .. }: &Proposed| IsrChange {
         topic_id: hosted.topic_id,
         partition: hosted.id.partition,
         leader_epoch: proposal.epoch,
@@ -111,28 +138,19 @@ async fn submit(broker: &Broker, proposed: Vec<Proposed>) -> Unsettled {
         }
         Err(error) => {
             debug!(%error, "the controller did not respond to ISR changes");
-            return Unsettled { open: proposed, refused: Vec::new() };
+            let open = proposed.into_iter().map(|one| Proposed { is_in_doubt: true, ..one });
+            return Unsettled { open: open.collect(), refused: Vec::new() };
         }
     };
     let mut unsettled = Unsettled::default();
-    for ((hosted, proposal), outcome) in proposed.into_iter().zip(outcomes) {
+    for (one, outcome) in proposed.into_iter().zip(outcomes) {
+        let partition = &one.hosted.id;
         match outcome {
             // The change arrives with the metadata.
-            Ok(state) => {
-                info!(partition = %hosted.id, in_sync = ?state.isr, "the ISR of a partition changed")
-            }
+            Ok(state) => info!(%partition, in_sync = ?state.isr, "the ISR of a partition changed"),
             Err(refusal) => {
-                debug!(partition = %hosted.id, %refusal, "the controller rejected an ISR change");
-                match fate(refusal.code) {
-                    Fate::Void => {
-                        if let Ok(mut partition) = hosted.lock() {
-                            partition.proposal_refused(&proposal);
-                        }
-                        unsettled.refused.push(hosted);
-                    }
-                    Fate::Overtaken => {}
-                    Fate::Open => unsettled.open.push((hosted, proposal)),
-                }
+                debug!(%partition, %refusal, "the controller rejected an ISR change");
+                unsettled.rejected(one, refusal.code);
             }
         }
     }
@@ -140,19 +158,39 @@ async fn submit(broker: &Broker, proposed: Vec<Proposed>) -> Unsettled {
 }
 
 /// The leader's reaction to a rejected proposal.
+#[derive(Debug, PartialEq, Eq)]
 enum Fate {
     /// Drop it: it has no effect and will have none.
     Void,
     /// Wait for the metadata: the partition has changed since, perhaps by this very proposal.
     Overtaken,
-    /// Repeat it: the controller that responded has older metadata.
+    /// Repeat it: the controller has not decided on it.
     Open,
+    /// Repeat it without the joining replicas, to fence an earlier attempt.
+    Withdrawn,
 }
 
-fn fate(code: ErrorCode) -> Fate {
+fn fate(code: ErrorCode, is_in_doubt: bool) -> Fate {
     match code {
         ErrorCode::InvalidUpdateVersion | ErrorCode::FencedLeaderEpoch => Fate::Overtaken,
         ErrorCode::NotController => Fate::Open,
+        ErrorCode::StaleBrokerEpoch | ErrorCode::OperationNotAttempted if is_in_doubt => Fate::Open,
+        ErrorCode::IneligibleReplica if is_in_doubt => Fate::Withdrawn,
         _ => Fate::Void,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The leader dropped such a proposal, and acknowledged records without a replica that the first attempt added to the ISR.
+    #[test]
+    fn a_rejection_does_not_void_an_earlier_attempt_without_a_response() {
+        use ErrorCode::{IneligibleReplica, OperationNotAttempted, StaleBrokerEpoch};
+        for code in [IneligibleReplica, OperationNotAttempted, StaleBrokerEpoch] {
+            assert_eq!(fate(code, false), Fate::Void, "{code}");
+            assert_ne!(fate(code, true), Fate::Void, "{code}");
+        }
     }
 }

@@ -45,7 +45,7 @@ pub(super) struct UnderWay {
 #[derive(Clone, Copy)]
 pub(super) struct Asked {
     pub(super) epoch: LeaderEpoch,
-    /// The first fetch with this epoch.
+    /// The first fetch with this epoch, or the first after a truncation.
     pub(super) since: i32,
 }
 
@@ -94,6 +94,11 @@ impl Session {
         let passed = Passed { number: first.number, is_long: first.is_long };
         self.under_way.pop_front();
         (passed, answer)
+    }
+
+    /// Ignores a partition in the responses to the fetches in flight, because they refer to its log before a truncation.
+    pub(super) fn ignore_pending(&mut self, key: Key) {
+        self.asked.entry(key).and_modify(|asked| asked.since = self.next);
     }
 
     /// Removes a partition from the session until the given time.

@@ -68,7 +68,8 @@ impl Answering {
         let mut taken = taken.into_iter();
         while let Some(Taken { key, outcome }) = taken.next() {
             let data = partition(reader, key.1.get(), outcome);
-            let says_more = has_records(&data) || data.preferred_read_replica.0 >= 0;
+            let diverges = data.diverging_epoch.epoch >= 0;
+            let says_more = has_records(&data) || diverges || data.preferred_read_replica.0 >= 0;
             let news =
                 session.as_mut().is_none_or(|session| session.tell(&key, told(&data), says_more));
             if !news && incremental {
