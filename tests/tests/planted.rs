@@ -5,11 +5,11 @@ use std::path::Path;
 use std::process::Command;
 
 use sapwood_tests::process::{target_dir, workspace};
-use sapwood_tests::sim::{By, PLANTED, Planted, SWITCH};
+use sapwood_tests::sim::{By, SWITCH, planted_faults};
 
 #[test]
 fn every_planted_fault_still_fits_the_source() {
-    for planted in PLANTED {
+    for planted in planted_faults() {
         let source = fs::read_to_string(workspace().join(planted.file)).expect("the file exists");
         let places = source.matches(&planted.text()).count();
         assert_eq!(places, 1, "{}: {:?} in {}", planted.fault, planted.text(), planted.file);
@@ -23,7 +23,7 @@ fn every_planted_fault_is_detected() {
     let home = target_dir().join("planted");
     let tree = home.join("tree");
     copy_sources(&tree);
-    for (number, planted) in PLANTED.iter().enumerate() {
+    for (number, planted) in planted_faults().enumerate() {
         let file = tree.join(planted.file);
         let source = fs::read_to_string(&file).expect("the file was copied");
         let with_fault = source.replace(&planted.text(), &planted.switched(number));
@@ -32,15 +32,16 @@ fn every_planted_fault_is_detected() {
     let wanted = std::env::var(SWITCH)
         .ok()
         .map(|one| one.parse::<usize>().expect("SAPWOOD_PLANTED must be a number"));
-    let missed = PLANTED.iter().enumerate().filter(|(number, planted)| {
-        let is_wanted = wanted.is_none_or(|wanted| wanted == *number);
-        let found = !is_wanted || finds_a_broken_promise(&tree, &home, *number, planted);
-        if is_wanted {
-            println!("{} {number}: {}", if found { "found " } else { "MISSED" }, planted.fault);
+    let mut missed = Vec::new();
+    for (number, planted) in planted_faults().enumerate() {
+        if wanted.is_none_or(|wanted| wanted == number) {
+            match first_failing_seed(&tree, &home, number, planted.by) {
+                // A row of the table in docs/testing.md.
+                Some(seed) => println!("| {number} | {} | {} |", planted.fault, seed + 1),
+                None => missed.push(planted.fault),
+            }
         }
-        !found
-    });
-    let missed: Vec<_> = missed.map(|(_, planted)| planted.fault).collect();
+    }
     assert!(missed.is_empty(), "the simulation did not find: {missed:#?}");
 }
 
@@ -58,41 +59,25 @@ fn copy_sources(tree: &Path) {
     }
 }
 
-/// Runs the simulation that should notice the fault. Tries more seeds if the first ones do not find it: a fault that needs a failed sync
-/// and a power cut soon afterwards is found by one seed in five hundred.
-fn finds_a_broken_promise(tree: &Path, home: &Path, number: usize, planted: &Planted) -> bool {
-    let (arguments, seeds, found) = match planted.by {
-        By::Broker => {
-            ("sapwood-tests --test sim promises", &["0..500", "500..3000"][..], "broke a promise")
-        }
-        By::Cluster => {
-            ("sapwood-tests --test sim clusters", &["0..200", "200..2000"][..], "broke a promise")
-        }
-        By::Replicas => {
-            ("sapwood --lib what_was_acknowledged", &["0..20000"][..], "test result: FAILED")
-        }
+/// Runs the simulation that should notice the fault, until a seed fails. Without a fault, all of these seeds pass.
+fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option<u64> {
+    let arguments = match by {
+        By::Broker => "sapwood-tests --test sim one_broker",
+        By::Cluster => "sapwood-tests --test sim clusters",
+        By::Replicas => "sapwood --lib replication_tests",
     };
-    seeds.iter().any(|seeds| runs_into(tree, home, number, arguments, seeds, found))
-}
-
-fn runs_into(
-    tree: &Path,
-    home: &Path,
-    number: usize,
-    arguments: &str,
-    seeds: &str,
-    found: &str,
-) -> bool {
     let output = Command::new(env!("CARGO"))
-        .args(["test", "--release", "--locked", "--package"])
+        .args(["test", "--profile", "sim", "--locked", "--package"])
         .args(arguments.split(' '))
         .current_dir(tree)
         .env("CARGO_TARGET_DIR", home.join("build"))
-        .env("SAPWOOD_SEEDS", seeds)
+        .env("SAPWOOD_SEEDS", "0..10000")
+        .env("SAPWOOD_REPORTS", "1")
         .env(SWITCH, number.to_string())
         .output()
         .expect("cargo can be run");
     let said = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
-    assert!(said.contains("test result: "), "the build failed:\n{said}");
-    said.contains(found)
+    assert!(said.contains("running 1 test"), "the simulation did not run:\n{said}");
+    let seed = |line: &str| line.strip_prefix("seed ")?.split_once(':')?.0.parse().ok();
+    said.lines().filter_map(seed).min()
 }

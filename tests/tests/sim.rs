@@ -5,10 +5,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use sapwood_tests::sim::{Outcome, Scale, run, write_log};
 
+/// The broker's allocator.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// The seeds that the gate runs. `SAPWOOD_SEEDS=from..to` selects others.
-const SEEDS: std::ops::Range<u64> = 0..150;
+const SEEDS: std::ops::Range<u64> = 0..200;
 /// The seeds for clusters.
-const CLUSTER_SEEDS: std::ops::Range<u64> = 0..120;
+const CLUSTER_SEEDS: std::ops::Range<u64> = 0..150;
 
 /// The number of failed runs to report, after which no more are started. `SAPWOOD_REPORTS` changes it.
 const REPORTS: u64 = 3;
@@ -41,7 +45,11 @@ fn run_all(seeds: std::ops::Range<u64>, scale: Scale) -> Vec<Outcome> {
             (seed < seeds.end && !is_enough).then_some(seed)
         };
         let note = |outcome: &Outcome| {
-            broken.fetch_add(u64::from(!outcome.violations.is_empty()), Ordering::Relaxed);
+            if let Some(first) = outcome.violations.first() {
+                broken.fetch_add(1, Ordering::Relaxed);
+                // With `--nocapture`, a long search shows its finds at once.
+                println!("seed {}: {first}", outcome.seed);
+            }
         };
         let judged = |mut outcome: Outcome| {
             if outcome.violations.is_empty() {

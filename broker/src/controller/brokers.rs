@@ -113,8 +113,8 @@ impl Controller {
         });
         match before {
             Some(before) if is_emptied(&before, &log_dirs) => settle(Happened::Emptied(id), draft),
-            Some(_) => settle(Happened::Restarted(id), draft),
-            None => settle(Happened::Standing(id), draft),
+            // A broker that was unregistered may have lost its page cache too.
+            _ => settle(Happened::Restarted(id), draft),
         }
         Ok(epoch)
     }

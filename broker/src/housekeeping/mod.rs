@@ -36,6 +36,9 @@ const COOLING: Duration = Duration::from_secs(30);
 /// The maximum number of producers that one partition tracks. Ids cost a client nothing, so there has to be a limit.
 const PRODUCERS_MAX: usize = 100_000;
 
+/// The interval between the generations of a log dir. After a crash, a copy is recognized if it is older than two of them.
+const GENERATION: Duration = Duration::from_secs(5);
+
 /// The interval at which the free space is checked.
 const SPACE_CHECK: Duration = Duration::from_secs(1);
 
@@ -157,6 +160,8 @@ async fn look_after(broker: &Arc<Broker>, log_dir: usize) {
     let checkpoint = broker.config().log.flush_offset_checkpoint_interval;
     let mut checkpoint = tokio::time::interval(checkpoint.max(Duration::from_millis(1)));
     let mut cooling = tokio::time::interval(COOLING);
+    let mut generation = tokio::time::interval(GENERATION);
+    generation.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         tokio::select! {
             biased;
@@ -175,6 +180,9 @@ async fn look_after(broker: &Arc<Broker>, log_dir: usize) {
                 broker.sync_what_is_left(log_dir);
                 broker.write_checkpoints_in(log_dir);
             }).await,
+            _ = generation.tick(), if broker.rooms.len() > 1 => {
+                blocking(broker, move |broker| broker.logs.next_generation(log_dir)).await;
+            }
         }
     }
 }

@@ -23,6 +23,7 @@ impl Broker {
             }
         }
         all_closed &= self.write_checkpoints();
+        self.logs.end_generations();
         all_closed
     }
 
@@ -48,7 +49,8 @@ impl Broker {
                 moved.push((hosted, offsets.start));
             }
         }
-        if points.recovery.is_empty() || self.logs.dir(log_dir).health().failure().is_some() {
+        let stays_empty = points.recovery.is_empty() && !self.logs.lists_any(log_dir);
+        if stays_empty || self.logs.dir(log_dir).health().failure().is_some() {
             return true;
         }
         if let Err(error) = self.logs.write_checkpoints(&turn, &points) {

@@ -149,11 +149,6 @@ impl Broker {
         self.workers.run(move || work(&broker)).await
     }
 
-    /// Returns the controller, which has the cluster's metadata and can change it.
-    pub fn controller(&self) -> &Arc<RaftHost> {
-        &self.controller
-    }
-
     /// Returns the cluster's metadata, as this broker knows it.
     pub(crate) fn image(&self) -> Arc<Image> {
         self.controller.image()

@@ -117,7 +117,8 @@ fn replicas(
     before: &[ReplicaInfo],
 ) -> Vec<ReplicaInfo> {
     let membership = metrics.membership_config.membership();
-    let is_voter = |id: &DirectoryId| membership.voter_ids().any(|voter| voter == *id);
+    let is_voter =
+        |id: &DirectoryId| membership.get_joint_config().iter().any(|set| set.contains(id));
     let members = membership.nodes().filter(|(id, _)| is_voter(id) == voters);
     let replicas = members.map(|(id, member)| {
         let before = before.iter().find(|replica| replica.directory_id == *id);

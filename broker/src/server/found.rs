@@ -69,6 +69,9 @@ impl Reconciler {
             let local = LocalPartition { topic_id, role, origin };
             topic.partitions.entry(partition.partition).or_insert(local);
             let Some(log) = log else { continue };
+            if !self.broker.logs.lists(log_dir, &partition) {
+                self.unlisted.entry(log_dir).or_default().insert(partition.clone());
+            }
             let config = self.broker.resolve_topic(image, &partition.topic);
             let metrics = self.broker.metrics.topics.of(&partition.topic);
             let opened = Partition::new(partition, topic_id, log);

@@ -20,6 +20,7 @@ use super::reconciler::Reconciler;
 use super::registration::AGAIN;
 use crate::controller::{RegisterBroker, ReplicasLost, SubmitError};
 use crate::node::Broker;
+use crate::node::hosted::Hosted;
 
 /// The maximum number of partitions that a message names.
 const NAMED_MAX: usize = 5;
@@ -45,12 +46,25 @@ impl Reconciler {
         lost
     }
 
+    /// Makes sure that a checkpoint lists a log before it gets records. Otherwise, a start could not tell a deleted folder from one that
+    /// was never created. One write lists all new logs of the dir.
+    pub(super) fn list(&mut self, hosted: &Hosted) -> Result<(), String> {
+        let unlisted = self.unlisted.entry(hosted.log_dir).or_default();
+        if unlisted.contains(&hosted.id) {
+            self.broker.logs.list(hosted.log_dir, &*unlisted).map_err(|error| error.to_string())?;
+            unlisted.clear();
+        }
+        Ok(())
+    }
+
     fn has_lost(&self, id: &TopicPartition, topic: TopicId, index: PartitionIndex) -> bool {
         let logs = &self.broker.logs;
         let local = self.local.topics.get(&id.topic);
         let local = local.and_then(|local| local.partitions.get(&index));
         if local.is_none_or(|local| local.topic_id != topic) {
-            return logs.had(id);
+            // A log that is not listed never had records. If a folder of a deleted topic has the name, the entry is that folder's.
+            let is_listed = (0..logs.dirs().len()).any(|log_dir| logs.lists(log_dir, id));
+            return !logs.are_intact() || is_listed && local.is_none();
         }
         match self.hosted_of(id, topic) {
             Some(hosted) => {

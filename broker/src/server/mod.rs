@@ -24,6 +24,7 @@ mod node;
 mod parts;
 mod reconciler;
 mod registration;
+mod removed;
 mod running;
 pub mod start;
 mod supervisor;

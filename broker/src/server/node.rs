@@ -76,10 +76,15 @@ impl OpenedNode {
         Ok(Self { platform, settings, metadata, logs, controller, metrics, joined })
     }
 
+    /// Returns this node's copy of the metadata.
+    pub fn controller(&self) -> &Arc<RaftHost> {
+        &self.controller
+    }
+
     /// Founds the cluster or returns to it, registers as reachable at `endpoints`, and opens the
     /// partitions. The node leads and follows partitions once it has [entered](Node::enter).
     pub async fn join(self, endpoints: Vec<Endpoint>) -> Result<Node, StartError> {
-        let controller = Arc::clone(&self.controller);
+        let controller = Arc::clone(self.controller());
         let joined = self.join_cluster(endpoints).await;
         if joined.is_err() {
             controller.shutdown().await;

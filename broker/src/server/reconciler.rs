@@ -4,15 +4,15 @@
 //! that may wait for the disk. A failure is logged and retried by the next pass. Partitions on a disk that hangs are left
 //! for later too, and do not delay the others. Only the reconciler adds partitions to the registry and removes them.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use protocol::ErrorCode;
 use protocol::ids::{PartitionIndex, TopicId, TopicPartition};
-use storage::dir::{Folder, Retire};
+use storage::dir::Retire;
 use tokio::task::JoinError;
-use tracing::{error, warn};
+use tracing::error;
 
 use super::created::Created;
 use super::leaderships;
@@ -44,6 +44,8 @@ pub(super) struct Reconciler {
     failures: HashSet<String>,
     /// The log dirs in which a partition's lock was not free in time during this pass.
     pub(super) hanging: HashSet<usize>,
+    /// The logs in each log dir that its checkpoints may not [list](Self::list) yet.
+    pub(super) unlisted: BTreeMap<usize, BTreeSet<TopicPartition>>,
     /// The time before which logs that could not be opened are not retried.
     pub(super) open_again_at: Instant,
 }
@@ -65,6 +67,7 @@ impl Reconciler {
             image: Arc::default(),
             failures: HashSet::new(),
             hanging: HashSet::new(),
+            unlisted: BTreeMap::new(),
             open_again_at: Instant::default(),
         }
     }
@@ -204,6 +207,7 @@ impl Reconciler {
             }
             Action::Follow { partition, leader, epoch } => {
                 let hosted = self.hosted(partition)?;
+                self.list(&hosted)?;
                 let mut held = self.lock(&hosted)?;
                 held.follow(*leader, *epoch);
                 drop(held);
@@ -233,6 +237,7 @@ impl Reconciler {
         let rank = |number: usize| (intakes[number] != Intake::All, created.in_dir(number));
         let made = logs.create(id, topic_id, log_config(&config, id), now, rank);
         let (log_dir, log) = made.map_err(|error| error.to_string())?;
+        self.unlisted.entry(log_dir).or_default().insert(id.clone());
         let topic = self.local.topics.entry(id.topic.clone()).or_insert_with(|| LocalTopic {
             config: image.configs().of_topic(&id.topic).cloned().unwrap_or_default(),
             ..LocalTopic::default()
@@ -264,6 +269,7 @@ impl Reconciler {
         if self.broker.logs.dir(hosted.log_dir).health().failure().is_some() {
             return Ok(());
         }
+        self.list(&hosted)?;
         self.broker.following.forget(&hosted);
         let mut held = self.lock(&hosted)?;
         held.become_leader(given, self.broker.clock.instant());
@@ -274,58 +280,6 @@ impl Reconciler {
             Role::Leader { epoch: *epoch, partition_epoch: *partition_epoch },
         );
         Ok(())
-    }
-
-    /// Removes a partition that is out of service, with its folder.
-    fn remove(
-        &mut self,
-        id: &TopicPartition,
-        topic_id: TopicId,
-        how: Retire,
-    ) -> Result<(), String> {
-        let hosted = self.hosted_of(id, topic_id).map(|hosted| hosted.log_dir);
-        let log_dir = hosted.or_else(|| self.broker.logs.dir_of_unopened(id));
-        if let Some(number) = log_dir {
-            let folder = self.take_name(id, number, how)?;
-            if let Some(hosted) = self.hosted_of(id, topic_id) {
-                self.broker.following.forget(&hosted);
-            }
-            // Not earlier: a folder that could not be renamed is retried.
-            self.broker.registry.remove(id, topic_id);
-            self.broker.logs.forget_unopened(id);
-            match folder {
-                Some(folder) if how == Retire::Delete => {
-                    let dir = self.broker.logs.dir(number);
-                    dir.remove(&folder).map_err(|error| error.to_string())?;
-                }
-                Some(folder) => {
-                    warn!(partition = %id, folder = folder.name(), "set aside a partition on disk that belongs to no topic");
-                }
-                None => {}
-            }
-        }
-        if let Some(topic) = self.local.topics.get_mut(&id.topic) {
-            topic.partitions.remove(&id.partition);
-            if topic.partitions.is_empty() {
-                self.local.topics.remove(&id.topic);
-                self.broker.metrics.forget_topic(&id.topic);
-            }
-        }
-        Ok(())
-    }
-
-    /// Renames the folder of a partition. Returns `None` if that has already been done.
-    fn take_name(
-        &self,
-        id: &TopicPartition,
-        log_dir: usize,
-        how: Retire,
-    ) -> Result<Option<Folder>, String> {
-        match self.broker.logs.dir(log_dir).retire(id, how, self.broker.chance.uuid()) {
-            Ok(folder) => Ok(Some(folder)),
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(error.to_string()),
-        }
     }
 
     fn load_coordinator(

@@ -11,7 +11,7 @@ use tracing::warn;
 use super::error::StartError;
 use super::listeners::Bound;
 use crate::config::BrokerConfig;
-use crate::controller::RegisterBroker;
+use crate::controller::{RegisterBroker, SubmitError};
 use crate::metadata::Endpoint;
 use crate::node::logs::Logs;
 use crate::platform::Platform;
@@ -68,7 +68,16 @@ pub(super) async fn register(
     let until = Instant::now() + session + AGAIN;
     let mut is_told = false;
     loop {
-        match controller.submit(registration.clone()).await? {
+        let outcome = match controller.submit(registration.clone()).await {
+            // The controller recognizes a repeated registration.
+            Err(error @ (SubmitError::Interrupted | SubmitError::TimedOut)) => {
+                warn!(%error, "cannot register this broker; trying again");
+                sleep(AGAIN).await;
+                continue;
+            }
+            outcome => outcome?,
+        };
+        match outcome {
             Err(refusal)
                 if refusal.code == ErrorCode::DuplicateBrokerRegistration
                     && Instant::now() < until =>

@@ -19,7 +19,7 @@ use crate::checkpoint::{read_if_there, replace};
 use crate::disk::Disk;
 
 /// The name of the file in each log dir.
-pub const LAST_PROCESS_FILE_NAME: &str = "sapwood-last-process";
+const LAST_PROCESS_FILE_NAME: &str = "sapwood-last-process";
 
 /// The state of a dir, compared with how the broker left it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,7 +74,7 @@ impl<D: Disk> LogDir<D> {
         let text = String::from_utf8_lossy(&text);
         let has_siblings =
             read_if_there(&self.disk, &self.path.join(SIBLINGS_FILE_NAME))?.is_some();
-        if !has_siblings || text.ends_with(Memory::Blank.line()) {
+        if !has_siblings && text.is_empty() {
             return Ok(Memory::Blank);
         }
         // After an earlier release has run, the file says nothing about the last process.
@@ -84,6 +84,7 @@ impl<D: Disk> LogDir<D> {
         };
         match text.ends_with(Memory::Outdated.line()) || !registered.is_none_or(is_known) {
             true => Ok(Memory::Outdated),
+            false if !has_siblings || text.ends_with(Memory::Blank.line()) => Ok(Memory::Blank),
             false => Ok(Memory::Current),
         }
     }

@@ -5,6 +5,7 @@
 //! meta.properties                    the owner of the dir               (identity)
 //! sapwood-log-dirs                   all dirs of this broker            (siblings)
 //! sapwood-last-process               the last process that used it      (last_process)
+//! sapwood-generations                the age of this copy of the dir    (generations)
 //! .kafka_cleanshutdown               the last shutdown was clean        (clean_shutdown)
 //! *-offset-checkpoint                one offset for each partition      (crate::checkpoint)
 //! apache_logs-0/                     a partition                        (folder, crate::log)
@@ -26,6 +27,7 @@ mod apache_kafka;
 mod clean_shutdown;
 mod folder;
 mod foreign;
+mod generations;
 mod health;
 mod identity;
 mod last_process;
@@ -42,9 +44,10 @@ use uuid::Uuid;
 pub use self::clean_shutdown::LastShutdown;
 pub use self::folder::Folder;
 pub use self::foreign::refuse_foreign;
+pub use self::generations::Generations;
 pub use self::health::{Failure, Health};
 pub use self::identity::{ClusterId, DirectoryId, Identity, IdentityError};
-pub use self::last_process::{LAST_PROCESS_FILE_NAME, Memory, Process};
+pub use self::last_process::{Memory, Process};
 pub use self::siblings::{SIBLINGS_FILE_NAME, SiblingsError, check_siblings, note_siblings};
 use crate::checkpoint::{Checkpoint, Malformed, Offsets, ReadError, lines, replace};
 use crate::disk::{Disk, DiskFile, OpenMode};

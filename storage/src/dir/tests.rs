@@ -350,3 +350,29 @@ fn a_dir_that_an_earlier_release_has_used_in_between_is_current() {
     disk.remove_file(Path::new("/a/sapwood-last-process")).expect("it is there");
     assert_eq!(dir.memory(Some(earlier)).expect("the disk works"), Memory::Current);
 }
+
+#[test]
+fn a_dir_is_behind_its_sibling_only_if_it_was_restored() {
+    let disk = MemDisk::new();
+    let (a, b) = (open_at(&disk, "/a", 1), open_at(&disk, "/b", 2));
+    let of_b = |by: &LogDir<MemDisk>| by.generations().expect("the disk works").of(&b);
+    let known = b.next_generation(Generations::default()).expect("the disk works");
+    let snapshot = disk.copy(Path::new("/b"));
+    let known = b.next_generation(known).expect("the disk works");
+    disk.inject(Fault::Write, 1);
+    b.next_generation(known.clone()).expect_err("the write fails");
+    a.next_generation(known).expect("the disk works");
+    assert_eq!((of_b(&b), of_b(&a)), (2, 2));
+    disk.restore(Path::new("/b"), snapshot.as_ref());
+    assert_eq!((of_b(&b), of_b(&a)), (1, 2));
+}
+
+#[test]
+fn an_older_copy_is_recognized_even_if_another_dir_was_given_up() {
+    let disk = MemDisk::new();
+    let dir = open_at(&disk, "/a", 1);
+    used_by(&dir, 2, 1);
+    disk.remove_file(&dir.path().join(SIBLINGS_FILE_NAME)).expect("it is there");
+    assert_eq!(remembered(&dir, 2), Memory::Blank);
+    assert_eq!(remembered(&dir, 3), Memory::Outdated);
+}

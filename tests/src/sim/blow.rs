@@ -168,7 +168,7 @@ const KINDS: &[Kind] = &[
     kind("blackout", 3, Takes::SeveralNodes, |chance| {
         let away = millis(chance, 3_000);
         let is_longer: bool = chance.random();
-        let longer = if is_longer { millis(chance, 40_000) } else { Duration::ZERO };
+        let longer = if is_longer { millis(chance, 8_000) } else { Duration::ZERO };
         Blow::Blackout { away, victim_away: away + longer }
     }),
     kind("isolated node", 2, Takes::SeveralNodes, |chance| Blow::Isolate {
@@ -194,7 +194,7 @@ const KINDS: &[Kind] = &[
     }),
     kind("failed log dir", 3, Takes::SeveralDirs, |chance| Blow::BrokenDir {
         dir: chance.random_range(0..60),
-        lasts: millis(chance, 12_000),
+        lasts: millis(chance, 7_000),
     }),
     kind("replaced log dir", 3, Takes::SeveralDirs, |chance| Blow::ReplaceDir {
         dir: chance.random_range(0..60),

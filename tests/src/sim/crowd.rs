@@ -1,12 +1,10 @@
 //! The crowd: all clients of a run, from their first request until they have received everything that they were promised.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use client::Error;
 use client::admin::{Admin, FeatureChange, UpgradeType};
-use client::cluster::{Topic, Wanted};
 use client::consumer::{Consumer, ConsumerOptions, Record};
 use client::offsets::{Isolation, OffsetAt};
 use protocol::ids::{Offset, TopicPartition};
@@ -15,7 +13,7 @@ use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::check::{Content, Copied, Group, Place, is_compacted};
+use super::check::{Content, Copied, Group, Place};
 use super::clients::{
     COPIERS, GROUP, Member, Reader, SUBSCRIBERS, copy, live_with_topics, operate, subscribe, write,
 };
@@ -136,7 +134,10 @@ impl Crowd {
             writers,
             members,
             reader_of_copies,
-            tenant: tokio::spawn(live_with_topics(world.clone(), until)),
+            tenant: tokio::spawn(live_with_topics(
+                world.clone(),
+                if plan.has_tenant { until } else { Instant::now() },
+            )),
             operator,
             reader: tokio::spawn(async move {
                 reader.read_for(length).await;
@@ -154,8 +155,9 @@ impl Crowd {
         }
     }
 
-    /// Waits until all clients have received what they were promised, and returns the contents of the logs.
-    pub(super) async fn finish(mut self, world: &World) -> Found {
+    /// Waits until all clients have received what they were promised, and returns the contents of the logs. `is_calm` is true if the last
+    /// fault is long over.
+    pub(super) async fn finish(mut self, world: &World, is_calm: bool) -> Found {
         let settled = async { while self.writers.join_next().await.is_some() {} };
         if timeout(PATIENCE, settled).await.is_err() {
             world.broken("a writer hangs");
@@ -166,15 +168,16 @@ impl Crowd {
         if timeout(2 * PATIENCE, &mut self.operator).await.is_err() {
             world.broken("the operator hangs");
         }
+        replicas::converge(world, &self.admin, HEALING).await;
+        if world.shape.roles.len() > 1 {
+            // A new leader may lack records that the old one has acknowledged with `acks=1`.
+            world.note(Event::UnsyncedLost);
+        }
         let all = partitions().collect();
         let Some(logs) = read(world, &self.admin, all, Isolation::ReadUncommitted).await else {
             return Found::default();
         };
-        if timeout(HEALING, all_in_sync(&self.admin)).await.is_err() {
-            world.broken("not all replicas get back in sync");
-        }
-        world.durability.set_calm(true);
-        partitions().filter(|of| !is_compacted(of)).for_each(|of| replicas::compare(world, &of));
+        world.durability.set_calm(is_calm);
         let ends = ends(&logs);
         match timeout(PATIENCE, &mut self.reader).await {
             Ok(Ok(mut reader)) => {
@@ -258,7 +261,9 @@ async fn watch_commits(
             let asked = world.history.now();
             if let Ok(told) = admin.committed_offsets(group.name).await {
                 let told = told.into_iter().filter_map(|(of, at)| Some((of, at?.offset)));
-                world.note(Event::Told { group: group.name, asked, offsets: told.collect() });
+                let offsets = told.collect();
+                world.durability.promise_commits(&world, group.name, &offsets);
+                world.note(Event::Told { group: group.name, asked, offsets });
             }
         }
         sleep(Duration::from_millis(1_500)).await;
@@ -310,20 +315,6 @@ fn ends(logs: &Logs) -> BTreeMap<TopicPartition, Offset> {
     logs.iter().map(|(of, content)| (of.clone(), end(content))).collect()
 }
 
-/// Returns when every replica of every topic is in sync.
-async fn all_in_sync(admin: &Admin) {
-    loop {
-        let view = admin.cluster().refresh(Wanted::All).await;
-        let is_whole = |topic: &Arc<Topic>| {
-            topic.partitions.iter().all(|one| one.in_sync.len() == one.replicas.len())
-        };
-        if view.is_ok_and(|view| view.topics.values().all(is_whole)) {
-            return;
-        }
-        sleep(Duration::from_millis(500)).await;
-    }
-}
-
 /// Returns when the group has committed the end offsets of all events.
 async fn drained(admin: &Admin, group: &str, ends: &BTreeMap<TopicPartition, Offset>) {
     let theirs =
@@ -349,7 +340,7 @@ async fn give_back(world: &World, admin: &Admin) {
     }
     let patience = Instant::now() + HEALING;
     loop {
-        sleep(Duration::from_secs(10)).await;
+        sleep(Duration::from_millis(500)).await;
         let left = folders_left(world);
         if left.is_empty() {
             return;
@@ -360,12 +351,18 @@ async fn give_back(world: &World, admin: &Admin) {
     }
 }
 
-/// Returns the remaining folders of topics that clients have created.
+/// Returns the remaining folders of deleted topics.
 fn folders_left(world: &World) -> Vec<String> {
     let dirs = world.disks.iter().flat_map(|disk| world.shape.dirs().map(move |dir| (disk, dir)));
     let entries = dirs.flat_map(|(disk, dir)| disk.list(&dir).unwrap_or_default());
+    let image = world.metadata.image();
+    let exists =
+        |name: &str| name.rsplit_once('-').is_some_and(|(topic, _)| image.topic(topic).is_some());
     let left = entries.filter(|entry| {
-        entry.is_dir && !entry.name.starts_with("__") && !entry.name.ends_with("-stray")
+        entry.is_dir
+            && !exists(&entry.name)
+            && !entry.name.starts_with("__")
+            && !entry.name.ends_with("-stray")
     });
     left.map(|entry| entry.name).collect()
 }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use storage::dir::SIBLINGS_FILE_NAME;
-use storage::disk::Disk;
+use storage::disk::{Disk, read_file};
 use tokio::time::{Instant, sleep};
 
 use super::fleet::Fleet;
@@ -62,22 +62,29 @@ pub(super) async fn replace(
     is_old: bool,
     away: Duration,
 ) -> bool {
-    let process = &mut fleet.processes[victim];
+    let is_blackout = dir.is_multiple_of(3);
     let dir = world.shape.dir(dir);
+    if is_old && fleet.processes[victim].backup(&dir).is_none() {
+        fleet.processes[victim].stop().await;
+        fleet.processes[victim].back_up();
+        fleet.start().await;
+        fleet.attend(Instant::now() + Duration::from_secs(1)).await;
+    }
+    let process = &mut fleet.processes[victim];
     let backup = process.backup(&dir).filter(|_| is_old);
     if is_old && backup.is_none() || !world.durability.give_up(world, process.id) {
         return false;
     }
     process.die(Death::PowerCut);
     process.disk.restore(&dir, backup.as_ref());
-    if backup.is_none() {
+    let siblings = |dir: PathBuf| read_file(&process.disk, &dir.join(SIBLINGS_FILE_NAME)).ok();
+    if world.shape.dirs().any(|other| siblings(other) != siblings(dir.clone())) {
         // Otherwise the broker would refuse to start, because one of its dirs is missing.
         for other in world.shape.dirs() {
             process.disk.restore(&other.join(SIBLINGS_FILE_NAME), None);
         }
     }
-    sleep(away).await;
-    fleet.start().await;
+    come_back(fleet, is_blackout, away).await;
     true
 }
 
@@ -99,9 +106,17 @@ pub(super) async fn lose_partition(
     let folder = &folders[nth % folders.len()];
     world.note(Event::Struck(format!("{} is deleted", folder.display())));
     process.disk.restore(folder, None);
+    come_back(fleet, nth.is_multiple_of(3), away).await;
+    true
+}
+
+/// Restarts the victim after a while. In a blackout, no leader takes it out of the ISR, so everything depends on its own report.
+async fn come_back(fleet: &mut Fleet, is_blackout: bool, away: Duration) {
+    if is_blackout {
+        fleet.processes.iter_mut().for_each(|process| process.die(Death::PowerCut));
+    }
     sleep(away).await;
     fleet.start().await;
-    true
 }
 
 /// Returns the folders of the partitions in a log dir.

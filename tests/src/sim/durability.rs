@@ -1,9 +1,12 @@
-//! Durability, the invariant that matters: every replica that the controller counts on has on its disk every record that was acknowledged
-//! with `acks=all`.
+//! Durability, the invariant that matters: every replica that the controller counts on has on its disk everything that was
+//! [promised](super::promised): records that were acknowledged with `acks=all`, committed offsets, and transaction markers.
 //!
 //! The controller counts on the members of the ISR, any of which it may elect at any moment, and on the eligible leader replicas (KIP-966).
 //! This module reads their disks directly, as a power cut would leave them, whether their brokers run or not. It therefore finds a loss
 //! when it becomes possible, and not only after a leader without the records was elected and the last good copy truncated.
+//!
+//! A partition is checked at the instant of each new promise and of each change of its metadata: an empty replica that joins the ISR
+//! catches up within milliseconds. All partitions are checked after each fault, and periodically.
 //!
 //! A replica that has lost a disk is excused until the controller unfences its broker again: before that, the broker must report what it
 //! lacks.
@@ -13,73 +16,78 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::metadata::{Image, Partition};
-use bytes::Bytes;
+use broker::metadata::{Image, Partition, Reassignment};
 use parking_lot::Mutex;
-use protocol::batch::{RecordBatch, batches};
-use protocol::ids::{NodeId, Offset, TopicPartition};
-use storage::disk::Saved;
+use protocol::ids::{NodeId, Offset, TopicName, TopicPartition};
+use tokio::sync::Notify;
+use tokio::time::{Instant, timeout_at};
 
-use super::check::is_compacted;
-use super::history::Mark;
+use super::decisions::broken_rule;
+use super::history::{Event, Mark};
 use super::plan::JOURNAL;
+use super::promised::{Promise, Promised, markers};
+use super::replicas::out_of_sync;
+use super::saved::{Fact, SavedLogs};
+use super::topics::used_partitions;
 use super::world::World;
 
+/// The interval between checks of all partitions.
+const PERIOD: Duration = Duration::from_secs(1);
+
 /// See the module. Clones share their state.
-#[derive(Clone, Default)]
-pub(super) struct Durability(Arc<Mutex<State>>);
+#[derive(Clone)]
+pub(super) struct Durability {
+    state: Arc<Mutex<State>>,
+    /// Notified after a new promise or a change of the metadata.
+    changed: Arc<Notify>,
+}
 
 #[derive(Default)]
 struct State {
-    promised: BTreeMap<TopicPartition, Promised>,
-    replicas: BTreeMap<(NodeId, TopicPartition), Replica>,
-    known: KnownRecords,
+    partitions: BTreeMap<TopicPartition, Watched>,
     /// The partitions that have lost their last complete replica.
     restarted: BTreeSet<TopicPartition>,
     /// The brokers that have lost a disk, each with its broker epoch at that time.
     excused: BTreeMap<NodeId, i64>,
     /// True while all replicas must stay in sync.
     is_calm: bool,
+    /// True while a reassignment to a single replica is on its way to the controller.
+    is_narrowing: bool,
 }
 
-/// The records of batches, by base offset and checksum. Replicas share them.
-type KnownRecords = BTreeMap<(TopicPartition, Offset, u32), Arc<Records>>;
-
-/// The acknowledged records of a partition, which must not be lost.
 #[derive(Default)]
-struct Promised {
-    records: BTreeMap<Offset, Promise>,
-    /// Incremented by every change.
-    version: u64,
+struct Watched {
+    promised: Promised,
+    logs: SavedLogs,
+    /// The replicas that kept the current promises when they were last read.
+    complete: BTreeSet<NodeId>,
+    /// The metadata at the last check.
+    noted: Option<Partition>,
 }
-
-/// The promise to keep a record.
-#[derive(Clone, Copy)]
-struct Promise {
-    mark: Mark,
-    /// The time from which retention may delete the record, if any.
-    until: Option<Duration>,
-}
-
-/// The state of a replica at the last check.
-#[derive(Default)]
-struct Replica {
-    segments: BTreeMap<String, Segment>,
-    /// The version of the promises that it was checked against.
-    checked: u64,
-    /// True once a loss was reported, so that it is reported only once.
-    is_told: bool,
-}
-
-struct Segment {
-    saved: Saved,
-    batches: Vec<Arc<Records>>,
-}
-
-/// The records of a batch, in order.
-type Records = Vec<(Offset, Option<Mark>)>;
 
 impl Durability {
+    pub(super) fn new() -> Self {
+        let partitions = used_partitions(true).into_iter().map(|of| (of, Watched::default()));
+        let state = State { partitions: partitions.collect(), ..State::default() };
+        Self { state: Arc::new(Mutex::new(state)), changed: Arc::default() }
+    }
+
+    /// Keeps checking the disks. Returns at the first broken promise of any kind: its consequences say nothing new, and take long.
+    pub(super) async fn watch(&self, world: &World) {
+        while !world.history.has_broken() {
+            let next = Instant::now() + PERIOD;
+            while timeout_at(next, self.changed.notified()).await.is_ok() {
+                self.check_replicas(world, false);
+            }
+            self.check(world);
+        }
+    }
+
+    /// Has the replicas checked that are new in an ISR or among the eligible ones.
+    pub(super) fn metadata_changed(&self) {
+        self.changed.notify_one();
+    }
+
     /// Notes a record that was acknowledged with `acks=all`. Its topic may delete it after `until`.
     pub(super) fn promise(
         &self,
@@ -88,30 +96,60 @@ impl Durability {
         mark: Mark,
         until: Option<Duration>,
     ) {
-        let mut state = self.0.lock();
-        let promised = state.promised.entry(partition.clone()).or_default();
-        promised.records.insert(offset, Promise { mark, until });
-        promised.version += 1;
+        let mut state = self.state.lock();
+        let watched = state.partitions.entry(partition.clone()).or_default();
+        watched.promised.records.insert(offset, Promise { mark, until });
+        watched.complete.clear();
+        self.changed.notify_one();
+    }
+
+    /// Notes that a coordinator has returned these offsets as committed.
+    pub(super) fn promise_commits(
+        &self,
+        world: &World,
+        group: &str,
+        offsets: &BTreeMap<TopicPartition, Offset>,
+    ) {
+        let mut state = self.state.lock();
+        let all = state.partitions.iter_mut();
+        for (log, watched) in all.filter(|(log, _)| &*log.topic == TopicName::CONSUMER_OFFSETS) {
+            for id in world.shape.brokers() {
+                watched.logs.read(world, id, log);
+            }
+            let first_commit = |told: (&TopicPartition, &Offset)| {
+                watched.logs.ever().find_map(|(at, fact)| match fact {
+                    Fact::Commit { group: by, of, offset }
+                        if (of, offset) == told && by == group =>
+                    {
+                        Some(*at)
+                    }
+                    _ => None,
+                })
+            };
+            let last = offsets.iter().filter_map(first_commit).max();
+            watched.promised.commit = watched.promised.commit.max(last);
+            watched.complete.clear();
+        }
+        self.changed.notify_one();
     }
 
     /// Ends the promises for the records before `offset`, because a client asks to delete them.
     pub(super) fn release(&self, partition: &TopicPartition, offset: Offset) {
-        if let Some(promised) = self.0.lock().promised.get_mut(partition) {
+        if let Some(Watched { promised, .. }) = self.state.lock().partitions.get_mut(partition) {
             promised.records = promised.records.split_off(&offset);
-            promised.version += 1;
         }
     }
 
     /// Returns the offset after the last promised record.
     pub(super) fn end(&self, partition: &TopicPartition) -> Option<Offset> {
-        let state = self.0.lock();
-        let (last, _) = state.promised.get(partition)?.records.last_key_value()?;
+        let state = self.state.lock();
+        let (last, _) = state.partitions.get(partition)?.promised.records.last_key_value()?;
         Some(last.next())
     }
 
     /// Returns whether the partition has lost its last complete replica. Its log start offset may be lower again after that.
     pub(super) fn has_restarted(&self, partition: &TopicPartition) -> bool {
-        self.0.lock().restarted.contains(partition)
+        self.state.lock().restarted.contains(partition)
     }
 
     /// Announces that a broker is going to lose data. Returns false if that would lose the last complete replica of a partition.
@@ -119,8 +157,11 @@ impl Durability {
     /// The [journal](JOURNAL) is an exception. If it loses its last complete replica, the operator elects an incomplete one, and only the
     /// records of the best remaining replica must survive.
     pub(super) fn give_up(&self, world: &World, id: NodeId) -> bool {
-        let (image, mut state) = (world.metadata.image(), self.0.lock());
-        let State { promised, replicas, known, restarted, excused, .. } = &mut *state;
+        let (image, mut state) = (world.metadata.image(), self.state.lock());
+        if state.is_narrowing {
+            return false;
+        }
+        let State { partitions, restarted, excused, .. } = &mut *state;
         let mut last = Vec::new();
         for topic in image.topics().iter() {
             for (partition, held) in topic.numbered() {
@@ -129,6 +170,15 @@ impl Durability {
                 if members.contains(&id) && !members.iter().any(is_whole) {
                     last.push((TopicPartition { topic: topic.name.clone(), partition }, held));
                 }
+                // The controller may already have decided to remove the others.
+                let Reassignment { removing, .. } = &held.reassignment;
+                let mut target = held.replicas.iter().filter(|one| !removing.contains(one));
+                if !removing.is_empty()
+                    && target.clone().any(|one| *one == id)
+                    && !target.any(is_whole)
+                {
+                    return false;
+                }
             }
         }
         if last.iter().any(|(of, _)| &*of.topic != JOURNAL) {
@@ -136,34 +186,41 @@ impl Durability {
         }
         for (of, held) in last {
             restarted.insert(of.clone());
-            let Some(promised) = promised.get_mut(&of) else { continue };
-            let others = held.replicas.iter().filter(|other| **other != id).map(|other| {
-                let replica = replicas.entry((*other, of.clone())).or_default();
-                replica.read(world, *other, &of, known);
-                promised.kept_by(&replica.held())
-            });
-            promised.records = others.max_by_key(BTreeMap::len).unwrap_or_default();
-            promised.version += 1;
+            let Watched { promised, logs, complete, .. } =
+                partitions.entry(of.clone()).or_default();
+            let others = held.replicas.iter().filter(|other| **other != id);
+            let kept = others.map(|other| promised.kept_by(logs.read(world, *other, &of).0));
+            promised.records = kept.max_by_key(BTreeMap::len).unwrap_or_default();
+            complete.clear();
         }
         let epoch = image.brokers().get(id).map_or(-1, |broker| broker.epoch);
         excused.insert(id, epoch);
         true
     }
 
-    /// Sets whether all replicas must stay in sync from now on.
-    pub(super) fn set_calm(&self, is_calm: bool) {
-        self.0.lock().is_calm = is_calm;
+    /// Sets whether a reassignment to a single replica is on its way. No cluster survives the loss of that replica's disk.
+    pub(super) fn set_narrowing(&self, is_narrowing: bool) {
+        self.state.lock().is_narrowing = is_narrowing;
     }
 
-    /// Checks every replica that counts and has changed since the last check.
+    /// Sets whether all replicas must stay in sync from now on.
+    pub(super) fn set_calm(&self, is_calm: bool) {
+        self.state.lock().is_calm = is_calm;
+    }
+
+    /// Checks every replica that counts.
     pub(super) fn check(&self, world: &World) {
-        let (image, mut state) = (world.metadata.image(), self.0.lock());
-        let mut found = state.broken(world, &image);
-        if state.is_calm {
-            found.extend(out_of_sync(&image));
+        self.check_replicas(world, true);
+    }
+
+    /// Checks the replicas that count and are not known to be complete, or `all` that count.
+    fn check_replicas(&self, world: &World, all: bool) {
+        let (image, mut state) = (world.metadata.image(), self.state.lock());
+        let found = state.broken(world, &image, all);
+        let found = found.or_else(|| state.is_calm.then(|| out_of_sync(&image)).flatten());
+        if let Some(found) = found.filter(|_| !world.history.has_broken()) {
+            world.broken(found);
         }
-        drop(state);
-        found.into_iter().for_each(|broken| world.broken(broken));
     }
 }
 
@@ -174,127 +231,57 @@ impl fmt::Debug for Durability {
 }
 
 impl State {
-    fn broken(&mut self, world: &World, image: &Image) -> Vec<String> {
+    fn broken(&mut self, world: &World, image: &Image, all: bool) -> Option<String> {
         self.excused.retain(|id, epoch| {
             let broker = image.brokers().get(*id);
             broker.is_none_or(|broker| broker.fenced || broker.epoch <= *epoch)
         });
-        let Self { promised, replicas, known, excused, .. } = self;
-        let mut found = Vec::new();
-        for (of, promised) in promised {
-            let partition = image.topic(&of.topic).and_then(|topic| topic.partition(of.partition));
-            let Some(partition) = partition else { continue };
-            promised.expire(world.history.now());
-            let counted_on = counted_on(partition).filter(|(id, _)| !excused.contains_key(id));
-            for (id, standing) in counted_on {
-                let replica = replicas.entry((id, of.clone())).or_default();
-                let has_changed = replica.read(world, id, of, known);
-                if replica.is_told || !has_changed && replica.checked == promised.version {
+        let mut ended = Vec::new();
+        for (of, Watched { promised, logs, complete, noted }) in &mut self.partitions {
+            let Some(partition) = image.partition(&of.topic, of.partition) else { continue };
+            if let Some(rule) =
+                broken_rule((&world.shape, image), &of.topic, noted.as_ref(), partition)
+            {
+                return Some(format!("{of} {rule}: {partition:?}"));
+            }
+            if noted.as_ref() != Some(&**partition) {
+                *noted = Some(Partition::clone(partition));
+                world.note(Event::Struck(format!("{of} is {partition:?}")));
+            }
+            let counted = || counted_on(partition).filter(|(id, _)| !self.excused.contains_key(id));
+            complete.retain(|id| counted().any(|(other, _)| other == *id));
+            for (id, standing) in counted() {
+                let is_new = complete.insert(id);
+                if !is_new && !all {
                     continue;
                 }
-                replica.checked = promised.version;
-                if let Some((offset, mark)) = replica.lacks(of, promised) {
-                    replica.is_told = true;
-                    found.push(format!(
-                        "broker {id} is {standing}, but lacks {mark} at {of}@{offset} on its disk: {partition:?}"
+                let (log, has_changed) = logs.read(world, id, of);
+                if !is_new && !has_changed {
+                    continue;
+                }
+                promised.expire(world.history.now());
+                if let Some(missing) = promised.missing_in(log, of) {
+                    return Some(format!(
+                        "broker {id} is {standing}, but its disk lacks {missing} of {of}: {partition:?}"
                     ));
                 }
+                ended.extend(markers(log));
             }
         }
-        found
+        let mut has_new = false;
+        for (of, producer, started) in ended {
+            let watched = self.partitions.entry(of).or_default();
+            if watched.promised.markers.entry(producer).or_default().insert(started) {
+                watched.complete.clear();
+                has_new = true;
+            }
+        }
+        has_new.then(|| self.broken(world, image, false)).flatten()
     }
-}
-
-impl Promised {
-    /// Returns the promises that a replica with these records keeps.
-    fn kept_by(&self, held: &BTreeMap<Offset, Mark>) -> BTreeMap<Offset, Promise> {
-        let kept = self.records.iter().filter(|(at, promise)| held.get(at) == Some(&promise.mark));
-        kept.map(|(at, promise)| (*at, *promise)).collect()
-    }
-
-    fn expire(&mut self, now: Duration) {
-        let before = self.records.len();
-        self.records.retain(|_, promise| promise.until.is_none_or(|until| now < until));
-        self.version += u64::from(self.records.len() != before);
-    }
-}
-
-/// Describes the first partition with a replica that is out of sync.
-fn out_of_sync(image: &Image) -> Option<String> {
-    let all = image.topics().iter().flat_map(|topic| {
-        topic.numbered().map(move |(index, partition)| (&topic.name, index, partition))
-    });
-    let mut found = all.filter(|(_, _, partition)| partition.isr.len() < partition.replicas.len());
-    let (topic, index, partition) = found.next()?;
-    Some(format!("{topic}-{index} has lost an in-sync replica while nothing fails: {partition:?}"))
 }
 
 /// Returns the replicas that may lead without an unclean election, each with the reason.
 fn counted_on(partition: &Partition) -> impl Iterator<Item = (NodeId, &'static str)> {
     let in_sync = partition.isr.iter().map(|id| (*id, "in sync"));
     in_sync.chain(partition.eligible.iter().map(|id| (*id, "eligible")))
-}
-
-impl Replica {
-    /// Reads what was synced since the last check. Returns whether anything has changed.
-    fn read(
-        &mut self,
-        world: &World,
-        id: NodeId,
-        of: &TopicPartition,
-        known: &mut KnownRecords,
-    ) -> bool {
-        let mut segments = BTreeMap::new();
-        let mut has_changed = false;
-        for (name, saved) in world.saved_files(id, of) {
-            // The result of a finished compaction counts, although its files are not renamed yet.
-            if !name.ends_with(".log") && !name.ends_with(".log.swap") {
-                continue;
-            }
-            let before = self.segments.remove(&name);
-            let same = before.filter(|before| saved.is_unchanged_since(&before.saved));
-            has_changed |= same.is_none();
-            let segment = same.unwrap_or_else(|| {
-                let batches = read_batches(saved.to_bytes().into(), of, known);
-                Segment { saved, batches }
-            });
-            segments.insert(name, segment);
-        }
-        has_changed |= !self.segments.is_empty();
-        self.segments = segments;
-        has_changed
-    }
-
-    /// Returns all records that writers have sent.
-    fn held(&self) -> BTreeMap<Offset, Mark> {
-        let batches = self.segments.values().flat_map(|segment| &segment.batches);
-        let records = batches.flat_map(|records| records.iter());
-        records.filter_map(|(at, mark)| Some((*at, (*mark)?))).collect()
-    }
-
-    /// Returns the first promised record that is missing.
-    fn lacks(&self, of: &TopicPartition, promised: &Promised) -> Option<(Offset, Mark)> {
-        let held = self.held();
-        let has = |offset: Offset, mark: Mark| match is_compacted(of) {
-            true => held.range(offset..).any(|(_, later)| later.key() == mark.key()),
-            false => held.get(&offset) == Some(&mark),
-        };
-        let mut promised = promised.records.iter().map(|(offset, one)| (*offset, one.mark));
-        promised.find(|(offset, mark)| !has(*offset, *mark))
-    }
-}
-
-fn read_batches(bytes: Bytes, of: &TopicPartition, known: &mut KnownRecords) -> Vec<Arc<Records>> {
-    // The last batch of a segment is followed by preallocated space.
-    let whole = batches(bytes).map_while(Result::ok).take_while(|one| one.verify_crc().is_ok());
-    let records = |batch: RecordBatch| {
-        let key = (of.clone(), batch.header().base_offset, batch.header().crc);
-        Arc::clone(known.entry(key).or_insert_with(|| Arc::new(marks(&batch))))
-    };
-    whole.map(records).collect()
-}
-
-fn marks(batch: &RecordBatch) -> Records {
-    let records = batch.records().into_iter().flatten().map_while(Result::ok);
-    records.map(|one| (one.offset, one.value.as_deref().and_then(Mark::of))).collect()
 }

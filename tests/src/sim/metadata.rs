@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::{Arc, Weak};
 
 use broker::metadata::Image;
-use broker::node::Broker;
+use broker::raft::RaftHost;
 use parking_lot::Mutex;
 use protocol::ids::NodeId;
 
@@ -16,7 +16,7 @@ pub(super) struct Metadata(Arc<Mutex<Newest>>);
 #[derive(Default)]
 struct Newest {
     /// The latest process of each node. Earlier ones know nothing newer.
-    brokers: BTreeMap<NodeId, Weak<Broker>>,
+    hosts: BTreeMap<NodeId, Weak<RaftHost>>,
     /// The newest image. It stays valid while all nodes are down.
     image: Arc<Image>,
     /// The number of metadata log entries that are applied to it.
@@ -25,16 +25,16 @@ struct Newest {
 
 impl Metadata {
     /// Registers a new process of this node.
-    pub(super) fn joined(&self, id: NodeId, broker: &Arc<Broker>) {
-        self.0.lock().brokers.insert(id, Arc::downgrade(broker));
+    pub(super) fn opened(&self, id: NodeId, host: &Arc<RaftHost>) {
+        self.0.lock().hosts.insert(id, Arc::downgrade(host));
     }
 
     /// Returns the newest image that a majority of the controllers has on disk.
     pub(super) fn image(&self) -> Arc<Image> {
         let mut newest = self.0.lock();
-        let brokers: Vec<_> = newest.brokers.values().filter_map(Weak::upgrade).collect();
-        for controller in brokers.iter().map(|broker| broker.controller()) {
-            if controller.applied() >= newest.applied {
+        let hosts: Vec<_> = newest.hosts.values().filter_map(Weak::upgrade).collect();
+        for controller in hosts {
+            if controller.applied() > newest.applied {
                 newest.applied = controller.applied();
                 newest.image = controller.image();
             }

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use broker::metadata::Image;
 use storage::disk::{Fault, MemDisk, Work};
 use tokio::time::{Instant, sleep};
 
@@ -11,7 +12,7 @@ use super::dirs;
 use super::fleet::Fleet;
 use super::history::Event;
 use super::network::{Trouble, Way};
-use super::plan::PlannedBlow;
+use super::plan::{Plan, PlannedBlow};
 use super::process::{Death, Process};
 use super::unled::unled;
 use super::world::World;
@@ -23,10 +24,10 @@ pub type Struck = std::collections::BTreeMap<&'static str, u32>;
 const TAKEOVER: Duration = Duration::from_secs(30);
 
 /// Carries out the faults, each at its time and on its victim. At the end, all nodes serve again on healthy disks.
-pub(super) async fn rage(world: &World, fleet: &mut Fleet, blows: &[PlannedBlow]) -> Struck {
+pub(super) async fn rage(world: &World, fleet: &mut Fleet, plan: &Plan) -> Struck {
     let began = Instant::now();
     let mut struck = Struck::new();
-    for (number, PlannedBlow { at, kind, blow, victim }) in blows.iter().enumerate() {
+    for (number, PlannedBlow { at, kind, blow, victim }) in plan.blows.iter().enumerate() {
         fleet.attend(began + *at).await;
         world.disks.iter().for_each(|disk| disk.set_time(world.date()));
         let victim = victim % fleet.processes.len();
@@ -36,15 +37,13 @@ pub(super) async fn rage(world: &World, fleet: &mut Fleet, blows: &[PlannedBlow]
         if has_struck {
             *struck.entry(kind).or_default() += 1;
         }
-        if fleet.processes.len() > 1 {
-            // A new leader may lack records that only the old leader had to have.
-            world.note(Event::UnsyncedLost);
-        }
         let next = number % fleet.processes.len();
         fleet.processes[next].back_up();
     }
     // Give the last faults time to take effect.
-    fleet.attend(Instant::now() + Duration::from_secs(10)).await;
+    fleet
+        .attend(began + plan.length + Duration::from_secs(if plan.is_long { 10 } else { 2 }))
+        .await;
     world.network.heal_all();
     for disk in &world.disks {
         disk.set_latency(Work::Sync, Duration::ZERO);
@@ -53,8 +52,9 @@ pub(super) async fn rage(world: &World, fleet: &mut Fleet, blows: &[PlannedBlow]
     }
     if fleet.processes.len() > 1 {
         correct_dates(fleet, true).await;
-        fleet.attend(Instant::now() + Duration::from_secs(10)).await;
-        world.note(Event::UnsyncedLost);
+        if plan.is_long {
+            fleet.attend(Instant::now() + Duration::from_secs(10)).await;
+        }
     }
     struck
 }
@@ -184,7 +184,13 @@ async fn black_out(
     if victim_away > away && 2 * others > controllers.len() {
         fleet.absent = Some(id);
         fleet.start().await;
-        fleet.attend(Instant::now() + (victim_away - away).max(TAKEOVER)).await;
+        let limit = Instant::now() + TAKEOVER;
+        fleet.attend(Instant::now() + (victim_away - away)).await;
+        let has_leaders =
+            |now: &Image| !now.brokers().is_active(id) && unled(&before, now).is_empty();
+        while Instant::now() < limit && !has_leaders(&world.metadata.image()) {
+            fleet.attend(Instant::now() + Duration::from_millis(500)).await;
+        }
         for partition in unled(&before, &world.metadata.image()) {
             world.broken(partition);
         }

@@ -1,7 +1,10 @@
 //! The plan of a run: its clients and its faults, all drawn from the seed.
 //!
 //! Each seed mixes only a few kinds of faults. A bug that takes three failed syncs in a row would never show if syncs failed among a dozen
-//! other faults, and a bug that needs quiet in between would not show either.
+//! other faults, and a bug that needs quiet in between would not show either. The same goes for the clients.
+//!
+//! Most runs are short, because ten different runs find more than one that is ten times as long. Some are long enough for sessions,
+//! transactional ids and records to expire.
 
 use std::time::Duration;
 
@@ -84,6 +87,10 @@ pub(super) struct Plan {
     pub(super) blows: Vec<PlannedBlow>,
     /// The time during which writers write.
     pub(super) length: Duration,
+    /// True if the run takes its time, and also checks that the ISR is stable once nothing fails.
+    pub(super) is_long: bool,
+    /// True if a client creates and deletes topics.
+    pub(super) has_tenant: bool,
 }
 
 /// The topic that all groups and readers read.
@@ -97,7 +104,7 @@ pub(super) const SETTINGS: &str = "settings";
 /// The topic whose old records are deleted, by retention and by the operator. Only the [durability check](super::durability) reads it.
 pub(super) const JOURNAL: &str = "journal";
 /// The number of its partitions.
-pub(super) const JOURNAL_PARTITIONS: i32 = 6;
+pub(super) const JOURNAL_PARTITIONS: i32 = 4;
 
 const COMPRESSIONS: [Compression; 4] =
     [Compression::None, Compression::Lz4, Compression::Zstd, Compression::Snappy];
@@ -107,24 +114,28 @@ impl Plan {
     pub(super) fn of(seed: u64, is_cluster: bool) -> Self {
         let mut chance = SmallRng::seed_from_u64(seed);
         let shape = if is_cluster { Shape::draw(&mut chance) } else { Shape::alone() };
-        let length = Duration::from_secs(chance.random_range(8..30));
+        let is_long = !is_cluster || chance.random_ratio(1, 16);
+        let length = Duration::from_secs(chance.random_range(if is_long { 8..30 } else { 4..10 }));
         let retentions = [None, None, Some(Duration::from_secs(4)), Some(Duration::from_secs(12))];
         let retention = *retentions.choose(&mut chance).expect("not empty");
-        let (members, is_cooperative) = (chance.random_range(1..4), chance.random());
+        let (members, is_cooperative) =
+            ([0, 0, 1, 2, 3][chance.random_range(0..5)], chance.random());
         // Two copiers take partitions over from each other. Copiers make a run longer, so not every run has them.
-        let copiers = [0, 0, 1, 2][chance.random_range(0..4)];
+        let copiers = [0, 0, 0, 1, 2][chance.random_range(0..5)];
         Self {
-            settings: settings(&mut chance, is_cluster),
+            settings: settings(&mut chance, &shape),
             writers: writers(&mut chance, retention),
             retention,
             members,
             is_cooperative,
-            subscribers: [0, 0, 1, 2][chance.random_range(0..4)],
+            subscribers: [0, 0, 0, 1, 2][chance.random_range(0..5)],
             copiers,
             transaction_version: chance.random_range(1..3),
             operator: OperatorPlan::draw(&mut chance, is_cluster),
             blows: blows(&mut chance, &shape, length),
             length,
+            is_long,
+            has_tenant: chance.random_ratio(1, 3),
             shape,
         }
     }
@@ -138,13 +149,15 @@ impl OperatorPlan {
             deeds.push(if is_cluster { Deed::Reassign } else { Deed::Trim });
         }
         let pause_max =
-            Duration::from_millis(*[300, 2_000, 5_000].choose(chance).expect("not empty"));
+            Duration::from_millis(*[300, 1_500, 4_000].choose(chance).expect("not empty"));
         Self { deeds, pause_max, replicas_min: chance.random_range(1..=2) }
     }
 }
 
-fn settings(chance: &mut SmallRng, is_cluster: bool) -> Vec<String> {
+fn settings(chance: &mut SmallRng, shape: &Shape) -> Vec<String> {
     let segment_bytes = *[2 << 10, 16 << 10, 1 << 20].choose(chance).expect("not empty");
+    let checkpoints_ms = *[500, 2_000, 5_000, 60_000].choose(chance).expect("not empty");
+    let expiration_ms = *[15_000, 604_800_000].choose(chance).expect("not empty");
     let mut settings = vec![
         format!("log.roll.ms={}", chance.random_range(1..20) * 1_000),
         format!("offsets.topic.segment.bytes={segment_bytes}"),
@@ -152,17 +165,21 @@ fn settings(chance: &mut SmallRng, is_cluster: bool) -> Vec<String> {
         "log.cleaner.backoff.ms=2000".into(),
         "log.segment.delete.delay.ms=3000".into(),
         "log.retention.check.interval.ms=5000".into(),
-        format!("log.flush.offset.checkpoint.interval.ms={}", chance.random_range(1..10) * 500),
+        format!("log.flush.offset.checkpoint.interval.ms={checkpoints_ms}"),
+        format!("transactional.id.expiration.ms={expiration_ms}"),
+        "transaction.remove.expired.transaction.cleanup.interval.ms=5000".into(),
         format!(
             "metadata.log.max.record.bytes.between.snapshots={}",
             chance.random_range(1..8) * 256
         ),
     ];
-    if is_cluster {
-        // Short, so that followers fall out of sync within a run.
+    if shape.roles.len() > 1 {
+        // Short, so that followers fall out of sync within a run, but long enough for a healthy one to copy and sync twice.
+        let lag = Duration::from_secs(chance.random_range(2..6))
+            + 12 * (shape.latency_max + shape.work_max);
         settings.extend([
-            format!("replica.lag.time.max.ms={}", chance.random_range(1..10) * 1_000),
-            format!("broker.session.timeout.ms={}", chance.random_range(4..10) * 1_000),
+            format!("replica.lag.time.max.ms={}", lag.as_millis()),
+            format!("broker.session.timeout.ms={}", chance.random_range(4..8) * 1_000),
             format!(
                 "leader.imbalance.check.interval.seconds={}",
                 [5, 300].choose(chance).expect("not empty")
@@ -182,25 +199,27 @@ fn writers(chance: &mut SmallRng, retention: Option<Duration>) -> Vec<WriterPlan
         padding: chance.random_range(0..600),
         retention: retention.filter(|_| topic == JOURNAL),
     };
-    vec![
+    let mut writers = vec![
         writer(0, EVENTS, Promise::Once),
         writer(1, EVENTS, Promise::Once),
         writer(2, EVENTS, Promise::AtLeastOnce),
         writer(3, EVENTS, Promise::UntilPowerCut),
         writer(4, SETTINGS, Promise::Once),
         writer(5, JOURNAL, Promise::Once),
-    ]
+    ];
+    writers.retain(|one| one.id == 0 || one.topic == JOURNAL || chance.random_bool(0.4));
+    writers
 }
 
 fn blows(chance: &mut SmallRng, shape: &Shape, length: Duration) -> Vec<PlannedBlow> {
     let kinds = draw_kinds(chance, shape.roles.len(), shape.log_dirs);
     let mut blows = Vec::new();
-    let mut at = Duration::from_millis(chance.random_range(0..4_000));
+    let mut at = chance.random_range(Duration::ZERO..length / 3);
     while at < length {
         let kind = kinds.choose(chance).expect("not empty");
         let (blow, victim) = (kind.draw(chance), chance.random_range(0..60));
         blows.push(PlannedBlow { at, kind: kind.name, blow, victim });
-        at += Duration::from_millis(chance.random_range(200..8_000));
+        at += chance.random_range(Duration::from_millis(200)..length / 2);
     }
     blows
 }

@@ -28,6 +28,10 @@ use super::world::{CONTROLLER_PORT, PORT, World, host};
 /// for a response that never comes.
 const PATIENCE: Duration = Duration::from_secs(600);
 
+/// The longest time that a slow disk delays a piece of work. The work runs at once and waits afterwards, so the sum of its syncs would
+/// outlast the fault by minutes.
+const WAIT_MAX: Duration = Duration::from_secs(15);
+
 /// The time that a supervisor waits before it restarts a process that gave up.
 pub(super) const REST: Duration = Duration::from_secs(1);
 
@@ -111,6 +115,13 @@ impl Process {
             false => Vec::new(),
         };
         let node = OpenedNode::open(self.platform(), self.settings(), controllers_at).await?;
+        self.world.metadata.opened(self.id, node.controller());
+        let (mut images, world) = (node.controller().subscribe(), self.world.clone());
+        tokio::spawn(async move {
+            while images.changed().await.is_ok() {
+                world.durability.metadata_changed();
+            }
+        });
         if self.role.is_controller() {
             let controllers = StreamListener::for_controllers(&node, "CONTROLLER");
             network.plug(Address::new(self.host.clone(), CONTROLLER_PORT), controllers);
@@ -120,7 +131,6 @@ impl Process {
             false => Vec::new(),
         };
         let node = node.join(clients_at).await?;
-        self.world.metadata.joined(self.id, node.broker());
         if self.role.is_broker() {
             let clients = StreamListener::new(&node, "PLAINTEXT");
             network.plug(Address::new(self.host.clone(), PORT), clients);
@@ -139,7 +149,9 @@ impl Process {
         Platform {
             clock: Clock::simulated(self.world.date(), self.clock_error),
             chance: Chance::seeded(seed),
-            workers: Workers::simulated(move || asked.take_waited() + (jitter.lock())()),
+            workers: Workers::simulated(move || {
+                asked.take_waited().min(WAIT_MAX) + (jitter.lock())()
+            }),
             disk: disk.into(),
             connector: Arc::new(self.world.network.ways_of(&self.host)),
         }

@@ -1,30 +1,73 @@
 //! Replicas: once all are in sync, their batches are identical, byte for byte.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use broker::metadata::Image;
 use bytes::Bytes;
+use client::admin::Admin;
+use client::offsets::{Isolation, OffsetAt};
 use protocol::batch::batches;
 use protocol::ids::{NodeId, Offset, TopicPartition};
 use storage::disk::{Disk, read_file};
+use tokio::time::{Instant, sleep};
 
+use super::plan::EVENTS;
+use super::topics::events;
 use super::world::World;
 
 /// The batches of a replica, by base offset.
 type Log = BTreeMap<Offset, Bytes>;
 
-/// Notes a broken promise if the replicas of a partition differ. The partition must not be compacted.
-pub(super) fn compare(world: &World, of: &TopicPartition) {
-    let logs = world.shape.brokers().into_iter().map(|id| (id, read(world, id, of)));
-    let mut first: Option<(NodeId, Log)> = None;
-    for (id, log) in logs {
-        let Some((other, known)) = &first else {
-            first = Some((id, log));
-            continue;
-        };
-        if let Some(offset) = difference(known, &log) {
-            world.broken(format!("{of}@{offset} differs between brokers {other} and {id}"));
+/// Waits until all replicas are in sync and identical, and all their records are visible. Notes a broken promise if that takes too long.
+pub(super) async fn converge(world: &World, admin: &Admin, patience: Duration) {
+    let limit = Instant::now() + patience;
+    while let Err(why) = compare_all(world, admin).await {
+        if Instant::now() >= limit {
+            return world.broken(format!("the replicas do not converge: {why}"));
+        }
+        sleep(Duration::from_millis(500)).await;
+    }
+}
+
+async fn compare_all(world: &World, admin: &Admin) -> Result<(), String> {
+    let wanted = events(EVENTS).map(|of| (of, OffsetAt::End)).collect();
+    let listed = admin.list_offsets(&wanted, Isolation::ReadUncommitted).await;
+    for (of, visible) in listed.map_err(|error| error.to_string())? {
+        let (visible, end) =
+            (visible.map_err(|error| error.to_string())?.offset, compare(world, &of)?);
+        if visible != Some(end) {
+            return Err(format!("{of} ends at {end}, but its high watermark is {visible:?}"));
         }
     }
+    out_of_sync(&world.metadata.image()).map_or(Ok(()), Err)
+}
+
+/// Describes the first partition with a replica that is out of sync.
+pub(super) fn out_of_sync(image: &Image) -> Option<String> {
+    let all = image.topics().iter().flat_map(|topic| {
+        topic.numbered().map(move |(index, partition)| (&topic.name, index, partition))
+    });
+    let mut found = all.filter(|(_, _, partition)| partition.isr.len() < partition.replicas.len());
+    let (topic, index, partition) = found.next()?;
+    Some(format!(
+        "a replica of {topic}-{index} is out of sync although nothing fails: {partition:?}"
+    ))
+}
+
+/// Returns the log end offset of a partition if all its replicas are identical. It must not be compacted.
+fn compare(world: &World, of: &TopicPartition) -> Result<Offset, String> {
+    let image = world.metadata.image();
+    let partition = image.partition(&of.topic, of.partition).ok_or("the topic does not exist")?;
+    let mut logs = partition.replicas.iter().map(|id| (id, read(world, *id, of)));
+    let (first, known) = logs.next().expect("a partition has a replica");
+    for (id, log) in logs {
+        if let Some(offset) = difference(&known, &log) {
+            return Err(format!("{of}@{offset} differs between brokers {first} and {id}"));
+        }
+    }
+    let last = known.into_values().next_back().and_then(|batch| batches(batch).next()?.ok());
+    Ok(last.map_or(Offset::ZERO, |batch| batch.header().next_offset()))
 }
 
 fn read(world: &World, id: NodeId, of: &TopicPartition) -> Log {

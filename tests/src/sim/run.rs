@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::check::{Evidence, Violation};
 use super::crowd::{Crowd, Found, PATIENCE, READER, READER_OF_COPIES, groups};
 use super::fleet::Fleet;
-use super::history::{Timed, trace};
+use super::history::{Event, Timed, trace};
 use super::nemesis::{Struck, rage};
 use super::plan::Plan;
 use super::trouble;
@@ -15,9 +15,6 @@ use super::world::World;
 
 /// The longest time that a broker may not know of its successor, because of silent or slow links, or a disk that hangs.
 const TAKEOVER: Duration = Duration::from_secs(60);
-
-/// The interval between checks of the disks.
-const LOOK: Duration = Duration::from_millis(250);
 
 /// The outcome of a run.
 #[derive(Clone, Debug)]
@@ -69,10 +66,11 @@ pub fn run(seed: u64, scale: Scale) -> Outcome {
 async fn live(seed: u64, scale: Scale) -> Outcome {
     let plan = Plan::of(seed, scale == Scale::Cluster);
     let world = World::new(seed, plan.shape.clone());
+    world.note(Event::Struck(format!("{:?} with {}", plan.shape, plan.settings.join(" "))));
     let (mut struck, mut found) = (Struck::new(), Found::default());
     tokio::select! {
         biased;
-        () = first_broken(&world) => {}
+        () = world.durability.watch(&world) => {}
         () = live_to_the_end(&world, &plan, &mut struck, &mut found) => {}
     }
 
@@ -92,23 +90,14 @@ async fn live(seed: u64, scale: Scale) -> Outcome {
     Outcome { seed, trace: trace(&events), events, struck, violations }
 }
 
-/// Keeps checking the disks for acknowledged records. Returns at the first broken promise of any kind: what follows from it says nothing
-/// new, and takes long.
-async fn first_broken(world: &World) {
-    while !world.history.has_broken() {
-        sleep(LOOK).await;
-        world.durability.check(world);
-    }
-}
-
 async fn live_to_the_end(world: &World, plan: &Plan, struck: &mut Struck, found: &mut Found) {
     let mut fleet = Fleet::new(world, &plan.settings);
     if fleet.start().await {
         let crowd = Crowd::begin(world, plan).await;
-        *struck = rage(world, &mut fleet, &plan.blows).await;
+        *struck = rage(world, &mut fleet, plan).await;
         tokio::select! {
             biased;
-            logs = crowd.finish(world) => *found = logs,
+            logs = crowd.finish(world, plan.is_long) => *found = logs,
             () = fleet.attend(Instant::now() + 10 * PATIENCE) => world.broken("the run does not end"),
         }
     }

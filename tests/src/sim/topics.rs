@@ -37,7 +37,7 @@ pub(super) fn used_partitions(has_transactions: bool) -> Vec<TopicPartition> {
     let offsets = partitions_of(TopicName::CONSUMER_OFFSETS, COORDINATORS);
     let transactions = partitions_of(TopicName::TRANSACTION_STATE, COORDINATORS);
     let all = partitions().chain(journal).chain(offsets);
-    all.chain(transactions.filter(|_| has_transactions)).collect()
+    all.chain(transactions.chain(events(COPIES)).filter(|_| has_transactions)).collect()
 }
 
 pub(super) async fn make_topics(admin: &Admin, retention: Option<Duration>) -> Result<(), Error> {

@@ -3,8 +3,8 @@
 use broker::metadata::Image;
 use protocol::ids::NodeId;
 
-/// Returns the partitions that have no leader `now`, although a live replica was in sync `before` all nodes lost their power. Such a
-/// replica has every record.
+/// Returns the partitions that have no leader `now`, although the broker is alive that led them `before` all nodes lost their power.
+/// Its followers may have left the ISR by a proposal that was in flight.
 pub(super) fn unled(before: &Image, now: &Image) -> Vec<String> {
     let mut found = Vec::new();
     for topic in now.topics().iter() {
@@ -14,7 +14,7 @@ pub(super) fn unled(before: &Image, now: &Image) -> Vec<String> {
             let lives =
                 |id: &&NodeId| partition.replicas.contains(id) && now.brokers().is_active(**id);
             if partition.leader.is_none()
-                && let Some(id) = then.isr.iter().find(lives)
+                && let Some(id) = then.leader.iter().find(lives)
             {
                 found.push(format!(
                     "{}-{index} has no leader, but broker {id} is alive and has every record: {partition:?}",

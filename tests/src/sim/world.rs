@@ -49,7 +49,7 @@ impl World {
             shape: Arc::new(shape),
             history: History::begin(),
             metadata: Metadata::default(),
-            durability: Durability::default(),
+            durability: Durability::new(),
         }
     }
 

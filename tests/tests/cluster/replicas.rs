@@ -3,16 +3,17 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use client::admin::NewTopic;
 use client::cluster::Wanted;
 use client::producer::Record;
 use protocol::ids::{NodeId, TopicName, TopicPartition};
-use sapwood_tests::process::{Cluster, Properties, wait};
+use sapwood_tests::process::{Cluster, Properties, Sapwood, signal, wait};
 use sapwood_tests::visitor::{Visitor, partitions_of};
 
+use super::identity::copy;
 use super::{said, succeeds_in_time};
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -106,34 +107,104 @@ fn holds_partitions(dir: &Path) -> bool {
     entries.into_iter().any(|entry| entry.file_name().to_string_lossy().starts_with(LOGS))
 }
 
+/// Restarts a broker with a second log dir, and returns both.
+fn add_log_dir(broker: &mut Sapwood) -> [PathBuf; 2] {
+    let first = broker.properties().log_dir();
+    let second = broker.properties().dir().join("second");
+    broker.stop().expect("the broker stops");
+    let dirs = format!("{},{}", first.display(), second.display());
+    let add = |properties: &mut Properties| {
+        properties.set("log.dirs", &dirs);
+    };
+    broker.restart_with(add).expect("the broker restarts with another log dir");
+    [first, second]
+}
+
 /// Previously, 351 of 400 records were lost: a broker with a replaced disk became leader, and the good replica was truncated to nothing.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_empty_replica_on_a_replaced_disk_does_not_become_leader() {
     const PARTITIONS: i32 = 8;
     let mut cluster = Cluster::with_controllers(3).expect("three brokers");
     let visitor = Visitor::to(cluster.brokers[0].address());
-    let first = cluster.brokers[1].properties().log_dir();
-    let second = cluster.brokers[1].properties().dir().join("second");
-    cluster.brokers[1].stop().expect("the broker stops");
-    let dirs = format!("{},{}", first.display(), second.display());
-    let add = |properties: &mut Properties| {
-        properties.set("log.dirs", &dirs);
-    };
-    cluster.brokers[1].restart_with(add).expect("the broker restarts with another log dir");
+    let [first, second] = add_log_dir(&mut cluster.brokers[1]);
     let topic = create(&visitor, PARTITIONS as usize, &[2, 3], 2).await;
     write(&visitor, &topic, PARTITIONS, 0..400).await;
-    cluster.brokers[2].kill();
-    until(&visitor, &topic, |leader, isr| leader == Some(NodeId(2)) && isr == nodes(&[2])).await;
+    leave_broker_2_alone(&mut cluster, &visitor, &topic).await;
     cluster.brokers[1].kill();
     // As docs/operating.md describes for a disk that is permanently lost.
     assert!(holds_partitions(&first) && holds_partitions(&second));
     fs::remove_dir_all(&second).expect("remove the disk's data");
     fs::remove_file(first.join("sapwood-log-dirs")).expect("remove the list of log dirs");
-    cluster.brokers[1].restart().expect("the broker restarts without it");
-    cluster.brokers[2].restart().expect("the broker restarts");
-    let all = nodes(&[2, 3]);
-    until(&visitor, &topic, |_, isr| all.iter().all(|id| isr.contains(id))).await;
+    restart_both(&mut cluster, &visitor, &topic).await;
     assert_eq!(count(&visitor, &topic, PARTITIONS).await, 400);
+}
+
+/// Kills broker 3, which stays eligible, and returns when broker 2 is the only in-sync replica.
+async fn leave_broker_2_alone(cluster: &mut Cluster, visitor: &Visitor, topic: &TopicName) {
+    cluster.brokers[2].kill();
+    until(visitor, topic, |leader, isr| leader == Some(NodeId(2)) && isr == nodes(&[2])).await;
+}
+
+/// Starts broker 2 before broker 3, and returns when both are in sync.
+async fn restart_both(cluster: &mut Cluster, visitor: &Visitor, topic: &TopicName) {
+    cluster.brokers[1].restart().expect("the broker restarts");
+    cluster.brokers[2].restart().expect("the broker restarts");
+    until(visitor, topic, |leader, isr| leader.is_some() && isr.len() == 2).await;
+}
+
+/// A missing folder was only noticed if a periodic checkpoint had listed it, up to a minute after its creation.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_replica_whose_new_folder_was_deleted_does_not_become_leader() {
+    let mut cluster = Cluster::with_controllers(3).expect("three brokers");
+    let visitor = Visitor::to(cluster.brokers[0].address());
+    let topic = create(&visitor, 1, &[2, 3], 2).await;
+    write(&visitor, &topic, 1, 0..100).await;
+    leave_broker_2_alone(&mut cluster, &visitor, &topic).await;
+    cluster.brokers[1].kill();
+    let folder = cluster.brokers[1].properties().log_dir().join("logs-0");
+    fs::remove_dir_all(folder).expect("remove the partition's folder");
+    restart_both(&mut cluster, &visitor, &topic).await;
+    assert_eq!(count(&visitor, &topic, 1).await, 100);
+}
+
+/// A copy of one disk was only recognized if the broker had been restarted since it was made.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_replica_on_a_snapshot_of_a_running_broker_does_not_become_leader() {
+    const PARTITIONS: i32 = 4;
+    let mut cluster = Cluster::with_controllers(3).expect("three brokers");
+    let visitor = Visitor::to(cluster.brokers[0].address());
+    let [_, second] = add_log_dir(&mut cluster.brokers[1]);
+    let topic = create(&visitor, PARTITIONS as usize, &[2, 3], 2).await;
+    write(&visitor, &topic, PARTITIONS, 0..100).await;
+    let snapshot = second.with_extension("snapshot");
+    signal::freeze(cluster.brokers[1].pid());
+    copy(&second, &snapshot);
+    signal::thaw(cluster.brokers[1].pid());
+    assert!(holds_partitions(&snapshot));
+    write(&visitor, &topic, PARTITIONS, 100..200).await;
+    leave_broker_2_alone(&mut cluster, &visitor, &topic).await;
+    cluster.brokers[1].stop().expect("the broker stops");
+    fs::remove_dir_all(&second).expect("remove the disk's data");
+    copy(&snapshot, &second);
+    restart_both(&mut cluster, &visitor, &topic).await;
+    assert_eq!(count(&visitor, &topic, PARTITIONS).await, 200);
+}
+
+/// The first step that docs/clusters.md gives for a partition without a leader.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_eligible_replica_leads_as_soon_as_its_broker_is_started() {
+    let mut cluster = Cluster::with_controllers(3).expect("three brokers");
+    let visitor = Visitor::to(cluster.brokers[0].address());
+    let topic = create(&visitor, 1, &[2, 3], 2).await;
+    write(&visitor, &topic, 1, 0..100).await;
+    leave_broker_2_alone(&mut cluster, &visitor, &topic).await;
+    cluster.brokers[1].kill();
+    until(&visitor, &topic, |leader, _| leader.is_none()).await;
+    cluster.brokers[2].restart().expect("the broker restarts");
+    until(&visitor, &topic, |leader, _| leader == Some(NodeId(3))).await;
+    cluster.brokers[1].restart().expect("the broker restarts");
+    until(&visitor, &topic, |_, isr| isr.len() == 2).await;
+    assert_eq!(count(&visitor, &topic, 1).await, 100);
 }
 
 /// Broker 2 has records that broker 3 lacks, but comes back with an empty disk. Previously, an unclean election still chose it, and the

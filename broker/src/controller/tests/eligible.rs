@@ -94,6 +94,6 @@ fn lowering_min_insync_replicas_completes_a_reassignment() {
     assert_eq!(stage.ask(request), [Ok(())]);
     assert_eq!(state(&stage).1, nodes(&[1, 2]), "without broker 2, the ISR would have one replica");
     set(&mut stage, "min.insync.replicas", "1");
-    returns(&mut stage, 1);
+    super::partitions::hear_from(&mut stage, 1);
     assert_eq!(*stage.partition("logs", 0).replicas, nodes(&[1, 3])[..]);
 }

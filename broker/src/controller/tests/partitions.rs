@@ -180,7 +180,7 @@ fn heartbeat(stage: &Stage, id: i32) -> Heartbeat {
 }
 
 /// Sends a heartbeat of a broker that is well.
-fn hear_from(stage: &mut Stage, id: i32) {
+pub(super) fn hear_from(stage: &mut Stage, id: i32) {
     let request = heartbeat(stage, id);
     assert!(!stage.ask(request).expect("a current epoch").fenced);
 }

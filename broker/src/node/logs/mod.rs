@@ -1,6 +1,7 @@
 //! The log dirs of this broker, and the logs in them.
 
 mod checkpoints;
+mod losses;
 
 use std::collections::{BTreeMap, HashMap};
 use std::io;
@@ -9,7 +10,9 @@ use std::path::{Path, PathBuf};
 use parking_lot::Mutex;
 use protocol::ids::{NodeId, Offset, TimestampMs, TopicId, TopicPartition};
 use storage::checkpoint::{Checkpoint, Offsets};
-use storage::dir::{self, ClusterId, DirectoryId, Folder, LogDir, Memory, Owner, Process, Retire};
+use storage::dir::{
+    self, ClusterId, DirectoryId, Folder, Generations, LogDir, Memory, Owner, Retire,
+};
 use storage::disk::{AnyDisk, Disk};
 use storage::files::OpenFiles;
 use storage::log::{Log, LogConfig, Lost, OpenError, Opening};
@@ -26,6 +29,8 @@ pub(crate) struct Logs {
     files: OpenFiles<AnyDisk>,
     /// The result of comparing each dir with the last process.
     memories: Vec<Memory>,
+    /// The generations that the dirs have made durable.
+    generations: Mutex<Generations>,
     /// The logs that were found but could not be opened. Their files and checkpoints are left alone until
     /// they can be: a new log in their place would start at 0, and its readers would lose their positions.
     unopened: Mutex<BTreeMap<TopicPartition, Unopened>>,
@@ -89,51 +94,13 @@ impl Logs {
         dir::check_siblings(&all, has_metadata)?;
         let files = OpenFiles::new(disk.clone(), budget());
         let memories = vec![Memory::Current; dirs.len()];
-        Ok(Self { dirs, files, memories, unopened: Mutex::default() })
-    }
-
-    /// Compares the dirs with what this broker left behind, and records in each of them which dirs belong together, so that a later start
-    /// notices a missing one. `has_replicas` is true if the metadata names any replica on this broker. If not, nothing can be missing.
-    pub(crate) fn note_siblings(
-        &mut self,
-        metadata_log_dir: &Path,
-        process: Process,
-        has_replicas: bool,
-    ) -> Result<(), LogsError> {
-        if has_replicas {
-            let memory = |dir: &LogDir<AnyDisk>| dir.memory(process.registered);
-            self.memories = self.dirs().map(memory).collect::<Result<_, _>>()?;
-        }
-        self.note_process(process, |memory| memory)?;
-        let all: Vec<&LogDir<AnyDisk>> = self.dirs().collect();
-        Ok(dir::note_siblings(&all, metadata_log_dir)?)
-    }
-
-    /// Marks the dirs as current from the next start on, because the controller knows which replicas are incomplete.
-    pub(crate) fn settle_memories(&self, process: Process) -> io::Result<()> {
-        match self.memories.iter().all(|memory| *memory == Memory::Current) {
-            true => Ok(()),
-            false => self.note_process(process, |_| Memory::Current),
-        }
-    }
-
-    fn note_process(&self, process: Process, memory: impl Fn(Memory) -> Memory) -> io::Result<()> {
-        let mut each = self.dirs().zip(&self.memories);
-        each.try_for_each(|(dir, known)| dir.note_process(process, memory(*known)))
-    }
-
-    /// Returns whether a dir was restored from an older copy, so that its logs may lack acknowledged records.
-    pub(crate) fn is_outdated(&self, log_dir: usize) -> bool {
-        self.memories[log_dir] == Memory::Outdated
-    }
-
-    /// Returns whether this broker had a log of a partition for which it has no folder now. If the
-    /// dirs are as it left them, it never created one, unless a checkpoint names it.
-    pub(crate) fn had(&self, partition: &TopicPartition) -> bool {
-        let is_complete =
-            self.memories.contains(&Memory::Current) && !self.memories.contains(&Memory::Outdated);
-        let names = |dir: &Dir| dir.points.lock().recovery.contains_key(partition);
-        !is_complete || self.dirs.iter().any(names)
+        Ok(Self {
+            dirs,
+            files,
+            memories,
+            generations: Mutex::default(),
+            unopened: Mutex::default(),
+        })
     }
 
     /// Returns the cluster that the dirs belong to, if there is one yet.
@@ -369,6 +336,9 @@ impl Dir {
     /// Removes an earlier log with the same name from the checkpoints, before a new one is created:
     /// its offsets do not apply to the new log.
     fn forget(&self, id: &TopicPartition) -> io::Result<()> {
+        if !self.points.lock().names(id) {
+            return Ok(());
+        }
         let mut without = self.points.lock().clone();
         let had = without.forget(id);
         for checkpoint in had {
@@ -392,7 +362,7 @@ pub enum LogsError {
     /// The log dirs do not belong together, or one of them is missing.
     #[error(transparent)]
     Siblings(#[from] dir::SiblingsError),
-    /// The file that describes the last process cannot be read or written.
-    #[error("cannot read or write the file {name} in a log dir: {0}", name = dir::LAST_PROCESS_FILE_NAME)]
+    /// The files that describe the last process cannot be read or written.
+    #[error("cannot check whether the log dirs are as the last process left them: {0}")]
     LastProcess(#[from] io::Error),
 }

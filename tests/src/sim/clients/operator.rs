@@ -1,11 +1,10 @@
 //! An operator in a hurry: reassigns many partitions at once, changes its mind before that is done, deletes records, and elects leaders,
 //! while nodes come and go. None of this may lose a record that the operator did not delete.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use client::admin::{Admin, ConfigChange, Election, ReplicationFactor, Resource, Target};
-use client::cluster::Wanted;
 use protocol::ids::{NodeId, Offset, TopicPartition};
 use rand::rngs::SmallRng;
 use rand::seq::{IndexedRandom, SliceRandom};
@@ -28,6 +27,8 @@ const UNLED_ROUNDS: usize = 40;
 pub(in crate::sim) enum Deed {
     /// Reassigns partitions.
     Reassign,
+    /// Removes the replicas of one broker, and adds them again as soon as they are gone.
+    Bounce,
     /// Cancels reassignments.
     Cancel,
     /// Elects the preferred leaders.
@@ -43,6 +44,7 @@ pub(in crate::sim) enum Deed {
 /// All actions.
 pub(in crate::sim) const DEEDS: &[Deed] = &[
     Deed::Reassign,
+    Deed::Bounce,
     Deed::Cancel,
     Deed::ElectPreferred,
     Deed::Unregister,
@@ -113,6 +115,7 @@ impl Operator {
                     self.reassign().await;
                 }
             }
+            Deed::Bounce => self.bounce().await,
             Deed::Cancel => {
                 let targets = self.some_partitions().into_iter().map(|of| (of, None));
                 self.change(targets.collect()).await;
@@ -148,6 +151,23 @@ impl Operator {
         self.change(targets).await;
     }
 
+    async fn bounce(&mut self) {
+        let partitions = self.some_partitions();
+        self.brokers.shuffle(&mut self.chance);
+        let to =
+            |ids: &[NodeId]| partitions.iter().map(|of| (of.clone(), Some(ids.to_vec()))).collect();
+        self.change(to(&self.brokers[1..])).await;
+        let limit = Instant::now() + Duration::from_secs(2);
+        let is_moving = |of: &TopicPartition| {
+            let image = self.world.metadata.image();
+            image.partition(&of.topic, of.partition).is_some_and(|one| !one.reassignment.is_none())
+        };
+        while Instant::now() < limit && partitions.iter().any(is_moving) {
+            sleep(Duration::from_millis(10)).await;
+        }
+        self.change(to(&self.brokers)).await;
+    }
+
     /// Returns some partitions, often all of them, so that changes overlap.
     fn some_partitions(&mut self) -> Vec<TopicPartition> {
         let mut some = self.partitions.clone();
@@ -167,7 +187,11 @@ impl Operator {
             None => format!("{of} back to where it was"),
         });
         self.note(&format!("reassigns {}", told.collect::<Vec<_>>().join(", ")));
+        let is_single =
+            |(_, target): &(_, Target)| target.as_ref().is_some_and(|ids| ids.len() == 1);
+        self.world.durability.set_narrowing(targets.iter().any(is_single));
         let _ = self.admin.reassign_each(&targets, ReplicationFactor::MayChange).await;
+        self.world.durability.set_narrowing(false);
     }
 
     /// Deletes the records before an acknowledged one, in some partitions of the journal.
@@ -207,9 +231,8 @@ impl Operator {
     async fn settle(&self) {
         let targets: Vec<_> =
             self.partitions.iter().map(|of| (of.clone(), Some(self.brokers.clone()))).collect();
-        let all: BTreeSet<NodeId> = self.brokers.iter().copied().collect();
         for round in 0_usize.. {
-            if round % 10 == 0 {
+            if round % 3 == 0 {
                 let _ = self.admin.reassign_each(&targets, ReplicationFactor::MayChange).await;
             }
             if round % UNLED_ROUNDS == UNLED_ROUNDS - 1 {
@@ -219,10 +242,12 @@ impl Operator {
                 let _ = self.admin.elect_leaders(Election::Unclean, Some(&journal)).await;
             }
             sleep(Duration::from_secs(1)).await;
-            let Ok(view) = self.admin.cluster().refresh(Wanted::All).await else { continue };
+            let image = self.world.metadata.image();
             let has_all = |of: &TopicPartition| {
-                view.partition(of)
-                    .is_some_and(|one| one.in_sync.iter().copied().collect::<BTreeSet<_>>() == all)
+                // A coordinator's topic only exists if a client has needed it.
+                image.partition(&of.topic, of.partition).is_none_or(|one| {
+                    one.reassignment.is_none() && one.isr.len() == self.brokers.len()
+                })
             };
             if self.partitions.iter().all(has_all) {
                 return;

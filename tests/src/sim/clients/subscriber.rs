@@ -9,7 +9,7 @@ use client::cluster::{Cluster, CoordinatorType, Lane};
 use client::connection::Connection;
 use client::consumer::{Consumer, ConsumerOptions};
 use client::offsets::OffsetAt;
-use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName, TopicPartition};
 use protocol::messages::consumer_group_heartbeat_request::TopicPartitions;
 use protocol::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -42,6 +42,8 @@ struct Subscriber {
     /// The member epoch, or 0 if this is not a member.
     epoch: i32,
     reads: Vec<TopicPartition>,
+    /// The offset after the last record of each partition, and its leader epoch, by which the next reader notices a truncation (KIP-320).
+    positions: BTreeMap<TopicPartition, (Offset, LeaderEpoch)>,
 }
 
 /// Takes part until `done` is true. Sometimes the member dies or leaves, and comes back as a new one.
@@ -79,6 +81,7 @@ impl Subscriber {
             member: StrBytes::from_string(format!("subscriber-{id}-{life}")),
             epoch: 0,
             reads: Vec::new(),
+            positions: BTreeMap::new(),
         }
     }
 
@@ -100,6 +103,10 @@ impl Subscriber {
         match self.consumer.poll(Duration::from_millis(200)).await {
             Ok(records) => {
                 for record in records {
+                    self.positions.insert(
+                        record.partition.clone(),
+                        (record.offset.next(), record.leader_epoch),
+                    );
                     self.world.note(Event::Read {
                         reader: self.id,
                         mark: record.value.as_deref().and_then(Mark::of),
@@ -146,22 +153,23 @@ impl Subscriber {
 
     fn read_these(&mut self, partitions: Vec<TopicPartition>) {
         self.consumer.assign(partitions.iter().cloned());
+        self.positions.retain(|of, _| partitions.contains(of));
         self.reads.clone_from(&partitions);
         let generation = self.epoch;
         self.world.note(Event::Owns { member: self.id, generation, partitions });
     }
 
     async fn commit(&mut self) {
-        let positions = self.reads.iter();
-        let positions = positions.filter_map(|of| Some((of.clone(), self.consumer.position(of)?)));
+        let positions = self.positions.iter().map(|(of, (offset, _))| (of.clone(), *offset));
         let offsets: BTreeMap<TopicPartition, Offset> = positions.collect();
         if offsets.is_empty() {
             return;
         }
-        let partitions = offsets.iter().map(|(of, offset)| {
+        let partitions = self.positions.iter().map(|(of, (offset, epoch))| {
             OffsetCommitRequestPartition::default()
                 .with_partition_index(of.partition.get())
                 .with_committed_offset(offset.get())
+                .with_committed_leader_epoch(epoch.get())
         });
         let topic = OffsetCommitRequestTopic::default()
             .with_name(StrBytes::from_static_str(EVENTS).into())

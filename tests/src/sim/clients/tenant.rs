@@ -20,8 +20,6 @@ const ID: u32 = 90;
 const RECORDS: u32 = 5;
 /// The time limit for each topic. No fault lasts longer.
 const PATIENCE: Duration = Duration::from_secs(300);
-/// The longest time that a request can take to arrive, with silent or slow links and brokers that forward it.
-const ARRIVAL: Duration = Duration::from_secs(60);
 
 /// Goes on until then. Each topic must have only its own records, and none of an earlier topic with the same name.
 pub(in crate::sim) async fn live_with_topics(world: World, until: Instant) {
@@ -32,7 +30,8 @@ pub(in crate::sim) async fn live_with_topics(world: World, until: Instant) {
         // New connections, so that the client does not know the previous topic.
         let admin = Admin::new(world.cluster_for(ID * 1_000 + round, PATIENCE / 2));
         match timeout(PATIENCE, live_once(&world, &admin, round)).await {
-            Ok(Ok(())) => {}
+            Ok(Ok(true)) => {}
+            Ok(Ok(false)) => return,
             Ok(Err(error)) => world.broken(format!("topic {round} failed: {error}")),
             Err(_) => world.broken(format!("the tenant hangs with topic {round}")),
         }
@@ -40,8 +39,10 @@ pub(in crate::sim) async fn live_with_topics(world: World, until: Instant) {
     }
 }
 
-async fn live_once(world: &World, admin: &Admin, round: u32) -> Result<(), Error> {
-    persist(&[ErrorCode::TopicAlreadyExists], || create(admin.clone())).await?;
+/// Returns whether the name can be used again. An attempt without a response may still be on its way, and could hit the next topic.
+async fn live_once(world: &World, admin: &Admin, round: u32) -> Result<bool, Error> {
+    let created_at_once =
+        persist(&[ErrorCode::TopicAlreadyExists], || create(admin.clone())).await?;
     world.note(Event::Struck(format!("topic {round} is created")));
     let topic = TopicName::new(NAME).expect("a valid topic name");
     let producer = Producer::new(admin.cluster().clone(), ProducerOptions::default())?;
@@ -51,9 +52,10 @@ async fn live_once(world: &World, admin: &Admin, round: u32) -> Result<(), Error
     }
     producer.close().await;
     check_content(world, admin, &topic, round).await;
-    persist(&[ErrorCode::UnknownTopicOrPartition], || delete(admin.clone())).await?;
+    let deleted_at_once =
+        persist(&[ErrorCode::UnknownTopicOrPartition], || delete(admin.clone())).await?;
     world.note(Event::Struck(format!("topic {round} is deleted")));
-    Ok(())
+    Ok(created_at_once && deleted_at_once)
 }
 
 async fn create(admin: Admin) -> Result<(), Error> {
@@ -67,9 +69,8 @@ async fn delete(admin: Admin) -> Result<(), Error> {
 }
 
 /// Repeats a step until it succeeds. The codes in `done` mean that an earlier attempt succeeded and only its response was lost.
-///
-/// An attempt without a response may still be on its way, and could take effect after the next step. It is given time to arrive.
-async fn persist<F>(done: &[ErrorCode], step: impl Fn() -> F) -> Result<(), Error>
+/// Returns whether one attempt was enough.
+async fn persist<F>(done: &[ErrorCode], step: impl Fn() -> F) -> Result<bool, Error>
 where
     F: Future<Output = Result<(), Error>>,
 {
@@ -85,10 +86,7 @@ where
         }
         is_first = false;
     }
-    if !is_first {
-        sleep(ARRIVAL).await;
-    }
-    Ok(())
+    Ok(is_first)
 }
 
 /// Returns whether the error is temporary. Kafka, too, reports too few brokers while all are fenced, as after a blackout.

@@ -1,0 +1,123 @@
+//! Losses: the evidence by which a broker notices that a log dir or a folder is not as it left it.
+//!
+//! | accident | evidence |
+//! |---|---|
+//! | a dir was replaced by an empty one | the list of its siblings is missing |
+//! | a dir was restored from a copy that is older than the last start | it does not name the last [`Process`] |
+//! | a dir was restored from a later copy | its siblings remember a higher [generation](Generations) |
+//! | the folder of a partition was deleted | the checkpoint of recovery points still lists the partition |
+
+use std::io;
+use std::path::Path;
+
+use protocol::ids::TopicPartition;
+use storage::checkpoint::Checkpoint;
+use storage::dir::{self, Generations, LogDir, Memory, Process};
+use storage::disk::AnyDisk;
+use tracing::debug;
+
+use super::{Dir, Logs, LogsError};
+
+impl Logs {
+    /// Compares the dirs with what this broker left behind, and records in each of them which dirs belong together, so that a later start
+    /// notices a missing one. `has_replicas` is true if the metadata names any replica on this broker. If not, nothing can be missing.
+    pub(crate) fn note_siblings(
+        &mut self,
+        metadata_log_dir: &Path,
+        process: Process,
+        has_replicas: bool,
+    ) -> Result<(), LogsError> {
+        let stored = self.dirs().map(LogDir::generations).collect::<io::Result<Vec<_>>>()?;
+        let mut known = Generations::default();
+        stored.iter().for_each(|stored| known.merge(stored));
+        if has_replicas {
+            let memory =
+                |(dir, own): (&LogDir<AnyDisk>, &Generations)| match own.of(dir) < known.of(dir) {
+                    true => Ok(Memory::Outdated),
+                    false => dir.memory(process.registered),
+                };
+            self.memories = self.dirs().zip(&stored).map(memory).collect::<Result<_, _>>()?;
+        }
+        self.note_process(process, |memory| memory)?;
+        // The loss is on record now, and must not be found again once the replicas have caught up.
+        for (dir, own) in self.dirs().zip(&stored) {
+            if own.of(dir) < known.of(dir) {
+                known = dir.next_generation(known)?;
+            }
+        }
+        *self.generations.lock() = known;
+        let all: Vec<&LogDir<AnyDisk>> = self.dirs().collect();
+        Ok(dir::note_siblings(&all, metadata_log_dir)?)
+    }
+
+    /// Marks the dirs as current from the next start on, because the controller knows which replicas are incomplete.
+    pub(crate) fn settle_memories(&self, process: Process) -> io::Result<()> {
+        match self.memories.iter().all(|memory| *memory == Memory::Current) {
+            true => Ok(()),
+            false => self.note_process(process, |_| Memory::Current),
+        }
+    }
+
+    fn note_process(&self, process: Process, memory: impl Fn(Memory) -> Memory) -> io::Result<()> {
+        let mut each = self.dirs().zip(&self.memories);
+        each.try_for_each(|(dir, known)| dir.note_process(process, memory(*known)))
+    }
+
+    /// Begins the next generation of a dir, if it has siblings that can remember it. Blocks.
+    pub(crate) fn next_generation(&self, log_dir: usize) {
+        let dir = self.dir(log_dir);
+        if self.dirs.len() == 1 || dir.health().failure().is_some() {
+            return;
+        }
+        let _turn = self.turn(log_dir);
+        let known = self.generations.lock().clone();
+        match dir.next_generation(known) {
+            Ok(written) => self.generations.lock().merge(&written),
+            // Full and failing disks are reported where records are written.
+            Err(error) => debug!(%error, "cannot write the generation of a log dir"),
+        }
+    }
+
+    /// Makes every earlier copy of a dir recognizable. In the second round, each dir stores the others' results of the first.
+    pub(crate) fn end_generations(&self) {
+        let all = 0..self.dirs.len();
+        all.clone().chain(all).for_each(|log_dir| self.next_generation(log_dir));
+    }
+
+    /// Returns whether a dir was restored from an older copy, so that its logs may lack acknowledged records.
+    pub(crate) fn is_outdated(&self, log_dir: usize) -> bool {
+        self.memories[log_dir] == Memory::Outdated
+    }
+
+    /// Returns whether no dir was lost or restored, so that the checkpoints list every log that this broker has used.
+    pub(crate) fn are_intact(&self) -> bool {
+        self.memories.contains(&Memory::Current) && !self.memories.contains(&Memory::Outdated)
+    }
+
+    /// Returns whether the checkpoints of a dir list a partition.
+    pub(crate) fn lists(&self, log_dir: usize, partition: &TopicPartition) -> bool {
+        self.dirs[log_dir].points.lock().recovery.contains_key(partition)
+    }
+
+    /// Returns whether the checkpoints of a dir list any partition.
+    pub(crate) fn lists_any(&self, log_dir: usize) -> bool {
+        !self.dirs[log_dir].points.lock().recovery.is_empty()
+    }
+
+    /// Adds hosted logs to the checkpoint of recovery points. Blocks.
+    pub(crate) fn list<'a>(
+        &self,
+        log_dir: usize,
+        partitions: impl IntoIterator<Item = &'a TopicPartition>,
+    ) -> io::Result<()> {
+        let _turn = self.turn(log_dir);
+        let Dir { dir, points, .. } = &self.dirs[log_dir];
+        let mut recovery = points.lock().recovery.clone();
+        for partition in partitions {
+            recovery.entry(partition.clone()).or_default();
+        }
+        dir.write(Checkpoint::RecoveryPoint, &recovery)?;
+        points.lock().recovery = recovery;
+        Ok(())
+    }
+}

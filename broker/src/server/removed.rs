@@ -1,0 +1,64 @@
+//! Removed partitions: deletes their folders, or sets them aside.
+
+use protocol::ids::{TopicId, TopicPartition};
+use storage::dir::{Folder, Retire};
+use tracing::warn;
+
+use super::reconciler::Reconciler;
+
+impl Reconciler {
+    /// Removes a partition that is out of service, with its folder.
+    pub(super) fn remove(
+        &mut self,
+        id: &TopicPartition,
+        topic_id: TopicId,
+        how: Retire,
+    ) -> Result<(), String> {
+        let hosted = self.hosted_of(id, topic_id).map(|hosted| hosted.log_dir);
+        let log_dir = hosted.or_else(|| self.broker.logs.dir_of_unopened(id));
+        if let Some(number) = log_dir {
+            let folder = self.take_name(id, number, how)?;
+            if let Some(hosted) = self.hosted_of(id, topic_id) {
+                self.broker.following.forget(&hosted);
+            }
+            // Not earlier: a folder that could not be renamed is retried.
+            self.broker.registry.remove(id, topic_id);
+            self.broker.logs.forget_unopened(id);
+            self.unlisted.entry(number).or_default().remove(id);
+            // While the checkpoints list the partition, a new one with its name would count as lost after a crash.
+            self.broker.logs.want_checkpoints(number);
+            match folder {
+                Some(folder) if how == Retire::Delete => {
+                    let dir = self.broker.logs.dir(number);
+                    dir.remove(&folder).map_err(|error| error.to_string())?;
+                }
+                Some(folder) => {
+                    warn!(partition = %id, folder = folder.name(), "set aside a partition on disk that belongs to no topic");
+                }
+                None => {}
+            }
+        }
+        if let Some(topic) = self.local.topics.get_mut(&id.topic) {
+            topic.partitions.remove(&id.partition);
+            if topic.partitions.is_empty() {
+                self.local.topics.remove(&id.topic);
+                self.broker.metrics.forget_topic(&id.topic);
+            }
+        }
+        Ok(())
+    }
+
+    /// Renames the folder of a partition. Returns `None` if that has already been done.
+    fn take_name(
+        &self,
+        id: &TopicPartition,
+        log_dir: usize,
+        how: Retire,
+    ) -> Result<Option<Folder>, String> {
+        match self.broker.logs.dir(log_dir).retire(id, how, self.broker.chance.uuid()) {
+            Ok(folder) => Ok(Some(folder)),
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(error.to_string()),
+        }
+    }
+}

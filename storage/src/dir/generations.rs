@@ -1,0 +1,66 @@
+//! Generations: counters by which the log dirs of a broker recognize an older copy of one of them.
+//!
+//! ```text
+//! 4_4QedThQ2iamiPueYyk8Q 1742
+//! Pj8QmLwUQ3-0Ch9TqZ9X0g 1741
+//! ```
+//!
+//! A snapshot that was taken while the broker ran names the right [process](super::Process), but lacks the records that came later. So
+//! each dir regularly increments a counter of its own, and stores it with the counters that the other dirs have made durable. A dir whose
+//! counter is lower than another dir remembers has gone back in time. A dir that is full or hangs only stops counting.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use super::{DirectoryId, LogDir};
+use crate::checkpoint::{read_if_there, replace};
+use crate::disk::Disk;
+
+/// The name of the file in each log dir.
+const FILE_NAME: &str = "sapwood-generations";
+
+/// The highest generation that each log dir is known to have reached.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Generations(BTreeMap<DirectoryId, u64>);
+
+impl Generations {
+    /// Adds the knowledge of `other`.
+    pub fn merge(&mut self, other: &Self) {
+        for (id, generation) in &other.0 {
+            let known = self.0.entry(*id).or_default();
+            *known = (*known).max(*generation);
+        }
+    }
+
+    /// Returns the generation of a dir, which is 0 if it has none yet.
+    pub fn of<D: Disk>(&self, dir: &LogDir<D>) -> u64 {
+        dir.identity.directory_id.and_then(|id| self.0.get(&id)).copied().unwrap_or(0)
+    }
+}
+
+impl<D: Disk> LogDir<D> {
+    /// Reads the generations that this dir remembers. Invalid lines are ignored.
+    ///
+    /// # Errors
+    /// An I/O error.
+    pub fn generations(&self) -> io::Result<Generations> {
+        let text = read_if_there(&self.disk, &self.path.join(FILE_NAME))?.unwrap_or_default();
+        let parse = |line: &str| {
+            let (id, generation) = line.split_once(' ')?;
+            Some((id.parse().ok()?, generation.parse().ok()?))
+        };
+        Ok(Generations(String::from_utf8_lossy(&text).lines().filter_map(parse).collect()))
+    }
+
+    /// Increments this dir's generation in `known`, and returns the result once it is durable.
+    ///
+    /// # Errors
+    /// An I/O error.
+    pub fn next_generation(&self, mut known: Generations) -> io::Result<Generations> {
+        let next = known.of(self).saturating_add(1);
+        known.0.extend(self.identity.directory_id.map(|id| (id, next)));
+        let text: String = known.0.iter().map(|(id, number)| format!("{id} {number}\n")).collect();
+        replace(&self.disk, &self.path, FILE_NAME, text.as_bytes())?;
+        Ok(known)
+    }
+}

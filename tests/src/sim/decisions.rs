@@ -1,0 +1,41 @@
+//! Decisions: the rules that the controller must follow for every partition, although a breach loses no record at once.
+
+use broker::metadata::{Image, Partition};
+use protocol::ids::{NodeId, TopicName};
+
+use super::shape::Shape;
+
+/// Describes a rule that a partition breaks `now`, or has broken since the `last` check.
+pub(super) fn broken_rule(
+    (shape, image): (&Shape, &Image),
+    topic: &TopicName,
+    last: Option<&Partition>,
+    now: &Partition,
+) -> Option<&'static str> {
+    if now.leader.is_some_and(|id| image.brokers().get(id).is_none()) {
+        return Some("is led by a broker that is not registered");
+    }
+    if !now.eligible.is_empty()
+        && !topic.is_internal()
+        && now.isr.len() >= in_sync_min(shape, image, topic)
+    {
+        return Some("waits for eligible replicas although enough are in sync");
+    }
+    last.is_some_and(|last| has_finished_early(last, now))
+        .then_some("has finished a reassignment before all new replicas were in sync")
+}
+
+fn in_sync_min(shape: &Shape, image: &Image, topic: &TopicName) -> usize {
+    let own = image.configs().of_topic(topic).and_then(|values| values.get("min.insync.replicas"));
+    own.and_then(|value| value.parse().ok()).unwrap_or(shape.in_sync_min)
+}
+
+/// With three changes in between, a replica may have joined the ISR, finished the reassignment, and left again.
+fn has_finished_early(last: &Partition, now: &Partition) -> bool {
+    let is_settled = |of: &Partition, id: &NodeId| {
+        of.replicas.contains(id) && !of.reassignment.adding.contains(id)
+    };
+    let mut new = now.replicas.iter().filter(|id| is_settled(now, id) && !is_settled(last, id));
+    now.partition_epoch - last.partition_epoch < 3
+        && new.any(|id| !last.isr.contains(id) && !now.isr.contains(id))
+}

@@ -1,0 +1,58 @@
+//! Planted faults: places in the product, each with a mistake that somebody could have made there. The simulation is only worth something
+//! if it finds every one.
+//!
+//! One build contains them all, and [`SWITCH`] selects the one that is active.
+
+mod broker;
+mod cluster;
+
+/// The environment variable with the number of the active fault.
+pub const SWITCH: &str = "SAPWOOD_PLANTED";
+
+/// The simulation that finds a fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum By {
+    /// A single broker with its clients, its disk and its network.
+    Broker,
+    /// Clusters of whole nodes.
+    Cluster,
+    /// Three replicas of one partition, on disks that lose unsynced data, with a controller whose updates arrive late.
+    Replicas,
+}
+
+/// An expression or a whole statement, and a wrong one that replaces it.
+#[derive(Clone, Copy, Debug)]
+pub struct Planted {
+    /// The description of the fault.
+    pub fault: &'static str,
+    /// The simulation that finds it.
+    pub by: By,
+    /// The file, relative to the root of the workspace.
+    pub file: &'static str,
+    /// Text that occurs once in the file, with the correct expression between `«` and `»`.
+    pub place: &'static str,
+    /// The expression that replaces the correct one.
+    pub wrong: &'static str,
+}
+
+impl Planted {
+    /// Returns the text as it is in the product.
+    pub fn text(&self) -> String {
+        self.place.replace(['«', '»'], "")
+    }
+
+    /// Returns the text with the fault built in, which is active if [`SWITCH`] has this number.
+    pub fn switched(&self, number: usize) -> String {
+        let is_asked_for = format!(
+            "{{ static IS: std::sync::LazyLock<bool> = std::sync::LazyLock::new(|| \
+             std::env::var_os({SWITCH:?}).is_some_and(|one| one == \"{number}\")); *IS }}"
+        );
+        let begin = format!("if {is_asked_for} {{ {} }} else {{ ", self.wrong);
+        self.place.replace('«', &begin).replace('»', " }")
+    }
+}
+
+/// Returns all planted faults. The descriptions say which of them were real bugs once.
+pub fn planted_faults() -> impl Iterator<Item = &'static Planted> {
+    broker::FAULTS.iter().chain(cluster::FAULTS)
+}

@@ -1,0 +1,99 @@
+//! The promises of one partition: everything that a replica must have on its disk before the controller may count on it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use broker::txn::State;
+use protocol::ids::{Offset, ProducerId, TimestampMs, TopicPartition};
+
+use super::check::is_compacted;
+use super::history::Mark;
+use super::saved::{Fact, SavedLog};
+
+/// See the module.
+#[derive(Default)]
+pub(super) struct Promised {
+    /// The records that were acknowledged with `acks=all`.
+    pub(super) records: BTreeMap<Offset, Promise>,
+    /// The offset of the last commit that a group coordinator has shown to a client.
+    pub(super) commit: Option<Offset>,
+    /// The transactions that their coordinator has completed, by producer and start time. Each has a marker here.
+    pub(super) markers: BTreeMap<ProducerId, BTreeSet<TimestampMs>>,
+}
+
+/// The promise to keep a record.
+#[derive(Clone, Copy)]
+pub(super) struct Promise {
+    pub(super) mark: Mark,
+    /// The time from which retention may delete the record, if any.
+    pub(super) until: Option<Duration>,
+}
+
+impl Promised {
+    /// Describes the first promise that a replica does not keep.
+    pub(super) fn missing_in(&self, log: &SavedLog, of: &TopicPartition) -> Option<String> {
+        let record = self.missing_record(log, of);
+        record.or_else(|| self.missing_commit(log)).or_else(|| self.missing_marker(log))
+    }
+
+    fn missing_record(&self, log: &SavedLog, of: &TopicPartition) -> Option<String> {
+        let (held, is_compacted) = (log.written(), is_compacted(of));
+        let has = |offset: Offset, mark: Mark| match is_compacted {
+            true => held.range(offset..).any(|(_, later)| later.key() == mark.key()),
+            false => held.get(&offset) == Some(&mark),
+        };
+        let (offset, promise) = self.records.iter().find(|(at, one)| !has(**at, one.mark))?;
+        Some(format!("{} at offset {offset}", promise.mark))
+    }
+
+    /// Compaction may have replaced the commit by a later record.
+    fn missing_commit(&self, log: &SavedLog) -> Option<String> {
+        let commit = self.commit.filter(|commit| log.records().all(|(at, _)| at < commit))?;
+        Some(format!("the commit at offset {commit}"))
+    }
+
+    fn missing_marker(&self, log: &SavedLog) -> Option<String> {
+        let held = |producer: &ProducerId| {
+            log.records()
+                .filter(|(_, one)| matches!(one, Fact::Marker(by) if by == producer))
+                .count()
+        };
+        let (producer, _) = self.markers.iter().find(|(by, ended)| held(by) < ended.len())?;
+        Some(format!("the marker of a completed transaction of producer {producer}"))
+    }
+
+    /// Returns the promised records that a replica has.
+    pub(super) fn kept_by(&self, log: &SavedLog) -> BTreeMap<Offset, Promise> {
+        let held = log.written();
+        let kept = self.records.iter().filter(|(at, promise)| held.get(at) == Some(&promise.mark));
+        kept.map(|(at, promise)| (*at, *promise)).collect()
+    }
+
+    /// Ends the promises for records that retention may delete.
+    pub(super) fn expire(&mut self, now: Duration) {
+        self.records.retain(|_, promise| promise.until.is_none_or(|until| now < until));
+    }
+}
+
+/// Returns the markers that a transaction log takes for written, each with its producer and the start time of its transaction.
+pub(super) fn markers(log: &SavedLog) -> Vec<(TopicPartition, ProducerId, TimestampMs)> {
+    let (mut prepared, mut markers) = (BTreeMap::new(), Vec::new());
+    for (at, fact) in log.records() {
+        let Fact::Transaction(now) = fact else { continue };
+        let producer = now.producer.id;
+        match now.state {
+            State::Preparing(_) => drop(prepared.insert(producer, (at, now))),
+            State::Complete(_) => {
+                let Some((_, was)) = prepared.remove(&producer).filter(|(then, _)| *then < at)
+                else {
+                    continue;
+                };
+                // Compaction removes the markers of internal topics.
+                let kept = was.partitions.iter().filter(|of| !of.topic.is_internal());
+                markers.extend(kept.map(|of| (of.clone(), producer, was.started)));
+            }
+            State::Empty | State::Ongoing => {}
+        }
+    }
+    markers
+}

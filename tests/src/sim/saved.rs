@@ -1,0 +1,134 @@
+//! Saved logs: the records of a replica, as a power cut would leave them on its disk.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use broker::group::records::Decoded;
+use broker::txn::Transaction;
+use broker::{group, txn};
+use bytes::Bytes;
+use protocol::batch::{RecordBatch, batches};
+use protocol::ids::{NodeId, Offset, ProducerId, TopicName, TopicPartition};
+use storage::disk::Saved;
+
+use super::history::Mark;
+use super::world::World;
+
+/// The meaning of a record.
+pub(super) enum Fact {
+    /// A record of a writer.
+    Written(Mark),
+    /// The end of a transaction of this producer.
+    Marker(ProducerId),
+    /// An offset that a group has committed.
+    Commit {
+        group: String,
+        of: TopicPartition,
+        offset: Offset,
+    },
+    /// A state of a transaction.
+    Transaction(Box<Transaction>),
+    Other,
+}
+
+/// The records of a batch, in order.
+type Records = Vec<(Offset, Fact)>;
+
+/// The replicas of one partition, as they were last read.
+#[derive(Default)]
+pub(super) struct SavedLogs {
+    replicas: BTreeMap<NodeId, SavedLog>,
+    /// Every batch that any replica ever had, by base offset and checksum.
+    batches: BTreeMap<(Offset, u32), Arc<Records>>,
+}
+
+/// The segments of one replica, by file name.
+#[derive(Default)]
+pub(super) struct SavedLog(BTreeMap<String, Segment>);
+
+struct Segment {
+    saved: Saved,
+    batches: Vec<Arc<Records>>,
+}
+
+impl SavedLogs {
+    /// Reads what a replica has synced since the last call. Returns its log, and whether that has changed.
+    pub(super) fn read(
+        &mut self,
+        world: &World,
+        id: NodeId,
+        of: &TopicPartition,
+    ) -> (&SavedLog, bool) {
+        let log = self.replicas.entry(id).or_default();
+        let mut before = std::mem::take(&mut log.0);
+        let mut has_changed = false;
+        for (name, saved) in world.saved_files(id, of) {
+            // The result of a finished compaction counts, although its files are not renamed yet.
+            if !name.ends_with(".log") && !name.ends_with(".log.swap") {
+                continue;
+            }
+            let same = before.remove(&name).filter(|known| saved.is_unchanged_since(&known.saved));
+            has_changed |= same.is_none();
+            let segment = same.unwrap_or_else(|| {
+                // The last batch of a segment is followed by preallocated space.
+                let all = batches(saved.to_bytes().into()).map_while(Result::ok);
+                let batches = all.take_while(|batch| batch.verify_crc().is_ok()).map(|batch| {
+                    let known =
+                        self.batches.entry((batch.header().base_offset, batch.header().crc));
+                    Arc::clone(known.or_insert_with(|| Arc::new(records(&batch, of))))
+                });
+                Segment { batches: batches.collect(), saved }
+            });
+            log.0.insert(name, segment);
+        }
+        (log, has_changed || !before.is_empty())
+    }
+
+    /// Returns the records that were ever read from any replica, by offset.
+    pub(super) fn ever(&self) -> impl Iterator<Item = &(Offset, Fact)> {
+        self.batches.values().flat_map(|records| records.iter())
+    }
+}
+
+impl SavedLog {
+    pub(super) fn records(&self) -> impl Iterator<Item = &(Offset, Fact)> {
+        let batches = self.0.values().flat_map(|segment| &segment.batches);
+        batches.flat_map(|records| records.iter())
+    }
+
+    /// Returns the records that writers have sent.
+    pub(super) fn written(&self) -> BTreeMap<Offset, Mark> {
+        let written = self.records().filter_map(|(at, fact)| match fact {
+            Fact::Written(mark) => Some((*at, *mark)),
+            _ => None,
+        });
+        written.collect()
+    }
+}
+
+fn records(batch: &RecordBatch, of: &TopicPartition) -> Records {
+    let header = batch.header();
+    if header.is_control() {
+        return vec![(header.base_offset, Fact::Marker(header.producer_id))];
+    }
+    let records = batch.records().into_iter().flatten().map_while(Result::ok);
+    records
+        .map(|one| (one.offset, fact(&of.topic, one.key, one.value).unwrap_or(Fact::Other)))
+        .collect()
+}
+
+fn fact(topic: &str, key: Option<Bytes>, value: Option<Bytes>) -> Option<Fact> {
+    match topic {
+        TopicName::CONSUMER_OFFSETS => match group::Record::decode(key?, value).ok()? {
+            Decoded::Known(group::Record::Offset { group, topic, partition, value }) => {
+                let of = TopicPartition { topic, partition };
+                Some(Fact::Commit { group: group.to_string(), of, offset: value?.offset })
+            }
+            _ => None,
+        },
+        TopicName::TRANSACTION_STATE => {
+            Some(Fact::Transaction(txn::Record::decode(key?, value).ok()??.value?.into()))
+        }
+        _ => Mark::of(&value?).map(Fact::Written),
+    }
+}
