@@ -27,7 +27,7 @@ const TIMES_MAX: u64 = 40;
 /// The limit for a request's processor time in seconds. A request whose work grows with the square of its size takes many, and any other a
 /// quarter at most.
 const PROCESSOR_MAX: f64 = 1.0;
-/// A busy machine delays other clients now and then, but an expensive request does so every time.
+/// On a busy machine, a request takes twice as long now and then. An expensive request takes long every time.
 const ATTEMPTS: usize = 5;
 
 const TOPICS: usize = 100;
@@ -95,10 +95,12 @@ impl Siege {
     fn send(&mut self, name: &str, frame: &[u8]) {
         let mut cost = self.cost_of(frame);
         for _ in 1..ATTEMPTS {
-            if cost.delay < DELAY_MAX {
+            if cost.delay < DELAY_MAX && cost.processor < PROCESSOR_MAX {
                 break;
             }
-            cost.delay = cost.delay.min(self.cost_of(frame).delay);
+            let again = self.cost_of(frame);
+            cost.delay = cost.delay.min(again.delay);
+            cost.processor = cost.processor.min(again.processor);
         }
         println!("{name}: {} KB, {cost:?}", frame.len() >> 10);
         let limit = frame.len() as u64 * TIMES_MAX;
