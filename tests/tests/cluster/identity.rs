@@ -20,7 +20,7 @@ fn refuses(broker: &mut Sapwood) -> String {
     said
 }
 
-fn copy(from: &Path, to: &Path) {
+pub(super) fn copy(from: &Path, to: &Path) {
     let status = Command::new("cp").arg("--archive").args([from, to]).status().expect("cp runs");
     assert!(status.success(), "cannot copy {}", from.display());
 }

@@ -3,6 +3,7 @@
 mod copies;
 mod deletions;
 mod identity;
+mod procedures;
 mod producer_ids;
 mod reassignments;
 mod replicas;
