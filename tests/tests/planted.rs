@@ -59,7 +59,7 @@ fn copy_sources(tree: &Path) {
     }
 }
 
-/// Runs the simulation that should notice the fault, until a seed fails. Without a fault, all of these seeds pass.
+/// Runs the simulation that should notice the fault, until a seed fails. The result only counts if that seed passes without the fault.
 fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option<u64> {
     let arguments = match by {
         By::Broker => "sapwood-tests --test sim one_broker",

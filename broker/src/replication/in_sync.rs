@@ -184,7 +184,7 @@ fn fate(code: ErrorCode, is_in_doubt: bool) -> Fate {
 mod tests {
     use super::*;
 
-    /// The leader dropped such a proposal, and acknowledged records without a replica that the first attempt added to the ISR.
+    /// The leader used to drop such a proposal, and could acknowledge records without a replica that the first attempt added to the ISR.
     #[test]
     fn a_rejection_does_not_void_an_earlier_attempt_without_a_response() {
         use ErrorCode::{IneligibleReplica, OperationNotAttempted, StaleBrokerEpoch};

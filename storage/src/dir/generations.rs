@@ -24,7 +24,7 @@ const FILE_NAME: &str = "sapwood-generations";
 pub struct Generations(BTreeMap<DirectoryId, u64>);
 
 impl Generations {
-    /// Adds the knowledge of `other`.
+    /// Merges `other`, keeping the higher generation of each dir.
     pub fn merge(&mut self, other: &Self) {
         for (id, generation) in &other.0 {
             let known = self.0.entry(*id).or_default();

@@ -244,7 +244,7 @@ impl<D: Disk> Log<D> {
             self.roll(self.offsets.end)?;
         }
         if self.active.size() == 0 && !self.active.reaches(first, last) {
-            // A running flush would take a segment with a lower base for one that it has synced.
+            // A running flush would otherwise mark the new segment as synced, because its base is lower.
             *self.unsynced.truncations() += 1;
             let replaced = self.replace_newest(first);
             replaced.map_err(|error| self.space_error(error))?;

@@ -64,7 +64,7 @@ fn a_producer_snapshot_without_space_is_written_later() {
     assert!(append(&mut log, sent(0)).expect("known").duplicate);
 }
 
-/// Found by a seed: recovery took a segment for durable whose name was only in the page cache, and no later flush synced the folder.
+/// Found by a seed: recovery treated a segment as durable although its name was not synced, and no later flush synced the folder.
 #[test]
 fn a_segment_that_was_created_just_before_a_kill_survives_a_later_power_cut() {
     for seed in 0..16 {

@@ -83,7 +83,7 @@ impl Durability {
         }
     }
 
-    /// Has the replicas checked that are new in an ISR or among the eligible ones.
+    /// Triggers a check of the replicas that have joined an ISR or become eligible.
     pub(super) fn metadata_changed(&self) {
         self.changed.notify_one();
     }
@@ -213,7 +213,7 @@ impl Durability {
         self.check_replicas(world, true);
     }
 
-    /// Checks the replicas that count and are not known to be complete, or `all` that count.
+    /// Checks the in-sync and eligible replicas. Skips those that are known to be complete, unless `all` is true.
     fn check_replicas(&self, world: &World, all: bool) {
         let (image, mut state) = (world.metadata.image(), self.state.lock());
         let found = state.broken(world, &image, all);

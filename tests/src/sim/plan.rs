@@ -3,7 +3,7 @@
 //! Each seed mixes only a few kinds of faults. A bug that takes three failed syncs in a row would never show if syncs failed among a dozen
 //! other faults, and a bug that needs quiet in between would not show either. The same goes for the clients.
 //!
-//! Most runs are short, because ten different runs find more than one that is ten times as long. Some are long enough for sessions,
+//! Most runs are short, so that more combinations can be tried in the same time. Some are long enough for sessions,
 //! transactional ids and records to expire.
 
 use std::time::Duration;

@@ -75,7 +75,7 @@ impl Promised {
     }
 }
 
-/// Returns the markers that a transaction log takes for written, each with its producer and the start time of its transaction.
+/// Returns the markers of the completed transactions in a log, each with its producer and the start time of its transaction.
 pub(super) fn markers(log: &SavedLog) -> Vec<(TopicPartition, ProducerId, TimestampMs)> {
     let (mut prepared, mut markers) = (BTreeMap::new(), Vec::new());
     for (at, fact) in log.records() {

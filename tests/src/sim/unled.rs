@@ -3,7 +3,7 @@
 use broker::metadata::Image;
 use protocol::ids::NodeId;
 
-/// Returns the partitions that have no leader `now`, although the broker is alive that led them `before` all nodes lost their power.
+/// Returns the partitions that have no leader `now`, although their leader from `before` the blackout is alive.
 /// Its followers may have left the ISR by a proposal that was in flight.
 pub(super) fn unled(before: &Image, now: &Image) -> Vec<String> {
     let mut found = Vec::new();

@@ -117,7 +117,7 @@ async fn a_moved_data_directory_keeps_its_replicas() {
     assert_eq!(count(&visitor, &topic, 1).await, 100);
 }
 
-/// With `min.insync.replicas=2`, writes only go on if the previous broker was really back in sync.
+/// Restarts each broker once the previous one reports ready, and writes while it is down.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rolling_restart_can_rely_on_the_readiness_probe() {
     let probes = [(); 3].map(|()| SocketAddr::from((Ipv4Addr::LOCALHOST, free_port())));

@@ -1,5 +1,4 @@
-//! Planted faults: places in the product, each with a mistake that somebody could have made there. The simulation is only worth something
-//! if it finds every one.
+//! Planted faults: deliberate bugs that test the simulation, which must find each of them.
 //!
 //! One build contains them all, and [`SWITCH`] selects the one that is active.
 
