@@ -9,6 +9,9 @@
 //!
 //! The time of the majority advances with the monotonic clock, so a wall clock that jumps is no longer trusted from that moment on.
 //!
+//! The readings in a comparison are some seconds apart. If one clock jumps just after the same error was corrected on another node, they
+//! seem to agree, although they never did. So a new majority only counts once it has lasted for [`SETTLING`], or if it is unanimous.
+//!
 //! While its own clock is wrong, a node also dates new records and commits by the majority
 //! ([`ClockCheck::correct`]): with a date in the past, they would expire at once on a node whose clock is right.
 
@@ -23,6 +26,12 @@ use crate::raft::ClocksCompared;
 
 /// The maximum difference of a trusted clock. Synchronized clocks differ by milliseconds, and a delayed message can turn them into seconds.
 pub(crate) const SKEW_MAX: Duration = Duration::from_secs(120);
+
+/// The time after which a comparison has no more readings from before a clock was set.
+const SETTLING: Duration = Duration::from_secs(20);
+
+/// The number of clocks that are believed without [`SETTLING`] if no other clock contradicts them.
+const UNANIMOUS_MIN: usize = 3;
 
 #[derive(Debug)]
 pub(crate) struct ClockCheck {
@@ -54,7 +63,15 @@ struct Comparison {
     at: Instant,
     /// The time of the majority or, without one, of the clock that differs most from ours.
     others: TimestampMs,
-    has_majority: bool,
+    majority: Majority,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Majority {
+    None,
+    /// Most clocks have agreed on the time since then, but outdated readings may be among them.
+    Since(Instant),
+    Settled,
 }
 
 /// Two clocks at the same moment.
@@ -109,11 +126,20 @@ impl ClockCheck {
         let farthest = || all.iter().copied().max_by_key(|ahead| ahead.unsigned_abs());
         let ahead = if has_majority { median } else { farthest().unwrap_or(median) };
         let others = TimestampMs(now.wall.get().saturating_add(ahead));
-        let began_ms = others.get().saturating_sub(millis(now.instant.0));
-        let began_ms = if has_majority { began_ms } else { NO_MAJORITY };
-        self.majority_began_ms.store(began_ms, Ordering::Relaxed);
-        self.is_wrong.store(has_majority && !is_close(ahead, 0), Ordering::Relaxed);
-        *self.state.lock() = State::Compared(Comparison { at: now.instant, others, has_majority });
+        let mut state = self.state.lock();
+        let is_unanimous = agreeing == all.len() && agreeing >= UNANIMOUS_MIN;
+        let majority =
+            if has_majority { state.majority(now, others, is_unanimous) } else { Majority::None };
+        *state = State::Compared(Comparison { at: now.instant, others, majority });
+
+        // Timestamps follow the previous majority until a new one has settled.
+        let had_majority = self.majority_began_ms.load(Ordering::Relaxed) != NO_MAJORITY;
+        if !(had_majority && matches!(majority, Majority::Since(_))) {
+            let began_ms = others.get().saturating_sub(millis(now.instant.0));
+            let began_ms = if has_majority { began_ms } else { NO_MAJORITY };
+            self.majority_began_ms.store(began_ms, Ordering::Relaxed);
+            self.is_wrong.store(has_majority && !is_close(ahead, 0), Ordering::Relaxed);
+        }
     }
 
     /// Returns whether the wall clock can be trusted to tell how old something is.
@@ -122,7 +148,7 @@ impl ClockCheck {
             State::Unknown { .. } => false,
             State::Alone => true,
             State::Compared(comparison) => {
-                comparison.has_majority && is_close(comparison.skew(now).ahead_ms(), 0)
+                comparison.confirms(now) && comparison.majority == Majority::Settled
             }
         }
     }
@@ -151,11 +177,35 @@ impl ClockCheck {
 
     /// Returns the skew, if it is the reason why the clock is not trusted.
     pub(crate) fn wrong_by(&self, now: Now) -> Option<Skew> {
-        self.skew(now).filter(|_| !self.is_trusted(now))
+        let State::Compared(comparison) = *self.state.lock() else { return None };
+        (!comparison.confirms(now)).then(|| comparison.skew(now))
+    }
+}
+
+impl State {
+    /// Returns how far a majority for this time has settled, given the previous comparison.
+    fn majority(self, now: Now, time: TimestampMs, is_unanimous: bool) -> Majority {
+        let before = match self {
+            Self::Unknown { .. } | Self::Alone => Majority::Since(now.instant),
+            Self::Compared(last) if is_close(last.skew(now).others.get(), time.get()) => {
+                last.majority
+            }
+            Self::Compared(_) => Majority::None,
+        };
+        match before {
+            Majority::None => Majority::Since(now.instant),
+            Majority::Since(then) if !is_unanimous && now.instant.since(then) < SETTLING => before,
+            Majority::Since(_) | Majority::Settled => Majority::Settled,
+        }
     }
 }
 
 impl Comparison {
+    /// Returns whether our clock agrees with a majority.
+    fn confirms(self, now: Now) -> bool {
+        self.majority != Majority::None && is_close(self.skew(now).ahead_ms(), 0)
+    }
+
     fn skew(self, now: Now) -> Skew {
         let since_ms = millis(now.instant.since(self.at));
         Skew { ours: now.wall, others: TimestampMs(self.others.get().saturating_add(since_ms)) }
@@ -186,8 +236,10 @@ mod tests {
     /// Returns whether a node trusts its clock if the others are this far ahead.
     fn trusts(others_ahead_ms: &[i64]) -> bool {
         let check = ClockCheck::default();
+        let settled = at(SETTLING.as_secs(), 0);
         check.compared(at(0, 0), others_ahead_ms);
-        check.is_trusted(at(0, 0))
+        check.compared(settled, others_ahead_ms);
+        check.is_trusted(settled)
     }
 
     #[test]
@@ -226,6 +278,30 @@ mod tests {
         assert!(dated(4, WEEK_MS) && dated(5, 0));
         check.compared(at(6, WEEK_MS), &[-WEEK_MS]);
         assert!(!dated(7, WEEK_MS), "two clocks have no majority");
+    }
+
+    /// Found by a seed: the last reading of a clock that was just corrected confirmed a leader's wrong clock, and retention deleted records.
+    #[test]
+    fn an_outdated_reading_does_not_confirm_a_wrong_clock() {
+        let (running, restarted) = (ClockCheck::default(), ClockCheck::default());
+        running.compared(at(0, 0), &[0, 0]);
+        for seconds in 1..=12 {
+            for check in [&running, &restarted] {
+                check.compared(at(seconds, -WEEK_MS), &[0, WEEK_MS]);
+                assert!(!check.is_trusted(at(seconds, -WEEK_MS)));
+            }
+            assert_eq!(running.correct(at(seconds, -WEEK_MS)), at(seconds, 0));
+        }
+    }
+
+    #[test]
+    fn all_clocks_may_be_set_together() {
+        let check = ClockCheck::default();
+        check.compared(at(0, 0), &[0, 0]);
+        check.compared(at(2, WEEK_MS), &[0, 0]);
+        assert_eq!(check.wrong_by(at(2, WEEK_MS)), None);
+        check.compared(at(4, WEEK_MS), &[0, 0]);
+        assert!(check.is_trusted(at(4, WEEK_MS)));
     }
 
     #[test]
