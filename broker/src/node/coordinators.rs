@@ -348,6 +348,9 @@ impl<M: Resident + 'static> Driven<M> {
                 state.watched = Some((end, partition.park(Watch::Acknowledged, end, waker)));
                 self.flush_queue.ask(&self.hosted);
             }
+        } else if partition.as_ref().is_some_and(|partition| !partition.log().is_flushed()) {
+            // No request waits for the records that a timer writes, such as the tombstones of expired ids.
+            self.flush_queue.note(&self.hosted);
         }
         drop(partition);
         self.metrics.totals.group_rebalances.add(state.seat.generations() - generations);
