@@ -23,7 +23,7 @@ impl Broker {
             }
         }
         all_closed &= self.write_checkpoints();
-        self.logs.end_generations();
+        self.logs.outdate_copies();
         all_closed
     }
 

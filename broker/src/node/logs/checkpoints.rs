@@ -61,8 +61,9 @@ impl Logs {
             *known = points.clone();
             points
         };
-        dir.write(Checkpoint::RecoveryPoint, &points.recovery)?;
+        // The start comes first: without it, deleted records below the recovery point would count as lost.
         dir.write(Checkpoint::LogStart, &points.start)?;
+        dir.write(Checkpoint::RecoveryPoint, &points.recovery)?;
         dir.write(Checkpoint::HighWatermark, &points.high_watermark)
     }
 

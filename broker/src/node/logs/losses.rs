@@ -46,6 +46,8 @@ impl Logs {
             }
         }
         *self.generations.lock() = known;
+        // The controller forgets the last process of a broker that is unregistered. Only the generations then reveal an older copy.
+        self.outdate_copies();
         let all: Vec<&LogDir<AnyDisk>> = self.dirs().collect();
         Ok(dir::note_siblings(&all, metadata_log_dir)?)
     }
@@ -79,7 +81,7 @@ impl Logs {
     }
 
     /// Makes every earlier copy of a dir recognizable. In the second round, each dir stores the others' results of the first.
-    pub(crate) fn end_generations(&self) {
+    pub(crate) fn outdate_copies(&self) {
         let all = 0..self.dirs.len();
         all.clone().chain(all).for_each(|log_dir| self.next_generation(log_dir));
     }
