@@ -5,10 +5,10 @@
 //! ```
 //!
 //! Each broker process generates an ID. Before it registers with the controller, it writes this ID into every dir, followed by the ID of
-//! the previous registration. A dir that has neither ID of the last registration was restored from an older copy, and may lack acknowledged
-//! records.
+//! the previous registration, or by its own if there is none. A dir that has neither ID of the last registration was restored from an older
+//! copy, and may lack acknowledged records.
 
-use std::io;
+use std::io::{self, IoSlice};
 use std::path::PathBuf;
 
 use uuid::{Builder, Uuid, Version};
@@ -16,7 +16,7 @@ use uuid::{Builder, Uuid, Version};
 use super::LogDir;
 use super::siblings::SIBLINGS_FILE_NAME;
 use crate::checkpoint::{read_if_there, replace};
-use crate::disk::Disk;
+use crate::disk::{Disk, DiskFile, OpenMode, has_run_out};
 
 /// The name of the file in each log dir.
 const LAST_PROCESS_FILE_NAME: &str = "sapwood-last-process";
@@ -94,9 +94,24 @@ impl<D: Disk> LogDir<D> {
     /// # Errors
     /// An I/O error.
     pub fn note_process(&self, process: Process, memory: Memory) -> io::Result<()> {
-        let registered = process.registered.map(|id| format!(" {id}")).unwrap_or_default();
-        let text = format!("{}{registered}\n{}", process.id, memory.line());
-        replace(&self.disk, &self.path, LAST_PROCESS_FILE_NAME, text.as_bytes())
+        let registered = process.registered.unwrap_or(process.id);
+        let text = format!("{} {registered}\n{}", process.id, memory.line());
+        match replace(&self.disk, &self.path, LAST_PROCESS_FILE_NAME, text.as_bytes()) {
+            // A broker must be able to start on a full disk, so that an operator can delete records.
+            Err(full) if has_run_out(&full) => self.overwrite(&text, full),
+            replaced => replaced,
+        }
+    }
+
+    /// Overwrites the file in place, which needs no space. That is only atomic within one sector, and if the length stays the same.
+    fn overwrite(&self, text: &str, otherwise: io::Error) -> io::Result<()> {
+        let old = read_if_there(&self.disk, &self.last_process())?;
+        if old.is_none_or(|old| old.len() != text.len()) {
+            return Err(otherwise);
+        }
+        let file = self.disk.open(&self.last_process(), OpenMode::Write)?;
+        file.write_at(&[IoSlice::new(text.as_bytes())], 0)?;
+        file.sync()
     }
 
     fn last_process(&self) -> PathBuf {

@@ -339,6 +339,19 @@ fn a_dir_that_was_restored_from_an_older_copy_is_recognised_until_the_loss_was_r
     assert_eq!(remembered(&dir, 5), Memory::Outdated, "process 5 wrote the file");
 }
 
+/// Found by a seed: a broker did not start while one of its disks was full.
+#[test]
+fn a_process_is_recorded_on_a_full_disk() {
+    let disk = MemDisk::new();
+    let dir = open_at(&disk, "/a", 1);
+    used_by(&dir, 1, 0);
+    dir.note_process(Process { id: process(1), registered: None }, Memory::Current).expect("ok");
+    disk.set_capacity(Some(disk.bytes()));
+    used_by(&dir, 2, 1);
+    disk.crash(0);
+    assert_eq!(remembered(&dir, 2), Memory::Current);
+}
+
 #[test]
 fn a_dir_that_an_earlier_release_has_used_in_between_is_current() {
     let disk = MemDisk::new();
