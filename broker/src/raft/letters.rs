@@ -54,6 +54,13 @@ impl Letters {
         answer.await.map_err(|_| io::Error::other("the message was discarded"))
     }
 
+    /// Fails the letters that a member has fetched but not answered, because it has restarted. Their senders then retry at once.
+    pub(super) fn restarted(&self, member: DirectoryId) {
+        if let Some(mailbox) = self.0.lock().get(&member) {
+            mailbox.state.lock().fetched.clear();
+        }
+    }
+
     /// Accepts a member's answer, and returns the next letter, if there is one soon.
     pub(super) async fn fetch(
         &self,
@@ -116,6 +123,18 @@ mod tests {
         let sent = letters.send(me(), b"are you there?".to_vec());
         let (sent, next) = join(sent, member).await;
         assert_eq!((sent.expect("it is answered"), next), (b"yes".to_vec(), None));
+    }
+
+    /// A broker without the controller role needed ten seconds to restart, because the controller waited for its previous process.
+    #[tokio::test(start_paused = true)]
+    async fn a_letter_fails_at_once_if_the_member_restarts_after_fetching_it() {
+        let letters = Letters::default();
+        let member = async {
+            letters.fetch(me(), None).await.expect("there is one");
+            letters.restarted(me());
+        };
+        let sent = timeout(Duration::from_millis(1), letters.send(me(), b"entries".to_vec()));
+        assert!(join(sent, member).await.0.expect("it does not wait").is_err());
     }
 
     #[tokio::test(start_paused = true)]

@@ -235,6 +235,7 @@ impl<D: Disk> Receiver<D> {
                 Answer::Taken
             }
             Message::Introduce(visitor) => {
+                self.letters.restarted(visitor.directory_id);
                 self.remember(visitor);
                 Answer::Introduced(self.introduction().await?)
             }
