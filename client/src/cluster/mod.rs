@@ -267,7 +267,8 @@ impl Cluster {
         let bootstrap = {
             let nodes = self.shared.nodes.lock();
             nodes.bootstrap_address().filter(|_| {
-                let mut all = view.brokers.values().map(|broker| &broker.address);
+                // The newest view may no longer list this broker, or any other.
+                let mut all = view.brokers.values().map(|one| &one.address).chain([advertised]);
                 !all.any(|address| given.contains(address) || nodes.has_reached(address))
             })
         };

@@ -211,6 +211,16 @@ async fn a_broker_that_advertises_a_dead_address_is_explained() {
     assert!(!error.is_retriable(), "waiting does not change a configuration");
 }
 
+/// Found by a seed: all brokers were fenced while a consumer connected to one of them, and the consumer failed for good.
+#[tokio::test(start_paused = true)]
+async fn a_bootstrap_address_is_not_wrong_because_the_view_has_no_brokers() {
+    let (cluster, _) = cluster(honest());
+    cluster.bootstrap().await.expect("the broker answers");
+    let refused =
+        Error::Unreachable { address: here().to_string(), cause: "connection refused".into() };
+    assert!(cluster.advertised(NodeId(1), &here(), refused).is_retriable());
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_request_is_retried_on_a_new_connection() {
     let (cluster, _) = cluster(Behaviour { drops: 2, ..honest() });
