@@ -8,7 +8,7 @@
 use core::net::IpAddr;
 use std::collections::BTreeSet;
 
-use protocol::acl::{ANY, ANY_USER, Operation, Permission, ResourceType};
+use protocol::acl::{ANY, ANY_USER, CLUSTER_NAME, Operation, Permission, ResourceType};
 
 use crate::config::Authorization;
 use crate::metadata::{AclEntry, Acls};
@@ -63,6 +63,15 @@ impl Authorizer {
             }
         }
         is_allowed || (!is_said && self.allows_unsaid)
+    }
+
+    /// Returns whether `who` may send the messages of a node, with which it can change any metadata. That requires an explicit right: a
+    /// starting node has not loaded the ACLs yet, so `allow.everyone.if.no.acl.found` would let everyone in.
+    pub fn allows_node(&self, acls: &Acls, who: Who<'_>) -> bool {
+        let cluster = (ResourceType::Cluster, CLUSTER_NAME);
+        let has_acls = || acls.about(cluster.0, cluster.1).next().is_some();
+        self.super_users.contains(who.principal)
+            || has_acls() && self.allows(acls, who, Operation::ClusterAction, cluster)
     }
 
     /// Returns whether `who` may do this to at least one possible resource of this type. A deny entry for all resources wins.

@@ -9,7 +9,7 @@ use super::rows::{
     Audit, Authorization, Controller, Delegation, Groups, Log, Network, Node, Replication,
     Telemetry, Tls, Topics, Transactions,
 };
-use super::secured::HTTP;
+use super::secured::{HTTP, check_controllers};
 
 /// The class name of Kafka's own authorizer, which Sapwood's authorizer replaces.
 const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
@@ -102,8 +102,7 @@ impl BrokerConfig {
         (config, reader.into_problems())
     }
 
-    /// Checks rules that involve keys of different chapters.
-    fn check_together(&self, reader: &mut Reader<'_>) {
+    fn check_authorizer(&self, reader: &mut Reader<'_>) {
         let class = &self.authorization.authorizer_class_name;
         if !class.is_empty() && class != STANDARD_AUTHORIZER {
             reader.note(Problem::error(
@@ -112,6 +111,14 @@ impl BrokerConfig {
                 format!("Set it to {STANDARD_AUTHORIZER}, or remove it"),
             ));
         }
+        if !class.is_empty() {
+            check_controllers(reader, &self.cluster.listeners);
+        }
+    }
+
+    /// Checks rules that involve keys of different chapters.
+    fn check_together(&self, reader: &mut Reader<'_>) {
+        self.check_authorizer(reader);
         let queued = self.network.queued_max_request_bytes;
         let largest = self.network.socket_request_max_bytes;
         if queued < largest {

@@ -190,6 +190,23 @@ fn keys_that_cannot_be_ignored_safely_are_refused() {
 }
 
 #[test]
+fn an_authorizer_requires_that_the_controller_listener_authenticates_other_machines() {
+    let starts = |host: &str, protocol: &str, certificates: &str| {
+        let text = format!(
+            "listeners=PLAINTEXT://:9092,CONTROLLER://{host}:9093\ncontroller.listener.names=CONTROLLER\n\
+             listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:{protocol}\n\
+             authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n{certificates}"
+        );
+        let problems = load(&file(&text)).report.problems;
+        !problems.iter().any(|problem| problem.why.contains("does not authenticate its peers"))
+    };
+    assert!(!starts("", "PLAINTEXT", "") && !starts("10.0.0.7", "PLAINTEXT", ""));
+    assert!(!starts("", "SSL", "") && !starts("", "SSL", "ssl.client.auth=requested"));
+    assert!(starts("", "SSL", "listener.name.controller.ssl.client.auth=required"));
+    assert!(starts("localhost", "PLAINTEXT", "") && starts("[::1]", "PLAINTEXT", ""));
+}
+
+#[test]
 fn refused_keys_can_be_set_to_their_default() {
     let text = "authorizer.class.name=\nremote.log.storage.system.enable=false\nssl.client.auth=none\nssl.keystore.location=";
     let loaded = load(&file(text));

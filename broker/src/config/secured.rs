@@ -1,5 +1,7 @@
 //! The TLS settings of listeners. Keys for a single listener take precedence over those for all.
 
+use std::net::IpAddr;
+
 use super::cluster::Listener;
 use super::listeners::{ListenerName, SecurityProtocol};
 use super::problem::Problem;
@@ -35,6 +37,23 @@ pub(super) fn check(
             "no listener uses TLS, so clients would not be asked for a certificate",
             "Use SSL for a listener, or remove it",
         ));
+    }
+}
+
+/// Rejects controller listeners that other machines can use without a certificate. Beside an authorizer, their peers would all be
+/// `User:ANONYMOUS`, and the right that the nodes need would be everyone's.
+pub(super) fn check_controllers(reader: &mut Reader<'_>, listeners: &[Listener]) {
+    for Listener { name, bind, tls, .. } in listeners.iter().filter(|one| one.for_controllers) {
+        let is_local = bind.host.eq_ignore_ascii_case("localhost")
+            || bind.host.parse().is_ok_and(|address: IpAddr| address.is_loopback());
+        if !is_local && tls.as_ref().is_none_or(|tls| tls.ssl_client_auth != ClientAuth::Required) {
+            let key = format!("listener.name.{}.ssl.client.auth", name.as_str().to_lowercase());
+            reader.note(Problem::error(
+                format!("listeners={name}://{bind}"),
+                "authorizer.class.name is set, but this controller listener does not authenticate its peers",
+                format!("Map {name} to SSL and set {key}=required. A single node can bind it to localhost instead"),
+            ));
+        }
     }
 }
 

@@ -1,5 +1,8 @@
 //! The requests on a controller listener: messages from other controllers, and requests from
 //! administrators (KIP-919). Clients that produce and consume are referred to the other listeners.
+//!
+//! Requests of administrators are authorized like those on any other listener. Messages of nodes need `CLUSTER_ACTION`, like Kafka's
+//! Vote, Fetch and Envelope: with them, a peer can write to the metadata log.
 
 use std::sync::Arc;
 
@@ -9,11 +12,14 @@ use protocol::ids::NodeId;
 
 use super::connection::Requests;
 use crate::api::{Answer, Joined, Peer};
+use crate::auth::{Authorizer, Who};
 use crate::raft::{RAFT_API, RaftHost};
 
 /// Handles the requests of one connection.
 pub(crate) struct FromControllers {
     host: Arc<RaftHost>,
+    /// `None` if everything is allowed.
+    authorizer: Option<Arc<Authorizer>>,
     /// The node at the other end, once it has identified itself.
     sender: Option<NodeId>,
     joined: Joined,
@@ -21,8 +27,20 @@ pub(crate) struct FromControllers {
 }
 
 impl FromControllers {
-    pub(crate) fn new(host: Arc<RaftHost>, joined: Joined, peer: Peer) -> Self {
-        Self { host, sender: None, joined, peer: peer.of_controllers() }
+    pub(crate) fn new(
+        host: Arc<RaftHost>,
+        authorizer: Option<Arc<Authorizer>>,
+        joined: Joined,
+        peer: Peer,
+    ) -> Self {
+        Self { host, authorizer, sender: None, joined, peer: peer.of_controllers() }
+    }
+
+    fn is_from_node(&self) -> bool {
+        self.authorizer.as_ref().is_none_or(|authorizer| {
+            let who = Who { principal: &self.peer.principal(), host: self.peer.address.ip() };
+            authorizer.allows_node(self.host.image().acls(), who)
+        })
     }
 }
 
@@ -45,6 +63,13 @@ impl Requests for FromControllers {
                 return Answer::Close(format!("cannot decode the request header: {error}"));
             }
         };
+        if !self.is_from_node() {
+            self.joined.audit_denial(&self.peer);
+            let principal = self.peer.principal();
+            return Answer::Close(format!(
+                "{principal} is not authorized for CLUSTER_ACTION on the cluster. If it is a node, add it to super.users"
+            ));
+        }
         self.sender = RaftHost::sender(&message).or(self.sender);
         let host = Arc::clone(&self.host);
         Answer::waiting(async move {
@@ -72,7 +97,8 @@ mod tests {
     async fn raft_messages_use_kafkas_frames_and_other_requests_need_a_cluster() {
         let host = raft::test_stand::alone().await;
         let peer = Peer::new(([127, 0, 0, 1], 1).into(), "CONTROLLER".into(), Arc::default());
-        let served = serve_with(FromControllers::new(host, Joined::default(), peer), PATIENT, 1);
+        let served =
+            serve_with(FromControllers::new(host, None, Joined::default(), peer), PATIENT, 1);
         let stream = Stream::new(served.client);
         let address = Address::new("controller", 9093);
         let line = Connection::raw(stream, address, ConnectionOptions::default());

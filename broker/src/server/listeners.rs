@@ -15,7 +15,7 @@ use tokio::task::JoinHandle;
 use super::error::StartError;
 use super::node::{Node, OpenedNode};
 use crate::api::Dispatcher;
-use crate::auth::{Door, Shown};
+use crate::auth::{Authorizer, Door, Shown};
 use crate::config::{BrokerConfig, Listener, Settings};
 use crate::net::connection::Limits;
 use crate::net::controllers::FromControllers;
@@ -134,8 +134,10 @@ fn for_clients(broker: &Arc<Broker>) -> Answerers {
 
 fn for_controllers(node: &OpenedNode) -> Answerers {
     let (controller, joined) = (Arc::clone(&node.controller), node.joined.clone());
+    let authorizer = Authorizer::of(&node.settings.load().broker().authorization).map(Arc::new);
     Arc::new(move |peer| {
-        Box::new(FromControllers::new(Arc::clone(&controller), joined.clone(), peer))
+        let (host, authorizer) = (Arc::clone(&controller), authorizer.clone());
+        Box::new(FromControllers::new(host, authorizer, joined.clone(), peer))
     })
 }
 

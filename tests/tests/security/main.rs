@@ -1,6 +1,7 @@
 //! TLS and authentication, with common clients and among brokers.
 
 mod audit;
+mod controllers;
 mod doctor;
 mod quotas;
 mod rights;

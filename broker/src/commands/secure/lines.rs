@@ -45,6 +45,8 @@ impl Secured<'_> {
                 )
             }
         };
+        // Controllers know the other nodes by their certificates.
+        let nodes: String = hosts.iter().map(|host| format!(";User:CN={host}")).collect();
         format!(
             "# A broker that requires TLS and a password, and enforces access control lists.\n\
              node.id={node}\n\
@@ -60,7 +62,7 @@ impl Secured<'_> {
              listener.name.sasl_ssl.plain.sasl.jaas.config={MODULE} username=\"broker\" password=\"{broker}\" user_broker=\"{broker}\" user_admin=\"{admin}\";\n\
              \n\
              authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
-             super.users=User:admin;User:broker\n"
+             super.users=User:admin;User:broker{nodes}\n"
         )
     }
 

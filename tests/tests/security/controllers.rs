@@ -1,0 +1,109 @@
+//! The controller listener: only the nodes of the cluster may send it their messages.
+
+use std::fs;
+use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpStream};
+use std::path::Path;
+
+use sapwood_tests::authority::{Authority, text};
+use sapwood_tests::process::{Cluster, Properties, Said, Sapwood, free_port, wait};
+
+use super::LIMIT;
+use super::rights::AUTHORIZER;
+
+/// Waits until the audit log has a denial of `CLUSTER_ACTION` to this principal.
+fn await_denial(audit_log: &Path, principal: &str) {
+    let denial = wait::until("the denial in the audit log", LIMIT, || {
+        let lines = fs::read_to_string(audit_log).ok()?;
+        let mut lines = lines.lines().filter_map(|line| serde_json::from_str(line).ok());
+        lines.find(|line: &serde_json::Value| {
+            line["principal"] == principal && line["operation"] == "CLUSTER_ACTION"
+        })
+    });
+    assert_eq!(denial.expect("the denial is logged")["allowed"], false);
+}
+
+/// Previously, any connection could submit any change of the metadata, such as an ACL that allows everything.
+#[test]
+fn an_anonymous_connection_gets_no_response_to_a_message_of_nodes() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let audit_log = dir.path().join("audit.log");
+    let broker = Sapwood::start_with(|properties| {
+        properties
+            .set("authorizer.class.name", AUTHORIZER)
+            .set("allow.everyone.if.no.acl.found", "true")
+            .set("audit.log.file", &text(&audit_log));
+    });
+    let broker = broker.expect("a broker");
+    let controller = broker.properties().get("controller.quorum.bootstrap.servers");
+    let mut stream = TcpStream::connect(controller).expect("the controller listens");
+    stream.set_read_timeout(Some(LIMIT)).expect("the timeout is valid");
+    // The API key "SW", version 0, correlation id 1, no client id, and one byte of a message.
+    stream.write_all(b"\0\0\0\x0bSW\0\0\0\0\0\x01\xff\xff\0").expect("the frame is sent");
+    assert_eq!(stream.read(&mut [0; 64]).expect("the connection is closed"), 0);
+    await_denial(&audit_log, "User:ANONYMOUS");
+}
+
+#[test]
+fn a_certificate_of_the_same_authority_does_not_make_a_node() {
+    let authority = Authority::new("ours").expect("an authority");
+    let [node, eve] = ["node", "eve"].map(|name| authority.sign(name, &["127.0.0.1"]));
+    let [node, eve] = [node, eve].map(|signed| text(&signed.expect("a certificate")));
+    let cluster = Cluster::start_with(3, |_, properties| {
+        let audit_log = properties.dir().join("audit.log");
+        properties
+            .set("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL")
+            .set("ssl.keystore.location", &node)
+            .set("ssl.truststore.location", &text(&authority.certificate()))
+            .set("ssl.client.auth", "required")
+            .set("authorizer.class.name", AUTHORIZER)
+            .set("super.users", "User:CN=node;User:ANONYMOUS")
+            .set("audit.log.file", &text(&audit_log));
+    });
+    let mut cluster = cluster.expect("three brokers");
+    let intruder = &mut cluster.brokers[2];
+    intruder.stop().expect("a clean shutdown");
+    intruder.configure(|properties| {
+        properties.set("ssl.keystore.location", &eve);
+    });
+    intruder.restart_alone().expect("the process starts");
+    await_denial(&cluster.brokers[0].properties().dir().join("audit.log"), "User:CN=eve");
+}
+
+#[test]
+fn the_nodes_of_a_cluster_that_was_secured_with_one_command_authorize_each_other() {
+    const HOSTS: [&str; 3] = ["127.0.0.2", "127.0.0.3", "127.0.0.4"];
+    let dir = tempfile::tempdir().expect("a directory");
+    let (folder, port) = (dir.path().join("safe"), free_port().to_string());
+    let made = text(&folder);
+    let mut command = vec!["server", "secure", &made, "--port", &port];
+    command.extend(HOSTS.iter().flat_map(|host| ["--host", host]));
+    assert_eq!(Said::by_sapwood(&command).expect("sapwood runs").code, Some(0));
+
+    let start = |host: &str| {
+        let address: SocketAddr = format!("{host}:{}", free_port()).parse().expect("an address");
+        let home = dir.path().join(host);
+        fs::create_dir(&home).expect("a directory");
+        let mut properties = Properties::at(address, 0, &home);
+        let lines = fs::read_to_string(folder.join(format!("{host}.properties")));
+        // The nodes share a machine, and the test needs an open listener to see that they serve.
+        let lines = lines.expect("the new file").replace("://:", &format!("://{host}:"));
+        for (key, value) in lines.lines().filter_map(|line| line.split_once('=')) {
+            let open = match key {
+                "listeners" | "advertised.listeners" => format!("PLAINTEXT://{address},"),
+                "listener.security.protocol.map" => "PLAINTEXT:PLAINTEXT,".into(),
+                _ => String::new(),
+            };
+            properties.set(key, &(open + value));
+        }
+        properties.set("controller.quorum.bootstrap.servers", "");
+        Sapwood::start_from(properties).expect("a broker")
+    };
+    std::thread::scope(|scope| {
+        let starting = HOSTS.map(|host| scope.spawn(move || start(host)));
+        let _brokers = starting.map(|thread| thread.join().expect("the broker serves"));
+        let admin = text(&folder.join("admin.properties"));
+        let said = Said::by_sapwood(&["--command-config", &admin, "topic", "create", "logs"]);
+        assert_eq!(said.expect("sapwood runs").code, Some(0));
+    });
+}
