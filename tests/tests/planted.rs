@@ -59,25 +59,30 @@ fn copy_sources(tree: &Path) {
     }
 }
 
-/// Runs the simulation that should notice the fault, until a seed fails. The result only counts if that seed passes without the fault.
+/// Runs the simulation that should notice the fault, until a seed fails. That seed must pass without the fault.
 fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option<u64> {
-    let arguments = match by {
-        By::Broker => "sapwood-tests --test sim one_broker",
-        By::Cluster => "sapwood-tests --test sim clusters",
-        By::Replicas => "sapwood --lib replication_tests",
+    let failing = |seeds: &str, switch: &str| {
+        let test = match by {
+            By::Broker => "one_broker",
+            By::Cluster => "clusters",
+            By::Replicas => "replicas",
+        };
+        let output = Command::new(env!("CARGO"))
+            .args(["test", "--profile", "sim", "--locked", "--workspace", "--test", "sim", test])
+            .current_dir(tree)
+            .env("CARGO_TARGET_DIR", home.join("build"))
+            .envs([("SAPWOOD_SEEDS", seeds), ("SAPWOOD_REPORTS", "1"), (SWITCH, switch)])
+            .output()
+            .expect("cargo can be run");
+        let said =
+            String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
+        assert!(said.contains("running 1 test"), "the simulation did not run:\n{said}");
+        let seed = |line: &str| line.strip_prefix("seed ")?.split_once(':')?.0.parse::<u64>().ok();
+        let first = said.lines().filter_map(seed).min();
+        assert_eq!(first.is_none(), output.status.success(), "{said}");
+        first
     };
-    let output = Command::new(env!("CARGO"))
-        .args(["test", "--profile", "sim", "--locked", "--package"])
-        .args(arguments.split(' '))
-        .current_dir(tree)
-        .env("CARGO_TARGET_DIR", home.join("build"))
-        .env("SAPWOOD_SEEDS", "0..10000")
-        .env("SAPWOOD_REPORTS", "1")
-        .env(SWITCH, number.to_string())
-        .output()
-        .expect("cargo can be run");
-    let said = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
-    assert!(said.contains("running 1 test"), "the simulation did not run:\n{said}");
-    let seed = |line: &str| line.strip_prefix("seed ")?.split_once(':')?.0.parse().ok();
-    said.lines().filter_map(seed).min()
+    let seed = failing("0..10000", &number.to_string())?;
+    assert_eq!(failing(&seed.to_string(), "none"), None, "the seed fails without fault {number}");
+    Some(seed)
 }

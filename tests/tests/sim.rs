@@ -13,6 +13,8 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 const SEEDS: std::ops::Range<u64> = 0..200;
 /// The seeds for clusters.
 const CLUSTER_SEEDS: std::ops::Range<u64> = 0..150;
+/// The seeds for the replicas of one partition.
+const REPLICA_SEEDS: std::ops::Range<u64> = 0..1_000;
 
 /// The number of failed runs to report, after which no more are started. `SAPWOOD_REPORTS` changes it.
 const REPORTS: u64 = 3;
@@ -83,13 +85,19 @@ fn report(outcome: &Outcome, test: &str, is_alone: bool) -> String {
 #[test]
 fn one_broker_keeps_its_promises_under_faults() {
     let struck = judge("promises", &SEEDS, Scale::Alone);
-    assert!(struck.is_none_or(|all| all.len() == 8 && all.values().all(|count| *count >= 20)));
+    assert!(struck.is_none_or(|all| all.len() == 9 && all.values().all(|count| *count >= 20)));
 }
 
 #[test]
 fn clusters_work_correctly_under_faults() {
     let struck = judge("clusters", &CLUSTER_SEEDS, Scale::Cluster);
-    assert!(struck.is_none_or(|all| all.len() == 18 && all.values().all(|count| *count >= 5)));
+    assert!(struck.is_none_or(|all| all.len() == 21 && all.values().all(|count| *count >= 5)));
+}
+
+#[test]
+fn replicas_keep_every_record_in_any_order_of_messages() {
+    let struck = judge("replicas", &REPLICA_SEEDS, Scale::Replicas);
+    assert!(struck.is_none_or(|all| all.len() == 18 && all.values().all(|count| *count >= 100)));
 }
 
 /// Checks that no seed breaks a promise. For the usual seeds, returns how often each fault struck: runs without faults prove nothing.
@@ -131,11 +139,13 @@ const ALL_SEEDS: u64 = 10_000;
 fn ten_thousand_seeds_pass() {
     judge("promises", &(SEEDS.end..ALL_SEEDS), Scale::Alone);
     judge("clusters", &(CLUSTER_SEEDS.end..ALL_SEEDS), Scale::Cluster);
+    judge("replicas", &(REPLICA_SEEDS.end..ALL_SEEDS), Scale::Replicas);
 }
 
 #[test]
 fn a_seed_gives_the_same_run_each_time() {
-    for (seed, scale) in (1_000..1_020).zip([Scale::Alone, Scale::Cluster].into_iter().cycle()) {
+    let scales = [Scale::Alone, Scale::Cluster, Scale::Replicas];
+    for (seed, scale) in (1_000..1_030).zip(scales.into_iter().cycle()) {
         let [first, second] = [run(seed, scale), run(seed, scale)];
         let parted = first.events.iter().zip(&second.events).find(|(one, other)| one != other);
         assert_eq!(first.trace, second.trace, "the runs of seed {seed} differ at {parted:?}");

@@ -348,4 +348,15 @@ mod tests {
         assert_eq!(session.wanted(), [wanted(1, 7), wanted(0, 5)]);
         assert!(!session.tell(&wanted(0, 0).0, told, false), "unchanged state is not repeated");
     }
+
+    /// A follower ignores the response to a fetch with an earlier leader epoch. It would keep a stale high watermark.
+    #[test]
+    fn a_partition_is_repeated_in_a_new_leader_epoch() {
+        let told = Told { high_watermark: 1, log_start_offset: 0, error_code: 0 };
+        let (key, before) = wanted(0, 5);
+        let mut session = Session::new(Instant::default(), vec![(key.clone(), before)]);
+        assert!(session.tell(&key, told, false));
+        session.replace([(key.clone(), Wanted { leader_epoch: LeaderEpoch(1), ..before })], &[]);
+        assert!(session.tell(&key, told, false));
+    }
 }

@@ -1,4 +1,8 @@
 //! The in-sync replicas: what a leader learns from its followers, and which changes it proposes to the controller (KIP-497).
+//!
+//! A proposal without a response is repeated. A rejection of the repeated one does not say what became of the first, which may be
+//! committed or still on its way. So the joining replicas keep counting, and the leader proposes the same change without them. That
+//! raises the partition epoch, which fences the first proposal.
 
 use std::time::Duration;
 
@@ -20,6 +24,19 @@ pub struct IsrProposal {
     pub in_sync: Vec<NodeId>,
     /// The replicas that join the ISR, each with the broker epoch of the process that reported its progress (KIP-903).
     pub joining: Vec<(NodeId, i64)>,
+    /// True if an earlier attempt had no response, and may still take effect.
+    pub is_in_doubt: bool,
+}
+
+/// The fate of a proposal that the controller has rejected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fate {
+    /// It has no effect and will have none. The leader may propose again.
+    Void,
+    /// The partition has changed since, perhaps by this very proposal. The leader waits for the metadata.
+    Overtaken,
+    /// It must be sent again.
+    Open,
 }
 
 impl<D: Disk, W: Waiter> Partition<D, W> {
@@ -86,13 +103,33 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         let joining = leader.replicas.joining(&in_sync);
         leader.replicas.propose(in_sync.clone());
         let partition_epoch = leader.replicas.partition_epoch();
-        let proposal = IsrProposal { epoch: leader.epoch(), partition_epoch, in_sync, joining };
+        let epoch = leader.epoch();
         self.settle();
-        Some(proposal)
+        Some(IsrProposal { epoch, partition_epoch, in_sync, joining, is_in_doubt: false })
     }
 
-    /// Drops a proposal that the controller has rejected for good.
-    pub fn proposal_refused(&mut self, proposal: &IsrProposal) {
+    /// Handles the rejection of a proposal. May remove its joining replicas, as the module documentation explains.
+    pub fn proposal_rejected(&mut self, proposal: &mut IsrProposal, code: ErrorCode) -> Fate {
+        let is_in_doubt = proposal.is_in_doubt;
+        match code {
+            ErrorCode::InvalidUpdateVersion | ErrorCode::FencedLeaderEpoch => Fate::Overtaken,
+            ErrorCode::NotController => Fate::Open,
+            ErrorCode::StaleBrokerEpoch | ErrorCode::OperationNotAttempted if is_in_doubt => {
+                Fate::Open
+            }
+            ErrorCode::IneligibleReplica if is_in_doubt => {
+                let joining = std::mem::take(&mut proposal.joining);
+                proposal.in_sync.retain(|id| joining.iter().all(|(other, _)| other != id));
+                Fate::Open
+            }
+            _ => {
+                self.drop_proposal(proposal);
+                Fate::Void
+            }
+        }
+    }
+
+    fn drop_proposal(&mut self, proposal: &IsrProposal) {
         if let Role::Leader(leader) = &mut self.role
             && leader.epoch() == proposal.epoch
             && leader.replicas.partition_epoch() == proposal.partition_epoch

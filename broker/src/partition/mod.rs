@@ -40,7 +40,7 @@ use crate::machine::{Instant, Moment, Producer};
 pub use deletion::Deletion;
 pub use fetch::{Fetch, FetchLimits, Fetched, Look, Reader, Wanted};
 pub use follower::{Cut, CutError, Following, LeaderOffsets};
-pub use in_sync::IsrProposal;
+pub use in_sync::{Fate, IsrProposal};
 pub use leader::{Leader, Leadership};
 pub use listing::{Listed, Listing, Sought};
 pub use offsets::Offsets;
@@ -378,7 +378,5 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     }
 }
 
-#[cfg(test)]
-mod replication_tests;
 #[cfg(test)]
 mod tests;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition};
 
 use crate::metadata::ConfigValues;
+use crate::partition;
 
 /// One step of a plan. Each one can be repeated without harm.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -98,6 +99,21 @@ pub struct Leadership {
     pub isr: Arc<[NodeId]>,
     /// True if replicas that are not in sync are eligible as the next leader (KIP-966).
     pub has_eligible: bool,
+}
+
+impl Leadership {
+    /// Returns the leadership as the partition on this broker takes it.
+    pub fn of(&self, me: NodeId) -> partition::Leadership {
+        partition::Leadership {
+            me,
+            epoch: self.epoch,
+            partition_epoch: self.partition_epoch,
+            assigned: self.replicas.to_vec(),
+            settled: self.settled,
+            in_sync: self.isr.to_vec(),
+            has_eligible: self.has_eligible,
+        }
+    }
 }
 
 /// The kinds of coordinators, each with its topic.

@@ -4,10 +4,6 @@
 //! partition does not report again. It proposes to remove a follower as soon as the metadata shows that its broker is
 //! fenced, stopping or restarted, and checks for lagging ones twice per `replica.lag.time.max.ms`. If the controller's
 //! response is lost, the leader repeats the proposal until it gets one, because the high watermark depends on it.
-//!
-//! A rejection of the repeated proposal does not say what became of the first one, which may be committed or still on its
-//! way. So the joining replicas keep counting, and the leader proposes the same change without them. That raises the
-//! partition epoch, which fences the first proposal.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +17,7 @@ use crate::controller::{AlterPartition, IsrChange, Refusal, SubmitError};
 use crate::metadata::Image;
 use crate::node::Broker;
 use crate::node::hosted::Hosted;
-use crate::partition::IsrProposal;
+use crate::partition::{Fate, IsrProposal};
 
 /// The timeout of a request to the controller.
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(10);
@@ -37,8 +33,6 @@ const REPORT: Duration = Duration::from_secs(3);
 struct Proposed {
     hosted: Arc<Hosted>,
     proposal: IsrProposal,
-    /// True if an earlier attempt had no response, and may still take effect.
-    is_in_doubt: bool,
 }
 
 /// Runs until it is aborted.
@@ -67,7 +61,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
         let serves = |id, epoch| image.brokers().check_in_sync(id, epoch).is_ok();
         let propose = |hosted: Arc<Hosted>| {
             let proposal = hosted.lock().ok()?.propose(now, lag_max, serves)?;
-            Some(Proposed { hosted, proposal, is_in_doubt: false })
+            Some(Proposed { hosted, proposal })
         };
         open.extend(candidates.into_iter().filter_map(propose));
         if !open.is_empty() {
@@ -96,27 +90,19 @@ impl Unsettled {
     }
 
     fn rejected(&mut self, mut one: Proposed, code: ErrorCode) {
-        match fate(code, one.is_in_doubt) {
-            Fate::Void => {
-                if let Ok(mut partition) = one.hosted.lock() {
-                    partition.proposal_refused(&one.proposal);
-                }
-                self.refused.push(one.hosted);
-            }
-            Fate::Overtaken => {}
-            Fate::Open => self.open.push(one),
-            Fate::Withdrawn => {
-                let joining = std::mem::take(&mut one.proposal.joining);
-                one.proposal.in_sync.retain(|id| joining.iter().all(|(other, _)| other != id));
-                self.open.push(one);
-            }
+        let fate =
+            one.hosted.lock().map(|mut held| held.proposal_rejected(&mut one.proposal, code));
+        match fate {
+            Ok(Fate::Void) => self.refused.push(one.hosted),
+            Ok(Fate::Open) => self.open.push(one),
+            Ok(Fate::Overtaken) | Err(_) => {}
         }
     }
 }
 
 /// Submits proposals to the controller.
-async fn submit(broker: &Broker, proposed: Vec<Proposed>) -> Unsettled {
-    let change = |Proposed { hosted, proposal, .. }: &Proposed| IsrChange {
+async fn submit(broker: &Broker, mut proposed: Vec<Proposed>) -> Unsettled {
+    let change = |Proposed { hosted, proposal }: &Proposed| IsrChange {
         topic_id: hosted.topic_id,
         partition: hosted.id.partition,
         leader_epoch: proposal.epoch,
@@ -138,8 +124,8 @@ async fn submit(broker: &Broker, proposed: Vec<Proposed>) -> Unsettled {
         }
         Err(error) => {
             debug!(%error, "the controller did not respond to ISR changes");
-            let open = proposed.into_iter().map(|one| Proposed { is_in_doubt: true, ..one });
-            return Unsettled { open: open.collect(), refused: Vec::new() };
+            proposed.iter_mut().for_each(|one| one.proposal.is_in_doubt = true);
+            return Unsettled { open: proposed, refused: Vec::new() };
         }
     };
     let mut unsettled = Unsettled::default();
@@ -155,42 +141,4 @@ async fn submit(broker: &Broker, proposed: Vec<Proposed>) -> Unsettled {
         }
     }
     unsettled
-}
-
-/// The leader's reaction to a rejected proposal.
-#[derive(Debug, PartialEq, Eq)]
-enum Fate {
-    /// Drop it: it has no effect and will have none.
-    Void,
-    /// Wait for the metadata: the partition has changed since, perhaps by this very proposal.
-    Overtaken,
-    /// Repeat it: the controller has not decided on it.
-    Open,
-    /// Repeat it without the joining replicas, to fence an earlier attempt.
-    Withdrawn,
-}
-
-fn fate(code: ErrorCode, is_in_doubt: bool) -> Fate {
-    match code {
-        ErrorCode::InvalidUpdateVersion | ErrorCode::FencedLeaderEpoch => Fate::Overtaken,
-        ErrorCode::NotController => Fate::Open,
-        ErrorCode::StaleBrokerEpoch | ErrorCode::OperationNotAttempted if is_in_doubt => Fate::Open,
-        ErrorCode::IneligibleReplica if is_in_doubt => Fate::Withdrawn,
-        _ => Fate::Void,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The leader used to drop such a proposal, and could acknowledge records without a replica that the first attempt added to the ISR.
-    #[test]
-    fn a_rejection_does_not_void_an_earlier_attempt_without_a_response() {
-        use ErrorCode::{IneligibleReplica, OperationNotAttempted, StaleBrokerEpoch};
-        for code in [IneligibleReplica, OperationNotAttempted, StaleBrokerEpoch] {
-            assert_eq!(fate(code, false), Fate::Void, "{code}");
-            assert_ne!(fate(code, true), Fate::Void, "{code}");
-        }
-    }
 }

@@ -253,18 +253,8 @@ impl Reconciler {
     }
 
     fn lead(&mut self, leadership: &Leadership) -> Result<(), String> {
-        let Leadership { partition, epoch, partition_epoch, replicas, settled, isr, has_eligible } =
-            leadership;
+        let Leadership { partition, epoch, partition_epoch, .. } = leadership;
         let hosted = self.hosted(partition)?;
-        let given = crate::partition::Leadership {
-            me: self.broker.node_id,
-            epoch: *epoch,
-            partition_epoch: *partition_epoch,
-            assigned: replicas.to_vec(),
-            settled: *settled,
-            in_sync: isr.to_vec(),
-            has_eligible: *has_eligible,
-        };
         // A log without an error of its own may be in a dir that has failed: nothing is written there any more.
         if self.broker.logs.dir(hosted.log_dir).health().failure().is_some() {
             return Ok(());
@@ -272,7 +262,7 @@ impl Reconciler {
         self.list(&hosted)?;
         self.broker.following.forget(&hosted);
         let mut held = self.lock(&hosted)?;
-        held.become_leader(given, self.broker.clock.instant());
+        held.become_leader(leadership.of(self.broker.node_id), self.broker.clock.instant());
         drop(held);
         self.broker.candidates.note(&hosted);
         self.note_role(

@@ -26,14 +26,23 @@ pub(super) enum Blow {
         away: Duration,
         /// If set, the power fails again during the next start, after this many changes.
         again: Option<u64>,
+        /// True if the machine does not respond while it is away. Otherwise it refuses connections.
+        is_silent: bool,
     },
+    /// The process is killed after this many more changes of the disk.
     Kill {
+        changes: u64,
         away: Duration,
     },
     Restart,
     /// Some of the connections are cut.
     CutConnections {
         percent: u8,
+    },
+    /// Some connections deliver nothing in one direction for a while. Other connections between the same machines work.
+    StallConnections {
+        percent: u8,
+        lasts: Duration,
     },
     /// Every sync takes this long for a while.
     SlowDisk {
@@ -77,6 +86,7 @@ pub(super) enum Blow {
     /// The machine breaks for good, and is replaced by one with empty disks.
     ReplaceMachine {
         away: Duration,
+        is_silent: bool,
     },
     /// One of several log dirs is full for a while. The node keeps running.
     FullDir {
@@ -100,10 +110,20 @@ pub(super) enum Blow {
         nth: usize,
         away: Duration,
     },
+    /// A firewall cuts the victim's followers off, one after the other. Once it leads alone, it loses the folders of the journal.
+    LoseLastReplica {
+        gap: Duration,
+    },
+    /// Two brokers [lead in turns](super::seesaw), without copying from each other.
+    Seesaw {
+        turns: u32,
+    },
     /// The node's clock jumps by this many milliseconds, while the node runs or while it restarts.
     WrongDate {
         ahead: i64,
         restarts: bool,
+        /// True if another node has the same error until that moment.
+        is_inherited: bool,
     },
 }
 
@@ -141,11 +161,19 @@ const KINDS: &[Kind] = &[
         changes: chance.random_range(0..80),
         away: millis(chance, 3_000),
         again: chance.random_ratio(1, 3).then(|| chance.random_range(0..120)),
+        is_silent: chance.random(),
     }),
-    kind("kill", 2, Takes::Node, |chance| Blow::Kill { away: millis(chance, 3_000) }),
+    kind("kill", 3, Takes::Node, |chance| Blow::Kill {
+        changes: chance.random_range(0..80),
+        away: millis(chance, 3_000),
+    }),
     kind("restart", 2, Takes::Node, |_| Blow::Restart),
     kind("cut connections", 3, Takes::Node, |chance| Blow::CutConnections {
         percent: chance.random_range(20..=100),
+    }),
+    kind("stalled connections", 3, Takes::Node, |chance| Blow::StallConnections {
+        percent: chance.random_range(5..=50),
+        lasts: millis(chance, 15_000),
     }),
     kind("slow disk", 2, Takes::Node, |chance| {
         // Half of the slow disks take longer than clients wait for a response.
@@ -186,6 +214,7 @@ const KINDS: &[Kind] = &[
     }),
     kind("replaced machine", 2, Takes::SeveralNodes, |chance| Blow::ReplaceMachine {
         away: millis(chance, 3_000),
+        is_silent: chance.random(),
     }),
     kind("full log dir", 2, Takes::SeveralDirs, |chance| Blow::FullDir {
         dir: chance.random_range(0..60),
@@ -205,10 +234,17 @@ const KINDS: &[Kind] = &[
         nth: chance.random_range(0..600),
         away: millis(chance, 3_000),
     }),
+    kind("lost last replica", 2, Takes::SeveralNodes, |chance| Blow::LoseLastReplica {
+        gap: millis(chance, 2_000),
+    }),
+    kind("seesaw", 1, Takes::SeveralNodes, |chance| Blow::Seesaw {
+        turns: chance.random_range(2..6),
+    }),
     kind("wrong clock", 2, Takes::SeveralNodes, |chance| Blow::WrongDate {
         // Less than an hour behind. Otherwise the node would reject records of others, because their timestamps are too far in the future.
         ahead: one_of(chance, &[-30, 10, 120, 200 * 60]) * 60_000,
         restarts: chance.random(),
+        is_inherited: chance.random(),
     }),
 ];
 

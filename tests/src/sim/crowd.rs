@@ -15,7 +15,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::check::{Content, Copied, Group, Place};
 use super::clients::{
-    COPIERS, GROUP, Member, Reader, SUBSCRIBERS, copy, live_with_topics, operate, subscribe, write,
+    COPIERS, GROUP, Member, Reader, SUBSCRIBERS, copy, elect_uncleanly, live_with_topics, operate,
+    subscribe, write,
 };
 use super::history::{Event, Mark};
 use super::plan::{COPIES, EVENTS, JOURNAL, Plan, SETTINGS};
@@ -158,6 +159,9 @@ impl Crowd {
     /// Waits until all clients have received what they were promised, and returns the contents of the logs. `is_calm` is true if the last
     /// fault is long over.
     pub(super) async fn finish(mut self, world: &World, is_calm: bool) -> Found {
+        // Dropping the set ends the task.
+        let mut on_call = JoinSet::new();
+        on_call.spawn(elect_uncleanly(world.clone()));
         let settled = async { while self.writers.join_next().await.is_some() {} };
         if timeout(PATIENCE, settled).await.is_err() {
             world.broken("a writer hangs");
@@ -181,7 +185,7 @@ impl Crowd {
         let ends = ends(&logs);
         match timeout(PATIENCE, &mut self.reader).await {
             Ok(Ok(mut reader)) => {
-                if !reader.read_to(&ends, PATIENCE).await {
+                if !reader.read_to(&last_records(&logs), PATIENCE).await {
                     world.broken("a reader does not reach the ends of the logs");
                 }
             }
@@ -209,6 +213,7 @@ impl Crowd {
         }
         world.durability.set_calm(false);
         give_back(world, &self.admin).await;
+        replicas::sync(world).await;
         Found { written: logs, copied }
     }
 
@@ -307,6 +312,10 @@ async fn read_to_ends(
         }
     }
     Ok(logs)
+}
+
+fn last_records(logs: &Logs) -> Vec<(TopicPartition, Place)> {
+    logs.iter().filter_map(|(of, all)| Some((of.clone(), Place::of(all.last()?)))).collect()
 }
 
 fn ends(logs: &Logs) -> BTreeMap<TopicPartition, Offset> {

@@ -1,16 +1,25 @@
-//! Faults of log dirs: one or all disks of a node fail or are replaced, while the other nodes still have every record.
+//! Faults of log dirs: one or all disks of a node fail or are replaced, or folders disappear from them.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use client::admin::Admin;
 use storage::dir::SIBLINGS_FILE_NAME;
 use storage::disk::{Disk, read_file};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::fleet::Fleet;
 use super::history::Event;
+use super::network::{Trouble, Way};
+use super::plan::JOURNAL;
 use super::process::Death;
-use super::world::World;
+use super::world::{self, PORT, World};
+
+/// The id of the client that unregisters brokers.
+const TECHNICIAN: u32 = 77;
+
+/// The longest time until a leader has removed silent followers from the ISR.
+const FALLING_BEHIND: Duration = Duration::from_secs(10);
 
 /// Replaces the victim's machine by one with empty disks. Returns false and does nothing if the cluster could not survive that: if a
 /// controller was lost before, or if the victim has the last complete replica of a partition.
@@ -19,19 +28,20 @@ pub(super) async fn replace_all(
     fleet: &mut Fleet,
     victim: usize,
     away: Duration,
+    is_silent: bool,
 ) -> bool {
     let process = &fleet.processes[victim];
     let controllers = world.shape.controllers();
     let is_controller = controllers.contains(&process.id);
     let is_last = is_controller && (controllers.len() == 1 || fleet.has_lost_a_controller);
-    if is_last || !world.durability.give_up(world, process.id) {
+    if is_last || !world.durability.give_up(world, process.id, None) {
         return false;
     }
     fleet.has_lost_a_controller |= is_controller;
     let process = &mut fleet.processes[victim];
     process.die(Death::PowerCut);
     process.disk.replace();
-    sleep(away).await;
+    process.stay_away(away, is_silent).await;
     fleet.start().await;
     true
 }
@@ -53,7 +63,8 @@ pub(super) async fn fail(
     fleet.start().await;
 }
 
-/// Replaces one of several disks as `docs/operating.md` describes, by an empty one or by one with an older copy. Returns whether it did.
+/// Replaces one of several disks as `docs/operating.md` describes, by an empty one or by one with an older copy. The broker may be
+/// unregistered first. Returns whether the disk was replaced.
 pub(super) async fn replace(
     world: &World,
     fleet: &mut Fleet,
@@ -62,7 +73,7 @@ pub(super) async fn replace(
     is_old: bool,
     away: Duration,
 ) -> bool {
-    let is_blackout = dir.is_multiple_of(3);
+    let (is_blackout, is_unregistered) = (dir.is_multiple_of(3), dir % 4 < 2);
     let dir = world.shape.dir(dir);
     if is_old && fleet.processes[victim].backup(&dir).is_none() {
         fleet.processes[victim].stop().await;
@@ -71,8 +82,12 @@ pub(super) async fn replace(
         fleet.attend(Instant::now() + Duration::from_secs(1)).await;
     }
     let process = &mut fleet.processes[victim];
+    if is_unregistered {
+        let admin = Admin::new(world.cluster(TECHNICIAN));
+        let _ = timeout(Duration::from_secs(1), admin.unregister_broker(process.id)).await;
+    }
     let backup = process.backup(&dir).filter(|_| is_old);
-    if is_old && backup.is_none() || !world.durability.give_up(world, process.id) {
+    if is_old && backup.is_none() || !world.durability.give_up(world, process.id, None) {
         return false;
     }
     process.die(Death::PowerCut);
@@ -99,7 +114,7 @@ pub(super) async fn lose_partition(
     let process = &mut fleet.processes[victim];
     let folders: Vec<PathBuf> =
         world.shape.dirs().flat_map(|dir| partitions(&process.disk, &dir)).collect();
-    if folders.is_empty() || !world.durability.give_up(world, process.id) {
+    if folders.is_empty() || !world.durability.give_up(world, process.id, None) {
         return false;
     }
     process.die(Death::Killed);
@@ -108,6 +123,43 @@ pub(super) async fn lose_partition(
     process.disk.restore(folder, None);
     come_back(fleet, nth.is_multiple_of(3), away).await;
     true
+}
+
+/// Lets the followers of the victim fall behind by different amounts, and then deletes its folders of the journal. Returns whether it did.
+pub(super) async fn lose_last(
+    world: &World,
+    fleet: &mut Fleet,
+    victim: usize,
+    gap: Duration,
+) -> bool {
+    let (id, host) = (fleet.processes[victim].id, fleet.processes[victim].host.clone());
+    let followers = world.shape.brokers().into_iter().filter(|other| *other != id);
+    let ways: Vec<Way> =
+        followers.map(|other| Way::to_port(&world::host(other), &host, PORT)).collect();
+    for way in ways.chunks(1) {
+        world.network.trouble(way, Trouble::Silence);
+        fleet.attend(Instant::now() + gap).await;
+    }
+    let leads_alone = || {
+        let image = world.metadata.image();
+        let mut partitions = image.topic(JOURNAL).into_iter().flat_map(|topic| &topic.partitions);
+        partitions.any(|partition| *partition.isr == [id])
+    };
+    let limit = Instant::now() + FALLING_BEHIND;
+    while Instant::now() < limit && !leads_alone() {
+        fleet.attend(Instant::now() + Duration::from_millis(500)).await;
+    }
+    let is_lost = leads_alone() && world.durability.give_up(world, id, Some(JOURNAL));
+    if is_lost {
+        let process = &mut fleet.processes[victim];
+        process.die(Death::Killed);
+        let folders = world.shape.dirs().flat_map(|dir| partitions(&process.disk, &dir));
+        let journal = folders.filter(|folder| folder.to_string_lossy().contains(JOURNAL));
+        journal.for_each(|folder| process.disk.restore(&folder, None));
+    }
+    world.network.heal(&ways, Trouble::Silence);
+    fleet.start().await;
+    is_lost
 }
 
 /// Restarts the victim after a while. In a blackout, no leader takes it out of the ISR, so everything depends on its own report.

@@ -22,6 +22,7 @@ use protocol::ids::{NodeId, Offset, TopicName, TopicPartition};
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout_at};
 
+use super::checkpoints::recovery_points;
 use super::decisions::broken_rule;
 use super::history::{Event, Mark};
 use super::plan::JOURNAL;
@@ -47,6 +48,8 @@ struct State {
     partitions: BTreeMap<TopicPartition, Watched>,
     /// The partitions that have lost their last complete replica.
     restarted: BTreeSet<TopicPartition>,
+    /// These, and the partitions whose leader has lost its replica.
+    at_risk: BTreeSet<TopicPartition>,
     /// The brokers that have lost a disk, each with its broker epoch at that time.
     excused: BTreeMap<NodeId, i64>,
     /// True while all replicas must stay in sync.
@@ -152,23 +155,32 @@ impl Durability {
         self.state.lock().restarted.contains(partition)
     }
 
-    /// Announces that a broker is going to lose data. Returns false if that would lose the last complete replica of a partition.
+    /// Returns the partitions whose last replica that counts may have been lost. Only these may need an unclean election.
+    pub(super) fn at_risk(&self) -> Vec<TopicPartition> {
+        self.state.lock().at_risk.iter().cloned().collect()
+    }
+
+    /// Announces that a broker is going to lose its replicas of one topic, or any. Returns false if that would lose the last complete
+    /// replica of a partition.
     ///
     /// The [journal](JOURNAL) is an exception. If it loses its last complete replica, the operator elects an incomplete one, and only the
     /// records of the best remaining replica must survive.
-    pub(super) fn give_up(&self, world: &World, id: NodeId) -> bool {
+    pub(super) fn give_up(&self, world: &World, id: NodeId, only: Option<&str>) -> bool {
         let (image, mut state) = (world.metadata.image(), self.state.lock());
         if state.is_narrowing {
             return false;
         }
-        let State { partitions, restarted, excused, .. } = &mut *state;
-        let mut last = Vec::new();
-        for topic in image.topics().iter() {
+        let State { partitions, restarted, at_risk, excused, .. } = &mut *state;
+        let (mut last, mut led) = (Vec::new(), Vec::new());
+        for topic in image.topics().iter().filter(|one| only.is_none_or(|name| name == &*one.name))
+        {
             for (partition, held) in topic.numbered() {
-                let members: Vec<NodeId> = counted_on(held).map(|(member, _)| member).collect();
+                let of = TopicPartition { topic: topic.name.clone(), partition };
+                // Its proposal to go on alone may be on its way. The others then stop counting, although they have every record.
+                led.extend((held.leader == Some(id)).then(|| of.clone()));
                 let is_whole = |other: &NodeId| *other != id && !excused.contains_key(other);
-                if members.contains(&id) && !members.iter().any(is_whole) {
-                    last.push((TopicPartition { topic: topic.name.clone(), partition }, held));
+                if held.replicas.contains(&id) && !counted_on(held).any(|(one, _)| is_whole(&one)) {
+                    last.push((of, held));
                 }
                 // The controller may already have decided to remove the others.
                 let Reassignment { removing, .. } = &held.reassignment;
@@ -184,11 +196,16 @@ impl Durability {
         if last.iter().any(|(of, _)| &*of.topic != JOURNAL) {
             return false;
         }
+        at_risk.extend(led);
         for (of, held) in last {
             restarted.insert(of.clone());
+            at_risk.insert(of.clone());
             let Watched { promised, logs, complete, .. } =
                 partitions.entry(of.clone()).or_default();
-            let others = held.replicas.iter().filter(|other| **other != id);
+            // The operator may cancel the reassignment that adds a replica.
+            let stays =
+                |other: &&NodeId| **other != id && !held.reassignment.adding.contains(other);
+            let others = held.replicas.iter().filter(stays);
             let kept = others.map(|other| promised.kept_by(logs.read(world, *other, &of).0));
             promised.records = kept.max_by_key(BTreeMap::len).unwrap_or_default();
             complete.clear();
@@ -217,6 +234,7 @@ impl Durability {
     fn check_replicas(&self, world: &World, all: bool) {
         let (image, mut state) = (world.metadata.image(), self.state.lock());
         let found = state.broken(world, &image, all);
+        let found = found.or_else(|| all.then(|| state.false_checkpoint(world)).flatten());
         let found = found.or_else(|| state.is_calm.then(|| out_of_sync(&image)).flatten());
         if let Some(found) = found.filter(|_| !world.history.has_broken()) {
             world.broken(found);
@@ -231,6 +249,18 @@ impl fmt::Debug for Durability {
 }
 
 impl State {
+    fn false_checkpoint(&mut self, world: &World) -> Option<String> {
+        let mut brokers = world.shape.brokers().into_iter();
+        brokers.find_map(|id| {
+            recovery_points(world, id).into_iter().find_map(|(of, point)| {
+                let end = self.partitions.get_mut(&of)?.logs.read(world, id, &of).0.end()?;
+                (point > end).then(|| {
+                    format!("broker {id} has {of} up to {end}, but its recovery point is {point}")
+                })
+            })
+        })
+    }
+
     fn broken(&mut self, world: &World, image: &Image, all: bool) -> Option<String> {
         self.excused.retain(|id, epoch| {
             let broker = image.brokers().get(*id);

@@ -118,6 +118,8 @@ pub enum Event {
     },
     /// Records that only one replica had to have, or had to sync, may be lost.
     UnsyncedLost,
+    /// Some connections deliver nothing for this long. A request may then arrive after its own retry.
+    Stalled(Duration),
     /// A fault struck, or something else happened that explains the run.
     Struck(String),
     /// A promise was broken, as a client or a check during the run has found.

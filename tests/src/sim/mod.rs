@@ -17,6 +17,7 @@
 
 mod blow;
 mod check;
+mod checkpoints;
 mod clients;
 mod crowd;
 mod decisions;
@@ -33,8 +34,10 @@ mod planted;
 mod process;
 mod promised;
 mod replicas;
+mod replication;
 mod run;
 mod saved;
+mod seesaw;
 mod shape;
 mod topics;
 mod trouble;

@@ -8,7 +8,6 @@ use storage::disk::{Fault, MemDisk, Work};
 use tokio::time::{Instant, sleep};
 
 use super::blow::{Blow, Direction};
-use super::dirs;
 use super::fleet::Fleet;
 use super::history::Event;
 use super::network::{Trouble, Way};
@@ -16,6 +15,7 @@ use super::plan::{Plan, PlannedBlow};
 use super::process::{Death, Process};
 use super::unled::unled;
 use super::world::World;
+use super::{dirs, seesaw};
 
 /// The number of times that each kind of fault had an effect, by name.
 pub type Struck = std::collections::BTreeMap<&'static str, u32>;
@@ -64,19 +64,19 @@ async fn strike(world: &World, fleet: &mut Fleet, victim: usize, blow: Blow) -> 
     let process = &mut fleet.processes[victim];
     let disk = process.disk.clone();
     match blow {
-        Blow::PowerCut { changes, away, again } => {
-            lose_power(process, changes).await;
+        Blow::PowerCut { changes, away, again, is_silent } => {
+            die_after(process, changes, Death::PowerCut).await;
             world.durability.check(world);
-            sleep(away).await;
+            process.stay_away(away, is_silent).await;
             if let Some(changes) = again {
                 disk.cut_power_after(changes);
                 process.start().await;
-                lose_power(process, 0).await;
+                die_after(process, 0, Death::PowerCut).await;
             }
             fleet.start().await;
         }
-        Blow::Kill { away } => {
-            process.die(Death::Killed);
+        Blow::Kill { changes, away } => {
+            die_after(process, changes, Death::Killed).await;
             sleep(away).await;
             fleet.start().await;
         }
@@ -94,15 +94,15 @@ async fn strike(world: &World, fleet: &mut Fleet, victim: usize, blow: Blow) -> 
         Blow::Blackout { away, victim_away } => {
             black_out(world, fleet, victim, away, victim_away).await;
         }
-        Blow::WrongDate { ahead, restarts } => {
-            correct_dates(fleet, restarts).await;
-            fleet.processes[victim].set_clock(ahead);
-            if restarts {
-                restart(fleet, victim).await;
+        Blow::WrongDate { ahead, restarts, is_inherited } => {
+            if is_inherited {
+                set_date(fleet, (victim + 1) % fleet.processes.len(), ahead, false).await;
+                fleet.attend(Instant::now() + Duration::from_secs(2)).await;
             }
+            set_date(fleet, victim, ahead, restarts).await;
         }
-        Blow::ReplaceMachine { away } => {
-            return dirs::replace_all(world, fleet, victim, away).await;
+        Blow::ReplaceMachine { away, is_silent } => {
+            return dirs::replace_all(world, fleet, victim, away, is_silent).await;
         }
         Blow::FullDir { dir, room, lasts } => fill(disk, world.shape.dir(dir), room, lasts),
         Blow::BrokenDir { dir, lasts } => dirs::fail(world, fleet, victim, dir, lasts).await,
@@ -112,10 +112,14 @@ async fn strike(world: &World, fleet: &mut Fleet, victim: usize, blow: Blow) -> 
         Blow::LosePartition { nth, away } => {
             return dirs::lose_partition(world, fleet, victim, nth, away).await;
         }
-        Blow::CutConnections { .. }
-        | Blow::SlowLinks { .. }
-        | Blow::Isolate { .. }
-        | Blow::Link { .. } => return strike_network(world, fleet, victim, blow),
+        Blow::LoseLastReplica { gap } => return dirs::lose_last(world, fleet, victim, gap).await,
+        Blow::Seesaw { turns } => {
+            let brokers = world.shape.brokers();
+            let pair = [victim, victim + 1].map(|index| brokers[index % brokers.len()]);
+            tokio::spawn(seesaw::swing(world.clone(), pair, turns));
+            fleet.attend(Instant::now() + seesaw::LASTS).await;
+        }
+        _ => return strike_network(world, fleet, victim, blow),
     }
     true
 }
@@ -126,6 +130,10 @@ fn strike_network(world: &World, fleet: &Fleet, victim: usize, blow: Blow) -> bo
     let (ways, trouble, lasts) = match blow {
         Blow::CutConnections { percent } => {
             return world.network.cut(None, f64::from(percent) / 100.0) > 0;
+        }
+        Blow::StallConnections { percent, lasts } => {
+            world.note(Event::Stalled(lasts));
+            return world.network.stall(f64::from(percent) / 100.0, lasts) > 0;
         }
         Blow::SlowLinks { latency, lasts } => (Way::of(host), Trouble::Delay(latency), lasts),
         Blow::Isolate { lasts } => (Way::of(host), Trouble::Silence, lasts),
@@ -155,6 +163,15 @@ async fn restart(fleet: &mut Fleet, victim: usize) {
     process.disk.set_latency(Work::Sync, Duration::ZERO);
     process.stop().await;
     fleet.start().await;
+}
+
+/// Makes the victim's clock the only wrong one.
+async fn set_date(fleet: &mut Fleet, victim: usize, ahead: i64, restarts: bool) {
+    correct_dates(fleet, restarts).await;
+    fleet.processes[victim].set_clock(ahead);
+    if restarts {
+        restart(fleet, victim).await;
+    }
 }
 
 /// Corrects the clocks that are wrong, as an operator would, and may restart their nodes.
@@ -226,8 +243,8 @@ async fn fail_once(world: &World, fleet: &mut Fleet, victim: usize, fault: Fault
     }
 }
 
-/// Cuts the power after this many more changes of the disk, in the middle of any operation, or after 5 s: an idle broker makes no changes.
-async fn lose_power(process: &mut Process, changes: u64) {
+/// Ends a process after this many more changes of the disk, in the middle of any operation, or after 5 s: an idle broker makes no changes.
+async fn die_after(process: &mut Process, changes: u64, death: Death) {
     if process.disk.is_powered() {
         process.disk.cut_power_after(changes);
     }
@@ -237,7 +254,7 @@ async fn lose_power(process: &mut Process, changes: u64) {
         }
         sleep(Duration::from_millis(1)).await;
     }
-    process.die(Death::PowerCut);
+    process.die(death);
 }
 
 /// Limits the free space of a log dir for a while.

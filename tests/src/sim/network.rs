@@ -18,6 +18,7 @@ use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, ReadHalf, WriteHalf};
 use tokio::task::AbortHandle;
+use tokio::time::Instant;
 
 /// The number of unread bytes that a pipe can hold.
 const PIPE_BYTES: usize = 64 << 10;
@@ -45,24 +46,61 @@ struct State {
 pub(super) struct Way {
     from: Option<String>,
     to: Option<String>,
+    /// The port of the connections that are affected, or `None` for all.
+    port: Option<u16>,
+}
+
+/// One direction of a connection.
+#[derive(Clone)]
+struct Route {
+    from: String,
+    to: String,
+    /// The port of the listener.
+    port: u16,
+    /// The time until which nothing is delivered.
+    stalled: Arc<Mutex<Instant>>,
+}
+
+impl Route {
+    /// Returns both directions of a new connection.
+    fn both(client: &str, to: &Address) -> [Self; 2] {
+        [(client, &*to.host), (&*to.host, client)].map(|(sender, receiver)| Self {
+            from: sender.into(),
+            to: receiver.into(),
+            port: to.port,
+            stalled: Arc::new(Mutex::new(Instant::now())),
+        })
+    }
 }
 
 impl Way {
     /// Returns both directions between a host and all others.
     pub(super) fn of(host: &str) -> Vec<Self> {
         let host = Some(host.to_owned());
-        vec![Self { from: host.clone(), to: None }, Self { from: None, to: host }]
+        let way = |from, to| Self { from, to, port: None };
+        vec![way(host.clone(), None), way(None, host)]
     }
 
     /// Returns the direction from one host to another, and the opposite one.
     pub(super) fn between(one: &str, other: &str) -> [Self; 2] {
-        let way = |from: &str, to: &str| Self { from: Some(from.into()), to: Some(to.into()) };
+        let way = |from: &str, to: &str| Self {
+            from: Some(from.into()),
+            to: Some(to.into()),
+            port: None,
+        };
         [way(one, other), way(other, one)]
     }
 
-    fn is_from(&self, from: &str, to: &str) -> bool {
+    /// Returns the direction from one host to a port of another.
+    pub(super) fn to_port(from: &str, to: &str, port: u16) -> Self {
+        Self { from: Some(from.into()), to: Some(to.into()), port: Some(port) }
+    }
+
+    fn covers(&self, route: &Route) -> bool {
         let fits = |wanted: &Option<String>, host| wanted.as_deref().is_none_or(|one| one == host);
-        fits(&self.from, from) && fits(&self.to, to)
+        fits(&self.from, &*route.from)
+            && fits(&self.to, &*route.to)
+            && self.port.is_none_or(|port| port == route.port)
     }
 }
 
@@ -77,8 +115,7 @@ pub(super) enum Trouble {
 
 /// A connection.
 struct Link {
-    /// The hosts of the client and of the broker.
-    hosts: [String; 2],
+    routes: [Route; 2],
     task: AbortHandle,
 }
 
@@ -121,12 +158,25 @@ impl Network {
         let links = std::mem::take(&mut state.links);
         let live = links.into_iter().filter(|link| !link.task.is_finished());
         let (cut, kept): (Vec<_>, Vec<_>) = live.partition(|link| {
-            let concerns = |host| link.hosts.iter().any(|end| end == host);
+            let concerns = |host| link.routes.iter().any(|route| route.from == host);
             of.is_none_or(concerns) && state.chance.random_bool(share)
         });
         cut.iter().for_each(|link| link.task.abort());
         state.links = kept;
         cut.len()
+    }
+
+    /// Stalls this share of all connections, each in one direction. Returns their number.
+    pub(super) fn stall(&self, share: f64, lasts: Duration) -> usize {
+        let State { links, chance, .. } = &mut *self.0.lock();
+        let mut count = 0;
+        for link in links.iter().filter(|link| !link.task.is_finished()) {
+            if chance.random_bool(share) {
+                *link.routes[chance.random_range(0..2)].stalled.lock() = Instant::now() + lasts;
+                count += 1;
+            }
+        }
+        count
     }
 
     /// Starts a fault in these directions. It lasts until [`Self::heal`].
@@ -145,7 +195,10 @@ impl Network {
 
     /// Ends all faults.
     pub(super) fn heal_all(&self) {
-        self.0.lock().troubles.clear();
+        let mut state = self.0.lock();
+        state.troubles.clear();
+        let routes = state.links.iter().flat_map(|link| &link.routes);
+        routes.for_each(|route| *route.stalled.lock() = Instant::now());
     }
 
     /// Returns the network as the current process of this host sees it, until that process ends.
@@ -155,18 +208,18 @@ impl Network {
     }
 
     /// Waits until packets from one host can reach the other.
-    async fn comes_through(&self, from: &str, to: &str) {
-        if let Some(delay) = self.delay_between(from, to) {
+    async fn comes_through(&self, route: &Route) {
+        if let Some(delay) = self.delay_on(route) {
             tokio::time::sleep(delay).await;
         }
-        while self.is_silent(from, to) {
+        while self.is_silent(route) || Instant::now() < *route.stalled.lock() {
             tokio::time::sleep(Duration::from_millis(200)).await;
         }
     }
 
-    fn delay_between(&self, from: &str, to: &str) -> Option<Duration> {
+    fn delay_on(&self, route: &Route) -> Option<Duration> {
         let state = self.0.lock();
-        let troubles = state.troubles.iter().filter(|(way, _)| way.is_from(from, to));
+        let troubles = state.troubles.iter().filter(|(way, _)| way.covers(route));
         let delays = troubles.filter_map(|(_, trouble)| match trouble {
             Trouble::Delay(by) => Some(*by),
             Trouble::Silence => None,
@@ -174,10 +227,10 @@ impl Network {
         delays.max()
     }
 
-    fn is_silent(&self, from: &str, to: &str) -> bool {
+    fn is_silent(&self, route: &Route) -> bool {
         let state = self.0.lock();
         let silences = state.troubles.iter().filter(|(_, trouble)| *trouble == Trouble::Silence);
-        silences.into_iter().any(|(way, _)| way.is_from(from, to))
+        silences.into_iter().any(|(way, _)| way.covers(route))
     }
 
     fn delay(&self) -> Duration {
@@ -186,12 +239,11 @@ impl Network {
         Duration::from_millis(state.chance.random_range(0..=longest))
     }
 
-    fn open(&self, ways: &Ways, to: &Address) -> io::Result<Stream> {
+    fn open(&self, ways: &Ways, to: &Address, routes: [Route; 2]) -> io::Result<Stream> {
         let mut state = self.0.lock();
         if state.ended.get(&ways.from).copied().unwrap_or(0) != ways.life {
             return Err(io::Error::other("this process has ended"));
         }
-        let hosts = [ways.from.clone(), to.host.clone()];
         state.opened = state.opened.wrapping_add(1);
         let from = SocketAddr::from(([10, 0, 0, 1], state.opened.max(1)));
         let (client, near) = tokio::io::duplex(PIPE_BYTES);
@@ -201,8 +253,8 @@ impl Network {
         };
         listener.accept(broker, from);
         let seeds = [(); 2].map(|()| state.chance.random());
-        let link = tokio::spawn(carry(self.clone(), hosts.clone(), near, far, seeds));
-        state.links.push(Link { hosts, task: link.abort_handle() });
+        let link = tokio::spawn(carry(self.clone(), routes.clone(), near, far, seeds));
+        state.links.push(Link { routes, task: link.abort_handle() });
         Ok(Stream::new(client))
     }
 }
@@ -227,9 +279,11 @@ impl Connector for Ways {
         async move {
             tokio::time::sleep(ways.network.delay()).await;
             // A handshake needs both directions.
-            ways.network.comes_through(&ways.from, &to.host).await;
-            ways.network.comes_through(&to.host, &ways.from).await;
-            ways.network.open(&ways, &to)
+            let routes = Route::both(&ways.from, &to);
+            for route in &routes {
+                ways.network.comes_through(route).await;
+            }
+            ways.network.open(&ways, &to, routes)
         }
         .boxed()
     }
@@ -238,23 +292,22 @@ impl Connector for Ways {
 /// Carries bytes in both directions until both ends are closed.
 async fn carry(
     network: Network,
-    hosts: [String; 2],
+    [there, back]: [Route; 2],
     near: DuplexStream,
     far: DuplexStream,
     seeds: [u64; 2],
 ) {
-    let [client, broker] = &hosts;
     let (near_out, near_in) = tokio::io::split(near);
     let (far_out, far_in) = tokio::io::split(far);
     tokio::join!(
-        pass(&network, [client, broker], near_out, far_in, seeds[0]),
-        pass(&network, [broker, client], far_out, near_in, seeds[1])
+        pass(&network, &there, near_out, far_in, seeds[0]),
+        pass(&network, &back, far_out, near_in, seeds[1])
     );
 }
 
 async fn pass(
     network: &Network,
-    [sender, receiver]: [&str; 2],
+    route: &Route,
     mut from: ReadHalf<DuplexStream>,
     mut to: WriteHalf<DuplexStream>,
     seed: u64,
@@ -270,7 +323,7 @@ async fn pass(
         if delay > 0 {
             tokio::time::sleep(Duration::from_millis(delay)).await;
         }
-        network.comes_through(sender, receiver).await;
+        network.comes_through(route).await;
         if to.write_all(&buffer[..count]).await.is_err() {
             break;
         }

@@ -159,12 +159,15 @@ fn settings(chance: &mut SmallRng, shape: &Shape) -> Vec<String> {
     let checkpoints_ms = *[500, 2_000, 5_000, 60_000].choose(chance).expect("not empty");
     let expiration_ms = *[15_000, 604_800_000].choose(chance).expect("not empty");
     let mut settings = vec![
-        format!("log.roll.ms={}", chance.random_range(1..20) * 1_000),
+        format!("log.roll.ms={}", [300, 1_000, 4_000, 15_000].choose(chance).expect("not empty")),
         format!("offsets.topic.segment.bytes={segment_bytes}"),
         "log.index.interval.bytes=512".into(),
         "log.cleaner.backoff.ms=2000".into(),
         "log.segment.delete.delay.ms=3000".into(),
-        "log.retention.check.interval.ms=5000".into(),
+        format!(
+            "log.retention.check.interval.ms={}",
+            [700, 5_000].choose(chance).expect("not empty")
+        ),
         format!("log.flush.offset.checkpoint.interval.ms={checkpoints_ms}"),
         format!("transactional.id.expiration.ms={expiration_ms}"),
         "transaction.remove.expired.transaction.cleanup.interval.ms=5000".into(),

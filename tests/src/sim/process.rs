@@ -20,6 +20,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
 use super::history::Event;
+use super::network::{Trouble, Way};
 use super::shape::Role;
 use super::topics::COORDINATORS;
 use super::world::{CONTROLLER_PORT, PORT, World, host};
@@ -279,6 +280,14 @@ impl Process {
             node.stop().await;
         });
         self.remains.push((end, broker));
+    }
+
+    /// Waits while the machine is down. If it is silent, the others only notice that when its session expires.
+    pub(super) async fn stay_away(&self, time: Duration, is_silent: bool) {
+        let ways = if is_silent { Way::of(&self.host) } else { Vec::new() };
+        self.world.network.trouble(&ways, Trouble::Silence);
+        sleep(time).await;
+        self.world.network.heal(&ways, Trouble::Silence);
     }
 
     /// Waits for the end of earlier processes, and checks that they have freed their memory.

@@ -13,8 +13,12 @@ use storage::disk::{Disk, read_file};
 use tokio::time::{Instant, sleep};
 
 use super::plan::EVENTS;
-use super::topics::events;
+use super::saved::SavedLogs;
+use super::topics::{events, used_partitions};
 use super::world::World;
+
+/// The time limit for records to be synced. A disk that was slow may still be busy with its last sync.
+const SYNCING: Duration = Duration::from_secs(20);
 
 /// The batches of a replica, by base offset.
 type Log = BTreeMap<Offset, Bytes>;
@@ -43,6 +47,29 @@ async fn compare_all(world: &World, admin: &Admin) -> Result<(), String> {
     out_of_sync(&world.metadata.image()).map_or(Ok(()), Err)
 }
 
+/// Waits until every replica has synced all its records, including those that no request has waited for. Notes a broken promise if that
+/// takes too long.
+pub(super) async fn sync(world: &World) {
+    let limit = Instant::now() + SYNCING;
+    while let Some(why) = unsynced(world) {
+        if Instant::now() >= limit {
+            return world.broken(why);
+        }
+        sleep(Duration::from_millis(300)).await;
+    }
+}
+
+fn unsynced(world: &World) -> Option<String> {
+    used_partitions(true).iter().find_map(|of| {
+        let mut saved = SavedLogs::default();
+        let mut brokers = world.shape.brokers().into_iter();
+        let id = brokers.find(|id| {
+            end(read(world, *id, of)) > saved.read(world, *id, of).0.end().unwrap_or_default()
+        })?;
+        Some(format!("broker {id} does not sync the last records of {of}"))
+    })
+}
+
 /// Describes the first partition with a replica that is out of sync.
 pub(super) fn out_of_sync(image: &Image) -> Option<String> {
     let all = image.topics().iter().flat_map(|topic| {
@@ -66,8 +93,12 @@ fn compare(world: &World, of: &TopicPartition) -> Result<Offset, String> {
             return Err(format!("{of}@{offset} differs between brokers {first} and {id}"));
         }
     }
-    let last = known.into_values().next_back().and_then(|batch| batches(batch).next()?.ok());
-    Ok(last.map_or(Offset::ZERO, |batch| batch.header().next_offset()))
+    Ok(end(known))
+}
+
+fn end(log: Log) -> Offset {
+    let last = log.into_values().next_back().and_then(|batch| batches(batch).next()?.ok());
+    last.map_or(Offset::ZERO, |batch| batch.header().next_offset())
 }
 
 fn read(world: &World, id: NodeId, of: &TopicPartition) -> Log {

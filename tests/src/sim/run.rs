@@ -10,8 +10,8 @@ use super::fleet::Fleet;
 use super::history::{Event, Timed, trace};
 use super::nemesis::{Struck, rage};
 use super::plan::Plan;
-use super::trouble;
 use super::world::World;
+use super::{replication, trouble};
 
 /// The longest time that a broker may not know of its successor, because of silent or slow links, or a disk that hangs.
 const TAKEOVER: Duration = Duration::from_secs(60);
@@ -44,11 +44,16 @@ pub enum Scale {
     Alone,
     /// Three to five nodes.
     Cluster,
+    /// The replicas of one partition and a controller, without the rest of their brokers ([`replication`]).
+    Replicas,
 }
 
 /// Runs the world of a seed to its end. Blocks, and needs a thread of its own.
 pub fn run(seed: u64, scale: Scale) -> Outcome {
     let (outcome, panics) = trouble::watched(|| {
+        if scale == Scale::Replicas {
+            return replication::run(seed);
+        }
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_time()
             .start_paused(true)

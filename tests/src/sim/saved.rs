@@ -38,9 +38,11 @@ type Records = Vec<(Offset, Fact)>;
 #[derive(Default)]
 pub(super) struct SavedLogs {
     replicas: BTreeMap<NodeId, SavedLog>,
-    /// Every batch that any replica ever had, by base offset and checksum.
-    batches: BTreeMap<(Offset, u32), Arc<Records>>,
+    batches: Batches,
 }
+
+/// Every batch that any replica ever had, by base offset and checksum.
+type Batches = BTreeMap<(Offset, u32), Arc<Records>>;
 
 /// The segments of one replica, by file name.
 #[derive(Default)]
@@ -49,6 +51,8 @@ pub(super) struct SavedLog(BTreeMap<String, Segment>);
 struct Segment {
     saved: Saved,
     batches: Vec<Arc<Records>>,
+    /// The offset after its last batch, or its base offset.
+    end: Offset,
 }
 
 impl SavedLogs {
@@ -69,16 +73,8 @@ impl SavedLogs {
             }
             let same = before.remove(&name).filter(|known| saved.is_unchanged_since(&known.saved));
             has_changed |= same.is_none();
-            let segment = same.unwrap_or_else(|| {
-                // The last batch of a segment is followed by preallocated space.
-                let all = batches(saved.to_bytes().into()).map_while(Result::ok);
-                let batches = all.take_while(|batch| batch.verify_crc().is_ok()).map(|batch| {
-                    let known =
-                        self.batches.entry((batch.header().base_offset, batch.header().crc));
-                    Arc::clone(known.or_insert_with(|| Arc::new(records(&batch, of))))
-                });
-                Segment { batches: batches.collect(), saved }
-            });
+            let segment =
+                same.unwrap_or_else(|| Segment::read(&name, saved, of, &mut self.batches));
             log.0.insert(name, segment);
         }
         (log, has_changed || !before.is_empty())
@@ -90,10 +86,34 @@ impl SavedLogs {
     }
 }
 
+impl Segment {
+    fn read(name: &str, saved: Saved, of: &TopicPartition, known: &mut Batches) -> Self {
+        let base = name.split('.').next().and_then(|digits| digits.parse().ok());
+        let mut end = Offset(base.expect("a segment is named after its base offset"));
+        let mut whole = Vec::new();
+        // The last batch is followed by preallocated space, or by a torn one. The checksum does not cover the base offset.
+        for batch in batches(saved.to_bytes().into()).map_while(Result::ok) {
+            let header = batch.header();
+            if header.base_offset < end || batch.verify_crc().is_err() {
+                break;
+            }
+            end = header.next_offset();
+            let decoded = known.entry((header.base_offset, header.crc));
+            whole.push(Arc::clone(decoded.or_insert_with(|| Arc::new(records(&batch, of)))));
+        }
+        Self { saved, batches: whole, end }
+    }
+}
+
 impl SavedLog {
     pub(super) fn records(&self) -> impl Iterator<Item = &(Offset, Fact)> {
         let batches = self.0.values().flat_map(|segment| &segment.batches);
         batches.flat_map(|records| records.iter())
+    }
+
+    /// Returns the log end offset, or `None` if there is no segment.
+    pub(super) fn end(&self) -> Option<Offset> {
+        self.0.values().map(|segment| segment.end).max()
     }
 
     /// Returns the records that writers have sent.

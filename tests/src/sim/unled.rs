@@ -10,9 +10,11 @@ pub(super) fn unled(before: &Image, now: &Image) -> Vec<String> {
     for topic in now.topics().iter() {
         let Some(then) = before.topics().by_id(topic.id) else { continue };
         for ((index, partition), then) in topic.numbered().zip(&then.partitions) {
-            // An operator may have removed the replica since.
-            let lives =
-                |id: &&NodeId| partition.replicas.contains(id) && now.brokers().is_active(**id);
+            // An operator may have removed the replica since, and added it again.
+            let is_kept = |id: &NodeId| {
+                partition.replicas.contains(id) && !partition.reassignment.adding.contains(id)
+            };
+            let lives = |id: &&NodeId| is_kept(id) && now.brokers().is_active(**id);
             if partition.leader.is_none()
                 && let Some(id) = then.leader.iter().find(lives)
             {

@@ -132,7 +132,7 @@ impl MemDisk {
         self.world().faults.clear();
     }
 
-    /// Cuts the power after this number of changes: every later operation fails until [`MemDisk::crash`].
+    /// Cuts the power after this number of changes: every later operation fails until [`MemDisk::crash`] or [`MemDisk::kill`].
     pub fn cut_power_after(&self, changes: u64) {
         self.world().changes_left = Some(changes);
     }
@@ -157,7 +157,9 @@ impl MemDisk {
     /// Simulates the end of the process: files stay as they are, synced or not. Open files and the handles of [`MemDisk::this_life`] become
     /// invalid, as after a power cut.
     pub fn kill(&self) {
-        self.world().life += 1;
+        let mut world = self.world();
+        world.life += 1;
+        world.changes_left = None;
     }
 
     /// Replaces the disk with an empty one, without limits or faults. Open files and the handles of [`MemDisk::this_life`] become invalid.

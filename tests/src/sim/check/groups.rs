@@ -32,6 +32,8 @@ struct Commit<'a> {
     asked: Duration,
     /// The latest time at which it can have taken effect.
     settled: Duration,
+    /// The latest time at which an earlier attempt can have arrived. As in Kafka, nothing fences it while the generation lasts.
+    repeated: Duration,
     is_accepted: bool,
     generation: i32,
     member: u32,
@@ -47,6 +49,7 @@ fn commits<'a>(evidence: &'a Evidence<'_>, group: &Group) -> Vec<Commit<'a>> {
             Event::Commits { member, generation, offsets } => commits.push(Commit {
                 asked: timed.at,
                 settled: timed.at + ON_ITS_WAY,
+                repeated: Duration::ZERO,
                 is_accepted: false,
                 generation: *generation,
                 member: *member,
@@ -60,6 +63,13 @@ fn commits<'a>(evidence: &'a Evidence<'_>, group: &Group) -> Vec<Commit<'a>> {
             }
             _ => {}
         }
+    }
+    for timed in evidence.events {
+        let Event::Stalled(lasts) = timed.event else { continue };
+        let end = timed.at + lasts + Duration::from_secs(1);
+        let overlaps =
+            |one: &&mut Commit<'_>| one.asked < end && timed.at <= one.settled.max(one.repeated);
+        commits.iter_mut().filter(overlaps).for_each(|one| one.repeated = one.repeated.max(end));
     }
     commits
 }
@@ -180,7 +190,8 @@ fn commits_that_went_back(
             let stands = |commit: &Commit<'_>| {
                 of(commit) == told
                     && commit.asked <= timed.at
-                    && newest.is_none_or(|newest| commit.settled >= newest.asked)
+                    && newest
+                        .is_none_or(|newest| commit.settled.max(commit.repeated) >= newest.asked)
             };
             let is_right = match told {
                 None => newest.is_none(),

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use client::Error;
-use client::consumer::{self, Consumer, ConsumerOptions};
+use client::consumer::{self, Consumer, ConsumerOptions, GroupMetadata};
 use client::offsets::{Committed, CommittedOffset, Isolation, OffsetAt};
 use client::producer::{Producer, ProducerOptions, Record};
+use client::{Cluster, Error};
 use protocol::ids::TopicName;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
@@ -26,6 +26,8 @@ struct Copier {
     consumer: Consumer,
     producer: Producer,
     chance: SmallRng,
+    /// Records that it has read as a former member, and tries to copy later, like a thread that was paused during a rebalance.
+    stale: Option<(Vec<consumer::Record>, GroupMetadata)>,
 }
 
 /// True if a copier can go on.
@@ -59,17 +61,7 @@ pub(in crate::sim) async fn copy(world: World, id: u32, mut done: watch::Receive
 impl Copier {
     fn begin(world: &World, id: u32, life: u32) -> Self {
         let seed = u64::from(id * 100 + life);
-        let options = ConsumerOptions {
-            reset: Some(OffsetAt::Start),
-            isolation: Isolation::ReadCommitted,
-            auto_commit: None,
-            session_timeout: Duration::from_secs(6),
-            heartbeat_interval: Duration::from_secs(2),
-            poll_interval_max: Duration::from_secs(60),
-            ..ConsumerOptions::in_group(COPIERS)
-        };
-        let mut consumer = Consumer::new(world.cluster(id * 100 + life), options);
-        consumer.subscribe([topic(EVENTS)]).expect("it has a group id");
+        let consumer = member(world.cluster(id * 100 + life));
         let options = ProducerOptions {
             transactional_id: Some(format!("copier-{id}")),
             transaction_timeout: Duration::from_secs(10),
@@ -78,7 +70,8 @@ impl Copier {
         };
         let producer = Producer::new(world.cluster(id * 100 + life), options);
         let producer = producer.expect("the options are valid");
-        Self { consumer, producer, chance: SmallRng::seed_from_u64(world.seed_of(seed + 5_000)) }
+        let chance = SmallRng::seed_from_u64(world.seed_of(seed + 5_000));
+        Self { consumer, producer, chance, stale: None }
     }
 
     async fn turn(&mut self, world: &World, id: u32) -> Alive {
@@ -92,13 +85,17 @@ impl Copier {
         if polled.is_empty() {
             return true;
         }
-        let aborts = self.chance.random_ratio(1, 10);
-        let copied = match self.write(&polled).await {
-            Ok(()) if !aborts => self.commit().await,
-            Ok(()) => Err(Error::Closed),
-            Err(error) => Err(error),
-        };
-        let Err(why) = copied else { return true };
+        let group = self.consumer.group_metadata();
+        if let Ok(group) = &group
+            && self.chance.random_ratio(1, 20)
+        {
+            self.stale = Some((polled, group.clone()));
+            let successor = member(world.cluster(self.chance.random_range(10_000..20_000)));
+            let _ = std::mem::replace(&mut self.consumer, successor).close().await;
+            return true;
+        }
+        let copied = async { self.transact(&polled, &group?).await }.await;
+        let Err(why) = copied else { return self.copy_stale().await };
         world.note(Event::Struck(format!("copier {id} aborts: {why}")));
         let is_alive = self.abort().await;
         // Read the records again, unless their partitions were revoked.
@@ -111,7 +108,18 @@ impl Copier {
         is_alive
     }
 
-    async fn write(&mut self, polled: &[consumer::Record]) -> Result<(), Error> {
+    /// Tries to copy the stale records. The group coordinator must fence that (KIP-447).
+    async fn copy_stale(&mut self) -> Alive {
+        let Some((polled, group)) = self.stale.take() else { return true };
+        self.transact(&polled, &group).await.is_ok() || self.abort().await
+    }
+
+    /// Copies records in a transaction. Sometimes fails on purpose.
+    async fn transact(
+        &mut self,
+        polled: &[consumer::Record],
+        group: &GroupMetadata,
+    ) -> Result<(), Error> {
         self.producer.begin_transaction()?;
         for record in polled {
             let mut copy = Record::tombstone(topic(COPIES)).partition(record.partition.partition);
@@ -125,8 +133,8 @@ impl Copier {
             let next = CommittedOffset { leader_epoch: record.leader_epoch, ..next };
             ends.insert(record.partition.clone(), next);
         }
-        let group = self.consumer.group_metadata()?;
-        self.producer.send_offsets_to_transaction(&ends, &group).await
+        self.producer.send_offsets_to_transaction(&ends, group).await?;
+        if self.chance.random_ratio(1, 10) { Err(Error::Closed) } else { self.commit().await }
     }
 
     /// Commits, and retries until the outcome is known.
@@ -147,6 +155,21 @@ impl Copier {
             }
         }
     }
+}
+
+fn member(cluster: Cluster) -> Consumer {
+    let options = ConsumerOptions {
+        reset: Some(OffsetAt::Start),
+        isolation: Isolation::ReadCommitted,
+        auto_commit: None,
+        session_timeout: Duration::from_secs(6),
+        heartbeat_interval: Duration::from_secs(2),
+        poll_interval_max: Duration::from_secs(60),
+        ..ConsumerOptions::in_group(COPIERS)
+    };
+    let mut consumer = Consumer::new(cluster, options);
+    consumer.subscribe([topic(EVENTS)]).expect("it has a group id");
+    consumer
 }
 
 fn topic(name: &str) -> TopicName {

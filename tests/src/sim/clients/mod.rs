@@ -10,7 +10,7 @@ mod writer;
 
 pub(super) use copier::{COPIERS, copy};
 pub(super) use member::{GROUP, Member};
-pub(super) use operator::{DEEDS, Deed, operate};
+pub(super) use operator::{DEEDS, Deed, elect_uncleanly, operate};
 pub(super) use reader::Reader;
 pub(super) use subscriber::{SUBSCRIBERS, subscribe};
 pub(super) use tenant::live_with_topics;

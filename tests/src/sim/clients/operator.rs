@@ -19,8 +19,8 @@ const ID: u32 = 75;
 /// The time limit for the last reassignments, as for everything else after the last fault.
 const PATIENCE: Duration = Duration::from_secs(400);
 
-/// The number of seconds between unclean elections, for partitions that have lost their last complete replica.
-const UNLED_ROUNDS: usize = 40;
+/// The time after the last fault until the operator holds unclean elections. Slow disks have worked off their backlog by then.
+const UNLED: Duration = Duration::from_secs(20);
 
 /// An action of the operator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,6 +100,23 @@ pub(in crate::sim) async fn operate(
     operator.check_trimmed().await;
     // The leaders have changed, and only records that were acknowledged with `acks=all` are sure to have survived.
     operator.world.note(Event::UnsyncedLost);
+}
+
+/// Keeps electing leaders for the partitions that have no replica left that counts, as the documentation says. Runs after the last fault.
+pub(in crate::sim) async fn elect_uncleanly(world: World) {
+    let admin = Admin::new(world.cluster(ID + 1));
+    loop {
+        sleep(UNLED).await;
+        let (image, mut lost) = (world.metadata.image(), world.durability.at_risk());
+        lost.retain(|of| {
+            let partition = image.partition(&of.topic, of.partition);
+            partition.is_some_and(|one| one.isr.is_empty() && one.eligible.is_empty())
+        });
+        if !lost.is_empty() {
+            world.note(Event::Struck(format!("the operator elects leaders for {lost:?}")));
+            let _ = admin.elect_leaders(Election::Unclean, Some(&lost)).await;
+        }
+    }
 }
 
 impl Operator {
@@ -234,12 +251,6 @@ impl Operator {
         for round in 0_usize.. {
             if round % 3 == 0 {
                 let _ = self.admin.reassign_each(&targets, ReplicationFactor::MayChange).await;
-            }
-            if round % UNLED_ROUNDS == UNLED_ROUNDS - 1 {
-                // The documented way out if a partition has lost its last complete replica.
-                let journal: Vec<TopicPartition> =
-                    self.partitions.iter().filter(|of| &*of.topic == JOURNAL).cloned().collect();
-                let _ = self.admin.elect_leaders(Election::Unclean, Some(&journal)).await;
             }
             sleep(Duration::from_secs(1)).await;
             let image = self.world.metadata.image();

@@ -1,12 +1,13 @@
 //! A reader: reads every record of some partitions, from the start.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use client::consumer::{Consumer, ConsumerOptions};
 use client::offsets::{Isolation, OffsetAt};
-use protocol::ids::{Offset, TopicPartition};
+use protocol::ids::TopicPartition;
 
+use crate::sim::check::Place;
 use crate::sim::history::{Event, Mark};
 use crate::sim::world::World;
 
@@ -16,6 +17,7 @@ pub(in crate::sim) struct Reader {
     world: World,
     id: u32,
     consumer: Consumer,
+    seen: BTreeSet<(TopicPartition, Place)>,
 }
 
 impl Reader {
@@ -31,11 +33,13 @@ impl Reader {
             reset: Some(OffsetAt::Start),
             auto_commit: None,
             view_age_max: Duration::from_secs(30),
+            // A slow reader still has records of the previous leader in its buffer when it meets the next one.
+            poll_records_max: if world.seed.is_multiple_of(3) { 2 } else { 500 },
             ..ConsumerOptions::default()
         };
         let mut consumer = Consumer::new(world.cluster(id), options);
         consumer.assign(partitions);
-        Self { world: world.clone(), id, consumer }
+        Self { world: world.clone(), id, consumer, seen: BTreeSet::new() }
     }
 
     /// Reads for this long.
@@ -48,17 +52,15 @@ impl Reader {
         }
     }
 
-    /// Reads up to these ends. Returns false if that takes longer than `patience`.
+    /// Reads until it has seen these last records. Returns false if that takes longer than `patience`. A position would prove nothing,
+    /// because the log may have lost the records before it.
     pub(in crate::sim) async fn read_to(
         &mut self,
-        ends: &BTreeMap<TopicPartition, Offset>,
+        last: &[(TopicPartition, Place)],
         patience: Duration,
     ) -> bool {
-        let has_come = |consumer: &Consumer| {
-            ends.iter().all(|(of, end)| consumer.position(of).is_some_and(|at| at >= *end))
-        };
         let until = tokio::time::Instant::now() + patience;
-        while !has_come(&self.consumer) {
+        while !last.iter().all(|record| self.seen.contains(record)) {
             if tokio::time::Instant::now() >= until {
                 return false;
             }
@@ -75,6 +77,7 @@ impl Reader {
             Vec::new()
         });
         for record in records {
+            self.seen.insert((record.partition.clone(), Place::of(&record)));
             self.world.note(Event::Read {
                 reader: self.id,
                 partition: record.partition,

@@ -1,4 +1,4 @@
-//! The planted faults that only show in a cluster.
+//! The planted faults that need a controller and several brokers.
 
 use super::{By, Planted};
 
@@ -54,14 +54,14 @@ pub(super) const FAULTS: &[Planted] = &[
     },
     Planted {
         fault: "a restarted broker joins the ISR with the position of its earlier process (KIP-903)",
-        by: By::Cluster,
+        by: By::Replicas,
         file: "broker/src/metadata/image/brokers.rs",
         place: "Some(broker) if «epoch.is_some_and(|epoch| broker.epoch != epoch)» => {",
         wrong: "false",
     },
     Planted {
         fault: "the controller accepts an ISR change with an outdated partition epoch (KIP-497)",
-        by: By::Cluster,
+        by: By::Replicas,
         file: "broker/src/controller/partitions.rs",
         place: "if «change.partition_epoch < partition.partition_epoch» {",
         wrong: "false",
@@ -96,17 +96,17 @@ pub(super) const FAULTS: &[Planted] = &[
     },
     Planted {
         fault: "a follower appends records from the leader of an earlier epoch",
-        by: By::Cluster,
+        by: By::Replicas,
         file: "broker/src/partition/follower.rs",
         place: "«self.check_following(epoch).map_err(AppendError::NotLeader)?;»",
         wrong: "",
     },
     Planted {
-        fault: "a fetch session does not repeat a response that the follower has ignored (found by a seed)",
+        fault: "an unregistered broker does not recognize an older copy of a log dir (found by a seed)",
         by: By::Cluster,
-        file: "broker/src/node/fetch_sessions.rs",
-        place: "told.take().filter(|_| «known.leader_epoch == wanted.leader_epoch»);",
-        wrong: "true",
+        file: "broker/src/node/logs/losses.rs",
+        place: "«self.outdate_copies();»",
+        wrong: "",
     },
     Planted {
         fault: "an unregistered broker stays the leader",
@@ -152,9 +152,9 @@ pub(super) const FAULTS: &[Planted] = &[
     },
     Planted {
         fault: "a rejection voids an earlier ISR proposal that had no response (was a real bug)",
-        by: By::Cluster,
-        file: "broker/src/replication/in_sync.rs",
-        place: "match fate(code, «one.is_in_doubt») {",
+        by: By::Replicas,
+        file: "broker/src/partition/in_sync.rs",
+        place: "let is_in_doubt = «proposal.is_in_doubt»;",
         wrong: "false",
     },
     Planted {
@@ -208,7 +208,7 @@ pub(super) const FAULTS: &[Planted] = &[
     },
     Planted {
         fault: "recovery does not sync the name of a new segment (found by a seed)",
-        by: By::Cluster,
+        by: By::Broker,
         file: "storage/src/log/recover.rs",
         place: "its name.\n        «self.files.disk().sync_dir(self.dir)?;»",
         wrong: "",
@@ -219,5 +219,40 @@ pub(super) const FAULTS: &[Planted] = &[
         file: "broker/src/api/fetch/answer.rs",
         place: "|| «diverges» ||",
         wrong: "false",
+    },
+    Planted {
+        fault: "an outdated reading of another clock confirms a wrong one (found by a seed)",
+        by: By::Cluster,
+        file: "broker/src/node/clock_check.rs",
+        place: "&& «comparison.majority == Majority::Settled»",
+        wrong: "true",
+    },
+    Planted {
+        fault: "records that a coordinator's timer writes are not synced (found by a seed)",
+        by: By::Broker,
+        file: "broker/src/node/coordinators.rs",
+        place: "«self.flush_queue.note(&self.hosted);»",
+        wrong: "",
+    },
+    Planted {
+        fault: "a follower truncates its log for the leader of an earlier epoch",
+        by: By::Replicas,
+        file: "broker/src/partition/follower.rs",
+        place: "«self.check_following(epoch).map_err(CutError::NotFollowing)?;»",
+        wrong: "",
+    },
+    Planted {
+        fault: "a truncation does not lower the recovery point",
+        by: By::Cluster,
+        file: "broker/src/replication/fetcher.rs",
+        place: "let lower = |end| «broker.logs.lower(&turn, &held.id, end)»;",
+        wrong: "Ok(())",
+    },
+    Planted {
+        fault: "a follower applies retention by its own clock (was a real bug)",
+        by: By::Cluster,
+        file: "broker/src/housekeeping/mod.rs",
+        place: "false => «log.delete_before_start(high_watermark)?»,",
+        wrong: "log.retention(now.wall, high_watermark)?",
     },
 ];

@@ -15,7 +15,7 @@ pub enum By {
     Broker,
     /// Clusters of whole nodes.
     Cluster,
-    /// Three replicas of one partition, on disks that lose unsynced data, with a controller whose updates arrive late.
+    /// The replicas of one partition and the controller, with messages in any order.
     Replicas,
 }
 

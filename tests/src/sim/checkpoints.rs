@@ -1,0 +1,37 @@
+//! Checkpoints, as a power cut would leave them.
+//!
+//! Recovery trusts a log up to its recovery point. If the point is beyond the synced records, a start takes torn records for complete, or
+//! reports a loss that never happened.
+
+use std::path::Path;
+
+use protocol::ids::NodeId;
+use storage::checkpoint::offsets::parse;
+use storage::checkpoint::{Checkpoint, Offsets};
+use storage::disk::MemDisk;
+
+use super::world::World;
+
+/// Returns the recovery points of the partitions that have a folder in the same log dir, unless all records before the point are deleted.
+pub(super) fn recovery_points(world: &World, id: NodeId) -> Offsets {
+    let (disk, mut points) = (world.disk(id), Offsets::new());
+    for dir in world.shape.dirs() {
+        let starts = read(disk, &dir, Checkpoint::LogStart);
+        points.extend(read(disk, &dir, Checkpoint::RecoveryPoint).into_iter().filter(
+            |(of, point)| {
+                starts.get(of) < Some(point)
+                    && !disk.saved_files(&dir.join(of.to_string())).is_empty()
+            },
+        ));
+    }
+    points
+}
+
+fn read(disk: &MemDisk, dir: &Path, checkpoint: Checkpoint) -> Offsets {
+    let file = disk.saved_files(dir).into_iter().find(|(name, _)| name == checkpoint.file_name());
+    let Some((_, saved)) = file else { return Offsets::new() };
+    let mut text = saved.to_bytes();
+    // Its last page is padded.
+    text.retain(|byte| *byte != 0);
+    parse(&text).expect("a checkpoint is replaced atomically")
+}

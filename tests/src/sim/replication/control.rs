@@ -1,0 +1,81 @@
+//! The controller of the simulated replicas. Its decisions are committed at once, and brokers learn them later.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use broker::controller::{AnyConfig, Ask, Controller, CreateTopics, Input, NewTopic, Options};
+use broker::machine::{Instant, Machine, Now, Out, Ticket};
+use broker::metadata::{Image, Partition};
+use protocol::ids::{NodeId, PartitionIndex, TimestampMs, TopicId};
+use uuid::Uuid;
+
+/// The only topic, and its only partition.
+pub(super) const TOPIC: &str = "log";
+pub(super) const TOPIC_ID: TopicId = TopicId(Uuid::from_u128(7));
+pub(super) const PARTITION: PartitionIndex = PartitionIndex(0);
+
+/// See the module.
+pub(super) struct Control {
+    controller: Controller,
+    /// The image after each decision, oldest first.
+    pub(super) images: Vec<Image>,
+    now: Instant,
+}
+
+impl Control {
+    pub(super) fn new() -> Self {
+        let options = Arc::new(Options::default());
+        let controller = Controller::new(Image::default(), options, Arc::new(AnyConfig));
+        Self { controller, images: vec![Image::default()], now: Instant::default() }
+    }
+
+    pub(super) fn now(&self) -> Instant {
+        self.now
+    }
+
+    /// Lets time pass. Sessions never expire: a step fences brokers instead.
+    pub(super) fn pass(&mut self, time: Duration) {
+        self.now = self.now.after(time);
+    }
+
+    pub(super) fn create_topic(&mut self, replicas: usize, in_sync_min: usize) {
+        let topic = NewTopic {
+            name: TOPIC.into(),
+            id: TOPIC_ID,
+            partitions: 1,
+            replication_factor: i16::try_from(replicas).expect("there are few replicas"),
+            assignments: Vec::new(),
+            configs: vec![("min.insync.replicas".into(), Some(in_sync_min.to_string().into()))],
+        };
+        let created = self.ask(CreateTopics { topics: vec![topic], validate_only: false });
+        assert!(created.iter().all(Result::is_ok), "{created:?}");
+    }
+
+    /// Lets the controller decide on a request, and returns the reply.
+    pub(super) fn ask<R: Ask>(&mut self, request: R) -> R::Reply {
+        let (now, mut out) = (Now { instant: self.now, wall: TimestampMs(0) }, Out::new());
+        self.controller.handle(now, Input::Request(Ticket(1), request.into()), &mut out);
+        let (records, mut answers) = out.into_parts();
+        records.iter().for_each(|record| self.controller.apply(record));
+        if !records.is_empty() {
+            self.images.push(self.controller.image().clone());
+        }
+        let (_, answer) = answers.pop().expect("every request gets a reply");
+        R::reply(answer.reply).expect("the reply matches the request")
+    }
+
+    /// Returns the newest image.
+    pub(super) fn image(&self) -> &Image {
+        self.controller.image()
+    }
+
+    pub(super) fn partition(&self) -> &Partition {
+        self.image().partition(TOPIC, PARTITION).expect("the topic is never deleted")
+    }
+
+    /// Returns the replicas that may lead without an unclean election.
+    pub(super) fn counted_on(&self) -> Vec<NodeId> {
+        let partition = self.partition();
+        [&*partition.isr, &*partition.eligible].concat()
+    }
+}

@@ -1,0 +1,171 @@
+//! The simulation of replication: the replicas of one partition and the controller, with messages that arrive in any order.
+//!
+//! Some bugs need a certain order of half a dozen messages and crashes, which a whole cluster hardly ever produces. Here the partitions,
+//! their logs, the controller and the planner of the reconciler are the real ones, but there are no sockets, no timers and no Raft. A
+//! step is a function call, so a run takes milliseconds.
+//!
+//! After every step, each in-sync or eligible replica must have synced every record that a leader has acknowledged.
+
+mod control;
+mod node;
+mod steps;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use protocol::ids::{NodeId, Offset};
+use rand::distr::Distribution;
+use rand::distr::weighted::WeightedIndex;
+use rand::rngs::SmallRng;
+use rand::{Rng, SeedableRng};
+
+use self::control::Control;
+use self::node::Node;
+use self::steps::{HEALING, Message, STEPS, Step};
+use super::check::Violation;
+use super::history::{Event, Timed, trace};
+use super::nemesis::Struck;
+use super::run::Outcome;
+
+/// The number of random steps in a run.
+const LENGTH: usize = 2_000;
+
+/// The number of rounds of [`HEALING`] within which the replicas must converge.
+const HEALING_ROUNDS: usize = 500;
+
+/// See the module.
+struct World {
+    chance: SmallRng,
+    control: Control,
+    nodes: BTreeMap<NodeId, Node>,
+    /// The messages in flight, oldest first.
+    network: Vec<Message>,
+    /// The last number that was given to a record, a request or a process.
+    serial: u64,
+    /// The numbers of the acknowledged records, by offset.
+    acknowledged: Vec<u64>,
+    events: Vec<Timed>,
+    struck: Struck,
+}
+
+/// Runs the world of a seed to its end.
+pub(super) fn run(seed: u64) -> Outcome {
+    let mut world = World::new(seed);
+    let found = world.rage().and_then(|()| world.heal()).err();
+    let violations = found.map(|found| Violation { promise: "replicas keep every record", found });
+    let World { events, struck, .. } = world;
+    Outcome { seed, trace: trace(&events), events, struck, violations: Vec::from_iter(violations) }
+}
+
+impl World {
+    fn new(seed: u64) -> Self {
+        let mut chance = SmallRng::seed_from_u64(seed);
+        let ids: Vec<NodeId> = (1..=chance.random_range(2..=4)).map(NodeId).collect();
+        let mut world = Self {
+            control: Control::new(),
+            nodes: ids.iter().map(|id| (*id, Node::new(*id))).collect(),
+            network: Vec::new(),
+            serial: 0,
+            acknowledged: Vec::new(),
+            events: Vec::new(),
+            struck: Struck::new(),
+            chance,
+        };
+        for id in &ids {
+            world.start(*id);
+            world.beat(*id);
+        }
+        world.control.create_topic(ids.len().min(3), world.chance.random_range(1..=2));
+        world
+    }
+
+    /// Takes random steps. Each seed scales their weights: some bugs only show if fetches are rare and crashes are frequent.
+    fn rage(&mut self) -> Result<(), String> {
+        let weights = STEPS.iter().map(|step| step.weight(&mut self.chance));
+        let habits = WeightedIndex::new(weights).expect("some steps always have a weight");
+        for _ in 0..LENGTH {
+            self.control.pass(Duration::from_millis(self.chance.random_range(0..200)));
+            let step = &STEPS[habits.sample(&mut self.chance)];
+            let id = self.any_node();
+            self.take(step, id)?;
+        }
+        Ok(())
+    }
+
+    /// Lets everything run without faults, until all replicas are in sync and have the same records.
+    fn heal(&mut self) -> Result<(), String> {
+        let ids: Vec<NodeId> = self.nodes.keys().copied().collect();
+        for _ in 0..HEALING_ROUNDS {
+            self.control.pass(Duration::from_millis(200));
+            for id in &ids {
+                HEALING.iter().try_for_each(|step| self.take(step, *id))?;
+            }
+            // A leader that loses its disk while it proposes to go on alone leaves no replica that counts.
+            if self.control.counted_on().is_empty() || self.has_converged() {
+                return Ok(());
+            }
+        }
+        Err(format!("the replicas do not converge: {:?}", self.control.partition()))
+    }
+
+    fn has_converged(&self) -> bool {
+        let partition = self.control.partition();
+        let log = |id: &NodeId| self.nodes[id].synced_records(Offset::ZERO);
+        partition.isr.len() == partition.replicas.len()
+            && partition.reassignment.is_none()
+            && partition.replicas.iter().all(|id| log(id) == self.acknowledged)
+    }
+
+    /// Takes a step, and checks the invariant if it had an effect.
+    fn take(&mut self, step: &Step, id: NodeId) -> Result<(), String> {
+        let Some(what) = (step.take)(self, id) else { return Ok(()) };
+        *self.struck.entry(step.name).or_default() += 1;
+        let event = Event::Struck(format!("{}: {what}", step.name));
+        self.events.push(Timed { at: self.control.now().0, event });
+        self.note_acknowledged();
+        self.check()
+    }
+
+    fn note_acknowledged(&mut self) {
+        for node in self.nodes.values() {
+            let known = self.acknowledged.len();
+            self.acknowledged.extend(node.acknowledged_records(offset(known)));
+        }
+    }
+
+    fn check(&mut self) -> Result<(), String> {
+        let counted = self.control.counted_on();
+        for (id, node) in &mut self.nodes {
+            let is_excused = node.has_unreported_loss;
+            let acknowledges = node.acknowledged().min(offset(self.acknowledged.len()));
+            let owed = match counted.contains(id) && !is_excused {
+                true => offset(self.acknowledged.len()),
+                false => acknowledges,
+            };
+            let verified = node.verify(&self.acknowledged);
+            if verified < owed {
+                let partition = self.control.partition();
+                return Err(format!("broker {id} lacks the record at {verified}: {partition:?}"));
+            }
+        }
+        Ok(())
+    }
+
+    fn any_node(&mut self) -> NodeId {
+        let count = i32::try_from(self.nodes.len()).expect("there are few nodes");
+        NodeId(self.chance.random_range(1..=count))
+    }
+
+    fn node(&mut self, id: NodeId) -> &mut Node {
+        self.nodes.get_mut(&id).expect("the node exists")
+    }
+
+    fn next_serial(&mut self) -> u64 {
+        self.serial += 1;
+        self.serial
+    }
+}
+
+fn offset(index: usize) -> Offset {
+    Offset(i64::try_from(index).expect("runs are short"))
+}

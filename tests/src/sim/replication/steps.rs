@@ -1,0 +1,375 @@
+//! The steps of the simulated replicas. Each returns what it did, or `None` if it was not possible.
+
+use std::time::Duration;
+
+use broker::controller::{
+    AlterPartition, AlterReassignments, BrokerGone, ElectLeaders, Heartbeat, IsrChange, Reassign,
+    RegisterBroker, ReplicasLost, UnregisterBroker,
+};
+use broker::partition::{Cut, Fate, Fetch, IsrProposal, LeaderOffsets, Reader, Wanted};
+use protocol::ErrorCode;
+use protocol::batch::{BatchBuilder, BatchOptions};
+use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs};
+use rand::Rng;
+use rand::rngs::SmallRng;
+use rand::seq::SliceRandom;
+use storage::producer::Origin;
+use uuid::Uuid;
+
+use super::World;
+use super::control::{PARTITION, TOPIC, TOPIC_ID};
+use super::node::{Node, Process};
+
+/// `replica.lag.time.max.ms`.
+const LAG_MAX: Duration = Duration::from_secs(10);
+
+/// The fetch size: a few batches.
+const FETCH_BYTES: usize = 400;
+
+/// Something that can happen next.
+pub(super) struct Step {
+    pub(super) name: &'static str,
+    /// The usual relative frequency.
+    usual: u32,
+    pub(super) take: fn(&mut World, NodeId) -> Option<String>,
+}
+
+const fn step(
+    name: &'static str,
+    usual: u32,
+    take: fn(&mut World, NodeId) -> Option<String>,
+) -> Step {
+    Step { name, usual, take }
+}
+
+const START: Step = step("start", 8, World::start);
+const BEAT: Step = step("heartbeat", 15, World::beat);
+const LEARN: Step = step("metadata", 40, World::learn);
+const FETCH: Step = step("fetch", 70, World::fetch);
+const DELIVER: Step = step("delivery", 100, |world, _| world.deliver(false));
+const DELIVER_LATE: Step = step("late delivery", 4, |world, _| world.deliver(true));
+const FLUSH: Step = step("sync", 40, World::flush);
+const PROPOSE: Step = step("proposal", 20, World::propose);
+const TIME_OUT: Step = step("timeout", 6, World::time_out);
+
+/// All steps.
+pub(super) const STEPS: &[Step] = &[
+    START,
+    BEAT,
+    LEARN,
+    FETCH,
+    DELIVER,
+    DELIVER_LATE,
+    FLUSH,
+    PROPOSE,
+    TIME_OUT,
+    step("append", 20, World::append),
+    step("delay", 3, |world, _| world.delay()),
+    step("lost message", 1, |world, _| world.lose_message()),
+    step("power cut", 1, World::crash),
+    step("lost disk", 1, World::lose_disk),
+    step("fencing", 1, World::fence),
+    step("unregistration", 1, World::unregister),
+    step("preferred election", 1, |world, _| world.elect()),
+    step("reassignment", 1, |world, _| world.reassign()),
+];
+
+/// The steps of a cluster without faults, in an order in which each makes progress.
+pub(super) const HEALING: &[Step] =
+    &[START, BEAT, LEARN, TIME_OUT, FETCH, PROPOSE, DELIVER, DELIVER, DELIVER, DELIVER, FLUSH];
+
+impl Step {
+    /// Draws the relative frequency for one run. Half of the runs leave out each fault.
+    pub(super) fn weight(&self, chance: &mut SmallRng) -> u32 {
+        let is_left_out = self.usual == 1 && chance.random();
+        if is_left_out { 0 } else { self.usual * [1, 2, 4][chance.random_range(0..3)] }
+    }
+}
+
+/// A message in flight.
+pub(super) struct Message {
+    /// The broker that has sent the request, and the number of that request.
+    asker: (NodeId, u64),
+    content: Content,
+    /// True if it is stuck, as on a connection that has stalled.
+    is_late: bool,
+}
+
+#[derive(Debug)]
+enum Content {
+    Fetch { leader: NodeId, broker_epoch: i64, wanted: Wanted },
+    Records { epoch: LeaderEpoch, records: Vec<u8>, offsets: LeaderOffsets },
+    Diverging { epoch: LeaderEpoch, cut: Cut },
+    FetchFailed,
+    Proposal(AlterPartition),
+    Decision(Result<(), ErrorCode>),
+}
+
+/// The work of the brokers.
+impl World {
+    /// Starts a broker, which registers and reports a lost disk.
+    pub(super) fn start(&mut self, id: NodeId) -> Option<String> {
+        self.node(id).process.is_none().then_some(())?;
+        let serial = self.next_serial();
+        let epoch = self.register(id, serial);
+        if std::mem::take(&mut self.node(id).has_unreported_loss) {
+            let lost = ReplicasLost { id, epoch, partitions: vec![(TOPIC_ID, PARTITION)] };
+            self.control.ask(lost).expect("the epoch is current");
+        }
+        let image = self.control.images.len() - 1;
+        let node = self.nodes.get_mut(&id)?;
+        node.process = Some(Process::new(serial, epoch, image));
+        node.reconcile(self.control.image(), self.control.now());
+        Some(format!("broker {id} has epoch {epoch}"))
+    }
+
+    fn register(&mut self, id: NodeId, serial: u64) -> i64 {
+        let registration = RegisterBroker {
+            id,
+            cluster_id: None,
+            incarnation: Uuid::from_u128(serial.into()),
+            log_dirs: vec![Uuid::from_u128(id.get().unsigned_abs().into())],
+            endpoints: Vec::new(),
+            rack: None,
+            fenced: true,
+        };
+        self.control.ask(registration).expect("the node id is its own")
+    }
+
+    /// Sends a heartbeat, and registers again if the operator has removed the broker.
+    pub(super) fn beat(&mut self, id: NodeId) -> Option<String> {
+        let Process { serial, broker_epoch: epoch, .. } = *self.node(id).process.as_ref()?;
+        let (want_fence, want_shut_down, read_only) = (false, false, false);
+        let beat = Heartbeat { id, epoch, caught_up: true, want_fence, want_shut_down, read_only };
+        if self.control.ask(beat).is_err() {
+            self.node(id).process.as_mut()?.broker_epoch = self.register(id, serial);
+        }
+        Some(format!("broker {id}"))
+    }
+
+    /// Gives a broker a newer image, but not always the newest.
+    fn learn(&mut self, id: NodeId) -> Option<String> {
+        let (node, images) = (self.nodes.get_mut(&id)?, &self.control.images);
+        let process = node.process.as_mut().filter(|one| one.image + 1 < images.len())?;
+        process.image = self.chance.random_range(process.image + 1..images.len());
+        let image = &images[process.image];
+        node.reconcile(image, self.control.now());
+        Some(format!("broker {id} learns {:?}", image.partition(TOPIC, PARTITION)))
+    }
+
+    fn append(&mut self, id: NodeId) -> Option<String> {
+        let number = i64::try_from(self.next_serial()).ok()?;
+        let mut batch = BatchBuilder::new(BatchOptions::default());
+        batch.append(TimestampMs(number), None, None, &[]);
+        let (batch, origin) = (batch.build(Offset::ZERO).ok()?, Origin::Client { verified: false });
+        let appended = self.node(id).serving()?.1.append(vec![batch], TimestampMs(0), origin);
+        Some(format!("broker {id} at {}", appended.ok()?.last_offset))
+    }
+
+    fn flush(&mut self, id: NodeId) -> Option<String> {
+        let (_, replica) = self.node(id).serving()?;
+        drop(replica.flushed(replica.unflushed()?.run().expect("the disk works")));
+        Some(format!("broker {id} up to {}", replica.offsets().flushed))
+    }
+
+    fn fetch(&mut self, id: NodeId) -> Option<String> {
+        let number = self.next_serial();
+        let (process, replica) = self.node(id).serving().filter(|(one, _)| one.fetch.is_none())?;
+        let (leader, wanted) = (replica.following()?.leader, replica.wants(FETCH_BYTES)?);
+        process.fetch = Some(number);
+        let fetch = Content::Fetch { leader, broker_epoch: process.broker_epoch, wanted };
+        self.send((id, number), fetch);
+        Some(format!("broker {id} sends request {number}"))
+    }
+
+    /// Sends a new proposal, or repeats an open one.
+    fn propose(&mut self, id: NodeId) -> Option<String> {
+        let number = self.next_serial();
+        let (process, replica) = self.nodes.get_mut(&id)?.serving()?;
+        let brokers = self.control.images[process.image].brokers();
+        let serves = |id, epoch| brokers.check_in_sync(id, epoch).is_ok();
+        let new = replica.propose(self.control.now(), LAG_MAX, serves);
+        let proposal = new.or_else(|| process.open.pop())?;
+        let IsrProposal { epoch, partition_epoch, in_sync, joining, .. } = proposal.clone();
+        let change = IsrChange {
+            topic_id: TOPIC_ID,
+            partition: PARTITION,
+            leader_epoch: epoch,
+            partition_epoch,
+            isr: in_sync,
+            joining,
+        };
+        process.sent.insert(number, proposal);
+        let broker_epoch = process.broker_epoch;
+        let request = AlterPartition { broker: id, broker_epoch, partitions: vec![change] };
+        self.send((id, number), Content::Proposal(request));
+        Some(format!("broker {id} sends request {number}"))
+    }
+
+    /// Lets a broker give up the requests that have no response yet. They may still arrive.
+    fn time_out(&mut self, id: NodeId) -> Option<String> {
+        let process = self.node(id).process.as_mut()?;
+        process.fetch = None;
+        let unanswered = std::mem::take(&mut process.sent).into_values();
+        process.open.extend(unanswered.map(|one| IsrProposal { is_in_doubt: true, ..one }));
+        Some(format!("broker {id}"))
+    }
+}
+
+/// The network.
+impl World {
+    fn send(&mut self, asker: (NodeId, u64), content: Content) {
+        // Proposals are rare and matter most, so many of them are late.
+        let is_late = matches!(content, Content::Proposal(_)) && self.chance.random_ratio(1, 4);
+        self.network.push(Message { asker, content, is_late });
+    }
+
+    fn any_message(&mut self, is_late: bool) -> Option<usize> {
+        let those = self.network.iter().enumerate().filter(|(_, one)| one.is_late == is_late);
+        let those: Vec<usize> = those.map(|(index, _)| index).collect();
+        those.get(self.chance.random_range(0..those.len().max(1))).copied()
+    }
+
+    fn delay(&mut self) -> Option<String> {
+        let index = self.any_message(false)?;
+        self.network[index].is_late = true;
+        Some(format!("request {}", self.network[index].asker.1))
+    }
+
+    fn lose_message(&mut self) -> Option<String> {
+        let index = self.any_message(false)?;
+        Some(format!("request {}", self.network.remove(index).asker.1))
+    }
+
+    fn deliver(&mut self, is_late: bool) -> Option<String> {
+        let index = self.any_message(is_late)?;
+        let Message { asker, content, .. } = self.network.remove(index);
+        let what = match &content {
+            Content::Records { records, .. } => format!("{} bytes", records.len()),
+            content => format!("{content:?}"),
+        };
+        match content {
+            Content::Fetch { leader, broker_epoch, wanted } => {
+                let response = self.serve(leader, (asker.0, broker_epoch), wanted);
+                self.send(asker, response.unwrap_or(Content::FetchFailed));
+            }
+            Content::Proposal(request) => {
+                let decision = self.decide(request);
+                self.send(asker, Content::Decision(decision));
+            }
+            Content::Decision(decision) => drop(self.take_decision(asker, decision)),
+            response => drop(self.take_fetched(asker, response)),
+        }
+        Some(format!("request {} of broker {}: {what}", asker.1, asker.0))
+    }
+
+    fn serve(
+        &mut self,
+        leader: NodeId,
+        follower: (NodeId, i64),
+        wanted: Wanted,
+    ) -> Option<Content> {
+        let (now, (id, broker_epoch)) = (self.control.now(), follower);
+        let (_, replica) = self.node(leader).serving()?;
+        replica.heard_of(id, broker_epoch, &wanted, now).ok()?;
+        let reader = Reader::Replica { id, broker_epoch };
+        let fetch = Fetch { wanted, at_least_one: true, reader, followers_serve: false };
+        let (fetched, epoch) = (replica.fetch(&fetch).ok()?, wanted.leader_epoch);
+        if let Some((theirs, end)) = fetched.diverging {
+            return Some(Content::Diverging { epoch, cut: Cut::Part(theirs, end) });
+        }
+        let records = fetched.plan.map(|plan| plan.load().expect("the disk works").concat());
+        let (start, high_watermark) = (fetched.offsets.start, fetched.offsets.high_watermark);
+        let offsets = LeaderOffsets { start, high_watermark };
+        Some(Content::Records { epoch, records: records.unwrap_or_default(), offsets })
+    }
+
+    fn take_fetched(&mut self, (id, number): (NodeId, u64), response: Content) -> Option<()> {
+        let node = self.node(id);
+        node.process.as_mut()?.fetch.take_if(|awaited| *awaited == number)?;
+        match response {
+            Content::Records { epoch, records, offsets } => {
+                let replica = node.replica.as_mut()?;
+                replica.append_copied(epoch, records.into(), offsets, TimestampMs(0)).ok()?;
+            }
+            Content::Diverging { epoch, cut } => {
+                node.forget_verified();
+                node.replica.as_mut()?.cut(epoch, cut, |_| Ok(())).ok()?;
+            }
+            _ => {}
+        }
+        Some(())
+    }
+
+    fn decide(&mut self, request: AlterPartition) -> Result<(), ErrorCode> {
+        // The disk of the controller is full for a moment.
+        if self.chance.random_ratio(1, 10) {
+            return Err(ErrorCode::OperationNotAttempted);
+        }
+        let outcome = self.control.ask(request).and_then(|mut outcomes| outcomes.remove(0));
+        outcome.map(drop).map_err(|refusal| refusal.code)
+    }
+
+    fn take_decision(
+        &mut self,
+        (id, number): (NodeId, u64),
+        decision: Result<(), ErrorCode>,
+    ) -> Option<()> {
+        let (process, replica) = self.node(id).serving()?;
+        let mut proposal = process.sent.remove(&number)?;
+        if replica.proposal_rejected(&mut proposal, decision.err()?) == Fate::Open {
+            process.open.push(proposal);
+        }
+        Some(())
+    }
+}
+
+/// The faults, and the operator.
+impl World {
+    fn crash(&mut self, id: NodeId) -> Option<String> {
+        self.node(id).process.as_ref()?;
+        let seed = self.chance.random();
+        self.node(id).crash(seed);
+        Some(format!("broker {id}"))
+    }
+
+    /// Destroys a disk, unless the cluster has no other complete replica, or may be about to delete it.
+    fn lose_disk(&mut self, id: NodeId) -> Option<String> {
+        let is_whole = |other: &NodeId| *other != id && !self.nodes[other].has_unreported_loss;
+        let survives = self.control.counted_on().iter().any(is_whole);
+        (survives && self.control.partition().reassignment.is_none()).then_some(())?;
+        self.nodes.insert(id, Node::new(id));
+        self.node(id).has_unreported_loss = true;
+        Some(format!("broker {id}"))
+    }
+
+    /// Fences a broker, whether it is alive or not.
+    fn fence(&mut self, id: NodeId) -> Option<String> {
+        let epoch = self.control.image().brokers().get(id)?.epoch;
+        self.control.ask(BrokerGone { id, epoch }).ok()?;
+        Some(format!("broker {id}"))
+    }
+
+    fn unregister(&mut self, id: NodeId) -> Option<String> {
+        self.control.ask(UnregisterBroker { id }).ok()?;
+        Some(format!("broker {id}"))
+    }
+
+    fn elect(&mut self) -> Option<String> {
+        self.control.ask(ElectLeaders { unclean: false, partitions: None });
+        Some(format!("{:?}", self.control.partition().leader))
+    }
+
+    /// Reassigns the partition, or cancels that. No cluster survives a reassignment to a disk whose loss it does not know of.
+    fn reassign(&mut self) -> Option<String> {
+        self.nodes.values().all(|node| !node.has_unreported_loss).then_some(())?;
+        let mut target: Vec<NodeId> = self.nodes.keys().copied().collect();
+        target.shuffle(&mut self.chance);
+        target.truncate(self.chance.random_range(1..=target.len()));
+        let replicas = self.chance.random_ratio(4, 5).then_some(target);
+        let what = format!("to {replicas:?}");
+        let partitions = vec![Reassign { topic: TOPIC.into(), partition: PARTITION, replicas }];
+        self.control.ask(AlterReassignments { partitions, may_change_factor: true });
+        Some(what)
+    }
+}
