@@ -87,6 +87,12 @@ impl<D: Disk> Segment<D> {
     ) -> io::Result<bool> {
         let _writing = lock(&self.surplus);
         let path = self.path(FileKind::TransactionIndex);
+        match self.disk().open(&path, OpenMode::Write) {
+            // The last process may have been killed before its sync, or the sync may have failed. The page cache hides both.
+            Ok(file) => file.forget_cached(0..u64::MAX).and_then(|()| file.sync())?,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => return Err(error),
+        }
         let old = read_if_there(self.disk(), &path)?;
         let (index, _) = TxnIndex::read(self.base, old.as_deref().unwrap_or_default());
         let before = index.entries().iter().filter(|entry| entry.marker_offset < from);

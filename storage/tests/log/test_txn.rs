@@ -103,6 +103,29 @@ fn the_transaction_index_matches_the_batches_after_a_power_cut() {
     }
 }
 
+/// Found by a seed: recovery accepted entries that were only in the page cache, and consumers got aborted records after a later power cut.
+#[test]
+fn the_transaction_index_is_durable_after_a_kill_or_a_failed_sync() {
+    let config = LogConfig { segment_ms: i64::MAX, ..LogConfig::default() };
+    for (nth, is_killed) in (1..20).flat_map(|nth| [(nth, true), (nth, false)]) {
+        let disk = mem_disk();
+        let mut log = open(&disk.this_life(), config);
+        assert!(written().into_iter().all(|batch| follow(&mut log, batch)));
+        match is_killed {
+            true => disk.cut_power_after(nth),
+            false => disk.inject(Fault::Sync, nth),
+        }
+        drop(log.unflushed().expect("unsynced").run());
+        disk.kill();
+        disk.clear_faults();
+        let (mut log, _) = open_with(&disk, Path::new(DIR), config, opening(false, Offset::ZERO));
+        let end = log.close().expect("the disk works");
+        drop(log);
+        disk.crash(nth);
+        assert_eq!(listed(&disk), expected(end), "change {nth}, killed: {is_killed}");
+    }
+}
+
 #[test]
 fn truncating_the_log_truncates_the_transaction_index() {
     let end = written().last().expect("a batch").header().next_offset();
