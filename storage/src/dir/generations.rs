@@ -19,6 +19,9 @@ use crate::disk::Disk;
 /// The name of the file in each log dir.
 const FILE_NAME: &str = "sapwood-generations";
 
+/// More generations than a dir can be ahead of what the others remember: months of counting.
+const BEYOND_ANY_LEAD: u64 = 1_000_000;
+
 /// The highest generation that each log dir is known to have reached.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Generations(BTreeMap<DirectoryId, u64>);
@@ -29,6 +32,14 @@ impl Generations {
         for (id, generation) in &other.0 {
             let known = self.0.entry(*id).or_default();
             *known = (*known).max(*generation);
+        }
+    }
+
+    /// Advances the generations of the dirs that are not among these, so that a disk that was replaced counts as outdated if it returns.
+    pub fn outdate_others<D: Disk>(&mut self, present: &[&LogDir<D>]) {
+        let is_present = |id| present.iter().any(|dir| dir.identity.directory_id == Some(id));
+        for (_, generation) in self.0.iter_mut().filter(|(id, _)| !is_present(**id)) {
+            *generation = generation.saturating_add(BEYOND_ANY_LEAD);
         }
     }
 

@@ -20,7 +20,7 @@ use super::{Dir, Logs, LogsError};
 
 impl Logs {
     /// Compares the dirs with what this broker left behind, and records in each of them which dirs belong together, so that a later start
-    /// notices a missing one. `has_replicas` is true if the metadata names any replica on this broker. If not, nothing can be missing.
+    /// notices a missing one. `has_replicas` is true if the metadata names any replica on this broker. If not, a new dir lacks nothing.
     pub(crate) fn note_siblings(
         &mut self,
         metadata_log_dir: &Path,
@@ -30,14 +30,13 @@ impl Logs {
         let stored = self.dirs().map(LogDir::generations).collect::<io::Result<Vec<_>>>()?;
         let mut known = Generations::default();
         stored.iter().for_each(|stored| known.merge(stored));
-        if has_replicas {
-            let memory =
-                |(dir, own): (&LogDir<AnyDisk>, &Generations)| match own.of(dir) < known.of(dir) {
-                    true => Ok(Memory::Outdated),
-                    false => dir.memory(process.registered),
-                };
-            self.memories = self.dirs().zip(&stored).map(memory).collect::<Result<_, _>>()?;
-        }
+        let memory =
+            |(dir, own): (&LogDir<AnyDisk>, &Generations)| match dir.memory(process.registered)? {
+                _ if own.of(dir) < known.of(dir) => Ok(Memory::Outdated),
+                Memory::Blank if !has_replicas => Ok(Memory::Current),
+                memory => io::Result::Ok(memory),
+            };
+        self.memories = self.dirs().zip(&stored).map(memory).collect::<Result<_, _>>()?;
         self.note_process(process, |memory| memory)?;
         // The loss is on record now, and must not be found again once the replicas have caught up.
         for (dir, own) in self.dirs().zip(&stored) {
@@ -45,10 +44,11 @@ impl Logs {
                 known = dir.next_generation(known)?;
             }
         }
+        let all: Vec<&LogDir<AnyDisk>> = self.dirs().collect();
+        known.outdate_others(&all);
         *self.generations.lock() = known;
         // The controller forgets the last process of a broker that is unregistered. Only the generations then reveal an older copy.
         self.outdate_copies();
-        let all: Vec<&LogDir<AnyDisk>> = self.dirs().collect();
         Ok(dir::note_siblings(&all, metadata_log_dir)?)
     }
 
