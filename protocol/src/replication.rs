@@ -1,7 +1,9 @@
 //! Tagged fields that Sapwood adds to Kafka's Fetch API for replication. Other software ignores them.
 //!
 //! A follower reports where its log starts and ends on disk, which `acks=all` and DeleteRecords depend on. The leader
-//! reports whether a producer is waiting for records to reach the disk.
+//! reports whether a producer is waiting for records to reach the disk, and up to where all replicas have them there.
+
+use std::collections::BTreeMap;
 
 use bytes::Bytes;
 
@@ -15,13 +17,15 @@ const TAG: i32 = i16::from_be_bytes(*b"SW") as i32;
 /// The log start. Brokers of earlier releases do not send it.
 const START_TAG: i32 = TAG + 1;
 
+/// The offset up to which all replicas have synced. Brokers of earlier releases do not send it.
+const ALL_SYNCED_TAG: i32 = TAG + 2;
+
 /// Adds the offsets where the follower's log starts and ends on disk.
 pub fn with_on_disk(
     partition: FetchPartition,
     start: Option<Offset>,
     synced: Offset,
 ) -> FetchPartition {
-    let field = |offset: Offset| Bytes::copy_from_slice(&offset.get().to_be_bytes());
     let start = start.map(|start| (START_TAG, field(start)));
     let fields = [(TAG, field(synced))].into_iter().chain(start);
     partition.with_unknown_tagged_fields(fields.collect())
@@ -29,27 +33,45 @@ pub fn with_on_disk(
 
 /// Returns the end of the follower's log on disk, or 0 if the field is missing.
 pub fn synced(partition: &FetchPartition) -> Offset {
-    offset(partition, TAG).unwrap_or(Offset::ZERO)
+    offset(&partition.unknown_tagged_fields, TAG).unwrap_or(Offset::ZERO)
 }
 
 /// Returns the start of the follower's log on disk, if the field is there.
 pub fn start_on_disk(partition: &FetchPartition) -> Option<Offset> {
-    offset(partition, START_TAG)
+    offset(&partition.unknown_tagged_fields, START_TAG)
 }
 
-fn offset(partition: &FetchPartition, tag: i32) -> Option<Offset> {
-    let field = partition.unknown_tagged_fields.get(&tag)?;
+fn field(offset: Offset) -> Bytes {
+    Bytes::copy_from_slice(&offset.get().to_be_bytes())
+}
+
+fn offset(fields: &BTreeMap<i32, Bytes>, tag: i32) -> Option<Offset> {
+    let field = fields.get(&tag)?;
     Some(Offset(i64::from_be_bytes(field.as_ref().try_into().ok()?)))
 }
 
 /// Adds the field which says that a producer is waiting until the records are on the disks of all in-sync followers.
 pub fn with_sync_awaited(partition: PartitionData) -> PartitionData {
-    partition.with_unknown_tagged_fields([(TAG, Bytes::new())].into())
+    partition.with_unknown_tagged_field(TAG, Bytes::new())
 }
 
 /// Returns whether a producer is waiting for that.
 pub fn is_sync_awaited(partition: &PartitionData) -> bool {
     partition.unknown_tagged_fields.contains_key(&TAG)
+}
+
+/// Adds the offset up to which every replica that may be elected has synced, unless that is the high watermark.
+pub fn with_all_synced(partition: PartitionData, synced: Offset) -> PartitionData {
+    match synced.get() < partition.high_watermark {
+        true => partition.with_unknown_tagged_field(ALL_SYNCED_TAG, field(synced)),
+        false => partition,
+    }
+}
+
+/// Returns that offset, or else the high watermark.
+pub fn all_synced(partition: &PartitionData) -> Offset {
+    let synced = offset(&partition.unknown_tagged_fields, ALL_SYNCED_TAG);
+    synced.unwrap_or(Offset(partition.high_watermark))
 }
 
 #[cfg(test)]

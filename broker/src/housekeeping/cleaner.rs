@@ -173,7 +173,7 @@ impl Cleaner {
         let (compaction, truncations) = {
             let partition = hosted.lock().ok().filter(|partition| partition.is_in_service())?;
             let log = partition.log();
-            (log.compaction(partition.offsets().last_stable), log.truncations())
+            (log.compaction(partition.compactable()), log.truncations())
         };
         let policy = policy(config);
         let point = self.broker.logs.cleaner_point(hosted.log_dir, &hosted.id);

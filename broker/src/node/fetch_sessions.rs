@@ -50,6 +50,8 @@ pub(crate) type Key = (TopicKey, PartitionIndex);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Told {
     pub(crate) high_watermark: i64,
+    /// Only followers are told this.
+    pub(crate) all_synced: i64,
     pub(crate) log_start_offset: i64,
     pub(crate) error_code: i16,
 }
@@ -342,7 +344,7 @@ mod tests {
     fn the_next_fetch_starts_after_the_last_partition_read() {
         let sessions = Sessions::new(1);
         let (_, session) = create(&sessions, Instant::default());
-        let told = Told { high_watermark: 1, log_start_offset: 0, error_code: 0 };
+        let told = Told { high_watermark: 1, all_synced: 1, log_start_offset: 0, error_code: 0 };
         let mut session = session.lock();
         assert!(session.tell(&wanted(0, 0).0, told, true));
         assert_eq!(session.wanted(), [wanted(1, 7), wanted(0, 5)]);
@@ -352,7 +354,7 @@ mod tests {
     /// A follower ignores the response to a fetch with an earlier leader epoch. It would keep a stale high watermark.
     #[test]
     fn a_partition_is_repeated_in_a_new_leader_epoch() {
-        let told = Told { high_watermark: 1, log_start_offset: 0, error_code: 0 };
+        let told = Told { high_watermark: 1, all_synced: 1, log_start_offset: 0, error_code: 0 };
         let (key, before) = wanted(0, 5);
         let mut session = Session::new(Instant::default(), vec![(key.clone(), before)]);
         assert!(session.tell(&key, told, false));

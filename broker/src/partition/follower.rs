@@ -43,6 +43,8 @@ pub struct LeaderOffsets {
     pub start: Offset,
     /// The high watermark.
     pub high_watermark: Offset,
+    /// The offset up to which every replica that may be elected has synced.
+    pub synced: Offset,
 }
 
 impl<D: Disk, W: Waiter> Partition<D, W> {
@@ -103,8 +105,17 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         // Responses may overtake each other, but the high watermark never goes back.
         let high_watermark = leader.high_watermark.min(end).max(self.high_watermark);
         self.high_watermark = high_watermark.max(self.log.start_offset());
+        self.synced_by_all = leader.synced.min(end);
         self.settle();
         Ok(end)
+    }
+
+    /// Returns the end of the records that compaction may use. A record above it may still be lost in a power failure and truncated here,
+    /// so it must not replace an older one with the same key.
+    pub fn compactable(&self) -> Offset {
+        let offsets = self.offsets();
+        let synced = if self.leader().is_ok() { offsets.synced } else { self.synced_by_all };
+        offsets.last_stable.min(synced)
     }
 
     /// Truncates what the leader of this epoch does not have. Returns the new log end offset. Blocks. For

@@ -83,9 +83,9 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
 
     /// Returns the leader's offsets that a follower is compared with.
     fn standing(&self) -> Option<Standing> {
-        let epoch_start = self.leader().ok()?.epoch_start();
+        let leader = self.leader().ok()?;
+        let (epoch_start, acknowledged) = (leader.epoch_start(), leader.acknowledged);
         let Offsets { start, end, high_watermark, .. } = self.offsets();
-        let acknowledged = self.acknowledged();
         Some(Standing { start, end, epoch_start, high_watermark, acknowledged })
     }
 

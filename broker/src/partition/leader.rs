@@ -58,6 +58,8 @@ pub struct Leader {
     eligible_synced: Offset,
     /// The log start that they are known to have on disk.
     eligible_start: Offset,
+    /// The highest offset that was acknowledged. The progress of the followers can go back, for example if one loses its disk.
+    pub(super) acknowledged: Offset,
     pub(super) replicas: Replicas,
 }
 
@@ -77,6 +79,7 @@ impl Leader {
             has_eligible,
             eligible_synced,
             eligible_start,
+            acknowledged: Offset::ZERO,
             replicas,
         }
     }

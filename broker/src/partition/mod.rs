@@ -70,6 +70,8 @@ pub struct Partition<D: Disk, W: Waiter> {
     high_watermark: Offset,
     /// The latest log start offset in a checkpoint.
     start_on_disk: Offset,
+    /// The last [`LeaderOffsets::synced`] that this replica was told.
+    synced_by_all: Offset,
     waiters: Waiters<W>,
     gaps: Gaps,
     ended: Ended,
@@ -120,6 +122,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
             role,
             high_watermark,
             start_on_disk: log.start_offset(),
+            synced_by_all: Offset::ZERO,
             log,
             waiters: Waiters::new(),
             gaps: Gaps::default(),
@@ -317,6 +320,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         let cut = self.log.truncate_to(offset, lower_checkpoints);
         // Needed after a partial failure too: the high watermark must not exceed the log end.
         self.high_watermark = self.high_watermark.min(self.log.end_offset());
+        self.synced_by_all = self.synced_by_all.min(self.log.end_offset());
         self.settle();
         cut
     }
@@ -371,6 +375,9 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         offsets.check();
         let mut released = self.waiters.release(Watch::Visible, offsets.high_watermark);
         let acknowledged = offsets.acknowledged(self.log.config().write_caching);
+        if let Role::Leader(leader) = &mut self.role {
+            leader.acknowledged = leader.acknowledged.max(acknowledged);
+        }
         released.extend(self.waiters.release(Watch::Acknowledged, acknowledged));
         released.extend(self.waiters.release(Watch::Appended, offsets.end));
         released.extend(self.waiters.release(Watch::Deleted, self.low_watermark()));

@@ -147,13 +147,13 @@ fn the_last_stable_offset_advances_on_followers_too() {
     let marker = marker.batch(producer, epoch, TimestampMs(0), LeaderEpoch(2), Offset(1));
     for (batch, stable) in [(records, 0), (marker, 0)] {
         let at = batch.header().base_offset;
-        let said = LeaderOffsets { start: Offset::ZERO, high_watermark: at };
+        let said = LeaderOffsets { start: Offset::ZERO, high_watermark: at, synced: at };
         let copied =
             partition.append_copied(LeaderEpoch(2), batch.into_bytes(), said, TimestampMs(0));
         copied.expect("it follows");
         assert_eq!(partition.offsets().last_stable, Offset(stable));
     }
-    let said = LeaderOffsets { start: Offset::ZERO, high_watermark: Offset(2) };
+    let said = LeaderOffsets { start: Offset::ZERO, high_watermark: Offset(2), synced: Offset(2) };
     let copied = partition.append_copied(LeaderEpoch(2), Default::default(), said, TimestampMs(0));
     copied.expect("it follows");
     assert_eq!(partition.offsets().last_stable, Offset(2));

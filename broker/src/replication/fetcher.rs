@@ -204,6 +204,7 @@ impl Fetcher {
         let leader = LeaderOffsets {
             start: Offset(data.log_start_offset),
             high_watermark: Offset(data.high_watermark),
+            synced: replication::all_synced(&data),
         };
         let diverging = Some((data.diverging_epoch.epoch, data.diverging_epoch.end_offset));
         let diverging = diverging.filter(|(epoch, _)| *epoch >= 0);

@@ -139,14 +139,12 @@ fn partition(reader: Reader, index: i32, outcome: Result<Records, ErrorCode>) ->
                 Some(nearer) => data.with_preferred_read_replica(BrokerId(nearer.get())),
                 None => data,
             };
+            let data = data.with_high_watermark(records.offsets.high_watermark.get());
             let data = match reader {
-                Reader::Replica { .. } if records.is_sync_awaited => {
-                    replication::with_sync_awaited(data)
-                }
-                Reader::Replica { .. } | Reader::Consumer(_) => data,
+                Reader::Replica { .. } => for_follower(data, &records),
+                Reader::Consumer(_) => data,
             };
-            data.with_high_watermark(records.offsets.high_watermark.get())
-                .with_last_stable_offset(records.offsets.last_stable.get())
+            data.with_last_stable_offset(records.offsets.last_stable.get())
                 .with_log_start_offset(records.offsets.start.get())
                 .with_aborted_transactions(aborted)
                 .with_records(Some(records.bytes))
@@ -161,9 +159,16 @@ fn partition(reader: Reader, index: i32, outcome: Result<Records, ErrorCode>) ->
     }
 }
 
+/// Adds the fields that only followers get.
+fn for_follower(data: PartitionData, records: &Records) -> PartitionData {
+    let data = replication::with_all_synced(data, records.offsets.synced);
+    if records.is_sync_awaited { replication::with_sync_awaited(data) } else { data }
+}
+
 fn told(data: &PartitionData) -> Told {
     Told {
         high_watermark: data.high_watermark,
+        all_synced: replication::all_synced(data).get(),
         log_start_offset: data.log_start_offset,
         error_code: data.error_code,
     }
