@@ -1,9 +1,7 @@
 //! The TLS settings of listeners. Keys for a single listener take precedence over those for all.
 
-use std::net::IpAddr;
-
 use super::cluster::Listener;
-use super::listeners::{ListenerName, SecurityProtocol};
+use super::listeners::{ListenerName, SecurityProtocol, is_loopback};
 use super::problem::Problem;
 use super::reader::Reader;
 use super::rows::{ClientAuth, Controller, Network, Tls};
@@ -44,9 +42,8 @@ pub(super) fn check(
 /// `User:ANONYMOUS`, and the right that the nodes need would be everyone's.
 pub(super) fn check_controllers(reader: &mut Reader<'_>, listeners: &[Listener]) {
     for Listener { name, bind, tls, .. } in listeners.iter().filter(|one| one.for_controllers) {
-        let is_local = bind.host.eq_ignore_ascii_case("localhost")
-            || bind.host.parse().is_ok_and(|address: IpAddr| address.is_loopback());
-        if !is_local && tls.as_ref().is_none_or(|tls| tls.ssl_client_auth != ClientAuth::Required) {
+        let is_open = tls.as_ref().is_none_or(|tls| tls.ssl_client_auth != ClientAuth::Required);
+        if is_open && !is_loopback(&bind.host) {
             let key = format!("listener.name.{}.ssl.client.auth", name.as_str().to_lowercase());
             reader.note(Problem::error(
                 format!("listeners={name}://{bind}"),

@@ -25,6 +25,7 @@ use super::message::{Answer, Fetch, Introduction, Joining, Letter, Message, Seat
 use super::network::Lane;
 use super::start::StartError;
 use super::types::Member;
+use crate::config::is_loopback;
 use crate::metadata::Endpoint;
 
 /// The timeout for another controller's introduction.
@@ -210,7 +211,12 @@ impl RaftHost {
     }
 
     async fn ask_who(&self, named: &NamedController) -> Result<Introduction, String> {
-        let message = Message::Introduce(self.part.introduction().await?);
+        let me = self.part.introduction().await?;
+        // A single node with an authorizer would refuse its own anonymous connection.
+        if named.endpoints.iter().any(|at| is_own(at, &me.endpoints)) {
+            return Ok(me);
+        }
+        let message = Message::Introduce(me);
         match self.ask_at(&named.endpoints, Lane::Requests, &message, ANSWER_WAIT_MAX).await? {
             Answer::Introduced(introduction) => Ok(introduction),
             _ => Err("unexpected response".into()),
@@ -285,6 +291,11 @@ impl RaftHost {
             }
         }
     }
+}
+
+/// Returns whether an address is certain to be this node's own. A name that it merely advertises may belong to another machine.
+fn is_own(at: &Endpoint, own: &[Endpoint]) -> bool {
+    is_loopback(&at.host) && own.iter().any(|own| own.port == at.port && own.host == at.host)
 }
 
 fn understood(answer: &[u8]) -> Result<Answer, String> {

@@ -12,7 +12,7 @@ const SCRAM: &str = "org.apache.kafka.common.security.scram.ScramLoginModule req
                      username=\"broker\" password=\"theirs\";";
 
 /// Adds a listener with TLS and SASL authentication, and returns its address.
-fn add_logins(properties: &mut Properties, key_store: &Path, ca: &Path) -> String {
+fn add_logins(properties: &mut Properties) -> String {
     let address = format!("127.0.0.1:{}", free_port());
     for key in ["listeners", "advertised.listeners"] {
         let listeners = format!("{},SASL_SSL://{address}", properties.get(key));
@@ -21,12 +21,28 @@ fn add_logins(properties: &mut Properties, key_store: &Path, ca: &Path) -> Strin
     let map = properties.get("listener.security.protocol.map");
     properties
         .set("listener.security.protocol.map", &format!("{map},SASL_SSL:SASL_SSL"))
-        .set("ssl.keystore.location", &text(key_store))
-        .set("ssl.truststore.location", &text(ca))
         .set("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-512")
         .set("sasl.mechanism.inter.broker.protocol", "PLAIN")
         .set("listener.name.sasl_ssl.plain.sasl.jaas.config", PLAIN);
     address
+}
+
+/// Restarts all nodes together, with client certificates on the controller listener.
+fn secure_controllers(cluster: &mut Cluster, key_store: &Path, ca: &Path) {
+    for broker in &mut cluster.brokers {
+        broker.stop().expect("a clean shutdown");
+        broker.configure(|properties| {
+            properties
+                .set("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL")
+                .set("ssl.keystore.location", &text(key_store))
+                .set("ssl.truststore.location", &text(ca))
+                .set("listener.name.controller.ssl.client.auth", "required");
+        });
+    }
+    for broker in &mut cluster.brokers {
+        broker.restart_alone().expect("the broker restarts");
+    }
+    succeeds_in_time(cluster, &["cluster", "health"]);
 }
 
 /// Changes the settings of one broker after the other, while the clients keep working.
@@ -58,13 +74,12 @@ fn a_cluster_can_be_secured_one_broker_at_a_time() {
     let mut cluster = Cluster::start(3).expect("three brokers");
     let open = Endurance::on(cluster.bootstrap(), "open").expect("the client");
     open.run("create").expect("the topic");
+    secure_controllers(&mut cluster, &key_store, &ca);
     let mut still_open = open.ship().expect("the client starts");
     open.await_more(100, &mut still_open).expect("records are acknowledged");
 
     let mut addresses = Vec::new();
-    change(&mut cluster, &mut [(&open, &mut still_open)], |properties| {
-        addresses.push(add_logins(properties, &key_store, &ca));
-    });
+    change(&mut cluster, &mut [(&open, &mut still_open)], |one| addresses.push(add_logins(one)));
     for user in [["ada", "hers"], ["broker", "theirs"]] {
         let made = said(&cluster, &["user", "create", user[0], "--password", user[1]]);
         assert_eq!(made.code, Some(0), "{made:?}");
@@ -88,7 +103,7 @@ fn a_cluster_can_be_secured_one_broker_at_a_time() {
     change(&mut cluster, &mut clients, |properties| {
         properties
             .set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
-            .set("super.users", "User:broker;User:ANONYMOUS")
+            .set("super.users", "User:broker;User:CN=broker;User:ANONYMOUS")
             // Until there are ACLs.
             .set("allow.everyone.if.no.acl.found", "true");
     });

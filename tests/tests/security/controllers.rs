@@ -74,14 +74,15 @@ fn a_certificate_of_the_same_authority_does_not_make_a_node() {
 fn the_nodes_of_a_cluster_that_was_secured_with_one_command_authorize_each_other() {
     const HOSTS: [&str; 3] = ["127.0.0.2", "127.0.0.3", "127.0.0.4"];
     let dir = tempfile::tempdir().expect("a directory");
-    let (folder, port) = (dir.path().join("safe"), free_port().to_string());
-    let made = text(&folder);
-    let mut command = vec!["server", "secure", &made, "--port", &port];
+    let (folder, port) = (dir.path().join("safe"), free_port());
+    let (made, digits) = (text(&folder), port.to_string());
+    let mut command = vec!["server", "secure", &made, "--port", &digits];
     command.extend(HOSTS.iter().flat_map(|host| ["--host", host]));
     assert_eq!(Said::by_sapwood(&command).expect("sapwood runs").code, Some(0));
 
     let start = |host: &str| {
-        let address: SocketAddr = format!("{host}:{}", free_port()).parse().expect("an address");
+        let open = std::iter::repeat_with(free_port).find(|open| *open != port + 1);
+        let address = SocketAddr::new(host.parse().expect("an address"), open.expect("a port"));
         let home = dir.path().join(host);
         fs::create_dir(&home).expect("a directory");
         let mut properties = Properties::at(address, 0, &home);
