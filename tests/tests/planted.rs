@@ -82,7 +82,8 @@ fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option
         assert_eq!(first.is_none(), output.status.success(), "{said}");
         first
     };
-    let seed = failing("0..10000", &number.to_string())?;
+    let seeds = if by == By::Replicas { "0..200000" } else { "0..10000" };
+    let seed = failing(seeds, &number.to_string())?;
     assert_eq!(failing(&seed.to_string(), "none"), None, "the seed fails without fault {number}");
     Some(seed)
 }

@@ -139,7 +139,7 @@ const ALL_SEEDS: u64 = 10_000;
 fn ten_thousand_seeds_pass() {
     judge("promises", &(SEEDS.end..ALL_SEEDS), Scale::Alone);
     judge("clusters", &(CLUSTER_SEEDS.end..ALL_SEEDS), Scale::Cluster);
-    judge("replicas", &(REPLICA_SEEDS.end..ALL_SEEDS), Scale::Replicas);
+    judge("replicas", &(REPLICA_SEEDS.end..20 * ALL_SEEDS), Scale::Replicas);
 }
 
 #[test]

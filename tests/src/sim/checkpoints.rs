@@ -5,11 +5,12 @@
 
 use std::path::Path;
 
-use protocol::ids::NodeId;
+use protocol::ids::{NodeId, TopicPartition};
 use storage::checkpoint::offsets::parse;
 use storage::checkpoint::{Checkpoint, Offsets};
 use storage::disk::MemDisk;
 
+use super::check::is_compacted;
 use super::world::World;
 
 /// Returns the recovery points of the partitions that have a folder in the same log dir, unless all records before the point are deleted.
@@ -20,11 +21,17 @@ pub(super) fn recovery_points(world: &World, id: NodeId) -> Offsets {
         points.extend(read(disk, &dir, Checkpoint::RecoveryPoint).into_iter().filter(
             |(of, point)| {
                 starts.get(of) < Some(point)
+                    && !may_end_in_a_gap(of)
                     && !disk.saved_files(&dir.join(of.to_string())).is_empty()
             },
         ));
     }
     points
+}
+
+/// A compacted log that is truncated may have no records just before its end.
+fn may_end_in_a_gap(of: &TopicPartition) -> bool {
+    of.topic.is_internal() || is_compacted(of)
 }
 
 fn read(disk: &MemDisk, dir: &Path, checkpoint: Checkpoint) -> Offsets {

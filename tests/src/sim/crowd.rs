@@ -222,6 +222,7 @@ impl Crowd {
         if timeout(PATIENCE, drained(&self.admin, COPIERS, ends)).await.is_err() {
             world.broken("the copiers do not copy all records");
         }
+        events(COPIES).for_each(|of| world.note(Event::Struck(replicas::describe(world, &of))));
         let all = events(COPIES).collect();
         read(world, &self.admin, all, Isolation::ReadCommitted).await.unwrap_or_default()
     }

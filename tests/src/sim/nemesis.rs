@@ -68,12 +68,7 @@ async fn strike(world: &World, fleet: &mut Fleet, victim: usize, blow: Blow) -> 
             die_after(process, changes, Death::PowerCut).await;
             world.durability.check(world);
             process.stay_away(away, is_silent).await;
-            if let Some(changes) = again {
-                disk.cut_power_after(changes);
-                process.start().await;
-                die_after(process, 0, Death::PowerCut).await;
-            }
-            fleet.start().await;
+            restore_power(fleet, victim, again).await;
         }
         Blow::Kill { changes, away } => {
             die_after(process, changes, Death::Killed).await;
@@ -162,6 +157,17 @@ async fn restart(fleet: &mut Fleet, victim: usize) {
     // A shutdown waits for the disk. If that were slow, it would take as long as all its syncs together.
     process.disk.set_latency(Work::Sync, Duration::ZERO);
     process.stop().await;
+    fleet.start().await;
+}
+
+/// Starts a node after a power cut. The power may fail `again` during the start, after this many changes of the disk.
+async fn restore_power(fleet: &mut Fleet, victim: usize, again: Option<u64>) {
+    if let Some(changes) = again {
+        let process = &mut fleet.processes[victim];
+        process.disk.cut_power_after(changes);
+        process.start().await;
+        die_after(process, 0, Death::PowerCut).await;
+    }
     fleet.start().await;
 }
 

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use client::admin::Admin;
 use client::offsets::{Isolation, OffsetAt};
 use protocol::batch::batches;
+use protocol::control::EndTransactionMarker;
 use protocol::ids::{NodeId, Offset, TopicPartition};
 use storage::disk::{Disk, read_file};
 use tokio::time::{Instant, sleep};
@@ -94,6 +95,24 @@ fn compare(world: &World, of: &TopicPartition) -> Result<Offset, String> {
         }
     }
     Ok(end(known))
+}
+
+/// Describes the batches of a partition, to explain a run in which a transaction went wrong.
+pub(super) fn describe(world: &World, of: &TopicPartition) -> String {
+    let image = world.metadata.image();
+    let leader = image.partition(&of.topic, of.partition).and_then(|partition| partition.leader);
+    let log = leader.map(|id| read(world, id, of)).unwrap_or_default();
+    let all = log.into_values().flat_map(|batch| batches(batch).map_while(Result::ok));
+    let each = all.map(|batch| {
+        let (header, marker) =
+            (batch.header(), EndTransactionMarker::of_batch(&batch).ok().flatten());
+        let what = marker.map_or("records".into(), |marker| format!("{:?}", marker.outcome));
+        format!(
+            "{}: {what} of {}.{}",
+            header.base_offset, header.producer_id, header.producer_epoch
+        )
+    });
+    format!("{of} has {}", each.collect::<Vec<_>>().join(", "))
 }
 
 fn end(log: Log) -> Offset {

@@ -71,7 +71,9 @@ pub fn run(seed: u64, scale: Scale) -> Outcome {
 async fn live(seed: u64, scale: Scale) -> Outcome {
     let plan = Plan::of(seed, scale == Scale::Cluster);
     let world = World::new(seed, plan.shape.clone());
-    world.note(Event::Struck(format!("{:?} with {}", plan.shape, plan.settings.join(" "))));
+    let version = plan.transaction_version;
+    let settings = format!("transaction.version={version} {}", plan.settings.join(" "));
+    world.note(Event::Struck(format!("{:?} with {settings}", plan.shape)));
     let (mut struck, mut found) = (Struck::new(), Found::default());
     tokio::select! {
         biased;

@@ -74,23 +74,33 @@ fn commits<'a>(evidence: &'a Evidence<'_>, group: &Group) -> Vec<Commit<'a>> {
     commits
 }
 
-/// Returns whether the group was deleted: all sessions expired before any commit. The next one with its name starts at generation 1.
-fn is_over(event: &Event, group: &Group, has_offsets: bool) -> bool {
-    let Event::Committed { refused: Some(why), member } = event else { return false };
-    !has_offsets
-        && group.members.contains(member)
-        && why.contains(ErrorCode::GroupIdNotFound.name())
+/// Returns the time of the last sign that the group was deleted. That happens if all sessions expire before any commit, and the next group
+/// with its name starts at generation 1.
+fn recreated(evidence: &Evidence<'_>, group: &Group) -> Duration {
+    let (mut generations, mut at) = (BTreeMap::new(), Duration::ZERO);
+    for timed in evidence.events {
+        match &timed.event {
+            Event::Committed { member, refused } if group.members.contains(member) => {
+                let Some(why) = refused else { break };
+                if why.contains(ErrorCode::GroupIdNotFound.name()) {
+                    at = timed.at;
+                }
+            }
+            Event::Owns { member, generation, .. } if group.members.contains(member) => {
+                if generations.insert(member, generation) > Some(generation) {
+                    at = timed.at;
+                }
+            }
+            _ => {}
+        }
+    }
+    at
 }
 
 fn two_owners(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
     let mut owners: BTreeMap<(i32, &TopicPartition), u32> = BTreeMap::new();
-    let mut violations = Vec::new();
-    let mut has_offsets = false;
-    for timed in evidence.events {
-        has_offsets |= matches!(&timed.event, Event::Committed { refused: None, member } if group.members.contains(member));
-        if is_over(&timed.event, group, has_offsets) {
-            owners.clear();
-        }
+    let (mut violations, since) = (Vec::new(), recreated(evidence, group));
+    for timed in evidence.events.iter().filter(|timed| timed.at >= since) {
         let Event::Owns { member, generation, partitions } = &timed.event else { continue };
         if !group.members.contains(member) {
             continue;
@@ -110,8 +120,11 @@ fn two_owners(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
 
 /// Finds commits of members that had missed a rebalance. They must be refused, because the partitions may have new owners.
 fn late_commits(evidence: &Evidence<'_>, group: &Group, commits: &[Commit<'_>]) -> Vec<Violation> {
+    let since = recreated(evidence, group);
     let generations = evidence.events.iter().filter_map(|timed| match &timed.event {
-        Event::Owns { member, generation, .. } if group.members.contains(member) => {
+        Event::Owns { member, generation, .. }
+            if group.members.contains(member) && timed.at >= since =>
+        {
             Some((timed.at, *generation))
         }
         _ => None,

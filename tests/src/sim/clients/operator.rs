@@ -98,8 +98,6 @@ pub(in crate::sim) async fn operate(
         operator.world.broken(format!("not all partitions get their replicas in sync: {without}"));
     }
     operator.check_trimmed().await;
-    // The leaders have changed, and only records that were acknowledged with `acks=all` are sure to have survived.
-    operator.world.note(Event::UnsyncedLost);
 }
 
 /// Keeps electing leaders for the partitions that have no replica left that counts, as the documentation says. Runs after the last fault.

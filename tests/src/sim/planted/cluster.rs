@@ -255,4 +255,18 @@ pub(super) const FAULTS: &[Planted] = &[
         place: "false => «log.delete_before_start(high_watermark)?»,",
         wrong: "log.retention(now.wall, high_watermark)?",
     },
+    Planted {
+        fault: "a follower compacts its log with records that the leader has not synced (found by a seed)",
+        by: By::Replicas,
+        file: "broker/src/partition/follower.rs",
+        place: "self.synced_by_all = «leader.synced.min(end)»;",
+        wrong: "self.high_watermark",
+    },
+    Planted {
+        fault: "a leader forgets what it has acknowledged when a follower loses its disk (found by a seed)",
+        by: By::Replicas,
+        file: "broker/src/partition/mod.rs",
+        place: "leader.acknowledged = «leader.acknowledged.max(acknowledged)»;",
+        wrong: "acknowledged",
+    },
 ];

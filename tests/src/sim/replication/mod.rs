@@ -4,7 +4,8 @@
 //! their logs, the controller and the planner of the reconciler are the real ones, but there are no sockets, no timers and no Raft. A
 //! step is a function call, so a run takes milliseconds.
 //!
-//! After every step, each in-sync or eligible replica must have synced every record that a leader has acknowledged.
+//! After every step, each in-sync or eligible replica must have synced every record that a leader has acknowledged, and no
+//! replica may compact its log with any other record.
 
 mod control;
 mod node;
@@ -20,7 +21,7 @@ use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
 use self::control::Control;
-use self::node::Node;
+use self::node::{Node, Replica};
 use self::steps::{HEALING, Message, STEPS, Step};
 use super::check::Violation;
 use super::history::{Event, Timed, trace};
@@ -142,6 +143,12 @@ impl World {
                 true => offset(self.acknowledged.len()),
                 false => acknowledges,
             };
+            let compactable = node.replica.as_ref().map_or(Offset::ZERO, Replica::compactable);
+            if compactable > offset(self.acknowledged.len()) {
+                return Err(format!(
+                    "broker {id} may compact up to {compactable}, which is not acknowledged"
+                ));
+            }
             let verified = node.verify(&self.acknowledged);
             if verified < owed {
                 let partition = self.control.partition();

@@ -6,7 +6,7 @@ use broker::controller::{
     AlterPartition, AlterReassignments, BrokerGone, ElectLeaders, Heartbeat, IsrChange, Reassign,
     RegisterBroker, ReplicasLost, UnregisterBroker,
 };
-use broker::partition::{Cut, Fate, Fetch, IsrProposal, LeaderOffsets, Reader, Wanted};
+use broker::partition::{Cut, Fate, Fetch, IsrProposal, LeaderOffsets, Offsets, Reader, Wanted};
 use protocol::ErrorCode;
 use protocol::batch::{BatchBuilder, BatchOptions};
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs};
@@ -279,8 +279,8 @@ impl World {
             return Some(Content::Diverging { epoch, cut: Cut::Part(theirs, end) });
         }
         let records = fetched.plan.map(|plan| plan.load().expect("the disk works").concat());
-        let (start, high_watermark) = (fetched.offsets.start, fetched.offsets.high_watermark);
-        let offsets = LeaderOffsets { start, high_watermark };
+        let Offsets { start, high_watermark, synced, .. } = fetched.offsets;
+        let offsets = LeaderOffsets { start, high_watermark, synced };
         Some(Content::Records { epoch, records: records.unwrap_or_default(), offsets })
     }
 
