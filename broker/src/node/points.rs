@@ -39,12 +39,6 @@ impl Points {
         Checkpoint::ALL.into_iter().filter(|checkpoint| lower(checkpoint)).collect()
     }
 
-    /// Returns whether any checkpoint contains a partition.
-    pub(crate) fn names(&self, id: &TopicPartition) -> bool {
-        let Self { recovery, start, high_watermark, cleaner } = self;
-        [recovery, start, high_watermark, cleaner].iter().any(|offsets| offsets.contains_key(id))
-    }
-
     /// Removes a partition. Returns the checkpoints that contained it.
     pub(crate) fn forget(&mut self, id: &TopicPartition) -> Vec<Checkpoint> {
         let all = Checkpoint::ALL.into_iter();

@@ -7,7 +7,7 @@ use client::Error;
 use client::admin::{Admin, FeatureChange, UpgradeType};
 use client::consumer::{Consumer, ConsumerOptions, Record};
 use client::offsets::{Isolation, OffsetAt};
-use protocol::ids::{Offset, TopicPartition};
+use protocol::ids::TopicPartition;
 use storage::disk::Disk;
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
@@ -182,17 +182,17 @@ impl Crowd {
             return Found::default();
         };
         world.durability.set_calm(is_calm);
-        let ends = ends(&logs);
+        let last = last_records(&logs);
         match timeout(PATIENCE, &mut self.reader).await {
             Ok(Ok(mut reader)) => {
-                if !reader.read_to(&last_records(&logs), PATIENCE).await {
+                if !reader.read_to(&last, PATIENCE).await {
                     world.broken("a reader does not reach the ends of the logs");
                 }
             }
             Ok(Err(_)) | Err(_) => world.broken("a reader hangs"),
         }
         for group in &self.groups {
-            if timeout(PATIENCE, drained(&self.admin, group.name, &ends)).await.is_err() {
+            if timeout(PATIENCE, drained(&self.admin, group.name, &last)).await.is_err() {
                 world.broken(format!("group {} does not commit the ends of the logs", group.name));
             }
         }
@@ -201,7 +201,7 @@ impl Crowd {
                 if timeout(PATIENCE, reader).await.is_err() {
                     world.broken("the reader of the copies hangs");
                 }
-                self.copies(world, &ends).await
+                self.copies(world, &last).await
             }
             None => Logs::new(),
         };
@@ -218,8 +218,8 @@ impl Crowd {
     }
 
     /// Waits until everything is copied, and returns the committed copies.
-    async fn copies(&self, world: &World, ends: &BTreeMap<TopicPartition, Offset>) -> Logs {
-        if timeout(PATIENCE, drained(&self.admin, COPIERS, ends)).await.is_err() {
+    async fn copies(&self, world: &World, last: &[(TopicPartition, Place)]) -> Logs {
+        if timeout(PATIENCE, drained(&self.admin, COPIERS, last)).await.is_err() {
             world.broken("the copiers do not copy all records");
         }
         events(COPIES).for_each(|of| world.note(Event::Struck(replicas::describe(world, &of))));
@@ -319,22 +319,16 @@ fn last_records(logs: &Logs) -> Vec<(TopicPartition, Place)> {
     logs.iter().filter_map(|(of, all)| Some((of.clone(), Place::of(all.last()?)))).collect()
 }
 
-fn ends(logs: &Logs) -> BTreeMap<TopicPartition, Offset> {
-    let end =
-        |records: &Vec<Record>| records.last().map_or(Offset::ZERO, |last| last.offset.next());
-    logs.iter().map(|(of, content)| (of.clone(), end(content))).collect()
-}
-
-/// Returns when the group has committed the end offsets of all events.
-async fn drained(admin: &Admin, group: &str, ends: &BTreeMap<TopicPartition, Offset>) {
-    let theirs =
-        || ends.iter().filter(|(of, end)| of.topic == topic(EVENTS) && **end > Offset::ZERO);
+/// Returns when the group has committed the last record of each partition of the events. A commit from an earlier leader epoch may be for
+/// records that were lost since.
+async fn drained(admin: &Admin, group: &str, last: &[(TopicPartition, Place)]) {
     loop {
         let committed = admin.committed_offsets(group).await.unwrap_or_default();
-        let has = |(of, end): (&TopicPartition, &Offset)| {
-            committed.get(of).and_then(Option::as_ref).is_some_and(|at| at.offset >= *end)
+        let has = |(of, last): &(TopicPartition, Place)| {
+            let at = committed.get(of).and_then(Option::as_ref);
+            at.is_some_and(|at| at.offset > last.offset && at.leader_epoch >= last.epoch)
         };
-        if theirs().all(has) {
+        if last.iter().filter(|(of, _)| &*of.topic == EVENTS).all(has) {
             return;
         }
         sleep(Duration::from_millis(500)).await;

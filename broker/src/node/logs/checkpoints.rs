@@ -9,6 +9,14 @@ use storage::checkpoint::Checkpoint;
 use super::{Dir, FoundLog, Logs};
 use crate::node::points::Points;
 
+/// The order of writing. The log start comes first: without it, deleted records below the recovery point would count as lost.
+const ORDER: [Checkpoint; 4] = [
+    Checkpoint::LogStart,
+    Checkpoint::RecoveryPoint,
+    Checkpoint::HighWatermark,
+    Checkpoint::Cleaner,
+];
+
 /// The right to write the checkpoints of a log dir. It is acquired before a partition's lock.
 #[derive(Debug)]
 pub(crate) struct Turn<'a> {
@@ -25,12 +33,33 @@ impl Logs {
         id: &TopicPartition,
         end: Offset,
     ) -> io::Result<()> {
-        let Dir { dir, points, .. } = &self.dirs[turn.log_dir];
-        let (changed, mut points) = {
-            let mut points = points.lock();
-            (points.lower(id, end), points.clone())
-        };
-        changed.into_iter().try_for_each(|checkpoint| dir.write(checkpoint, points.of(checkpoint)))
+        let changed = self.dirs[turn.log_dir].points.lock().lower(id, end);
+        self.save(turn, changed)
+    }
+
+    /// Removes an earlier log with the same name from the checkpoints, before a new one is created: its offsets do not apply to the new log.
+    pub(super) fn forget(&self, turn: &Turn<'_>, id: &TopicPartition) -> io::Result<()> {
+        let changed = self.dirs[turn.log_dir].points.lock().forget(id);
+        self.save(turn, changed)
+    }
+
+    /// Writes the checkpoints that have changed, and those that an earlier call has failed to write.
+    pub(super) fn save(
+        &self,
+        turn: &Turn<'_>,
+        changed: impl IntoIterator<Item = Checkpoint>,
+    ) -> io::Result<()> {
+        let Dir { dir, points, unsaved, .. } = &self.dirs[turn.log_dir];
+        let mut unsaved = unsaved.lock();
+        unsaved.extend(changed);
+        for checkpoint in ORDER {
+            if unsaved.contains(&checkpoint) {
+                let offsets = points.lock().of(checkpoint).clone();
+                dir.write(checkpoint, &offsets)?;
+                unsaved.remove(&checkpoint);
+            }
+        }
+        Ok(())
     }
 
     /// Requests that the checkpoints of a dir are written soon, because a leader waits until a log start offset is on disk.
@@ -50,21 +79,15 @@ impl Logs {
 
     /// Writes the checkpoints of a dir, except for the cleaner's.
     pub(crate) fn write_checkpoints(&self, turn: &Turn<'_>, points: &Points) -> io::Result<()> {
-        let Dir { dir, points: known, .. } = &self.dirs[turn.log_dir];
-        let points = {
-            let mut known = known.lock();
-            let mut points = points.clone();
-            for id in self.unopened.lock().keys() {
-                points.take_over(id, &mut known);
-            }
-            points.cleaner = std::mem::take(&mut known.cleaner);
-            *known = points.clone();
-            points
-        };
-        // The start comes first: without it, deleted records below the recovery point would count as lost.
-        dir.write(Checkpoint::LogStart, &points.start)?;
-        dir.write(Checkpoint::RecoveryPoint, &points.recovery)?;
-        dir.write(Checkpoint::HighWatermark, &points.high_watermark)
+        let mut known = self.dirs[turn.log_dir].points.lock();
+        let mut points = points.clone();
+        for id in self.unopened.lock().keys() {
+            points.take_over(id, &mut known);
+        }
+        points.cleaner = std::mem::take(&mut known.cleaner);
+        *known = points;
+        drop(known);
+        self.save(turn, ORDER.into_iter().filter(|checkpoint| *checkpoint != Checkpoint::Cleaner))
     }
 
     /// Returns the high watermark of a partition, as of the last checkpoint.
@@ -86,9 +109,6 @@ impl Logs {
 
     /// Writes the cleaner's checkpoint of a dir.
     pub(crate) fn write_cleaner_points(&self, number: usize) -> io::Result<()> {
-        let _turn = self.turn(number);
-        let Dir { dir, points, .. } = &self.dirs[number];
-        let cleaner = points.lock().cleaner.clone();
-        dir.write(Checkpoint::Cleaner, &cleaner)
+        self.save(&self.turn(number), [Checkpoint::Cleaner])
     }
 }

@@ -16,7 +16,7 @@ use storage::dir::{self, Generations, LogDir, Memory, Process};
 use storage::disk::AnyDisk;
 use tracing::debug;
 
-use super::{Dir, Logs, LogsError};
+use super::{Logs, LogsError};
 
 impl Logs {
     /// Compares the dirs with what this broker left behind, and records in each of them which dirs belong together, so that a later start
@@ -112,14 +112,10 @@ impl Logs {
         log_dir: usize,
         partitions: impl IntoIterator<Item = &'a TopicPartition>,
     ) -> io::Result<()> {
-        let _turn = self.turn(log_dir);
-        let Dir { dir, points, .. } = &self.dirs[log_dir];
-        let mut recovery = points.lock().recovery.clone();
+        let turn = self.turn(log_dir);
         for partition in partitions {
-            recovery.entry(partition.clone()).or_default();
+            self.dirs[log_dir].points.lock().recovery.entry(partition.clone()).or_default();
         }
-        dir.write(Checkpoint::RecoveryPoint, &recovery)?;
-        points.lock().recovery = recovery;
-        Ok(())
+        self.save(&turn, [Checkpoint::RecoveryPoint])
     }
 }

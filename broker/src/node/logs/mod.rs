@@ -3,7 +3,7 @@
 mod checkpoints;
 mod losses;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -52,6 +52,8 @@ struct Dir {
     /// The offsets in its checkpoints, or those about to be written. Only the holder of the turn ([`Logs::turn`]) changes and
     /// writes them. The lock itself is never held across a write, since a partition's lock may be held at the same time.
     points: Mutex<Points>,
+    /// The checkpoints whose files may differ from `points`, because a write has failed. Only the holder of the turn uses them.
+    unsaved: Mutex<BTreeSet<Checkpoint>>,
     /// Notified when its checkpoints should be written early.
     checkpoints_wanted: Notify,
 }
@@ -258,9 +260,7 @@ impl Logs {
                 .ok_or_else(|| io::Error::other("every log dir has failed"))?,
         };
         // Offsets that were collected earlier must be written before this, or not at all.
-        let turn = self.turn(number);
-        self.dirs[number].forget(partition)?;
-        drop(turn);
+        self.forget(&self.turn(number), partition)?;
         let path = self.dir(number).create_partition(partition)?;
         let opening = Opening {
             topic_id: Some(topic_id),
@@ -330,23 +330,7 @@ impl Dir {
             cleaner: read(Checkpoint::Cleaner),
         };
         let (turn, points) = (Mutex::new(()), Mutex::new(points));
-        Self { dir, turn, points, checkpoints_wanted: Notify::new() }
-    }
-
-    /// Removes an earlier log with the same name from the checkpoints, before a new one is created:
-    /// its offsets do not apply to the new log.
-    fn forget(&self, id: &TopicPartition) -> io::Result<()> {
-        if !self.points.lock().names(id) {
-            return Ok(());
-        }
-        let mut without = self.points.lock().clone();
-        let had = without.forget(id);
-        for checkpoint in had {
-            self.dir.write(checkpoint, without.of(checkpoint))?;
-        }
-        // Not earlier: a write that failed must be retried.
-        self.points.lock().forget(id);
-        Ok(())
+        Self { dir, turn, points, unsaved: Mutex::default(), checkpoints_wanted: Notify::new() }
     }
 }
 

@@ -91,7 +91,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a recreated log uses the checkpoints of its predecessor",
         by: By::Cluster,
         file: "broker/src/node/logs/mod.rs",
-        place: "«self.dirs[number].forget(partition)?;»",
+        place: "«self.forget(&self.turn(number), partition)?;»",
         wrong: "",
     },
     Planted {
