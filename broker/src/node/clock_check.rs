@@ -280,7 +280,7 @@ mod tests {
         assert!(!dated(7, WEEK_MS), "two clocks have no majority");
     }
 
-    /// Found by a seed: the last reading of a clock that was just corrected confirmed a leader's wrong clock, and retention deleted records.
+    /// Found by a seed: the last reading of a clock that was just corrected confirmed a leader's wrong one, and records expired.
     #[test]
     fn an_outdated_reading_does_not_confirm_a_wrong_clock() {
         let (running, restarted) = (ClockCheck::default(), ClockCheck::default());

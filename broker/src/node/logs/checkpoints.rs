@@ -37,7 +37,7 @@ impl Logs {
         self.save(turn, changed)
     }
 
-    /// Removes an earlier log with the same name from the checkpoints, before a new one is created: its offsets do not apply to the new log.
+    /// Removes an earlier log with the same name from the checkpoints, before a new one is created: its offsets no longer apply.
     pub(super) fn forget(&self, turn: &Turn<'_>, id: &TopicPartition) -> io::Result<()> {
         let changed = self.dirs[turn.log_dir].points.lock().forget(id);
         self.save(turn, changed)

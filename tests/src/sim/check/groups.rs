@@ -87,7 +87,8 @@ fn recreated(evidence: &Evidence<'_>, group: &Group) -> Duration {
                 }
             }
             Event::Owns { member, generation, .. } if group.members.contains(member) => {
-                if generations.insert(member, generation) > Some(generation) {
+                let before = generations.insert(member, generation);
+                if before > Some(generation) {
                     at = timed.at;
                 }
             }
