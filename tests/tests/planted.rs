@@ -37,7 +37,10 @@ fn every_planted_fault_is_detected() {
         if wanted.is_none_or(|wanted| wanted == number) {
             match first_failing_seed(&tree, &home, number, planted.by) {
                 // A row of the table in docs/testing.md.
-                Some(seed) => println!("| {number} | {} | {} |", planted.fault, seed + 1),
+                Some(seed) => {
+                    let simulation = test_of(planted.by).replace('_', " ");
+                    println!("| {number} | {} | {simulation} | {} |", planted.fault, seed + 1);
+                }
                 None => missed.push(planted.fault),
             }
         }
@@ -59,14 +62,19 @@ fn copy_sources(tree: &Path) {
     }
 }
 
+/// Returns the filter that selects the test of a simulation.
+fn test_of(by: By) -> &'static str {
+    match by {
+        By::Broker => "one_broker",
+        By::Cluster => "clusters",
+        By::Replicas => "replicas",
+    }
+}
+
 /// Runs the simulation that should notice the fault, until a seed fails. That seed must pass without the fault.
 fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option<u64> {
+    let test = test_of(by);
     let failing = |seeds: &str, switch: &str| {
-        let test = match by {
-            By::Broker => "one_broker",
-            By::Cluster => "clusters",
-            By::Replicas => "replicas",
-        };
         let output = Command::new(env!("CARGO"))
             .args(["test", "--profile", "sim", "--locked", "--workspace", "--test", "sim", test])
             .current_dir(tree)

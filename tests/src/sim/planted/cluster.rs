@@ -138,7 +138,7 @@ pub(super) const FAULTS: &[Planted] = &[
     },
     Planted {
         fault: "a commit is confirmed when the replica that has not synced it becomes eligible (found by a seed)",
-        by: By::Cluster,
+        by: By::Replicas,
         file: "broker/src/partition/leader.rs",
         place: "{ «in_sync.min(self.eligible_synced)» }",
         wrong: "in_sync",
