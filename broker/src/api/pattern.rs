@@ -4,6 +4,5 @@ use regex::Regex;
 
 /// Compiles a pattern that must match a whole name, or returns an error message.
 pub(super) fn whole(pattern: &str) -> Result<Regex, String> {
-    client::pattern::whole(pattern)
-        .map_err(|error| format!("Invalid regular expression {pattern}: {error}"))
+    client::pattern::whole(pattern).map_err(|error| format!("Invalid regular expression: {error}"))
 }

@@ -7,6 +7,7 @@
 //! DEFAULT                                 the first part, if the realm is the broker's own
 //! ```
 
+use client::pattern;
 use regex::Regex;
 
 /// The rules in `sasl.kerberos.principal.to.local.rules`. The first one that matches is used.
@@ -76,16 +77,16 @@ impl Rule {
             format!("{text:?} is neither DEFAULT nor RULE:[n:text](pattern)s/from/to/")
         })?;
         let part = |number| parts.get(number).map(|part| part.as_str());
-        let pattern = |text: &str| Regex::new(text).map_err(|error| error.to_string());
+        let invalid = |error: regex::Error| error.to_string();
         let replace = part(4).map(|from| {
             let to = part(5).unwrap_or_default().to_owned();
-            Ok::<_, String>(Replace { from: pattern(from)?, to, everywhere: part(6).is_some() })
+            pattern::anywhere(from).map(|from| Replace { from, to, everywhere: part(6).is_some() })
         });
         Ok(Self::Made {
             parts: part(1).and_then(|count| count.parse().ok()).unwrap_or_default(),
             text: part(2).unwrap_or_default().to_owned(),
-            fits: part(3).map(|fits| pattern(&format!("^(?:{fits})$"))).transpose()?,
-            replace: replace.transpose()?,
+            fits: part(3).map(pattern::whole).transpose().map_err(invalid)?,
+            replace: replace.transpose().map_err(invalid)?,
             letters: match part(7) {
                 Some("L") => Letters::Small,
                 Some(_) => Letters::Capital,
@@ -142,6 +143,8 @@ mod tests {
         for (principal, name) in table {
             assert_eq!(names.name(principal, "OURS").as_deref(), name, "{principal}");
         }
-        assert!(LocalNames::parse(&["RULE:x".to_owned()]).is_err());
+        for invalid in ["RULE:x", "RULE:[1:$1](.{1000})", "RULE:[1:$1]s/.{1000}//"] {
+            assert!(LocalNames::parse(&[invalid.to_owned()]).is_err(), "{invalid}");
+        }
     }
 }

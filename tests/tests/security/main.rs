@@ -3,6 +3,7 @@
 mod audit;
 mod controllers;
 mod doctor;
+mod limits;
 mod quotas;
 mod rights;
 mod secure;

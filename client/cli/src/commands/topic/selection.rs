@@ -43,7 +43,7 @@ impl Selection {
 
 /// Compiles an expression that matches whole names: `log` does not match `catalogue`.
 fn whole(text: &str) -> Result<Regex, Failure> {
-    client::pattern::whole(text).map_err(|error| {
+    client::pattern::trusted(text).map_err(|error| {
         Failure::usage(format!("invalid regular expression {text:?}")).because(last_line(&error))
     })
 }

@@ -115,7 +115,7 @@ impl Job {
     fn choose(&self, consumer: &mut Consumer) -> Result<(), Thrown> {
         let Some(topic) = self.parsed.value(options::TOPIC)? else {
             let include = self.parsed.value(options::INCLUDE)?.unwrap_or_default();
-            let pattern = client::pattern::whole(&include).map_err(|error| {
+            let pattern = client::pattern::trusted(&include).map_err(|error| {
                 Thrown::new("java.util.regex.PatternSyntaxException", error.to_string())
             })?;
             return Ok(consumer.subscribe_pattern(pattern)?);

@@ -44,7 +44,7 @@ pub(super) fn ensure_found(parsed: &Parsed, found: &[TopicName]) -> Result<(), T
 pub(in crate::kafka_scripts) fn include_list(text: &str) -> Result<Regex, Thrown> {
     let plain = text.trim().replace(',', "|").replace(' ', "");
     let plain = plain.trim_matches(['"', '\'']);
-    client::pattern::whole(plain).map_err(|_| {
+    client::pattern::trusted(plain).map_err(|_| {
         Thrown::new("java.lang.RuntimeException", format!("{plain} is an invalid regex."))
     })
 }
