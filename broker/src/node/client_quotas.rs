@@ -28,14 +28,34 @@ const MUTATIONS_AHEAD: Duration = Duration::from_secs(10);
 /// The maximum time that a new connection waits for its turn.
 const TURN_MAX: Duration = Duration::from_secs(10);
 
-/// The number of tracked clients from which on those without an excess are forgotten.
-const REMEMBERED_MAX: usize = 10_000;
+/// The number of tracked clients from which on idle ones are forgotten.
+const SWEEP_FROM: usize = 10_000;
 
 #[derive(Debug, Default)]
 pub(crate) struct ClientQuotas {
-    owed: Mutex<BTreeMap<(QuotaKey, QuotaEntity), Arc<Throttle>>>,
+    tracked: Mutex<Tracked>,
     /// Limits all new connections together.
     arrivals: Throttle,
+}
+
+/// The throttles of the clients that have used their quotas recently.
+#[derive(Debug, Default)]
+struct Tracked {
+    throttles: BTreeMap<(QuotaKey, QuotaEntity), Arc<Throttle>>,
+    /// The number of throttles that the last sweep kept.
+    kept: usize,
+}
+
+impl Tracked {
+    /// Forgets idle clients whenever the number of clients has doubled, so that the average cost per request is constant.
+    fn sweep(&mut self, now: Instant) {
+        if self.throttles.len() >= SWEEP_FROM.max(2 * self.kept) {
+            // Another thread may be about to charge a throttle that it holds.
+            let is_needed = |one: &Arc<Throttle>| Arc::strong_count(one) > 1 || !one.is_idle(now);
+            self.throttles.retain(|_, throttle| is_needed(throttle));
+            self.kept = self.throttles.len();
+        }
+    }
 }
 
 /// The quota that applies to a client, and the entity whose clients share it.
@@ -72,16 +92,14 @@ impl ClientQuotas {
 
     fn throttle(&self, key: QuotaKey, quota: Found, now: Instant) -> (Arc<Throttle>, f64) {
         let (quota, sharing) = quota;
-        let mut owed = self.owed.lock();
-        if owed.len() >= REMEMBERED_MAX {
-            owed.retain(|_, throttle| !throttle.wait(1.0, now).is_zero());
-        }
+        let mut tracked = self.tracked.lock();
+        tracked.sweep(now);
         let rate = match key {
             // The quota is a percentage of a processor; this is in microseconds per second.
             QuotaKey::RequestTime => quota.per_second() * 10_000.0,
             _ => quota.per_second(),
         };
-        (Arc::clone(owed.entry((key, sharing)).or_default()), rate)
+        (Arc::clone(tracked.throttles.entry((key, sharing)).or_default()), rate)
     }
 }
 
@@ -143,5 +161,25 @@ mod tests {
         assert_eq!(admit(30, 100), Ok(()), "a topic is created completely or not at all");
         assert_eq!(admit(1, 100), Err(Duration::from_secs(4)));
         assert_eq!(admit(1, 104), Ok(()));
+    }
+
+    /// The sweep settled every throttle at one byte per second, so the excess of all clients only grew.
+    #[test]
+    fn a_crowd_of_client_ids_is_forgotten_and_does_not_affect_other_clients() {
+        let clients = ClientQuotas::default();
+        let charge = |client: &str, used, millis| {
+            let entity = QuotaClient { user: None, client_id: Some(Named::Name(client.into())) };
+            let quota = (Quota::new(1_000.0), QuotaEntity::Client(entity));
+            clients.charge(QuotaKey::Produced, quota, used, Instant(Duration::from_millis(millis)))
+        };
+        charge("greedy", 1_000_000, 0);
+        for millis in 0..3 * SWEEP_FROM as u64 {
+            assert_eq!(charge(&millis.to_string(), 10, millis), Duration::ZERO);
+            if millis.is_multiple_of(1_000) {
+                assert_eq!(charge("modest", 500, millis), Duration::ZERO, "after {millis} ms");
+            }
+        }
+        assert_eq!(charge("greedy", 0, 3 * SWEEP_FROM as u64), PAUSE_MAX);
+        assert!(clients.tracked.lock().throttles.len() <= SWEEP_FROM);
     }
 }

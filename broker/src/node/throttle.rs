@@ -18,12 +18,14 @@ pub(crate) struct Throttle(Mutex<Owed>);
 struct Owed {
     bytes: f64,
     at: Instant,
+    /// The rate at that time.
+    rate: f64,
 }
 
 impl Owed {
-    fn settle(&mut self, rate: f64, now: Instant) {
-        self.bytes = (self.bytes - rate * now.since(self.at).as_secs_f64()).max(0.0);
-        self.at = now;
+    /// Returns the excess that is left at `now`.
+    fn left(&self, rate: f64, now: Instant) -> f64 {
+        (self.bytes - rate * now.since(self.at).as_secs_f64()).max(0.0)
     }
 }
 
@@ -31,16 +33,19 @@ impl Throttle {
     /// Records usage, at a rate in bytes per second.
     pub(crate) fn note(&self, bytes: usize, rate: f64, now: Instant) {
         let mut owed = self.0.lock();
-        owed.settle(rate, now);
-        owed.bytes += bytes as f64;
+        *owed = Owed { bytes: owed.left(rate, now) + bytes as f64, at: now.max(owed.at), rate };
     }
 
     /// Returns how long usage must pause at this rate.
     pub(crate) fn wait(&self, rate: f64, now: Instant) -> Duration {
-        let mut owed = self.0.lock();
-        owed.settle(rate, now);
-        let seconds = Duration::try_from_secs_f64(owed.bytes / rate).unwrap_or(Duration::MAX);
-        seconds.saturating_sub(AHEAD)
+        let seconds = self.0.lock().left(rate, now) / rate;
+        Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX).saturating_sub(AHEAD)
+    }
+
+    /// Returns whether the rate has made up for all usage, so that a new throttle would behave the same.
+    pub(super) fn is_idle(&self, now: Instant) -> bool {
+        let owed = self.0.lock();
+        owed.left(owed.rate, now) <= 0.0
     }
 
     /// Admits usage unless it would have to wait for longer than `most`, and returns how long it
