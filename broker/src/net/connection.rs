@@ -227,6 +227,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin, R: Requests> Connection<S, R> {
         if self.dispatch_received()? {
             return Poll::Ready(Ok(()));
         }
+        if self.requests.knows_peer() {
+            self.share.authenticate();
+        }
         // Memory is charged before the buffer grows: for bytes that have arrived, never for an announced length.
         let _ = self.frames.space();
         let reserved = self.frames.reserved();

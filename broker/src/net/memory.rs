@@ -6,6 +6,8 @@
 //!
 //! Many clients that have each sent half a request could use up the whole budget together, and none could finish. So one at a time of
 //! those that hold memory may exceed it: the total is limited to the budget and one request.
+//!
+//! Connections that have not authenticated have a small budget of their own, so that they cannot make the others wait.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::task::Context;
@@ -17,9 +19,26 @@ use std::task::Waker;
 use super::permit::is_short;
 use crate::telemetry::Metrics;
 
+/// The budget of all connections that have not authenticated, in bytes. Most logins fit into the free allowance.
+const UNAUTHENTICATED_BYTES_MAX: usize = 8 << 20;
+
 /// The budget, which all connections share.
 #[derive(Debug)]
 pub(crate) struct MemoryBudget {
+    authenticated: Arc<Pool>,
+    unauthenticated: Arc<Pool>,
+}
+
+impl MemoryBudget {
+    pub(crate) fn new(limit: usize, metrics: Arc<Metrics>) -> Arc<Self> {
+        let unauthenticated = Pool::new(limit.min(UNAUTHENTICATED_BYTES_MAX), Arc::clone(&metrics));
+        Arc::new(Self { authenticated: Pool::new(limit, metrics), unauthenticated })
+    }
+}
+
+/// The memory for one kind of connections.
+#[derive(Debug)]
+struct Pool {
     limit: usize,
     used: AtomicUsize,
     /// True while a connection exceeds the limit to finish a request.
@@ -28,8 +47,8 @@ pub(crate) struct MemoryBudget {
     metrics: Arc<Metrics>,
 }
 
-impl MemoryBudget {
-    pub(crate) fn new(limit: usize, metrics: Arc<Metrics>) -> Arc<Self> {
+impl Pool {
+    fn new(limit: usize, metrics: Arc<Metrics>) -> Arc<Self> {
         let (used, waiting) = (AtomicUsize::new(0), Mutex::new(Vec::new()));
         Arc::new(Self { limit, used, is_overdrawn: AtomicBool::new(false), waiting, metrics })
     }
@@ -66,15 +85,27 @@ impl MemoryBudget {
 /// The memory that is charged to one connection. It is released on drop.
 #[derive(Debug)]
 pub(crate) struct Share {
-    budget: Arc<MemoryBudget>,
+    pool: Arc<Pool>,
+    /// The pool to change to when the client has authenticated.
+    next_pool: Option<Arc<Pool>>,
     taken: usize,
     /// True if this is the connection that exceeds the limit.
     overdraws: bool,
 }
 
 impl Share {
-    pub(crate) fn new(budget: &Arc<MemoryBudget>) -> Self {
-        Self { budget: Arc::clone(budget), taken: 0, overdraws: false }
+    /// Creates the share of a connection that has not authenticated yet.
+    pub(crate) fn new(budget: &MemoryBudget) -> Self {
+        let next_pool = Some(Arc::clone(&budget.authenticated));
+        Self { pool: Arc::clone(&budget.unauthenticated), next_pool, taken: 0, overdraws: false }
+    }
+
+    /// Moves to the budget of authenticated connections, with a size of zero. Further calls have no effect.
+    pub(super) fn authenticate(&mut self) {
+        if let Some(pool) = self.next_pool.take() {
+            self.shrink(0);
+            self.pool = pool;
+        }
     }
 
     /// Changes the size of the share to `bytes`. Returns `false` if the budget is used up; then `cx` is woken when memory is released.
@@ -84,11 +115,11 @@ impl Share {
             return true;
         }
         let more = bytes - self.taken;
-        if !self.budget.try_take(more) {
-            self.budget.waiting.lock().push(cx.waker().clone());
+        if !self.pool.try_take(more) {
+            self.pool.waiting.lock().push(cx.waker().clone());
             // Memory may have been released between the first attempt and the registration of the waker.
-            if !self.budget.try_take(more) && !self.overdraw(more) {
-                self.budget.metrics.totals.reads_paused.increment();
+            if !self.pool.try_take(more) && !self.overdraw(more) {
+                self.pool.metrics.totals.reads_paused.increment();
                 return false;
             }
         }
@@ -103,17 +134,17 @@ impl Share {
 
     /// Returns whether it holds memory that is scarce for others.
     pub(super) fn is_wanted(&self) -> bool {
-        self.is_held() && is_short(self.budget.used.load(Ordering::Relaxed), self.budget.limit)
+        self.is_held() && is_short(self.pool.used.load(Ordering::Relaxed), self.pool.limit)
     }
 
     /// Exceeds the limit, if the connection has begun a request and no other one exceeds it.
     fn overdraw(&mut self, more: usize) -> bool {
-        let may = || !self.budget.is_overdrawn.swap(true, Ordering::AcqRel);
+        let may = || !self.pool.is_overdrawn.swap(true, Ordering::AcqRel);
         if self.taken == 0 || !(self.overdraws || may()) {
             return false;
         }
         self.overdraws = true;
-        self.budget.take_beyond(more);
+        self.pool.take_beyond(more);
         true
     }
 
@@ -121,9 +152,9 @@ impl Share {
     pub(crate) fn shrink(&mut self, bytes: usize) {
         if bytes < self.taken {
             if std::mem::take(&mut self.overdraws) {
-                self.budget.is_overdrawn.store(false, Ordering::Release);
+                self.pool.is_overdrawn.store(false, Ordering::Release);
             }
-            self.budget.give_back(self.taken - bytes);
+            self.pool.give_back(self.taken - bytes);
             self.taken = bytes;
         }
     }
@@ -139,17 +170,23 @@ impl Drop for Share {
 mod tests {
     use super::*;
 
+    fn authenticated(budget: &MemoryBudget) -> Share {
+        let mut share = Share::new(budget);
+        share.authenticate();
+        share
+    }
+
     #[test]
     fn a_spent_budget_makes_others_wait_and_a_dropped_share_is_returned() {
         let budget = MemoryBudget::new(100, Arc::default());
         let mut cx = Context::from_waker(Waker::noop());
-        let mut first = Share::new(&budget);
-        let mut second = Share::new(&budget);
+        let mut first = authenticated(&budget);
+        let mut second = authenticated(&budget);
         assert!(first.poll_resize(80, &mut cx));
         assert!(!second.poll_resize(21, &mut cx));
         assert!(second.poll_resize(20, &mut cx));
         drop(first);
-        assert_eq!(budget.used(), 20);
+        assert_eq!(budget.authenticated.used(), 20);
         assert!(second.poll_resize(100, &mut cx));
     }
 
@@ -157,7 +194,7 @@ mod tests {
     fn partial_requests_that_fill_the_budget_are_completed_one_at_a_time() {
         let budget = MemoryBudget::new(100, Arc::default());
         let mut cx = Context::from_waker(Waker::noop());
-        let mut shares = [(); 3].map(|()| Share::new(&budget));
+        let mut shares = [(); 3].map(|()| authenticated(&budget));
         let [first, second, late] = &mut shares;
         assert!(first.poll_resize(50, &mut cx) && second.poll_resize(50, &mut cx));
         assert!(!late.poll_resize(1, &mut cx), "a share without memory can wait");
@@ -167,6 +204,6 @@ mod tests {
         first.shrink(0);
         assert!(second.poll_resize(80, &mut cx));
         drop(shares);
-        assert_eq!(budget.used(), 0);
+        assert_eq!(budget.authenticated.used(), 0);
     }
 }
