@@ -17,7 +17,7 @@ pub struct Session {
     pub principal: Arc<str>,
     pub(super) mechanism: Mechanism,
     voucher: Voucher,
-    /// The time by which the client must reauthenticate (KIP-368).
+    /// The time by which the client must reauthenticate: after `connections.max.reauth.ms`, or when its token expires (KIP-368).
     until: Option<Instant>,
 }
 
@@ -43,13 +43,14 @@ impl Session {
         now: Now,
     ) -> Self {
         let lasting = door.logins.lasting.get(&mechanism).copied();
-        let until = lasting.map(|lasting| match &voucher {
+        let token_lasts = match &voucher {
             Voucher::Token(until) | Voucher::Delegation(_, until) => {
                 let left = until.get().saturating_sub(now.wall.get());
-                lasting.min(Duration::from_millis(u64::try_from(left).unwrap_or(0)))
+                Some(Duration::from_millis(u64::try_from(left).unwrap_or(0)))
             }
-            _ => lasting,
-        });
+            Voucher::Configuration | Voucher::User(_) => None,
+        };
+        let until = lasting.into_iter().chain(token_lasts).min();
         let principal = format!("User:{user}").into();
         Self { principal, mechanism, voucher, until: until.map(|left| now.instant.after(left)) }
     }

@@ -1,7 +1,10 @@
 //! Tests which credentials are accepted.
 
+use std::time::Duration;
+
 use client::sasl::User;
 use client::sasl::scram::{Client, Message, to_base64};
+use protocol::ids::TimestampMs;
 
 use super::*;
 use crate::config::{BrokerConfig, Sources, load};
@@ -156,4 +159,18 @@ fn invalid_scram_messages_are_rejected() {
         let answer = login.take(token.as_bytes(), desk(&users()));
         assert_eq!(answer, Err(ErrorCode::SaslAuthenticationFailed), "{token:?}");
     }
+}
+
+#[test]
+fn a_session_ends_with_its_token_although_no_maximum_is_configured() {
+    let (start, minute) = (Now::default(), Duration::from_secs(60));
+    let until = TimestampMs(start.wall.get() + 60_000);
+    let session = |voucher| Session::new(&door(), "ada", Mechanism::Plain, voucher, start);
+    for voucher in [Voucher::Token(until), Voucher::Delegation("id".into(), until)] {
+        let session = session(voucher);
+        assert_eq!(session.left(start.instant), Some(minute));
+        let over = session.over(&Image::default(), start.instant.after(minute));
+        assert_eq!(over, Some("the client has not reauthenticated in time"));
+    }
+    assert_eq!(session(Voucher::Configuration).left(start.instant), None);
 }
