@@ -47,7 +47,10 @@ pub(super) fn hold_for<R: Send + 'static>(
     let found = match &broker.config().delegation.delegation_token_secret_key {
         None => Err(ErrorCode::DelegationTokenAuthDisabled),
         Some(_) if !may_have_tokens(call.peer) => Err(ErrorCode::DelegationTokenRequestNotAllowed),
-        Some(key) => delegation::find(&broker.image(), key, secret)
+        Some(key) => broker
+            .token_index
+            .lock()
+            .find(&broker.image(), key, secret)
             .ok_or(ErrorCode::DelegationTokenNotFound)
             .and_then(|(id, token)| match delegation::is_his(&token, &principal) {
                 true => Ok(id),

@@ -1,11 +1,12 @@
 //! Delegation tokens (KIP-48). Their secrets are not stored: they are derived from the token id and the secret key.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use aws_lc_rs::{constant_time, hmac};
+use aws_lc_rs::{digest, hmac};
 
 use crate::config::Secret;
-use crate::metadata::{DelegationToken, Image};
+use crate::metadata::{Change, DelegationToken, Image, Tokens};
 
 /// Returns the secret of a token. Clients use it, base64-encoded, as their password.
 pub(crate) fn secret(key: &Secret, id: &str) -> Vec<u8> {
@@ -13,15 +14,34 @@ pub(crate) fn secret(key: &Secret, id: &str) -> Vec<u8> {
     hmac::sign(&key, id.as_bytes()).as_ref().to_vec()
 }
 
-/// Finds the token with this secret.
-pub(crate) fn find(
-    image: &Image,
-    key: &Secret,
-    wanted: &[u8],
-) -> Option<(Arc<str>, Arc<DelegationToken>)> {
-    let is_it = |id: &str| constant_time::verify_slices_are_equal(&secret(key, id), wanted).is_ok();
-    let (id, token) = image.tokens().iter().find(|(id, _)| is_it(id))?;
-    Some((Arc::clone(id), Arc::clone(token)))
+/// An index of tokens by their secrets. Requests to renew or expire a token contain only its secret.
+#[derive(Debug, Default)]
+pub(crate) struct TokenIndex {
+    indexed: Tokens,
+    /// The token ids by a digest of their secrets, so that the duration of a search reveals nothing about a secret.
+    ids: BTreeMap<Vec<u8>, Arc<str>>,
+}
+
+impl TokenIndex {
+    /// Finds the token with this secret. It first indexes the tokens that have changed since the last call, which must have had the same key.
+    pub(crate) fn find(
+        &mut self,
+        image: &Image,
+        key: &Secret,
+        wanted: &[u8],
+    ) -> Option<(Arc<str>, Arc<DelegationToken>)> {
+        let digest = |secret: &[u8]| digest::digest(&digest::SHA256, secret).as_ref().to_vec();
+        for change in image.tokens().changes(&self.indexed) {
+            match change {
+                Change::Added(id, _) => self.ids.insert(digest(&secret(key, id)), Arc::clone(id)),
+                Change::Removed(id, _) => self.ids.remove(&digest(&secret(key, id))),
+                Change::Changed(..) => None,
+            };
+        }
+        self.indexed = image.tokens().clone();
+        let id = self.ids.get(&digest(wanted))?;
+        Some((Arc::clone(id), Arc::clone(self.indexed.get(id)?)))
+    }
 }
 
 /// Returns whether `principal` may renew and expire the token.

@@ -101,6 +101,8 @@ pub struct Options {
     pub delete_topics: bool,
     /// The maximum number of partitions that one request may create; 10,000 in Kafka.
     pub partitions_per_request_max: usize,
+    /// `delegation.token.max.per.owner`.
+    pub tokens_per_owner_max: usize,
     /// `broker.session.timeout.ms`: the time without a heartbeat after which a broker is fenced.
     pub session_timeout: Duration,
     /// The interval at which leadership returns to the preferred replicas; `None` disables this.
@@ -119,6 +121,7 @@ impl Default for Options {
             transactions_replication_factor: 1,
             delete_topics: true,
             partitions_per_request_max: 10_000,
+            tokens_per_owner_max: 1_000,
             session_timeout: Duration::from_millis(9_000),
             balance_interval: None,
             features: KNOWN_FEATURES.to_vec(),

@@ -10,6 +10,9 @@ use super::{Controller, Refusal};
 use crate::machine::Now;
 use crate::metadata::{DelegationToken, DelegationTokenRecord};
 
+/// The maximum total length of the principals in a token, in bytes. Every node keeps all tokens in memory.
+const PRINCIPALS_BYTES_MAX: usize = 8 << 10;
+
 /// A request to create, renew or expire a delegation token.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChangeToken {
@@ -43,7 +46,10 @@ impl Controller {
         let held = draft.image().tokens().get(&id).map(|held| (**held).clone());
         let missing = || Refusal::new(ErrorCode::DelegationTokenNotFound, "there is no such token");
         let token = match change {
-            TokenChange::Create(token) => Some(token),
+            TokenChange::Create(token) => {
+                self.check_limits(&token, draft)?;
+                Some(token)
+            }
             TokenChange::HoldUntil(until) => {
                 let held = held.ok_or_else(missing)?;
                 if held.until < now.wall.get() {
@@ -57,6 +63,21 @@ impl Controller {
         let until = token.as_ref().map_or(now.wall.get(), |token| token.until);
         draft.add(DelegationTokenRecord { id, token });
         Ok(until)
+    }
+
+    /// Checks the limits on a new token. Every authenticated user may create tokens.
+    fn check_limits(&self, token: &DelegationToken, draft: &Draft) -> Result<(), Refusal> {
+        let refuse = |message: String| Err(Refusal::new(ErrorCode::PolicyViolation, message));
+        let principals = token.renewers.iter().chain([&token.owner, &token.requester]);
+        if principals.map(|principal| principal.len()).sum::<usize>() > PRINCIPALS_BYTES_MAX {
+            return refuse(format!("the token's principals exceed {PRINCIPALS_BYTES_MAX} bytes"));
+        }
+        let owned = draft.image().tokens().iter().filter(|(_, other)| other.owner == token.owner);
+        let most = self.options.tokens_per_owner_max;
+        if owned.count() >= most {
+            return refuse(format!("{} already has {most} delegation tokens", token.owner));
+        }
+        Ok(())
     }
 
     /// Removes the expired tokens.

@@ -89,6 +89,8 @@ pub struct Broker {
     pub(crate) chance: Chance,
     /// The usage of clients in excess of their quotas.
     pub(crate) client_quotas: ClientQuotas,
+    /// The delegation tokens, by their secrets.
+    pub(crate) token_index: parking_lot::Mutex<crate::auth::delegation::TokenIndex>,
     /// The audit log, if it is enabled.
     pub(crate) audit: Option<Audit>,
     /// The authorizer; `None` if everything is allowed.

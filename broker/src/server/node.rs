@@ -303,6 +303,7 @@ async fn open_controller(
         ..alone
     };
     let controller = controller::Options {
+        tokens_per_owner_max: config.delegation.delegation_token_max_per_owner,
         local: Some(node_id).filter(|_| config.node.process_roles.broker),
         partitions_default: config.topics.num_partitions,
         replication_factor_default: i16::try_from(config.topics.default_replication_factor)

@@ -67,6 +67,7 @@ impl Parts {
             clock_check,
             chance,
             client_quotas: ClientQuotas::default(),
+            token_index: Default::default(),
             audit: Audit::of(&config.audit),
             authorizer: Authorizer::of(&config.authorization).map(Arc::new),
             workers,

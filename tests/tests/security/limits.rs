@@ -4,13 +4,18 @@ use std::io::Write;
 use std::net::TcpStream;
 use std::time::Duration;
 
-use protocol::messages::{ListTransactionsRequest, SaslAuthenticateRequest};
+use bytes::Bytes;
+use protocol::messages::create_delegation_token_request::CreatableRenewers;
+use protocol::messages::{
+    CreateDelegationTokenRequest, ExpireDelegationTokenRequest, ListTransactionsRequest,
+    SaslAuthenticateRequest, SaslHandshakeRequest,
+};
 use protocol::{ErrorCode, StrBytes};
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::process::{Sapwood, free_port, wait};
 use sapwood_tests::raw_client::{RawClient, frame, member};
 
-use super::{LIMIT, add};
+use super::{LIMIT, MODULE, add};
 
 #[test]
 fn every_api_that_takes_a_pattern_refuses_costly_ones() {
@@ -62,4 +67,44 @@ fn partial_logins_do_not_delay_the_requests_of_other_clients() {
     paused.expect("the logins use up their budget");
     let answer = RawClient::connect(broker.address()).ask(2, &large(900_000));
     assert_eq!(answer.error_code, ErrorCode::IllegalSaslState.code());
+}
+
+#[test]
+fn delegation_tokens_are_limited_per_owner_and_found_by_their_secrets() {
+    let mut address = String::new();
+    let broker = Sapwood::start_with(|properties| {
+        address = add(properties, "SASL_PLAINTEXT");
+        let users = format!("{MODULE} user_ada=\"secret\" user_bob=\"secret\";");
+        properties
+            .set("sasl.enabled.mechanisms", "PLAIN")
+            .set("listener.name.sasl_plaintext.plain.sasl.jaas.config", &users)
+            .set("delegation.token.secret.key", "a key")
+            .set("delegation.token.max.per.owner", "2");
+    });
+    let _broker = broker.expect("a broker");
+    let [mut ada, mut bob] = ["ada", "bob"].map(|user| {
+        let mut client = RawClient::connect(address.parse().expect("an address"));
+        client.ask(1, &SaslHandshakeRequest::default().with_mechanism("PLAIN".into()));
+        let token = format!("\0{user}\0secret").into();
+        client.ask(2, &SaslAuthenticateRequest::default().with_auth_bytes(token));
+        client
+    });
+    let expire = |client: &mut RawClient, secret: &Bytes| {
+        let request = ExpireDelegationTokenRequest::default().with_expiry_time_period_ms(-1);
+        ErrorCode::from_code(client.ask(2, &request.with_hmac(secret.clone())).error_code)
+    };
+    let (create, refused) = (CreateDelegationTokenRequest::default(), ErrorCode::PolicyViolation);
+    let [first, second, third] = [(); 3].map(|()| ada.ask(2, &create));
+    assert_eq!([first.error_code, second.error_code, third.error_code], [0, 0, refused.code()]);
+    assert_eq!(bob.ask(2, &create).error_code, 0, "each owner has its own limit");
+    let renewer = CreatableRenewers::default().with_principal_type("User".into());
+    let renewer = renewer.with_principal_name("x".repeat(10_000).into());
+    assert_eq!(bob.ask(2, &create.clone().with_renewers(vec![renewer])).error_code, refused.code());
+
+    assert_eq!(expire(&mut ada, &Bytes::new()), Some(ErrorCode::DelegationTokenNotFound));
+    assert_eq!(expire(&mut bob, &first.hmac), Some(ErrorCode::DelegationTokenOwnerMismatch));
+    assert_eq!(expire(&mut ada, &first.hmac), Some(ErrorCode::None));
+    assert_eq!(expire(&mut bob, &first.hmac), Some(ErrorCode::DelegationTokenNotFound));
+    let later = ada.ask(2, &create);
+    assert_eq!(expire(&mut ada, &later.hmac), Some(ErrorCode::None));
 }

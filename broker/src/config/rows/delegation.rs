@@ -2,7 +2,7 @@
 
 use crate::config::check::{Check, at_least};
 use crate::config::row::{READ_ONLY, section};
-use crate::config::value::{Ms, Secret};
+use crate::config::value::{Count, Ms, Secret};
 
 use super::reasons::AT_ONCE;
 
@@ -18,6 +18,9 @@ section! {
     delegation_token_max_lifetime: Ms<i64> = "delegation.token.max.lifetime.ms", "604800000", at_least(1), READ_ONLY;
     /// The time after which a token expires if it is not renewed, in milliseconds.
     delegation_token_expiry_time: Ms<i64> = "delegation.token.expiry.time.ms", "86400000", at_least(1), READ_ONLY;
+    /// The maximum number of tokens that one user may own. Requests for more fail with `POLICY_VIOLATION` until a token has expired.
+    /// Kafka has no such limit.
+    delegation_token_max_per_owner: Count<i32> = "delegation.token.max.per.owner", "1000", at_least(1), READ_ONLY;
 
     no_effect {
         /// The interval between checks for expired delegation tokens, in milliseconds.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::metadata::map::ChunkedMap;
+use crate::metadata::map::{Change, ChunkedMap};
 use crate::metadata::record::{DelegationTokenRecord, Record};
 use crate::metadata::security::DelegationToken;
 
@@ -24,6 +24,11 @@ impl Tokens {
     /// Returns all tokens, sorted by id.
     pub fn iter(&self) -> impl Iterator<Item = (&Arc<str>, &Arc<DelegationToken>)> {
         self.0.iter()
+    }
+
+    /// Returns the changes since `old`. The cost depends on their number, and hardly on the number of tokens.
+    pub fn changes<'a>(&'a self, old: &'a Self) -> Vec<Change<'a, Arc<str>, Arc<DelegationToken>>> {
+        self.0.changes(&old.0, Arc::ptr_eq)
     }
 
     pub(super) fn fold(&mut self, record: &DelegationTokenRecord) {
