@@ -46,7 +46,7 @@ impl Coordinator {
 
     /// Checks whether the committer may commit. A client that is not a member may commit to an unknown group, which creates a simple group.
     fn validate_commit(&self, request: &OffsetCommit, is_staged: bool) -> Result<(), ErrorCode> {
-        if request.group.len() > TEXT_BYTES_MAX {
+        if self.is_refused_id(&request.group) {
             return Err(ErrorCode::InvalidGroupId);
         }
         let stored = self.stored.group(&request.group);

@@ -82,6 +82,11 @@ name! {
     InstanceId
 }
 
+impl GroupId {
+    /// The maximum length of the id of a new group, in bytes. The id is repeated in every metric of the group.
+    pub const LENGTH_MAX: usize = 1024;
+}
+
 /// The generation of a classic group: the number of its rebalances. A member with an older generation is fenced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Generation(pub i32);

@@ -37,7 +37,9 @@ impl Coordinator {
                 || wanted.iter().any(|wanted| wanted.trim().eq_ignore_ascii_case(name))
         };
         let stored = self.stored.groups().map(|(id, _)| id);
-        let new = self.live.keys().filter(|id| self.stored.group(id).is_none());
+        // A pending member id does not create a group: anybody can ask for one.
+        let joined = self.live.iter().filter(|(_, group)| !group.members.is_empty());
+        let new = joined.map(|(id, _)| id).filter(|id| self.stored.group(id).is_none());
         let mut ids: Vec<_> = stored.chain(new).collect();
         ids.sort();
         let groups = ids.into_iter().filter_map(|id| self.look_at(id));

@@ -248,6 +248,11 @@ impl Coordinator {
         self.with_group(now, &id, out, |group, context| group.join(context, ticket, request));
     }
 
+    /// Returns whether an id is too long for a new group. A group that Kafka or an earlier release has stored keeps working.
+    pub(super) fn is_refused_id(&self, id: &GroupId) -> bool {
+        id.len() > GroupId::LENGTH_MAX && self.stored.group(id).is_none()
+    }
+
     fn validate_join(&self, request: &JoinGroup) -> Result<(), ErrorCode> {
         let allowed = self.config.session_timeout_min..=self.config.session_timeout_max;
         let is_known =
@@ -255,6 +260,7 @@ impl Coordinator {
         match () {
             () if request.group.is_empty() => Err(ErrorCode::InvalidGroupId),
             () if request.text_bytes_max() > TEXT_BYTES_MAX => Err(ErrorCode::InvalidRequest),
+            () if self.is_refused_id(&request.group) => Err(ErrorCode::InvalidGroupId),
             () if !allowed.contains(&request.session_timeout) => {
                 Err(ErrorCode::InvalidSessionTimeout)
             }

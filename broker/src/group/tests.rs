@@ -188,6 +188,7 @@ fn strings_that_are_too_long_for_a_record_are_rejected() {
         .set_config(GroupConfig { offset_metadata_max: usize::MAX, ..GroupConfig::default() });
     for (request, error) in [
         (commit(&long, ""), ErrorCode::InvalidGroupId),
+        (commit(&long[..=GroupId::LENGTH_MAX], ""), ErrorCode::InvalidGroupId),
         (commit("g", &long), ErrorCode::OffsetMetadataTooLarge),
     ] {
         let replies = host.ask(request);

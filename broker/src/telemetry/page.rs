@@ -12,6 +12,9 @@ use super::rows::DROPPED_SERIES;
 /// The maximum number of series for a name. Further ones are dropped and counted.
 const SERIES_MAX: usize = 100_000;
 
+/// The size of the series of a name from which on further ones are dropped too. Clients choose the values of some labels.
+const BYTES_MAX: usize = 16 << 20;
+
 #[derive(Debug)]
 struct Gathered {
     row: &'static MetricRow,
@@ -138,7 +141,7 @@ impl Page {
                 lines: String::new(),
                 series: 0,
             });
-            if gathered.series >= SERIES_MAX {
+            if gathered.series >= SERIES_MAX || gathered.lines.len() >= BYTES_MAX {
                 self.dropped += 1;
                 continue;
             }
@@ -213,5 +216,12 @@ mod tests {
             braced(&[("a", "x\"y\\z\n")], Some(f64::INFINITY)),
             "{a=\"x\\\"y\\\\z\\n\",le=\"+Inf\"}"
         );
+    }
+
+    #[test]
+    fn long_labels_cannot_make_a_page_grow_without_limit() {
+        let (mut page, label) = (Page::new(&[]), "x".repeat(BYTES_MAX / 64));
+        (0..100).for_each(|_| page.sample(&crate::telemetry::rows::GROUP_MEMBERS, &[&label], 1.0));
+        assert_eq!(page.dropped, 36);
     }
 }

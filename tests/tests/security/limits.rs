@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use protocol::messages::create_delegation_token_request::CreatableRenewers;
+use protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use protocol::messages::{
-    CreateDelegationTokenRequest, ExpireDelegationTokenRequest, ListTransactionsRequest,
-    SaslAuthenticateRequest, SaslHandshakeRequest,
+    CreateDelegationTokenRequest, ExpireDelegationTokenRequest, GroupId, JoinGroupRequest,
+    ListGroupsRequest, ListTransactionsRequest, SaslAuthenticateRequest, SaslHandshakeRequest,
 };
 use protocol::{ErrorCode, StrBytes};
 use sapwood_tests::metrics::Samples;
@@ -107,4 +108,28 @@ fn delegation_tokens_are_limited_per_owner_and_found_by_their_secrets() {
     assert_eq!(expire(&mut bob, &first.hmac), Some(ErrorCode::DelegationTokenNotFound));
     let later = ada.ask(2, &create);
     assert_eq!(expire(&mut ada, &later.hmac), Some(ErrorCode::None));
+}
+
+#[test]
+fn long_group_ids_are_refused_and_pending_member_ids_create_no_group() {
+    let broker = Sapwood::start_with(|properties| {
+        properties.set("offsets.topic.num.partitions", "1");
+    });
+    let broker = broker.expect("a broker");
+    let mut client = RawClient::connect(broker.address());
+    assert_eq!(client.join(&member("real")).error_code, 0);
+    let id = |length| GroupId("x".repeat(length).into());
+    let join = JoinGroupRequest::default()
+        .with_session_timeout_ms(600_000)
+        .with_protocol_type("consumer".into())
+        .with_protocols(vec![JoinGroupRequestProtocol::default().with_name("range".into())]);
+    let errors = [
+        client.ask(5, &join.clone().with_group_id(id(1_024))).error_code,
+        client.ask(5, &join.with_group_id(id(1_025))).error_code,
+        client.ask(1, &member("").with_group_id(id(1_025))).error_code,
+    ];
+    let (pending, invalid) = (ErrorCode::MemberIdRequired, ErrorCode::InvalidGroupId);
+    assert_eq!(errors, [pending, invalid, invalid].map(ErrorCode::code));
+    let listed = client.ask(4, &ListGroupsRequest::default()).groups;
+    assert_eq!(listed.iter().map(|group| group.group_id.as_str()).collect::<Vec<_>>(), ["real"]);
 }

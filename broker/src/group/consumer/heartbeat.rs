@@ -51,6 +51,10 @@ impl Coordinator {
     ) -> Result<ConsumerHeartbeatReply, Refused> {
         validate(request)?;
         let id = &request.group;
+        if self.is_refused_id(id) {
+            let message = format!("A group id may have at most {} bytes.", GroupId::LENGTH_MAX);
+            return Err(Refused { error: ErrorCode::InvalidGroupId, message });
+        }
         let (gives_way, members) = self.classic_gives_way(request)?;
         let nobody = ConsumerGroup::default();
         let stored = self.stored.group(id).and_then(|group| group.consumer.as_ref());
