@@ -22,7 +22,7 @@ use protocol::batch::RecordBatch;
 use protocol::ids::{ProducerEpoch, ProducerId, Sequence, TimestampMs};
 use storage::producer::{ProducerState, Producers, Rejected};
 
-/// Limits the memory spent on producers with a gap. Producers beyond the limit get Kafka's standard response.
+/// Limits the memory spent on producers with a gap. Old gaps make room; further producers get Kafka's standard response.
 const PRODUCERS_MAX: usize = 10_000;
 
 /// The time for which a rejected batch blocks a producer without records in the log. By then its client has retried or
@@ -67,6 +67,12 @@ struct Gap {
     since: TimestampMs,
 }
 
+impl Gap {
+    fn is_recent(&self, now: TimestampMs) -> bool {
+        now.get().saturating_sub(self.since.get()) < UNKNOWN_MAX_MS
+    }
+}
+
 /// A batch that is in the log but was reported as failed.
 #[derive(Clone, Copy, Debug)]
 struct Failed {
@@ -97,9 +103,12 @@ impl Gaps {
         code: ErrorCode,
         since: TimestampMs,
     ) {
+        if self.failed.len() >= PRODUCERS_MAX {
+            self.failed.retain(|_, failed| failed.is_recent(since));
+        }
         let known = self.failed.get(&producer).filter(|known| known.last == last);
         let is_first = known.is_none_or(|known| first <= known.first);
-        if is_first && self.failed.len() < PRODUCERS_MAX {
+        if is_first && (self.failed.len() < PRODUCERS_MAX || self.failed.contains_key(&producer)) {
             self.failed.insert(producer, Failed { first, last, since, code });
         }
     }
@@ -108,6 +117,9 @@ impl Gaps {
     fn note_one(&mut self, producer: Producer, refused: Gap, last: Sequence) {
         if self.missing.get(&producer).is_some_and(|missing| missing.first <= last) {
             self.missing.remove(&producer);
+        }
+        if self.missing.len() >= PRODUCERS_MAX {
+            self.missing.retain(|_, gap| gap.is_recent(refused.since));
         }
         if self.missing.len() < PRODUCERS_MAX {
             self.missing.entry(producer).or_insert(refused);
@@ -149,9 +161,7 @@ impl Gaps {
     ) -> bool {
         let Some((producer, sequence)) = first else { return false };
         let missing = self.missing.get(&producer).filter(|_| known.get(producer.0).is_none());
-        missing.is_some_and(|gap| {
-            sequence > gap.first && now.get().saturating_sub(gap.since.get()) < UNKNOWN_MAX_MS
-        })
+        missing.is_some_and(|gap| sequence > gap.first && gap.is_recent(now))
     }
 
     /// Returns whether a batch is out of order only because an earlier one was rejected.
@@ -253,5 +263,21 @@ mod tests {
         assert!(gaps.explains(&rejected(7, 19, 25)), "another leader stored the batches before it");
         gaps.forget(Some(PRODUCER));
         assert!(!gaps.explains(&rejected(7, 4, 9)));
+    }
+
+    /// Producers that never came back filled the maps for good.
+    #[test]
+    fn abandoned_entries_make_room_for_new_producers() {
+        let mut gaps = Gaps::default();
+        let mut note = |id, now| {
+            let (producer, since) = ((ProducerId(id), ProducerEpoch(0)), TimestampMs(now));
+            gaps.note_one(producer, Gap { first: Sequence(0), since }, Sequence::NONE);
+            gaps.fail(producer, Sequence(0), Sequence(0), ErrorCode::NotEnoughReplicas, since);
+            [gaps.missing.contains_key(&producer), gaps.failed.contains_key(&producer)]
+        };
+        let full = PRODUCERS_MAX as i64;
+        assert!((0..full).all(|id| note(id, 0) == [true; 2]));
+        assert_eq!(note(full, 1), [false; 2]);
+        assert_eq!(note(full, UNKNOWN_MAX_MS), [true; 2]);
     }
 }
