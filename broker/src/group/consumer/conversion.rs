@@ -2,6 +2,8 @@
 //!
 //! The first heartbeat of the consumer protocol converts a classic group. Once all members use the classic protocol and have reached their
 //! targets, they have to join again, and the first JoinGroup converts the group back. Epochs and partitions stay the same.
+//!
+//! A classic group whose assignments carry user data, as those of Kafka Streams do, is not converted: the data would be lost (KIP-848).
 
 use std::sync::Arc;
 
@@ -46,7 +48,12 @@ impl ConsumerGroup {
         let mut taken = Places::new();
         for member in group.members.iter() {
             let said = embedded::Subscription::decode(&member.protocols.first()?.metadata).ok()?;
-            let mut reads = read_by(member, group.state, &said, image);
+            let share = embedded::Assignment::decode(&member.assignment).ok()?;
+            // A member that has joined the next generation owns only the partitions that it lists.
+            let has_rejoined =
+                group.state == GroupState::CompletingRebalance || member.join.is_some();
+            let mut reads =
+                places(if has_rejoined { &said.owned } else { &share.partitions }, image);
             reads.retain(|place| taken.insert(*place));
             let assigned = reads.iter().map(|place| (*place, epoch)).collect();
             let current = Current { epoch, previous: epoch, assigned, ..Current::default() };
@@ -138,18 +145,15 @@ pub(super) fn share(current: &Current, image: &Image) -> Bytes {
     embedded::Assignment { partitions, user_data: None }.encode()
 }
 
-/// Returns the partitions of a member of a classic group. A member that has joined the next generation owns only those that it lists.
-fn read_by(
-    member: &Member,
-    state: GroupState,
-    said: &embedded::Subscription,
-    image: &Image,
-) -> Places {
-    if state == GroupState::CompletingRebalance || member.join.is_some() {
-        return places(&said.owned, image);
+/// Returns whether the assignor of a group sends its members data that the consumer protocol cannot carry.
+fn needs_user_data(group: &ClassicGroup) -> bool {
+    // In librdkafka, this assignor sends the user data of each subscription back, and ignores it.
+    if group.protocol.as_deref() == Some("cooperative-sticky") {
+        return false;
     }
-    let share = embedded::Assignment::decode(&member.assignment).unwrap_or_default();
-    places(&share.partitions, image)
+    let shares = group.members.iter().map(|one| embedded::Assignment::decode(&one.assignment));
+    group.is_consumer()
+        && shares.flatten().filter_map(|share| share.user_data).any(|data| !data.is_empty())
 }
 
 fn of_classic(member: &Member, said: embedded::Subscription) -> Subscription {
@@ -180,6 +184,13 @@ impl Coordinator {
         let members = match self.live.get(id).filter(|live| !live.members.is_empty()) {
             None => Some(Vec::new()),
             Some(_) if request.epoch != JOINS => return Err(no_such_member(&request.member_id)),
+            Some(live) if needs_user_data(live) => {
+                let message = format!(
+                    "Cannot upgrade classic group {id} to consumer group because an unsupported custom assignor is in use. \
+                     Please refer to the documentation or switch to a default assignor before re-attempting the upgrade."
+                );
+                return Err(Refused { error: ErrorCode::GroupIdNotFound, message });
+            }
             Some(live) => ConsumerGroup::from_classic(live, &request.image),
         };
         let metadata = self.stored.group(id).and_then(|group| group.metadata.as_ref());
