@@ -61,9 +61,10 @@ fn create_one(pattern: ResourcePattern, entry: AclEntry, draft: &mut Draft) -> R
     Ok(())
 }
 
+/// Checks an entry. As in Kafka, it may have a host name or an operation that its resource does not have, although it then never matches.
 fn check(pattern: &ResourcePattern, entry: &AclEntry) -> Result<(), String> {
     let ResourcePattern { resource, name, .. } = pattern;
-    let AclEntry { principal, host, operation, .. } = entry;
+    let AclEntry { principal, host, .. } = entry;
     if name.is_empty() {
         return Err(format!("the {resource} name is empty; use {ANY} for all"));
     }
@@ -79,19 +80,16 @@ fn check(pattern: &ResourcePattern, entry: &AclEntry) -> Result<(), String> {
     if !is_host(host) {
         return Err(format!("invalid host {host:?}; examples: 10.0.0.1, 10.0.0.0/8, or {ANY}"));
     }
-    if !resource.operations().contains(operation) {
-        return Err(format!("operation {operation} does not apply to resource type {resource}"));
-    }
     Ok(())
 }
 
-/// Returns whether this is an IP address, a range (KIP-1276), or the wildcard.
+/// Returns whether this is a valid host. Text with a slash must be a range of IP addresses (KIP-1276).
 fn is_host(host: &str) -> bool {
-    let (address, bits) = host.split_once('/').map_or((host, None), |(at, bits)| (at, Some(bits)));
+    let Some((address, bits)) = host.split_once('/') else { return !host.is_empty() };
     let bits_max = match address.parse() {
         Ok(IpAddr::V4(_)) => 32,
         Ok(IpAddr::V6(_)) => 128,
-        Err(_) => return host == ANY,
+        Err(_) => return false,
     };
-    bits.is_none_or(|bits| bits.parse::<u8>().is_ok_and(|bits| bits <= bits_max))
+    bits.parse::<u8>().is_ok_and(|bits| bits <= bits_max)
 }

@@ -1,5 +1,6 @@
 //! TLS and authentication, with common clients and among brokers.
 
+mod acls;
 mod audit;
 mod controllers;
 mod doctor;
