@@ -5,14 +5,18 @@
 pub mod acl;
 pub mod batch;
 pub mod clock_skew;
+pub mod consumer;
 pub mod control;
+pub mod coordinator;
 pub mod crc32c;
 pub mod enums;
 pub mod error;
+pub mod fields;
 pub mod frame;
 pub mod guard;
 pub mod header;
 pub mod ids;
+mod layout;
 pub mod log_end;
 pub mod lost_records;
 pub mod message;

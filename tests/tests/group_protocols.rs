@@ -6,8 +6,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use bytes::Bytes;
-use client::consumer::protocol::{Assignment, Subscription};
 use protocol::ErrorCode;
+use protocol::consumer::{Assignment, Subscription};
 use protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use protocol::messages::sync_group_request::SyncGroupRequestAssignment;
 use protocol::messages::{JoinGroupRequest, SyncGroupRequest};

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::consumer::protocol::Assignment;
 use futures::future;
+use protocol::consumer::Assignment;
 use protocol::ids::{Offset, PartitionIndex, TopicName};
 use tokio::time::timeout;
 

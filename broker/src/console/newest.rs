@@ -212,10 +212,9 @@ fn as_json(topic: CoordinatorTopic, partition: i32, record: &Record) -> Shown {
     let key = record.key.as_deref().unwrap_or_default();
     let Ok(decoded) = topic.decode(key, record.value.as_deref()) else { return shown };
     let decoded = decoded.with_consumer_protocol();
-    let json = |fields| serde_json::Value::Object(fields).to_string();
     Shown {
-        key: Some(json(decoded.key)),
-        value: decoded.value.map(|(_, fields)| json(fields)),
+        key: Some(decoded.key.to_string()),
+        value: decoded.value.map(|(_, fields)| fields.to_string()),
         ..shown
     }
 }

@@ -7,10 +7,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use protocol::ErrorCode;
 use protocol::control::EndTransactionMarker;
+use protocol::fields::FieldError;
 use protocol::ids::TopicName;
 
 use crate::group;
-use crate::machine::fields::{Encoded, RecordError};
+use crate::machine::fields::Encoded;
 use crate::machine::{Machine, Moment, Producer, Setting, Ticket};
 use crate::txn;
 
@@ -34,7 +35,7 @@ pub trait Resident:
     fn encode(record: &Self::Record) -> Encoded;
 
     /// Decodes a record. `None`: this release does not know its kind.
-    fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<Self::Record>, RecordError>;
+    fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<Self::Record>, FieldError>;
 
     /// Returns the kind of batch that a record is written in. All records of one decision have the same kind.
     fn setting(_: &Self::Record) -> Setting {
@@ -107,7 +108,7 @@ impl Resident for group::Coordinator {
         record.encode()
     }
 
-    fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<group::Record>, RecordError> {
+    fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<group::Record>, FieldError> {
         group::Record::decode(key, value).map(|decoded| match decoded {
             group::records::Decoded::Known(record) => Some(record),
             group::records::Decoded::Foreign(_) => None,
@@ -194,7 +195,7 @@ impl Resident for txn::Coordinator {
         record.encode()
     }
 
-    fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<txn::Record>, RecordError> {
+    fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<txn::Record>, FieldError> {
         txn::Record::decode(key, value)
     }
 

@@ -6,7 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use bytes::{Buf, Bytes};
+use bytes::Bytes;
+use protocol::{StrBytes, consumer};
 
 /// The topics that a group subscribes to. `None` if we cannot read them: then every topic counts as subscribed.
 pub(super) type Subscribed = Option<BTreeSet<Box<str>>>;
@@ -18,22 +19,10 @@ pub(super) const CONSUMER: &str = "consumer";
 pub(super) fn union<'a>(subscriptions: impl Iterator<Item = &'a Bytes>) -> Subscribed {
     let mut all = BTreeSet::new();
     for subscription in subscriptions {
-        all.append(&mut topics(&mut &subscription[..])?);
+        let (_, topics): (_, Vec<StrBytes>) = consumer::decode(subscription.clone()).ok()?;
+        all.extend(topics.iter().map(|topic| Box::from(topic.as_str())));
     }
     Some(all)
-}
-
-fn topics(bytes: &mut &[u8]) -> Subscribed {
-    let version = bytes.try_get_i16().ok()?;
-    let count = bytes.try_get_i32().ok().filter(|_| version >= 0)?;
-    (0..count).map(|_| text(bytes)).collect()
-}
-
-fn text(bytes: &mut &[u8]) -> Option<Box<str>> {
-    let length = usize::try_from(bytes.try_get_i16().ok()?).ok()?;
-    let (text, rest) = bytes.split_at_checked(length)?;
-    *bytes = rest;
-    std::str::from_utf8(text).ok().map(Box::from)
 }
 
 #[cfg(test)]

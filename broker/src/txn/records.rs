@@ -1,19 +1,13 @@
 //! The records of a `__transaction_state` partition, in Kafka's own layout.
 //!
-//! ```text
-//! key    layout i16 = 0, transactional id
-//! value  layout i16; 0: producer id i64, epoch i16, timeout in ms i32, state i8, partitions (null: none), updated i64, started i64
-//!        1: the same in the flexible form (KIP-482), with tagged fields: 0 the previous id i64, 1 the next id i64, 2 the client's
-//!        `transaction.version` i16
-//! ```
-//!
-//! We write layout 1 only if it is needed, because all brokers since 0.11 can read layout 0.
+//! We write version 1 of [`TransactionValue`] only if it is needed, because all brokers since 0.11 can read version 0.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use bytes::Bytes;
 use protocol::control::Outcome;
+use protocol::coordinator::{RecordValue, TransactionKey, TransactionTopic, TransactionValue};
+use protocol::fields::{FieldError, Reader, text};
 use protocol::ids::{
     PartitionIndex, ProducerEpoch, ProducerId, TimestampMs, TopicName, TopicPartition,
 };
@@ -21,7 +15,7 @@ use protocol::ids::{
 use super::ids::TransactionalId;
 use super::transaction::{State, Transaction};
 use crate::machine::Producer;
-use crate::machine::fields::{Encoded, Reader, RecordError, Writer};
+use crate::machine::fields::{Encoded, decode, duration, millis};
 
 /// The state of a transactional id, or its tombstone.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,26 +26,21 @@ pub struct Record {
     pub value: Option<Transaction>,
 }
 
-const KEY: i16 = 0;
-const NEWEST: i16 = 1;
-
 impl Record {
     /// Encodes the key and the value.
     pub fn encode(&self) -> Encoded {
-        let mut key = Writer::default();
-        key.i16(KEY);
-        key.string(&self.id);
-        Encoded { key: key.finish(), value: self.value.as_ref().map(encode) }
+        let key = TransactionKey { transactional_id: text(&self.id) };
+        Encoded::new(&key, self.value.as_ref().map(to_value))
     }
 
     /// Decodes a record. `None`: the kind of the key is unknown.
-    pub fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<Self>, RecordError> {
-        let mut key = Reader::new(key);
-        if key.i16()? != KEY {
+    pub fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<Self>, FieldError> {
+        let mut key = Reader::versioned(key, None)?;
+        if key.version() != TransactionValue::KIND {
             return Ok(None);
         }
-        let id = TransactionalId::new(&key.string()?);
-        Ok(Some(Self { id, value: value.map(decode).transpose()? }))
+        let id = TransactionalId::new(&key.read::<TransactionKey>()?.transactional_id);
+        Ok(Some(Self { id, value: decode(value, from_value)? }))
     }
 }
 
@@ -67,80 +56,66 @@ const STATES: [State; 6] = [
 /// The first level of `transaction.version` at which the end of a transaction raises the epoch.
 const RAISING: i16 = 2;
 
-fn encode(transaction: &Transaction) -> Bytes {
+/// Returns the value with its version.
+fn to_value(transaction: &Transaction) -> (i16, TransactionValue) {
     let Transaction { producer, timeout, state, partitions, started, updated, ended_by, next_id } =
         transaction;
-    let mut out = Writer::default();
-    out.flexible = ended_by.is_some();
-    out.i16(out.flexible.into());
-    out.i64(producer.id.get());
-    out.i16(producer.epoch.get());
-    out.i32(i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX));
     let code = STATES.iter().position(|known| known == state).expect("STATES contains every state");
-    out.i8(i8::try_from(code).expect("there are six states"));
-    let mut topics: BTreeMap<&TopicName, Vec<PartitionIndex>> = BTreeMap::new();
-    partitions.iter().for_each(|one| topics.entry(&one.topic).or_default().push(one.partition));
-    // Kafka expects a list in every other state.
-    out.nullable_count((*state != State::Empty).then_some(topics.len()));
-    for (topic, partitions) in topics {
-        out.string(topic);
-        out.nullable_count(Some(partitions.len()));
-        partitions.iter().for_each(|partition| out.i32(partition.get()));
-        out.tags(&[]);
-    }
-    out.i64(updated.get());
-    out.i64(started.get());
-    let id = |id: &ProducerId| id.get().to_be_bytes().to_vec();
-    let tags = [
-        (0, ended_by.map(|before| id(&before.id))),
-        (1, next_id.as_ref().map(id)),
-        (2, Some(RAISING.to_be_bytes().to_vec())),
-    ];
-    let tags: Vec<_> = tags.into_iter().filter_map(|(tag, value)| Some((tag, value?))).collect();
-    out.tags(&tags);
-    out.finish()
+    let mut topics: BTreeMap<&TopicName, Vec<i32>> = BTreeMap::new();
+    partitions
+        .iter()
+        .for_each(|one| topics.entry(&one.topic).or_default().push(one.partition.get()));
+    let topics = topics
+        .into_iter()
+        .map(|(topic, partition_ids)| TransactionTopic { topic: text(topic), partition_ids });
+    let value = TransactionValue {
+        producer_id: producer.id.get(),
+        previous_producer_id: ended_by.map_or(ProducerId::NONE, |before| before.id).get(),
+        next_producer_id: next_id.unwrap_or(ProducerId::NONE).get(),
+        producer_epoch: producer.epoch.get(),
+        transaction_timeout_ms: millis(*timeout),
+        transaction_status: i8::try_from(code).expect("there are six states"),
+        // Kafka expects a list in every other state.
+        transaction_partitions: (*state != State::Empty).then(|| topics.collect()),
+        transaction_last_update_timestamp_ms: updated.get(),
+        transaction_start_timestamp_ms: started.get(),
+        client_transaction_version: RAISING,
+        ..TransactionValue::default()
+    };
+    (ended_by.is_some().into(), value)
 }
 
-fn decode(bytes: Bytes) -> Result<Transaction, RecordError> {
-    let mut value = Reader::new(bytes);
-    let layout = value.i16()?;
-    if !(0..=NEWEST).contains(&layout) {
-        return Err(RecordError::Layout { what: "transaction", layout, newest: NEWEST });
-    }
-    value.flexible = layout >= 1;
-    let producer = Producer { id: ProducerId(value.i64()?), epoch: ProducerEpoch(value.i16()?) };
-    let timeout = Duration::from_millis(u64::try_from(value.i32()?).unwrap_or(0));
-    let code = value.i8()?;
+fn from_value(value: TransactionValue) -> Result<Transaction, FieldError> {
+    let producer =
+        Producer { id: ProducerId(value.producer_id), epoch: ProducerEpoch(value.producer_epoch) };
+    let code = value.transaction_status;
     let state = usize::try_from(code).ok().and_then(|code| STATES.get(code).copied());
-    let state = state.ok_or(RecordError::State(code))?;
+    let state = state.ok_or(FieldError::State(code))?;
     let mut partitions = BTreeSet::new();
-    for _ in 0..value.nullable_count()?.unwrap_or(0) {
-        let topic = value.topic()?;
-        for _ in 0..value.count()? {
-            let partition = PartitionIndex(value.i32()?);
-            partitions.insert(TopicPartition { topic: topic.clone(), partition });
-        }
-        value.tags(|_, _| Ok(()))?;
+    for of in value.transaction_partitions.unwrap_or_default() {
+        let topic = TopicName::new(&of.topic)?;
+        let indexes = of.partition_ids.into_iter().map(PartitionIndex);
+        partitions
+            .extend(indexes.map(|partition| TopicPartition { topic: topic.clone(), partition }));
     }
-    let (updated, started) = (TimestampMs(value.i64()?), TimestampMs(value.i64()?));
-    let (mut before, mut next_id, mut version) = (ProducerId::NONE, None, 0);
-    value.tags(|tag, bytes| {
-        let mut field = Reader::new(bytes);
-        match tag {
-            0 => before = ProducerId(field.i64()?),
-            1 => next_id = Some(ProducerId(field.i64()?)).filter(|id| *id != ProducerId::NONE),
-            2 => version = field.i16()?,
-            _ => {}
-        }
-        Ok(())
-    })?;
     let is_ended = matches!(state, State::Preparing(_) | State::Complete(_));
-    let ended_by = (is_ended && version >= RAISING).then(|| producer.before(before));
-    Ok(Transaction { producer, timeout, state, partitions, started, updated, ended_by, next_id })
+    let is_raised = is_ended && value.client_transaction_version >= RAISING;
+    Ok(Transaction {
+        producer,
+        timeout: duration(value.transaction_timeout_ms),
+        state,
+        partitions,
+        started: TimestampMs(value.transaction_start_timestamp_ms),
+        updated: TimestampMs(value.transaction_last_update_timestamp_ms),
+        ended_by: is_raised.then(|| producer.before(ProducerId(value.previous_producer_id))),
+        next_id: Some(ProducerId(value.next_producer_id)).filter(|id| *id != ProducerId::NONE),
+    })
 }
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
 
     fn at(id: i64, epoch: i16) -> Producer {

@@ -1,6 +1,7 @@
 //! Groups: listing, describing and deleting them.
 
 use futures::future::join_all;
+use protocol::consumer as group_protocol;
 use protocol::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use protocol::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
 use protocol::messages::{
@@ -12,7 +13,6 @@ use protocol::{ErrorCode, StrBytes};
 use super::{Admin, Each, text};
 use crate::cluster::{CoordinatorType, Lane, Wanted};
 use crate::connection::Connection;
-use crate::consumer::protocol as group_protocol;
 use crate::error::Error;
 
 /// A group in the list of groups.

@@ -18,6 +18,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use protocol::consumer::{Assignment, Subscription};
 use protocol::ids::{NodeId, TopicName, TopicPartition};
 use protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use protocol::messages::leave_group_request::MemberIdentity;
@@ -33,7 +34,6 @@ use tokio::time::Instant;
 use super::assignors::{Assignor, Member};
 pub(super) use super::messages::{Command, Event, Identity};
 use super::options::ConsumerOptions;
-use super::protocol::{Assignment, Subscription};
 use crate::cluster::{Cluster, CoordinatorType, Lane, Wanted};
 use crate::connection::Connection;
 use crate::error::Error;

@@ -24,7 +24,6 @@ mod options;
 mod pending_request;
 mod place;
 mod positions;
-pub mod protocol;
 mod rebalance;
 mod record;
 mod subscription;
@@ -33,7 +32,7 @@ mod validation;
 use std::fmt;
 use std::time::Duration;
 
-use ::protocol::ids::{LeaderEpoch, Offset, TopicName, TopicPartition};
+use protocol::ids::{LeaderEpoch, Offset, TopicName, TopicPartition};
 use tokio::time::Instant;
 
 use crate::cluster::Cluster;
@@ -353,7 +352,7 @@ impl fmt::Debug for Consumer {
 
 #[cfg(test)]
 mod tests {
-    use ::protocol::ids::PartitionIndex;
+    use protocol::ids::PartitionIndex;
     use tokio::sync::mpsc;
 
     use super::*;

@@ -11,9 +11,9 @@ use broker::group::consumer::{ConsumerGroup, ConsumerGroupState, Found, Place, P
 use broker::group::*;
 use broker::machine::Ticket;
 use broker::metadata::{Image, Topic};
-use client::consumer::protocol as embedded;
 use proptest::prelude::*;
 use protocol::ErrorCode;
+use protocol::consumer as embedded;
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName, TopicPartition};
 
 use super::{Broken, Step, Subject, World, hold, replayed};

@@ -28,8 +28,8 @@ use broker::group::*;
 use broker::machine::{Instant, Machine, Now, Out, Producer, Release, Ticket};
 use broker::metadata::Image;
 use bytes::Bytes;
-use client::consumer::protocol::Subscription;
 use protocol::ErrorCode;
+use protocol::consumer::Subscription;
 use protocol::control::{EndTransactionMarker, Outcome};
 use protocol::ids::{
     LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId, TimestampMs, TopicId,

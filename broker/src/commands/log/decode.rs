@@ -34,8 +34,7 @@ fn coordinators(topic: CoordinatorTopic, record: &Record) -> (Value, Value) {
     match topic.decode(key, record.value.as_deref()) {
         Ok(decoded) => {
             let decoded = decoded.with_consumer_protocol();
-            let value = decoded.value.map(|(_, fields)| Value::Object(fields));
-            (Value::Object(decoded.key), value.unwrap_or_default())
+            (decoded.key, decoded.value.map(|(_, fields)| fields).unwrap_or_default())
         }
         Err(error) => (json!({"undecodable": error.to_string()}), text(record.value.as_ref())),
     }

@@ -7,8 +7,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use client::consumer::protocol as embedded;
 use protocol::ErrorCode;
+use protocol::consumer as embedded;
 use protocol::ids::TopicPartition;
 
 use super::conversion::share;

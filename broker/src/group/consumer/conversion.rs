@@ -8,8 +8,8 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use client::consumer::protocol as embedded;
 use protocol::ErrorCode;
+use protocol::consumer as embedded;
 use protocol::ids::{TimestampMs, TopicPartition};
 
 use super::classic::places;

@@ -5,14 +5,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use protocol::StrBytes;
+use protocol::coordinator::{
+    AssignedTopic, ClassicMemberMetadata, ClassicProtocol, CurrentValue, GroupEpochValue, GroupKey,
+    MemberKey, MemberValue, PatternKey, PatternValue, RecordValue, TargetEpochValue, TargetValue,
+};
+use protocol::fields::{FieldError, Reader, text};
 use protocol::ids::{PartitionIndex, TimestampMs, TopicId, TopicName};
-use uuid::Uuid;
 
-use super::group_metadata::{duration, millis};
 use crate::group::consumer::{Place, Places};
 use crate::group::ids::{GroupId, InstanceId, MemberId};
 use crate::group::request::Protocol;
-use crate::machine::fields::{Reader, RecordError, Writer};
+use crate::machine::fields::{Encoded, decode, duration, millis};
 
 /// One fact about a group of the consumer protocol. `None` is a tombstone.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -99,13 +103,6 @@ pub struct Current {
     pub revoking: Places,
 }
 
-const EPOCH: i16 = 3;
-const MEMBER: i16 = 5;
-const TARGET_EPOCH: i16 = 6;
-const TARGET: i16 = 7;
-const CURRENT: i16 = 8;
-const PATTERN: i16 = 16;
-
 impl Fact {
     /// The maximum size of the key and the value.
     pub(in crate::group) fn size_max(&self) -> usize {
@@ -145,85 +142,74 @@ impl Fact {
         }
     }
 
-    pub(super) fn encode_key(&self, group: &GroupId, key: &mut Writer) {
-        let (kind, of): (i16, Option<&str>) = match self {
-            Self::Epoch(_) => (EPOCH, None),
-            Self::Member(id, _) => (MEMBER, Some(id)),
-            Self::TargetEpoch(_) => (TARGET_EPOCH, None),
-            Self::Target(id, _) => (TARGET, Some(id)),
-            Self::Current(id, _) => (CURRENT, Some(id)),
-            Self::Pattern(pattern, _) => (PATTERN, Some(pattern)),
-        };
-        key.i16(kind);
-        key.string(group);
-        of.into_iter().for_each(|of| key.string(of));
-    }
-
-    pub(super) fn encode_value(&self) -> Option<Bytes> {
-        let mut out = Writer::flexible();
-        out.i16(0);
+    pub(super) fn encode(&self, group: &GroupId) -> Encoded {
+        fn record<T, V: RecordValue>(key: &V::Key, of: Option<T>, to: impl Fn(T) -> V) -> Encoded {
+            Encoded::new(key, of.map(|of| (0, to(of))))
+        }
+        let of_group = || GroupKey { group_id: text(group) };
+        let of_member = |id: &MemberId| MemberKey { group_id: text(group), member_id: text(id) };
         match self {
-            Self::Epoch(value) => {
-                let GroupEpoch { epoch, topics } = (*value)?;
-                out.i32(epoch);
-                let tag = (topics != 0).then(|| (0, topics.to_be_bytes().to_vec()));
-                out.tags(tag.as_slice());
+            Self::Epoch(value) => record(&of_group(), *value, |GroupEpoch { epoch, topics }| {
+                GroupEpochValue { epoch, metadata_hash: topics }
+            }),
+            Self::Member(id, value) => {
+                record(&of_member(id), value.as_ref(), Subscription::to_value)
             }
-            Self::Member(_, value) => value.as_ref()?.encode(&mut out),
-            Self::TargetEpoch(value) => {
-                out.i32((*value)?);
-                out.tags(&[]);
-            }
-            Self::Target(_, value) => {
-                put_places(&mut out, value.as_ref()?.iter().map(|place| (place, None)));
-                out.tags(&[]);
-            }
-            Self::Current(_, value) => value.as_ref()?.encode(&mut out),
-            Self::Pattern(_, value) => {
-                let topics = value.as_ref()?;
-                out.nullable_count(Some(topics.len()));
-                topics.iter().for_each(|topic| out.string(topic));
-                // The metadata version and the time of the match. We match again whenever the topics change, so we need neither.
-                out.i64(0);
-                out.i64(TimestampMs::NONE.get());
-                out.tags(&[]);
+            Self::TargetEpoch(value) => record(&of_group(), *value, |assignment_epoch| {
+                TargetEpochValue { assignment_epoch, ..TargetEpochValue::default() }
+            }),
+            Self::Target(id, value) => record(&of_member(id), value.as_ref(), |places| {
+                TargetValue { topic_partitions: by_topic(places.iter().map(|place| (place, None))) }
+            }),
+            Self::Current(id, value) => record(&of_member(id), value.as_ref(), Current::to_value),
+            Self::Pattern(pattern, value) => {
+                let key = PatternKey { group_id: text(group), regular_expression: text(pattern) };
+                // We match again whenever the topics change, so we need neither the metadata version nor the time of the match.
+                record(&key, value.as_ref(), |topics| PatternValue {
+                    topics: texts(topics),
+                    version: 0,
+                    timestamp: TimestampMs::NONE.get(),
+                })
             }
         }
-        Some(out.finish())
     }
 
-    /// Reads the rest of a key of this kind, and the value. Returns `None` for other kinds of keys.
+    /// Decodes a record. Returns `None` for other kinds of records.
     pub(super) fn decode(
-        kind: i16,
         key: &mut Reader,
         value: Option<Bytes>,
-    ) -> Result<Option<(GroupId, Self)>, RecordError> {
-        if !matches!(kind, EPOCH | MEMBER..=CURRENT | PATTERN) {
-            return Ok(None);
-        }
-        let group = GroupId::from(key.string()?);
-        let fact = match kind {
-            EPOCH => Self::Epoch(read(value, |value| {
-                let (epoch, mut topics) = (value.i32()?, 0);
-                value.tags(|tag, bytes| {
-                    topics = if tag == 0 { Reader::new(bytes).i64()? } else { topics };
-                    Ok(())
-                })?;
-                Ok(GroupEpoch { epoch, topics })
-            })?),
-            MEMBER => Self::Member(key.string()?.into(), read(value, Subscription::decode)?),
-            TARGET_EPOCH => Self::TargetEpoch(read(value, Reader::i32)?),
-            TARGET => Self::Target(
-                key.string()?.into(),
-                read(value, |value| Ok(read_places(value, 0)?.into_keys().collect()))?,
-            ),
-            CURRENT => Self::Current(key.string()?.into(), read(value, Current::decode)?),
-            _ => Self::Pattern(
-                key.string()?.into(),
-                read(value, |value| (0..value.count()?).map(|_| value.topic()).collect())?,
-            ),
+    ) -> Result<Option<(GroupId, Self)>, FieldError> {
+        let (group, fact) = match key.version() {
+            GroupEpochValue::KIND => {
+                let epoch = |it: GroupEpochValue| {
+                    Ok(GroupEpoch { epoch: it.epoch, topics: it.metadata_hash })
+                };
+                (key.read::<GroupKey>()?.group_id, Self::Epoch(decode(value, epoch)?))
+            }
+            TargetEpochValue::KIND => {
+                let epoch = |it: TargetEpochValue| Ok(it.assignment_epoch);
+                (key.read::<GroupKey>()?.group_id, Self::TargetEpoch(decode(value, epoch)?))
+            }
+            kind @ (MemberValue::KIND | TargetValue::KIND | CurrentValue::KIND) => {
+                let MemberKey { group_id, member_id } = key.read()?;
+                let id = MemberId::new(&member_id);
+                let target =
+                    |it: TargetValue| Ok(places(it.topic_partitions, 0).into_keys().collect());
+                let fact = match kind {
+                    MemberValue::KIND => Self::Member(id, decode(value, Subscription::from_value)?),
+                    TargetValue::KIND => Self::Target(id, decode(value, target)?),
+                    _ => Self::Current(id, decode(value, Current::from_value)?),
+                };
+                (group_id, fact)
+            }
+            PatternValue::KIND => {
+                let PatternKey { group_id, regular_expression } = key.read()?;
+                let topics = decode(value, |it: PatternValue| topic_names(&it.topics))?;
+                (group_id, Self::Pattern(regular_expression.as_str().into(), topics))
+            }
+            _ => return Ok(None),
         };
-        Ok(Some((group, fact)))
+        Ok(Some((GroupId::new(&group), fact)))
     }
 }
 
@@ -236,156 +222,103 @@ fn size_of<'a>(places: impl Iterator<Item = &'a Place>) -> usize {
     size
 }
 
-fn read<T>(
-    value: Option<Bytes>,
-    read: impl FnOnce(&mut Reader) -> Result<T, RecordError>,
-) -> Result<Option<T>, RecordError> {
-    let Some(value) = value else { return Ok(None) };
-    let mut value = Reader::new(value);
-    match value.i16()? {
-        0 => value.flexible = true,
-        layout => return Err(RecordError::Layout { what: "consumer group", layout, newest: 0 }),
-    }
-    read(&mut value).map(Some)
-}
-
 impl Subscription {
-    fn encode(&self, out: &mut Writer) {
-        out.nullable_string(self.instance_id.as_deref());
-        out.nullable_string(self.rack.as_deref());
-        out.string(&self.client_id);
-        out.string(&self.client_host);
-        out.nullable_count(Some(self.topics.len()));
-        self.topics.iter().for_each(|topic| out.string(topic));
-        out.string(self.pattern.as_deref().unwrap_or_default());
-        out.i32(millis(self.rebalance_timeout));
-        out.nullable_string(self.assignor.as_deref());
-        let tag = self.classic.as_ref().map(|classic| (0, classic.encode()));
-        out.tags(tag.as_slice());
+    fn to_value(&self) -> MemberValue {
+        let protocol =
+            |it: &Protocol| ClassicProtocol { name: text(&it.name), metadata: it.metadata.clone() };
+        MemberValue {
+            instance_id: self.instance_id.as_deref().map(text),
+            rack_id: self.rack.as_deref().map(text),
+            client_id: text(&self.client_id),
+            client_host: text(&self.client_host),
+            subscribed_topic_names: texts(&self.topics),
+            subscribed_topic_regex: Some(text(self.pattern.as_deref().unwrap_or_default())),
+            rebalance_timeout_ms: millis(self.rebalance_timeout),
+            server_assignor: self.assignor.as_deref().map(text),
+            classic_member_metadata: self.classic.as_ref().map(|classic| ClassicMemberMetadata {
+                session_timeout_ms: millis(classic.session_timeout),
+                supported_protocols: classic.protocols.iter().map(protocol).collect(),
+            }),
+        }
     }
 
-    fn decode(value: &mut Reader) -> Result<Self, RecordError> {
-        let mut member = Self {
-            instance_id: value.nullable_string()?.map(InstanceId::from),
-            rack: value.nullable_string()?.map(Arc::from),
-            client_id: value.string()?.into(),
-            client_host: value.string()?.into(),
-            topics: (0..value.count()?).map(|_| value.topic()).collect::<Result<_, _>>()?,
-            pattern: value.nullable_string()?.filter(|text| !text.is_empty()).map(Arc::from),
-            rebalance_timeout: duration(value.i32()?),
-            assignor: value.nullable_string()?.map(Arc::from),
-            classic: None,
-        };
-        value.tags(|tag, bytes| {
-            if tag == 0 {
-                member.classic = ClassicMember::decode(bytes)?;
-            }
-            Ok(())
-        })?;
-        Ok(member)
-    }
-}
-
-impl ClassicMember {
-    fn encode(&self) -> Vec<u8> {
-        let mut out = Writer::flexible();
-        // The field is nullable, and this one is not null.
-        out.i8(1);
-        out.i32(millis(self.session_timeout));
-        out.nullable_count(Some(self.protocols.len()));
-        for Protocol { name, metadata } in &self.protocols {
-            out.string(name);
-            out.nullable_count(Some(metadata.len()));
-            out.raw(metadata);
-            out.tags(&[]);
-        }
-        out.tags(&[]);
-        out.finish().to_vec()
-    }
-
-    fn decode(bytes: Bytes) -> Result<Option<Self>, RecordError> {
-        let mut value = Reader::new(bytes);
-        value.flexible = true;
-        if value.i8()? < 0 {
-            return Ok(None);
-        }
-        let session_timeout = duration(value.i32()?);
-        let count = value.count()?;
-        let mut protocols = Vec::new();
-        for _ in 0..count {
-            protocols.push(Protocol { name: value.string()?.into(), metadata: value.bytes()? });
-            value.tags(|_, _| Ok(()))?;
-        }
-        Ok(Some(Self { session_timeout, protocols }))
+    fn from_value(value: MemberValue) -> Result<Self, FieldError> {
+        let protocol =
+            |it: ClassicProtocol| Protocol { name: it.name.as_str().into(), metadata: it.metadata };
+        let pattern = value.subscribed_topic_regex.as_deref().filter(|text| !text.is_empty());
+        Ok(Self {
+            instance_id: value.instance_id.as_deref().map(InstanceId::new),
+            rack: value.rack_id.as_deref().map(Arc::from),
+            client_id: value.client_id.as_str().into(),
+            client_host: value.client_host.as_str().into(),
+            topics: topic_names(&value.subscribed_topic_names)?,
+            pattern: pattern.map(Arc::from),
+            rebalance_timeout: duration(value.rebalance_timeout_ms),
+            assignor: value.server_assignor.as_deref().map(Arc::from),
+            classic: value.classic_member_metadata.map(|classic| ClassicMember {
+                session_timeout: duration(classic.session_timeout_ms),
+                protocols: classic.supported_protocols.into_iter().map(protocol).collect(),
+            }),
+        })
     }
 }
 
 impl Current {
-    fn encode(&self, out: &mut Writer) {
-        out.i32(self.epoch);
-        out.i32(self.previous);
-        out.i8(match self.state {
-            MemberState::Stable => 0,
-            MemberState::Revoking => 1,
-            MemberState::Waiting => 2,
-        });
-        put_places(out, self.assigned.iter().map(|(place, since)| (place, Some(*since))));
-        put_places(out, self.revoking.iter().map(|place| (place, None)));
-        out.tags(&[]);
+    fn to_value(&self) -> CurrentValue {
+        let assigned = self.assigned.iter().map(|(place, since)| (place, Some(*since)));
+        CurrentValue {
+            member_epoch: self.epoch,
+            previous_member_epoch: self.previous,
+            state: match self.state {
+                MemberState::Stable => 0,
+                MemberState::Revoking => 1,
+                MemberState::Waiting => 2,
+            },
+            assigned_partitions: by_topic(assigned),
+            partitions_pending_revocation: by_topic(self.revoking.iter().map(|it| (it, None))),
+        }
     }
 
-    fn decode(value: &mut Reader) -> Result<Self, RecordError> {
-        let (epoch, previous) = (value.i32()?, value.i32()?);
-        let state = match value.i8()? {
+    fn from_value(value: CurrentValue) -> Result<Self, FieldError> {
+        let (epoch, previous) = (value.member_epoch, value.previous_member_epoch);
+        let state = match value.state {
             0 => MemberState::Stable,
             1 => MemberState::Revoking,
             2 => MemberState::Waiting,
-            other => return Err(RecordError::State(other)),
+            other => return Err(FieldError::State(other)),
         };
-        let assigned = read_places(value, epoch)?;
-        let revoking = read_places(value, epoch)?.into_keys().collect();
+        let assigned = places(value.assigned_partitions, epoch);
+        let revoking = places(value.partitions_pending_revocation, epoch).into_keys().collect();
         Ok(Self { epoch, previous, state, assigned, revoking })
     }
 }
 
-/// Writes partitions, grouped by topic. A tagged field after them contains the epochs since which they are assigned.
-fn put_places<'a>(out: &mut Writer, places: impl Iterator<Item = (&'a Place, Option<i32>)>) {
+/// Groups sorted partitions by topic. Each may have the epoch since which it is assigned.
+fn by_topic<'a>(places: impl Iterator<Item = (&'a Place, Option<i32>)>) -> Vec<AssignedTopic> {
     let places: Vec<_> = places.collect();
-    let topics: Vec<_> = places.chunk_by(|(one, _), (other, _)| one.0 == other.0).collect();
-    out.nullable_count(Some(topics.len()));
-    for places in topics {
-        out.raw(places[0].0.0.0.as_bytes());
-        out.nullable_count(Some(places.len()));
-        places.iter().for_each(|((_, index), _)| out.i32(index.get()));
-        let since: Vec<i32> = places.iter().filter_map(|(_, since)| *since).collect();
-        let mut epochs = Writer::flexible();
-        epochs.nullable_count(Some(since.len()));
-        since.iter().for_each(|epoch| epochs.i32(*epoch));
-        let tag = (!since.is_empty()).then(|| (0, epochs.finish().to_vec()));
-        out.tags(tag.as_slice());
-    }
+    let topics = places.chunk_by(|(one, _), (other, _)| one.0 == other.0);
+    let topic = |places: &[(&Place, Option<i32>)]| AssignedTopic {
+        topic_id: places[0].0.0.0,
+        partitions: places.iter().map(|((_, index), _)| index.get()).collect(),
+        assignment_epochs: places.iter().map(|(_, since)| *since).collect(),
+    };
+    topics.map(topic).collect()
 }
 
-/// Reads partitions, each with the epoch since which it is assigned. `since` is the default.
-fn read_places(value: &mut Reader, since: i32) -> Result<BTreeMap<Place, i32>, RecordError> {
-    let mut places = BTreeMap::new();
-    for _ in 0..value.count()? {
-        let id = Uuid::from_slice(&value.take(16)?).map_err(|_| RecordError::Truncated)?;
-        let count = value.count()?;
-        let partitions = (0..count).map(|_| value.i32()).collect::<Result<Vec<_>, _>>()?;
-        let mut epochs = Vec::new();
-        value.tags(|tag, bytes| {
-            let mut field = Reader::new(bytes);
-            field.flexible = true;
-            if tag == 0 {
-                let count = field.nullable_count()?.unwrap_or(0);
-                epochs = (0..count).map(|_| field.i32()).collect::<Result<_, _>>()?;
-            }
-            Ok(())
-        })?;
-        let epochs = epochs.into_iter().chain(std::iter::repeat(since));
-        let partitions = partitions.into_iter().map(|index| (TopicId(id), PartitionIndex(index)));
-        places.extend(partitions.zip(epochs));
-    }
-    Ok(places)
+/// Returns each partition with the epoch since which it is assigned. `since` is the default.
+fn places(topics: Vec<AssignedTopic>, since: i32) -> BTreeMap<Place, i32> {
+    let of_topic = |AssignedTopic { topic_id, partitions, assignment_epochs }| {
+        let epochs = assignment_epochs.into_iter().flatten().chain(std::iter::repeat(since));
+        let place = move |index| (TopicId(topic_id), PartitionIndex(index));
+        partitions.into_iter().map(place).zip(epochs)
+    };
+    topics.into_iter().flat_map(of_topic).collect()
+}
+
+fn texts(topics: &BTreeSet<TopicName>) -> Vec<StrBytes> {
+    topics.iter().map(|topic| text(topic)).collect()
+}
+
+fn topic_names(names: &[StrBytes]) -> Result<BTreeSet<TopicName>, FieldError> {
+    names.iter().map(|name| Ok(TopicName::new(name)?)).collect()
 }

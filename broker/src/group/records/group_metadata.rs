@@ -4,10 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use protocol::coordinator::{ClassicGroupMember, ClassicGroupValue};
+use protocol::fields::text;
 use protocol::ids::TimestampMs;
 
 use crate::group::ids::{Generation, InstanceId, MemberId};
-use crate::machine::fields::{Reader, RecordError, Writer};
+use crate::machine::fields::{duration, millis};
 
 /// A generation of a group, as it is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,7 +51,6 @@ pub struct MemberMetadata {
 }
 
 const WRITTEN: i16 = 3;
-const NEWEST: i16 = 4;
 
 impl GroupMetadata {
     /// The maximum size of the encoded metadata.
@@ -61,39 +62,28 @@ impl GroupMetadata {
         64 + names + self.members.iter().map(MemberMetadata::size_max).sum::<usize>()
     }
 
-    pub(super) fn encode(&self) -> Bytes {
-        let mut out = Writer::default();
-        out.i16(WRITTEN);
-        out.string(self.protocol_type.as_deref().unwrap_or(""));
-        out.i32(self.generation.0);
-        out.nullable_string(self.protocol.as_deref());
-        out.nullable_string(self.leader.as_deref());
-        out.i64(self.since.get());
-        out.i32(i32::try_from(self.members.len()).expect("a group has fewer than 2^31 members"));
-        for member in &self.members {
-            member.encode(&mut out);
-        }
-        out.finish()
+    /// Returns the value with its version.
+    pub(super) fn to_value(&self) -> (i16, ClassicGroupValue) {
+        let value = ClassicGroupValue {
+            protocol_type: text(self.protocol_type.as_deref().unwrap_or_default()),
+            generation: self.generation.0,
+            protocol: self.protocol.as_deref().map(text),
+            leader: self.leader.as_deref().map(text),
+            current_state_timestamp: self.since.get(),
+            members: self.members.iter().map(MemberMetadata::to_value).collect(),
+        };
+        (WRITTEN, value)
     }
 
-    pub(super) fn decode(bytes: Bytes) -> Result<Self, RecordError> {
-        let mut value = Reader::new(bytes);
-        let layout = value.i16()?;
-        if !(0..=NEWEST).contains(&layout) {
-            return Err(RecordError::Layout { what: "group metadata", layout, newest: NEWEST });
+    pub(super) fn from_value(value: ClassicGroupValue) -> Self {
+        Self {
+            protocol_type: Some(&*value.protocol_type).filter(|it| !it.is_empty()).map(Arc::from),
+            generation: Generation(value.generation),
+            protocol: value.protocol.as_deref().map(Arc::from),
+            leader: value.leader.as_deref().map(MemberId::new),
+            since: TimestampMs(value.current_state_timestamp),
+            members: value.members.into_iter().map(MemberMetadata::from_value).collect(),
         }
-        value.flexible = layout >= 4;
-        let protocol_type = Some(value.string()?).filter(|text| !text.is_empty()).map(Arc::from);
-        let generation = Generation(value.i32()?);
-        let protocol = value.nullable_string()?.map(Arc::from);
-        let leader = value.nullable_string()?.map(MemberId::from);
-        let since = if layout >= 2 { TimestampMs(value.i64()?) } else { TimestampMs::NONE };
-        let count = value.count()?;
-        let members = (0..count)
-            .map(|_| MemberMetadata::decode(&mut value, layout))
-            .collect::<Result<_, _>>()?;
-        value.tags(|_, _| Ok(()))?;
-        Ok(Self { protocol_type, generation, protocol, leader, since, members })
     }
 }
 
@@ -106,50 +96,31 @@ impl MemberMetadata {
         64 + names + self.subscription.len() + self.assignment.len()
     }
 
-    fn encode(&self, out: &mut Writer) {
-        out.string(&self.member_id);
-        out.nullable_string(self.instance_id.as_deref());
-        out.string(&self.client_id);
-        out.string(&self.client_host);
-        out.i32(millis(self.rebalance_timeout));
-        out.i32(millis(self.session_timeout));
-        out.bytes(&self.subscription);
-        out.bytes(&self.assignment);
+    fn to_value(&self) -> ClassicGroupMember {
+        ClassicGroupMember {
+            member_id: text(&self.member_id),
+            group_instance_id: self.instance_id.as_deref().map(text),
+            client_id: text(&self.client_id),
+            client_host: text(&self.client_host),
+            rebalance_timeout: millis(self.rebalance_timeout),
+            session_timeout: millis(self.session_timeout),
+            subscription: self.subscription.clone(),
+            assignment: self.assignment.clone(),
+        }
     }
 
-    fn decode(value: &mut Reader, layout: i16) -> Result<Self, RecordError> {
-        let member_id = MemberId::from(value.string()?);
-        let instance_id =
-            if layout >= 3 { value.nullable_string()?.map(InstanceId::from) } else { None };
-        let client_id = value.string()?.into();
-        let client_host = value.string()?.into();
-        let rebalance_timeout = if layout >= 1 { value.i32()? } else { -1 };
-        let session_timeout = value.i32()?;
-        // Layout 0 has one timeout for both.
-        let rebalance_timeout =
-            if rebalance_timeout == -1 { session_timeout } else { rebalance_timeout };
-        let subscription = value.bytes()?;
-        let assignment = value.bytes()?;
-        value.tags(|_, _| Ok(()))?;
-        Ok(Self {
-            member_id,
-            instance_id,
-            client_id,
-            client_host,
-            rebalance_timeout: duration(rebalance_timeout),
-            session_timeout: duration(session_timeout),
-            subscription,
-            assignment,
-        })
+    fn from_value(value: ClassicGroupMember) -> Self {
+        // Version 0 has one timeout for both.
+        let rebalance_timeout = Some(value.rebalance_timeout).filter(|millis| *millis != -1);
+        Self {
+            member_id: MemberId::new(&value.member_id),
+            instance_id: value.group_instance_id.as_deref().map(InstanceId::new),
+            client_id: value.client_id.as_str().into(),
+            client_host: value.client_host.as_str().into(),
+            rebalance_timeout: duration(rebalance_timeout.unwrap_or(value.session_timeout)),
+            session_timeout: duration(value.session_timeout),
+            subscription: value.subscription,
+            assignment: value.assignment,
+        }
     }
-}
-
-/// Converts a timeout to Kafka's format. Timeouts come from an `i32` of milliseconds, so they fit.
-pub(super) fn millis(timeout: Duration) -> i32 {
-    i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX)
-}
-
-/// Converts a stored timeout. A negative one becomes zero.
-pub(super) fn duration(millis: i32) -> Duration {
-    Duration::from_millis(u64::try_from(millis).unwrap_or(0))
 }

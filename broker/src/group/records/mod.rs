@@ -1,14 +1,7 @@
 //! The records of a `__consumer_offsets` partition, in Kafka's own layout.
 //!
-//! A record has a key and a value. Each starts with a big-endian `i16`, the number of its layout. Kafka's tools,
-//! Burrow, and Kafka brokers that take over our data can read the records.
-//!
-//! | key | fields of the key | meaning | layout that we write | layouts that we read |
-//! |---|---|---|---|---|
-//! | 0, 1 | group, topic, partition | a committed offset | 3; 1 with an expiry time; 4 with a topic id | 0–4 |
-//! | 2 | group | a classic group's metadata | 3 | 0–4 |
-//! | 3, 5–8, 16 | group, and a member or a pattern | a group of the consumer protocol ([`Fact`]) | 0 | 0 |
-//! | others | – | share and streams groups | – | [`Decoded::Foreign`] |
+//! Kafka's tools, Burrow, and Kafka brokers that take over our data can read the records. This module converts between the coordinator's
+//! types and the layouts in [`protocol::coordinator`]. Records of share and streams groups are [`Decoded::Foreign`].
 //!
 //! A null value is a tombstone. Unknown records are ignored, and never rewritten: if a later release wrote them, they
 //! must still be there when it comes back.
@@ -19,6 +12,11 @@ mod offset_commit;
 
 use bytes::Bytes;
 use protocol::control::EndTransactionMarker;
+use protocol::coordinator::{
+    ClassicGroupKey, ClassicGroupValue, OLD_OFFSET_COMMIT, OffsetCommitKey, OffsetCommitValue,
+    RecordValue,
+};
+use protocol::fields::{FieldError, Reader, text};
 use protocol::ids::{PartitionIndex, TopicName};
 
 pub use consumer::{ClassicMember, Current, Fact, GroupEpoch, MemberState, Subscription};
@@ -26,7 +24,7 @@ pub use group_metadata::{GroupMetadata, MemberMetadata};
 pub use offset_commit::CommittedOffset;
 
 use super::ids::GroupId;
-use crate::machine::fields::{Encoded, Reader, RecordError, Writer};
+use crate::machine::fields::{Encoded, decode};
 use crate::machine::{Producer, Setting};
 
 /// One durable fact about groups and their offsets.
@@ -88,12 +86,6 @@ pub enum Decoded {
     Foreign(i16),
 }
 
-/// The layout of the key of a committed offset. Layout 0 is the same, and was written before Kafka 0.9.
-const OFFSET_KEY: i16 = 1;
-const OFFSET_KEY_OLD: i16 = 0;
-/// The layout of the key of a group's metadata.
-const GROUP_KEY: i16 = 2;
-
 impl Record {
     /// Returns the kind of batch that the record is written in: plain, transactional or control.
     pub fn setting(&self) -> Setting {
@@ -135,60 +127,51 @@ impl Record {
 
     /// Encodes the key and the value.
     pub fn encode(&self) -> Encoded {
-        let mut key = Writer::default();
-        let value = match self {
+        let offset = |group: &str, topic: &str, index: &PartitionIndex, value: Option<_>| {
+            let (group, topic, partition) = (text(group), text(topic), index.get());
+            let key = OffsetCommitKey { group, topic, partition };
+            Encoded::new(&key, value.map(CommittedOffset::to_value))
+        };
+        match self {
             Self::Offset { group, topic, partition, value } => {
-                position_key(&mut key, group, topic, *partition);
-                value.as_ref().map(CommittedOffset::encode)
+                offset(group, topic, partition, value.as_ref())
             }
             Self::Staged { group, topic, partition, value, .. } => {
-                position_key(&mut key, group, topic, *partition);
-                Some(value.encode())
+                offset(group, topic, partition, Some(value))
             }
-            Self::Consumer { group, fact } => {
-                fact.encode_key(group, &mut key);
-                fact.encode_value()
-            }
+            Self::Consumer { group, fact } => fact.encode(group),
             // The batch contains everything.
-            Self::Ended { .. } => None,
+            Self::Ended { .. } => Encoded { key: Bytes::new(), value: None },
             Self::Group { group, value } => {
-                key.i16(GROUP_KEY);
-                key.string(group);
-                value.as_ref().map(GroupMetadata::encode)
+                let key = ClassicGroupKey { group: text(group) };
+                Encoded::new(&key, value.as_ref().map(GroupMetadata::to_value))
             }
-        };
-        Encoded { key: key.finish(), value }
-    }
-
-    /// Decodes a record. Bytes after the last field of the value are ignored, as in Kafka.
-    pub fn decode(key: Bytes, value: Option<Bytes>) -> Result<Decoded, RecordError> {
-        let mut key = Reader::new(key);
-        match key.i16()? {
-            OFFSET_KEY_OLD | OFFSET_KEY => {
-                let group = GroupId::new(key.string()?.as_str());
-                let topic = key.topic()?;
-                let partition = PartitionIndex(key.i32()?);
-                let value = value.map(CommittedOffset::decode).transpose()?;
-                Ok(Decoded::Known(Self::Offset { group, topic, partition, value }))
-            }
-            GROUP_KEY => {
-                let group = GroupId::new(key.string()?.as_str());
-                let value = value.map(GroupMetadata::decode).transpose()?;
-                Ok(Decoded::Known(Self::Group { group, value }))
-            }
-            other => Ok(match Fact::decode(other, &mut key, value)? {
-                Some((group, fact)) => Decoded::Known(Self::Consumer { group, fact: fact.into() }),
-                None => Decoded::Foreign(other),
-            }),
         }
     }
-}
 
-fn position_key(key: &mut Writer, group: &GroupId, topic: &TopicName, partition: PartitionIndex) {
-    key.i16(OFFSET_KEY);
-    key.string(group);
-    key.string(topic);
-    key.i32(partition.get());
+    /// Decodes a record.
+    pub fn decode(key: Bytes, value: Option<Bytes>) -> Result<Decoded, FieldError> {
+        let mut key = Reader::versioned(key, None)?;
+        Ok(Decoded::Known(match key.version() {
+            OLD_OFFSET_COMMIT | OffsetCommitValue::KIND => {
+                let OffsetCommitKey { group, topic, partition } = key.read()?;
+                Self::Offset {
+                    group: GroupId::new(&group),
+                    topic: TopicName::new(&topic)?,
+                    partition: PartitionIndex(partition),
+                    value: decode(value, |value| Ok(CommittedOffset::from_value(&value)))?,
+                }
+            }
+            ClassicGroupValue::KIND => Self::Group {
+                group: GroupId::new(&key.read::<ClassicGroupKey>()?.group),
+                value: decode(value, |value| Ok(GroupMetadata::from_value(value)))?,
+            },
+            other => match Fact::decode(&mut key, value)? {
+                Some((group, fact)) => Self::Consumer { group, fact: fact.into() },
+                None => return Ok(Decoded::Foreign(other)),
+            },
+        }))
+    }
 }
 
 #[cfg(test)]

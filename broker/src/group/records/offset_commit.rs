@@ -2,11 +2,9 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
+use protocol::coordinator::OffsetCommitValue;
+use protocol::fields::text;
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs, TopicId};
-use uuid::Uuid;
-
-use crate::machine::fields::{Reader, RecordError, Writer};
 
 /// A committed offset, with its metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,7 +27,6 @@ pub struct CommittedOffset {
 const WITH_EXPIRY: i16 = 1;
 const PLAIN: i16 = 3;
 const WITH_TOPIC_ID: i16 = 4;
-const TOPIC_ID_TAG: u32 = 0;
 
 impl CommittedOffset {
     /// Clears the fields that its layout cannot store, so that the state in memory equals what will be read again.
@@ -46,69 +43,32 @@ impl CommittedOffset {
         64 + self.metadata.len()
     }
 
-    pub(super) fn encode(&self) -> Bytes {
-        let mut out = Writer::default();
-        if self.expires != TimestampMs::NONE {
-            self.encode_with_expiry(&mut out);
-        } else if self.topic_id != TopicId::ZERO {
-            self.encode_with_topic_id(&mut out);
-        } else {
-            out.i16(PLAIN);
-            out.i64(self.offset.get());
-            out.i32(self.leader_epoch.get());
-            out.string(&self.metadata);
-            out.i64(self.committed.get());
+    /// Returns the value with its version. Only version 1 has an expiry time. It has no leader epoch, and Kafka drops it likewise.
+    pub(super) fn to_value(&self) -> (i16, OffsetCommitValue) {
+        let version = match () {
+            () if self.expires != TimestampMs::NONE => WITH_EXPIRY,
+            () if self.topic_id != TopicId::ZERO => WITH_TOPIC_ID,
+            () => PLAIN,
+        };
+        let value = OffsetCommitValue {
+            offset: self.offset.get(),
+            leader_epoch: self.leader_epoch.get(),
+            metadata: text(&self.metadata),
+            commit_timestamp: self.committed.get(),
+            expire_timestamp: self.expires.get(),
+            topic_id: self.topic_id.0,
+        };
+        (version, value)
+    }
+
+    pub(super) fn from_value(value: &OffsetCommitValue) -> Self {
+        Self {
+            offset: Offset(value.offset),
+            leader_epoch: LeaderEpoch(value.leader_epoch),
+            metadata: value.metadata.as_str().into(),
+            committed: TimestampMs(value.commit_timestamp),
+            expires: TimestampMs(value.expire_timestamp),
+            topic_id: TopicId(value.topic_id),
         }
-        out.finish()
-    }
-
-    /// Only layout 1 has an expiry time. It has no leader epoch, and Kafka drops it likewise.
-    fn encode_with_expiry(&self, out: &mut Writer) {
-        out.i16(WITH_EXPIRY);
-        out.i64(self.offset.get());
-        out.string(&self.metadata);
-        out.i64(self.committed.get());
-        out.i64(self.expires.get());
-    }
-
-    fn encode_with_topic_id(&self, out: &mut Writer) {
-        out.i16(WITH_TOPIC_ID);
-        out.i64(self.offset.get());
-        out.i32(self.leader_epoch.get());
-        out.compact_string(&self.metadata);
-        out.i64(self.committed.get());
-        out.varint(1);
-        out.varint(TOPIC_ID_TAG);
-        out.varint(16);
-        out.raw(self.topic_id.0.as_bytes());
-    }
-
-    pub(super) fn decode(bytes: Bytes) -> Result<Self, RecordError> {
-        let mut value = Reader::new(bytes);
-        let layout = value.i16()?;
-        if !(0..=WITH_TOPIC_ID).contains(&layout) {
-            return Err(RecordError::Layout {
-                what: "offset commit",
-                layout,
-                newest: WITH_TOPIC_ID,
-            });
-        }
-        value.flexible = layout >= WITH_TOPIC_ID;
-        let offset = Offset(value.i64()?);
-        let leader_epoch =
-            if layout >= PLAIN { LeaderEpoch(value.i32()?) } else { LeaderEpoch::NONE };
-        let metadata = value.string()?.into();
-        let committed = TimestampMs(value.i64()?);
-        let expires =
-            if layout == WITH_EXPIRY { TimestampMs(value.i64()?) } else { TimestampMs::NONE };
-        let mut topic_id = TopicId::ZERO;
-        value.tags(|tag, bytes| {
-            if tag == TOPIC_ID_TAG {
-                let bytes = <[u8; 16]>::try_from(&bytes[..]).map_err(|_| RecordError::Truncated)?;
-                topic_id = TopicId(Uuid::from_bytes(bytes));
-            }
-            Ok(())
-        })?;
-        Ok(Self { offset, leader_epoch, metadata, committed, expires, topic_id })
     }
 }

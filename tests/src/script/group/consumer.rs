@@ -7,8 +7,8 @@ use broker::group::consumer::{Place, Places};
 use broker::group::records::{Current, Fact, MemberState, Subscription};
 use broker::group::{ConsumerHeartbeat, ConsumerHeartbeatReply, InstanceId, Refused};
 use bytes::Bytes;
-use client::consumer::protocol::Assignment;
 use protocol::ErrorCode;
+use protocol::consumer::Assignment;
 use protocol::ids::{TopicName, TopicPartition};
 
 use super::super::Command;

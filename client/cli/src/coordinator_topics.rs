@@ -1,25 +1,30 @@
 //! Decoding records of `__consumer_offsets` and `__transaction_state` to JSON with Kafka's field names.
 //!
-//! The broker has its own codec for these topics, which only keeps what coordinators need and rejects everything else.
-//! This one is for users and scripts: it decodes every field of every version of the supported record kinds, in the
-//! order and with the names of Kafka's schemas, so that the output is that of Kafka's tools.
-//!
-//! - [`schema`]: the building blocks of record layouts;
-//! - [`offsets`], [`consumer_group`] and [`transactions`]: the layouts as tables;
-//! - [`reader`]: decoding bytes to JSON with such a table.
+//! The output is that of Kafka's tools. The layouts are in [`protocol::coordinator`].
 
-mod consumer_group;
-mod consumer_protocol;
-mod offsets;
-mod reader;
-mod schema;
-mod transactions;
-
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+use protocol::consumer::{self, AssignmentLayout, SubscriptionLayout};
+use protocol::coordinator::{
+    ClassicGroupValue, CurrentValue, GroupEpochValue, MemberValue, OLD_OFFSET_COMMIT,
+    OffsetCommitValue, PatternValue, RecordValue, TargetEpochValue, TargetValue, TransactionValue,
+};
+use protocol::fields::{Field, FieldError, Reader};
 use protocol::ids::TopicName;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
-pub use reader::Malformed;
-use schema::Kind;
+/// The names of the states of a transaction, by their codes.
+const STATES: &[&str] = &[
+    "Empty",
+    "Ongoing",
+    "PrepareCommit",
+    "PrepareAbort",
+    "CompleteCommit",
+    "CompleteAbort",
+    "Dead",
+    "PrepareEpochFence",
+];
 
 /// A coordinator topic. Each has its own numbers for kinds of records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,9 +41,9 @@ pub struct Decoded {
     /// The number of the record kind, which is the version of the key.
     pub kind: i16,
     /// The fields of the key.
-    pub key: Map<String, Value>,
+    pub key: Value,
     /// The version and fields of the value; `None` for a tombstone.
-    pub value: Option<(i16, Map<String, Value>)>,
+    pub value: Option<(i16, Value)>,
 }
 
 /// The reason why a record cannot be decoded.
@@ -57,7 +62,7 @@ pub enum Undecodable {
     },
     /// The bytes are not a valid record of this kind.
     #[error(transparent)]
-    Malformed(#[from] Malformed),
+    Malformed(#[from] FieldError),
 }
 
 impl CoordinatorTopic {
@@ -72,28 +77,40 @@ impl CoordinatorTopic {
 
     /// Decodes a record.
     pub fn decode(self, key: &[u8], value: Option<&[u8]>) -> Result<Decoded, Undecodable> {
-        let (number, mut key) = reader::version(key)?;
-        let kind = self.kind(number).ok_or(Undecodable::Kind(number))?;
-        let key = reader::read(kind.key, 0, false, &mut key)?;
-        let value = match value.map(reader::version).transpose()? {
-            Some((layout, _)) if !(0..=kind.newest).contains(&layout) => {
-                return Err(Undecodable::Layout { layout, kind: number });
+        let key = Reader::versioned(Bytes::copy_from_slice(key), None)?;
+        let decode = match (self, key.version()) {
+            (Self::Offsets, OLD_OFFSET_COMMIT | OffsetCommitValue::KIND) => {
+                decode::<OffsetCommitValue>
             }
-            Some((layout, mut rest)) => {
-                let flexible = layout >= kind.flexible;
-                Some((layout, reader::read(kind.value, layout, flexible, &mut rest)?))
-            }
-            None => None,
+            (Self::Offsets, ClassicGroupValue::KIND) => decode::<ClassicGroupValue>,
+            (Self::Offsets, GroupEpochValue::KIND) => decode::<GroupEpochValue>,
+            (Self::Offsets, MemberValue::KIND) => decode::<MemberValue>,
+            (Self::Offsets, TargetEpochValue::KIND) => decode::<TargetEpochValue>,
+            (Self::Offsets, TargetValue::KIND) => decode::<TargetValue>,
+            (Self::Offsets, CurrentValue::KIND) => decode::<CurrentValue>,
+            (Self::Offsets, PatternValue::KIND) => decode::<PatternValue>,
+            (Self::Transactions, TransactionValue::KIND) => decode::<TransactionValue>,
+            (_, kind) => return Err(Undecodable::Kind(kind)),
         };
-        Ok(Decoded { kind: number, key, value })
-    }
-
-    fn kind(self, number: i16) -> Option<&'static Kind> {
-        match self {
-            Self::Offsets => offsets::kind(number),
-            Self::Transactions => transactions::kind(number),
+        let mut decoded = decode(key, value)?;
+        let fields = decoded.value.as_mut().map(|(_, fields)| fields);
+        if let Some(status) = fields.and_then(|fields| fields.get_mut("transactionStatus")) {
+            let name = status.as_u64().and_then(|code| STATES.get(code as usize));
+            *status = json!(name.map_or_else(|| status.to_string(), ToString::to_string));
         }
+        Ok(decoded)
     }
+}
+
+fn decode<V: RecordValue>(mut key: Reader, value: Option<&[u8]>) -> Result<Decoded, Undecodable> {
+    let (kind, key) = (key.version(), key.read::<V::Key>()?.to_json(0));
+    let value = match value.map(Bytes::copy_from_slice).map(V::decode).transpose() {
+        Err(FieldError::Version { version, .. }) => {
+            return Err(Undecodable::Layout { layout: version, kind });
+        }
+        value => value?.map(|(version, value)| (version, value.to_json(version))),
+    };
+    Ok(Decoded { kind, key, value })
 }
 
 impl Decoded {
@@ -103,10 +120,20 @@ impl Decoded {
             let is_consumer = value.get("protocolType") == Some(&json!("consumer"));
             let members = value.get_mut("members").and_then(Value::as_array_mut);
             for member in members.filter(|_| is_consumer).into_iter().flatten() {
-                consumer_protocol::replace(member);
+                expand::<SubscriptionLayout>(&mut member["subscription"]);
+                expand::<AssignmentLayout>(&mut member["assignment"]);
             }
         }
         self
+    }
+}
+
+/// Replaces bytes in base64 by their fields. Invalid bytes and unknown versions stay unchanged.
+fn expand<T: Field>(field: &mut Value) {
+    let bytes = field.as_str().and_then(|text| STANDARD.decode(text).ok());
+    let decoded = bytes.and_then(|bytes| consumer::decode::<T>(bytes.into()).ok());
+    if let Some((version @ ..=consumer::VERSION, decoded)) = decoded {
+        *field = decoded.to_json(version);
     }
 }
 
@@ -175,7 +202,7 @@ mod tests {
     fn unknown_and_truncated_records_are_different_errors() {
         assert_eq!(Offsets.decode(b"\0\x0a\0\0", None), Err(Undecodable::Kind(10)));
         assert_eq!(Transactions.decode(b"\0\x01\0\0", None), Err(Undecodable::Kind(1)));
-        assert_eq!(Offsets.decode(b"\0\x02\0\x05g", None), Err(Malformed::Truncated.into()));
+        assert_eq!(Offsets.decode(b"\0\x02\0\x05g", None), Err(FieldError::Truncated.into()));
         let later = Err(Undecodable::Layout { layout: 9, kind: 2 });
         assert_eq!(Offsets.decode(b"\0\x02\0\x01g", Some(b"\0\x09")), later);
     }
