@@ -1,10 +1,10 @@
 //! ApiVersions 5: the request has the cluster and node that the client expects to be connected to (KIP-1242). The response
 //! is that of version 4.
 
-use bytes::{BufMut, Bytes};
+use bytes::Bytes;
 
 use super::super::{ChunkWriter, Wire, read_by_crate, write_by_crate};
-use super::compact;
+use super::{read_fields, write_fields};
 use crate::ids::NodeId;
 use crate::messages::{ApiVersionsRequest, ApiVersionsResponse};
 
@@ -13,33 +13,37 @@ const LAST_BY_CRATE: i16 = 4;
 
 impl Wire for ApiVersionsRequest {
     fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
-        let mut request = Self::default();
-        if version >= 3 {
-            request.client_software_name = compact::string(body)?;
-            request.client_software_version = compact::string(body)?;
-        }
-        if version >= 5 {
-            request.cluster_id = compact::nullable_string(body)?;
-            request.node_id = NodeId(compact::i32(body)?);
-        }
-        if version >= 3 {
-            request.unknown_tagged_fields = compact::tags(body)?;
-        }
-        Ok(request)
+        read_fields(body, true, |body| {
+            let mut request = Self::default();
+            if version >= 3 {
+                request.client_software_name = body.read()?;
+                request.client_software_version = body.read()?;
+            }
+            if version >= 5 {
+                request.cluster_id = body.read()?;
+                request.node_id = NodeId(body.read()?);
+            }
+            if version >= 3 {
+                request.unknown_tagged_fields = body.tags()?;
+            }
+            Ok(request)
+        })
     }
 
     fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
-        if version >= 3 {
-            compact::put_string(out, &self.client_software_name);
-            compact::put_string(out, &self.client_software_version);
-        }
-        if version >= 5 {
-            compact::put_nullable_string(out, self.cluster_id.as_deref());
-            out.put_i32(self.node_id.get());
-        }
-        if version >= 3 {
-            compact::put_tags(out, &self.unknown_tagged_fields);
-        }
+        write_fields(out, true, |out| {
+            if version >= 3 {
+                out.write(&self.client_software_name);
+                out.write(&self.client_software_version);
+            }
+            if version >= 5 {
+                out.write(&self.cluster_id);
+                out.write(&self.node_id.get());
+            }
+            if version >= 3 {
+                out.tags(&self.unknown_tagged_fields);
+            }
+        });
         Ok(())
     }
 }

@@ -1,9 +1,9 @@
 //! DeleteGroups 3: each group's error code has a message (KIP-1331). The request is that of version 2.
 
-use bytes::{BufMut, Bytes};
+use bytes::Bytes;
 
 use super::super::{ChunkWriter, Wire, read_by_crate, write_by_crate};
-use super::{compact, plain};
+use super::{read_fields, write_fields};
 use crate::messages::delete_groups_response::DeletableGroupResult;
 use crate::messages::{DeleteGroupsRequest, DeleteGroupsResponse, GroupId};
 
@@ -24,47 +24,36 @@ impl Wire for DeleteGroupsRequest {
 
 impl Wire for DeleteGroupsResponse {
     fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
-        let throttle_time_ms = compact::i32(body)?;
-        if version < FLEXIBLE {
-            let results = plain::array(body, |body| {
-                Ok(DeletableGroupResult::default()
-                    .with_group_id(GroupId(plain::string(body)?))
-                    .with_error_code(compact::i16(body)?))
+        read_fields(body, version >= FLEXIBLE, |body| {
+            let throttle_time_ms = body.read()?;
+            let results = body.array(|body| {
+                Ok(DeletableGroupResult {
+                    group_id: GroupId(body.read()?),
+                    error_code: body.read()?,
+                    error_message: match version {
+                        3.. => body.read()?,
+                        _ => None,
+                    },
+                    unknown_tagged_fields: body.tags()?,
+                })
             })?;
-            return Ok(Self { throttle_time_ms, results, ..Self::default() });
-        }
-        let results = compact::array(body, |body| {
-            Ok(DeletableGroupResult {
-                group_id: GroupId(compact::string(body)?),
-                error_code: compact::i16(body)?,
-                error_message: match version {
-                    3.. => compact::nullable_string(body)?,
-                    _ => None,
-                },
-                unknown_tagged_fields: compact::tags(body)?,
-            })
-        })?;
-        Ok(Self { throttle_time_ms, results, unknown_tagged_fields: compact::tags(body)? })
+            Ok(Self { throttle_time_ms, results, unknown_tagged_fields: body.tags()? })
+        })
     }
 
     fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
-        out.put_i32(self.throttle_time_ms);
-        if version < FLEXIBLE {
-            plain::put_array(out, &self.results, |out, result| {
-                plain::put_string(out, &result.group_id);
-                out.put_i16(result.error_code);
+        write_fields(out, version >= FLEXIBLE, |out| {
+            out.write(&self.throttle_time_ms);
+            out.array(&self.results, |out, result| {
+                out.write(&result.group_id.0);
+                out.write(&result.error_code);
+                if version >= 3 {
+                    out.write(&result.error_message);
+                }
+                out.tags(&result.unknown_tagged_fields);
             });
-            return Ok(());
-        }
-        compact::put_array(out, &self.results, |out, result| {
-            compact::put_string(out, &result.group_id);
-            out.put_i16(result.error_code);
-            if version >= 3 {
-                compact::put_nullable_string(out, result.error_message.as_deref());
-            }
-            compact::put_tags(out, &result.unknown_tagged_fields);
+            out.tags(&self.unknown_tagged_fields);
         });
-        compact::put_tags(out, &self.unknown_tagged_fields);
         Ok(())
     }
 }

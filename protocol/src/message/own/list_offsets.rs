@@ -5,10 +5,11 @@
 //! The crate's structs do not support version 0. A partition's response is a sequence of [`ListOffsetsPartitionResponse`]s,
 //! one for each offset, and [`offsets_max`] returns the requested number of offsets.
 
-use bytes::{BufMut, Bytes};
+use bytes::Bytes;
 
 use super::super::{ChunkWriter, Wire, read_by_crate, write_by_crate};
-use super::{compact, plain};
+use super::{read_fields, write_fields};
+use crate::fields::{FieldError, Reader};
 use crate::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use crate::messages::list_offsets_response::{
     ListOffsetsPartitionResponse, ListOffsetsTopicResponse,
@@ -28,38 +29,42 @@ impl Wire for ListOffsetsRequest {
         if version > 0 {
             return read_by_crate(body, version.min(LAYOUT));
         }
-        Ok(Self::default()
-            .with_replica_id(compact::i32(body)?.into())
-            .with_topics(plain::array(body, read_topic)?))
+        read_fields(body, false, |body| {
+            Ok(Self::default()
+                .with_replica_id(body.read::<i32>()?.into())
+                .with_topics(body.array(read_topic)?))
+        })
     }
 
     fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
         if version > 0 {
             return write_by_crate(self, out, version.min(LAYOUT));
         }
-        out.put_i32(self.replica_id.0);
-        plain::put_array(out, &self.topics, |out, topic| {
-            plain::put_string(out, &topic.name);
-            plain::put_array(out, &topic.partitions, |out, partition| {
-                out.put_i32(partition.partition_index);
-                out.put_i64(partition.timestamp);
-                out.put_i32(partition.current_leader_epoch);
+        write_fields(out, false, |out| {
+            out.write(&self.replica_id.0);
+            out.array(&self.topics, |out, topic| {
+                out.write(&topic.name.0);
+                out.array(&topic.partitions, |out, partition| {
+                    out.write(&partition.partition_index);
+                    out.write(&partition.timestamp);
+                    out.write(&partition.current_leader_epoch);
+                });
             });
         });
         Ok(())
     }
 }
 
-fn read_topic(body: &mut Bytes) -> Result<ListOffsetsTopic, String> {
-    let partition = |body: &mut Bytes| {
+fn read_topic(body: &mut Reader) -> Result<ListOffsetsTopic, FieldError> {
+    let partition = |body: &mut Reader| {
         Ok(ListOffsetsPartition::default()
-            .with_partition_index(compact::i32(body)?)
-            .with_timestamp(compact::i64(body)?)
-            .with_current_leader_epoch(compact::i32(body)?))
+            .with_partition_index(body.read()?)
+            .with_timestamp(body.read()?)
+            .with_current_leader_epoch(body.read()?))
     };
     Ok(ListOffsetsTopic::default()
-        .with_name(TopicName(plain::string(body)?))
-        .with_partitions(plain::array(body, partition)?))
+        .with_name(TopicName(body.read()?))
+        .with_partitions(body.array(partition)?))
 }
 
 impl Wire for ListOffsetsResponse {
@@ -67,39 +72,43 @@ impl Wire for ListOffsetsResponse {
         if version > 0 {
             return read_by_crate(body, version.min(LAYOUT));
         }
-        Ok(Self::default().with_topics(plain::array(body, read_topic_response)?))
+        read_fields(body, false, |body| {
+            Ok(Self::default().with_topics(body.array(read_topic_response)?))
+        })
     }
 
     fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
         if version > 0 {
             return write_by_crate(self, out, version.min(LAYOUT));
         }
-        plain::put_array(out, &self.topics, |out, topic| {
-            plain::put_string(out, &topic.name);
-            let of_one = |one: &ListOffsetsPartitionResponse,
-                          next: &ListOffsetsPartitionResponse| {
-                one.partition_index == next.partition_index
-            };
-            let partitions: Vec<_> = topic.partitions.chunk_by(of_one).collect();
-            plain::put_array(out, &partitions, |out, partition| {
-                let first = partition.first().expect("a chunk has one at least");
-                out.put_i32(first.partition_index);
-                out.put_i16(first.error_code);
-                let offsets = partition.iter().map(|found| found.offset);
-                let offsets: Vec<i64> = offsets.filter(|offset| *offset >= 0).collect();
-                plain::put_array(out, &offsets, |out, offset| out.put_i64(*offset));
+        write_fields(out, false, |out| {
+            out.array(&self.topics, |out, topic| {
+                out.write(&topic.name.0);
+                let of_one = |one: &ListOffsetsPartitionResponse,
+                              next: &ListOffsetsPartitionResponse| {
+                    one.partition_index == next.partition_index
+                };
+                let partitions: Vec<_> = topic.partitions.chunk_by(of_one).collect();
+                out.array(&partitions, |out, partition| {
+                    let first = partition.first().expect("a chunk has one at least");
+                    out.write(&first.partition_index);
+                    out.write(&first.error_code);
+                    let offsets = partition.iter().map(|found| found.offset);
+                    let offsets: Vec<i64> = offsets.filter(|offset| *offset >= 0).collect();
+                    out.write(&offsets);
+                });
             });
         });
         Ok(())
     }
 }
 
-fn read_topic_response(body: &mut Bytes) -> Result<ListOffsetsTopicResponse, String> {
-    let partition = |body: &mut Bytes| {
+fn read_topic_response(body: &mut Reader) -> Result<ListOffsetsTopicResponse, FieldError> {
+    let partition = |body: &mut Reader| {
         let partition = ListOffsetsPartitionResponse::default()
-            .with_partition_index(compact::i32(body)?)
-            .with_error_code(compact::i16(body)?);
-        let offsets = plain::array(body, compact::i64)?;
+            .with_partition_index(body.read()?)
+            .with_error_code(body.read()?);
+        let offsets: Vec<i64> = body.read()?;
         Ok(match offsets.as_slice() {
             [] => vec![partition],
             offsets => {
@@ -108,8 +117,8 @@ fn read_topic_response(body: &mut Bytes) -> Result<ListOffsetsTopicResponse, Str
         })
     };
     Ok(ListOffsetsTopicResponse::default()
-        .with_name(TopicName(plain::string(body)?))
-        .with_partitions(plain::array(body, partition)?.concat()))
+        .with_name(TopicName(body.read()?))
+        .with_partitions(body.array(partition)?.concat()))
 }
 
 #[cfg(test)]

@@ -1,9 +1,10 @@
 //! OffsetCommit 10: topics have ids instead of names (KIP-848).
 
-use bytes::{BufMut, Bytes};
+use bytes::Bytes;
 
 use super::super::{ChunkWriter, Wire, read_by_crate, write_by_crate};
-use super::compact;
+use super::{read_fields, write_fields};
+use crate::fields::{FieldError, Reader, Writer};
 use crate::messages::offset_commit_request::{
     OffsetCommitRequestPartition as Partition, OffsetCommitRequestTopic as Topic,
 };
@@ -17,57 +18,61 @@ impl Wire for OffsetCommitRequest {
         if version <= LAST_BY_CRATE {
             return read_by_crate(body, version);
         }
-        Ok(Self::default()
-            .with_group_id(GroupId(compact::string(body)?))
-            .with_generation_id_or_member_epoch(compact::i32(body)?)
-            .with_member_id(compact::string(body)?)
-            .with_group_instance_id(compact::nullable_string(body)?)
-            .with_topics(compact::array(body, read_topic)?)
-            .with_unknown_tagged_fields(compact::tags(body)?))
+        read_fields(body, true, |body| {
+            Ok(Self::default()
+                .with_group_id(GroupId(body.read()?))
+                .with_generation_id_or_member_epoch(body.read()?)
+                .with_member_id(body.read()?)
+                .with_group_instance_id(body.read()?)
+                .with_topics(body.array(read_topic)?)
+                .with_unknown_tagged_fields(body.tags()?))
+        })
     }
 
     fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
         if version <= LAST_BY_CRATE {
             return write_by_crate(self, out, version);
         }
-        compact::put_string(out, &self.group_id);
-        out.put_i32(self.generation_id_or_member_epoch);
-        compact::put_string(out, &self.member_id);
-        compact::put_nullable_string(out, self.group_instance_id.as_deref());
-        compact::put_array(out, &self.topics, put_topic);
-        compact::put_tags(out, &self.unknown_tagged_fields);
+        write_fields(out, true, |out| {
+            out.write(&self.group_id.0);
+            out.write(&self.generation_id_or_member_epoch);
+            out.write(&self.member_id);
+            out.write(&self.group_instance_id);
+            out.array(&self.topics, put_topic);
+            out.tags(&self.unknown_tagged_fields);
+        });
         Ok(())
     }
 }
 
-fn read_topic(body: &mut Bytes) -> Result<Topic, String> {
+fn read_topic(body: &mut Reader) -> Result<Topic, FieldError> {
     Ok(Topic::default()
-        .with_topic_id(compact::uuid(body)?)
-        .with_partitions(compact::array(body, read_partition)?)
-        .with_unknown_tagged_fields(compact::tags(body)?))
+        .with_topic_id(body.read()?)
+        .with_partitions(body.array(read_partition)?)
+        .with_unknown_tagged_fields(body.tags()?))
 }
 
-fn put_topic(out: &mut ChunkWriter, topic: &Topic) {
-    compact::put_uuid(out, topic.topic_id);
-    compact::put_array(out, &topic.partitions, put_partition);
-    compact::put_tags(out, &topic.unknown_tagged_fields);
+fn put_topic(out: &mut Writer, topic: &Topic) {
+    out.write(&topic.topic_id);
+    out.array(&topic.partitions, put_partition);
+    out.tags(&topic.unknown_tagged_fields);
 }
 
-fn read_partition(body: &mut Bytes) -> Result<Partition, String> {
+fn read_partition(body: &mut Reader) -> Result<Partition, FieldError> {
     Ok(Partition::default()
-        .with_partition_index(compact::i32(body)?)
-        .with_committed_offset(compact::i64(body)?)
-        .with_committed_leader_epoch(compact::i32(body)?)
-        .with_committed_metadata(compact::nullable_string(body)?)
-        .with_unknown_tagged_fields(compact::tags(body)?))
+        .with_partition_index(body.read()?)
+        .with_committed_offset(body.read()?)
+        .with_committed_leader_epoch(body.read()?)
+        .with_committed_metadata(body.read()?)
+        .with_unknown_tagged_fields(body.tags()?))
 }
 
-fn put_partition(out: &mut ChunkWriter, partition: &Partition) {
-    out.put_i32(partition.partition_index);
-    out.put_i64(partition.committed_offset);
-    out.put_i32(partition.committed_leader_epoch);
-    compact::put_nullable_string(out, partition.committed_metadata.as_deref());
-    compact::put_tags(out, &partition.unknown_tagged_fields);
+fn put_partition(out: &mut Writer, partition: &Partition) {
+    out.write(&partition.partition_index);
+    out.write(&partition.committed_offset);
+    out.write(&partition.committed_leader_epoch);
+    out.write(&partition.committed_metadata);
+    out.tags(&partition.unknown_tagged_fields);
 }
 
 impl Wire for OffsetCommitResponse {

@@ -1,9 +1,10 @@
 //! OffsetFetch 10: topics have ids instead of names (KIP-848).
 
-use bytes::{BufMut, Bytes};
+use bytes::Bytes;
 
 use super::super::{ChunkWriter, Wire, read_by_crate, write_by_crate};
-use super::compact;
+use super::{read_fields, write_fields};
+use crate::fields::{FieldError, Reader, Writer};
 use crate::messages::offset_fetch_request::{
     OffsetFetchRequestGroup as Group, OffsetFetchRequestTopics as Topic,
 };
@@ -17,51 +18,55 @@ impl Wire for OffsetFetchRequest {
         if version <= LAST_BY_CRATE {
             return read_by_crate(body, version);
         }
-        Ok(Self::default()
-            .with_groups(compact::array(body, read_group)?)
-            .with_require_stable(compact::bool(body)?)
-            .with_unknown_tagged_fields(compact::tags(body)?))
+        read_fields(body, true, |body| {
+            Ok(Self::default()
+                .with_groups(body.array(read_group)?)
+                .with_require_stable(body.read()?)
+                .with_unknown_tagged_fields(body.tags()?))
+        })
     }
 
     fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
         if version <= LAST_BY_CRATE {
             return write_by_crate(self, out, version);
         }
-        compact::put_array(out, &self.groups, put_group);
-        out.put_u8(self.require_stable.into());
-        compact::put_tags(out, &self.unknown_tagged_fields);
+        write_fields(out, true, |out| {
+            out.array(&self.groups, put_group);
+            out.write(&self.require_stable);
+            out.tags(&self.unknown_tagged_fields);
+        });
         Ok(())
     }
 }
 
-fn read_group(body: &mut Bytes) -> Result<Group, String> {
+fn read_group(body: &mut Reader) -> Result<Group, FieldError> {
     Ok(Group::default()
-        .with_group_id(GroupId(compact::string(body)?))
-        .with_member_id(compact::nullable_string(body)?)
-        .with_member_epoch(compact::i32(body)?)
-        .with_topics(compact::nullable_array(body, read_topic)?)
-        .with_unknown_tagged_fields(compact::tags(body)?))
+        .with_group_id(GroupId(body.read()?))
+        .with_member_id(body.read()?)
+        .with_member_epoch(body.read()?)
+        .with_topics(body.nullable_array(read_topic)?)
+        .with_unknown_tagged_fields(body.tags()?))
 }
 
-fn put_group(out: &mut ChunkWriter, group: &Group) {
-    compact::put_string(out, &group.group_id);
-    compact::put_nullable_string(out, group.member_id.as_deref());
-    out.put_i32(group.member_epoch);
-    compact::put_nullable_array(out, group.topics.as_deref(), put_topic);
-    compact::put_tags(out, &group.unknown_tagged_fields);
+fn put_group(out: &mut Writer, group: &Group) {
+    out.write(&group.group_id.0);
+    out.write(&group.member_id);
+    out.write(&group.member_epoch);
+    out.nullable_array(group.topics.as_deref(), put_topic);
+    out.tags(&group.unknown_tagged_fields);
 }
 
-fn read_topic(body: &mut Bytes) -> Result<Topic, String> {
+fn read_topic(body: &mut Reader) -> Result<Topic, FieldError> {
     Ok(Topic::default()
-        .with_topic_id(compact::uuid(body)?)
-        .with_partition_indexes(compact::array(body, compact::i32)?)
-        .with_unknown_tagged_fields(compact::tags(body)?))
+        .with_topic_id(body.read()?)
+        .with_partition_indexes(body.array(Reader::read)?)
+        .with_unknown_tagged_fields(body.tags()?))
 }
 
-fn put_topic(out: &mut ChunkWriter, topic: &Topic) {
-    compact::put_uuid(out, topic.topic_id);
-    compact::put_array(out, &topic.partition_indexes, |out, index| out.put_i32(*index));
-    compact::put_tags(out, &topic.unknown_tagged_fields);
+fn put_topic(out: &mut Writer, topic: &Topic) {
+    out.write(&topic.topic_id);
+    out.write(&topic.partition_indexes);
+    out.tags(&topic.unknown_tagged_fields);
 }
 
 impl Wire for OffsetFetchResponse {
