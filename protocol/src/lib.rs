@@ -22,6 +22,7 @@ pub mod lost_records;
 pub mod message;
 pub mod messages;
 pub mod replication;
+pub mod sasl;
 pub mod varint;
 pub mod versions;
 

@@ -24,9 +24,9 @@ use std::num::NonZeroU32;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use client::sasl::Mechanism;
-use client::sasl::scram::{Keys, ScramHash};
 use protocol::ErrorCode;
+use protocol::sasl::Mechanism;
+use protocol::sasl::scram::{Keys, ScramHash};
 use uuid::Uuid;
 
 pub use authorizer::{Authorizer, Who};

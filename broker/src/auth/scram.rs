@@ -1,4 +1,4 @@
-//! The broker's side of SCRAM ([`client::sasl::scram`] has the messages).
+//! The broker's side of SCRAM ([`protocol::sasl::scram`] has the messages).
 //!
 //! Unknown users get a challenge like everyone else, so that the answer does not reveal which users exist.
 
@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use client::sasl::scram::{Keys, Message, ScramHash, TOKEN_AUTH, to_base64, unescape};
 use protocol::ids::TimestampMs;
+use protocol::sasl::scram::{Keys, Message, ScramHash, TOKEN_AUTH, to_base64, unescape};
 
 use super::session::Voucher;
 use super::{Desk, Step, delegation};

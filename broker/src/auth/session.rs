@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::sasl::Mechanism;
 use protocol::ids::TimestampMs;
+use protocol::sasl::Mechanism;
 
 use super::Door;
 use crate::machine::{Instant, Now};

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use client::sasl::User;
-use client::sasl::scram::{Client, Message, to_base64};
 use protocol::ids::TimestampMs;
+use protocol::sasl::User;
+use protocol::sasl::scram::{Client, Message, to_base64};
 
 use super::*;
 use crate::config::{BrokerConfig, Sources, load};

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use client::sasl::scram::ScramHash;
 use protocol::ErrorCode;
+use protocol::sasl::scram::ScramHash;
 
 use super::draft::Draft;
 use super::{Controller, Refusal};

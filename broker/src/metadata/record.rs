@@ -9,8 +9,8 @@
 
 use std::sync::Arc;
 
-use client::sasl::scram::ScramHash;
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, ProducerId, TopicId, TopicName};
+use protocol::sasl::scram::ScramHash;
 use uuid::Uuid;
 
 use super::codec::{CodecError, Field, Reader};

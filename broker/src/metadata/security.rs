@@ -3,8 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
-use client::sasl::scram::{Keys, ScramHash};
 use protocol::acl::{Operation, PatternType, Permission, ResourceType};
+use protocol::sasl::scram::{Keys, ScramHash};
 
 use super::codec::{CodecError, Field, Reader, structs};
 

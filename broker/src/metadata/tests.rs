@@ -1,9 +1,9 @@
 //! Tests the guarantees of records and images.
 
-use client::sasl::scram::{Keys, ScramHash};
 use proptest::prelude::*;
 use protocol::acl::{Operation, Permission, ResourceType};
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, ProducerId, TopicId, TopicName};
+use protocol::sasl::scram::{Keys, ScramHash};
 use uuid::Uuid;
 
 use super::codec::CodecError;

@@ -1,11 +1,8 @@
 //! SASL authentication, the first step on a new connection.
 
 mod jaas;
-mod mechanism;
-pub mod scram;
 mod tokens;
 
-use std::fmt;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -18,7 +15,7 @@ use crate::platform::Chance;
 use scram::{BadScram, ScramHash};
 
 pub use jaas::{BadJaas, Jaas};
-pub use mechanism::Mechanism;
+pub use protocol::sasl::{Mechanism, User, scram};
 pub use tokens::Tokens;
 
 /// The credentials of a client, and the mechanism to use.
@@ -30,23 +27,6 @@ pub enum Login {
     Scram(ScramHash, User),
     /// Sends a token.
     Bearer(Tokens),
-}
-
-/// A user with a password.
-#[derive(Clone, PartialEq, Eq)]
-pub struct User {
-    /// The user name.
-    pub name: String,
-    /// The password.
-    pub password: String,
-    /// True if these are the id and secret of a delegation token (KIP-48).
-    pub is_token: bool,
-}
-
-impl fmt::Debug for User {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("User").field("name", &self.name).finish_non_exhaustive()
-    }
 }
 
 impl Login {

@@ -190,7 +190,7 @@ fn foreign_crates(source: &Source) -> Vec<Finding> {
 }
 
 /// Returns whether the line has a path that begins with `name::`, and does not merely contain it.
-fn has_path_start(line: &str, name: &str) -> bool {
+pub(super) fn has_path_start(line: &str, name: &str) -> bool {
     let start = format!("{name}::");
     line.match_indices(&start).any(|(at, _)| {
         let before = line[..at].chars().next_back();

@@ -1,10 +1,11 @@
-//! Checks that the code of rings 1 and 2 is pure and deterministic, by the words that it must not mention.
+//! Checks that the code of rings 1 and 2 is pure and deterministic, by the crates and the parts of `std` that it may use.
 //!
 //! Ring 1 is pure. Ring 2 does I/O only through an injected disk, and is told the time. That is why both can be replayed and simulated, and
 //! failing runs shrunk; a single look at a clock would make the simulator's seed meaningless. So would iterating over a `HashMap`, whose
 //! order differs from run to run.
 
 use super::Finding;
+use super::imports::has_path_start;
 use super::source::Source;
 
 /// The directories of rings 1 and 2, and single files without their `.rs`.
@@ -22,10 +23,15 @@ const RINGS: &[&str] = &[
     "broker/src/coordinator",
 ];
 
-/// The words that they must not mention, with reasons.
+/// The manifest that names all dependencies of the workspace.
+const MANIFEST: &str = include_str!("../../../Cargo.toml");
+
+/// The crates that they may use. Every other dependency of the workspace is forbidden, including new ones.
+const CRATES: &str = "protocol storage kafka_protocol bytes uuid thiserror tracing arc_swap base64 serde serde_json \
+                      crc_fast flate2 lz4_flex snap zstd aws_lc_rs jsonwebtoken libgssapi proptest";
+
+/// The parts of the language, of `std` and of those crates that they must not use, with reasons.
 const FORBIDDEN: &[(&str, &str)] = &[
-    ("tokio", "the runtime belongs to ring 3"),
-    ("futures", "the runtime belongs to ring 3"),
     ("async", "the runtime belongs to ring 3"),
     ("await", "the runtime belongs to ring 3"),
     ("::now(", "time must be passed in"),
@@ -34,7 +40,7 @@ const FORBIDDEN: &[(&str, &str)] = &[
     ("std::net", "sockets belong to ring 3"),
     ("std::thread", "threads belong to ring 3"),
     ("thread::", "threads belong to ring 3"),
-    ("rand", "randomness must be passed in"),
+    ("aws_lc_rs::rand", "randomness must be passed in"),
     ("new_v4", "randomness must be passed in"),
     ("std::env", "the environment belongs to ring 3"),
     ("std::fs", "the disk must be passed in"),
@@ -42,8 +48,11 @@ const FORBIDDEN: &[(&str, &str)] = &[
 ];
 
 /// The files that implement the injected disk, and what they may mention.
-const EXCEPTIONS: &[(&str, &str)] =
-    &[("storage/src/disk/os", "std::fs"), ("storage/src/map", "std::fs")];
+const EXCEPTIONS: &[(&str, &[&str])] = &[
+    ("storage/src/disk", &["libc"]),
+    ("storage/src/disk/os", &["std::fs", "memmap2", "rustix"]),
+    ("storage/src/map", &["std::fs", "libc", "memmap2"]),
+];
 
 /// The client, which belongs to ring 3 but also runs in simulations.
 const CLIENT: &str = "client/src";
@@ -97,19 +106,28 @@ fn is_in(path: &str, place: &str) -> bool {
     path.strip_prefix(place).is_some_and(|rest| rest.starts_with('/') || rest == ".rs")
 }
 
+/// Returns the dependencies of the workspace that are not in [`CRATES`], as code names them.
+fn forbidden_crates() -> Vec<String> {
+    let lines = MANIFEST.lines().skip_while(|line| *line != "[workspace.dependencies]").skip(1);
+    let lines = lines.take_while(|line| !line.starts_with('['));
+    let names = lines.filter_map(|line| Some(line.split_once(" = ")?.0.replace('-', "_")));
+    names.filter(|name| !has_word(CRATES, name)).collect()
+}
+
 fn mentions(source: &Source) -> Vec<Finding> {
+    let mut crates = forbidden_crates();
+    crates.retain(|name| source.code.contains(name));
+    let is_excepted = |name: &str| {
+        EXCEPTIONS.iter().any(|(place, may)| is_in(&source.path, place) && may.contains(&name))
+    };
     let mut findings = Vec::new();
     for (line, text) in source.lines() {
-        for (word, why) in FORBIDDEN {
-            let excepted =
-                EXCEPTIONS.iter().any(|(place, may)| is_in(&source.path, place) && may == word);
-            if !excepted && has_word(text, word) {
-                findings.push(Finding {
-                    path: source.path.clone(),
-                    line,
-                    what: format!("rings 1 and 2 must not use `{word}`: {why}"),
-                });
-            }
+        let words = FORBIDDEN.iter().copied().filter(|(word, _)| has_word(text, word));
+        let crates = crates.iter().filter(|name| has_path_start(text, name));
+        let crates = crates.map(|name| (name.as_str(), "the crate is not listed as pure"));
+        for (name, why) in words.chain(crates).filter(|(name, _)| !is_excepted(name)) {
+            let what = format!("rings 1 and 2 must not use `{name}`: {why}");
+            findings.push(Finding { path: source.path.clone(), line, what });
         }
     }
     findings
@@ -225,5 +243,13 @@ mod tests {
         assert_eq!(walk("self.members.get(&1)"), 0);
         assert_eq!(walk("for (a, b) in &self.sorted {"), 0);
         assert_eq!(walk("let mut b = HashSet::new();\nfor x in b {"), 1);
+    }
+
+    #[test]
+    fn only_listed_crates_may_be_used_in_the_rings() {
+        for name in ["client", "cli", "tokio", "rand", "tokio_rustls"] {
+            assert_eq!(whats("broker/src/auth/x.rs", &format!("use {name}::x;")), 1, "{name}");
+        }
+        assert_eq!(whats("broker/src/auth/x.rs", "use protocol::sasl; let client = 1;"), 0);
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use client::sasl::scram::ScramHash;
+use protocol::sasl::scram::ScramHash;
 
 use crate::metadata::map::ChunkedMap;
 use crate::metadata::record::{Record, ScramCredentialRecord};

@@ -13,12 +13,12 @@ pub enum Mechanism {
     Scram(ScramHash),
     /// Sends a token that a trusted provider has signed (RFC 7628).
     OauthBearer,
-    /// Sends a Kerberos ticket (RFC 4752). Some brokers accept it, but this client does not support it.
+    /// Sends a Kerberos ticket (RFC 4752). Some brokers accept it, but Sapwood's client does not support it.
     Gssapi,
 }
 
 impl Mechanism {
-    /// All mechanisms that this client supports.
+    /// All mechanisms that Sapwood's client supports.
     pub const ALL: [Self; 4] = [
         Self::Plain,
         Self::Scram(ScramHash::Sha256),
