@@ -76,7 +76,9 @@ pub use refusal::Refusal;
 pub use request::{Ask, Reply, Request};
 pub use submit_error::SubmitError;
 pub use tokens::{ChangeToken, TokenChange};
-pub use topics::{CreateTopics, CreatedTopic, DeleteTopics, DeletedTopic, NewTopic, TopicRef};
+pub use topics::{CreateTopics, CreatedTopic, DeleteTopics, DeletedTopic, NewTopic};
+
+pub use crate::metadata::TopicRef;
 
 use draft::Draft;
 use duplicates::Duplicates;

@@ -8,9 +8,9 @@ use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::draft::Draft;
 use super::eligible::{Next, eligible};
-use super::topics::{self, TopicRef};
+use super::topics;
 use super::{Controller, Duplicates, Refusal, assignment, placement, reassignments};
-use crate::metadata::{Partition, PartitionChangeRecord, Topic};
+use crate::metadata::{Partition, PartitionChangeRecord, Topic, TopicRef};
 
 /// A request to add partitions to topics.
 #[derive(Clone, Debug, PartialEq)]

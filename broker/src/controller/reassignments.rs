@@ -20,10 +20,10 @@ use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::draft::Draft;
 use super::eligible::{Next, eligible};
-use super::topics::{self, TopicRef};
+use super::topics;
 use super::{Controller, Duplicates, Refusal, assignment, leaders};
 use crate::config::required_in_sync;
-use crate::metadata::{LeaderChange, Partition, PartitionChangeRecord, Reassignment};
+use crate::metadata::{LeaderChange, Partition, PartitionChangeRecord, Reassignment, TopicRef};
 
 /// A request to reassign partitions.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,6 +1,5 @@
 //! Topics: creation and deletion.
 
-use std::fmt;
 use std::sync::Arc;
 
 use protocol::ErrorCode;
@@ -10,7 +9,7 @@ use super::configs::ConfigChange;
 use super::draft::Draft;
 use super::{Controller, Duplicates, KeyValue, Refusal, assignment, leaders, placement};
 use crate::metadata::{
-    ConfigResource, PartitionRecord, Reassignment, RemoveTopicRecord, Topic, TopicRecord,
+    ConfigResource, PartitionRecord, Reassignment, RemoveTopicRecord, Topic, TopicRecord, TopicRef,
 };
 
 /// A request to create topics.
@@ -68,24 +67,6 @@ pub struct CreatedTopic {
 pub struct DeleteTopics {
     /// The topics. Each succeeds or fails on its own.
     pub topics: Vec<TopicRef>,
-}
-
-/// A topic in a request.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum TopicRef {
-    /// By name.
-    Name(String),
-    /// By id.
-    Id(TopicId),
-}
-
-impl fmt::Display for TopicRef {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Name(name) => write!(f, "topic {name:?}"),
-            Self::Id(id) => write!(f, "the topic with id {id}"),
-        }
-    }
 }
 
 /// A topic that was deleted.
@@ -266,15 +247,13 @@ pub(super) fn new_partition(
 
 /// Returns the topic that a request refers to.
 pub(super) fn find<'a>(topic: &TopicRef, draft: &'a Draft) -> Result<&'a Arc<Topic>, Refusal> {
-    let topics = draft.image().topics();
-    match topic {
-        TopicRef::Name(name) => topics.by_name(name).ok_or_else(|| {
-            Refusal::new(ErrorCode::UnknownTopicOrPartition, format!("there is no topic {name:?}"))
-        }),
-        TopicRef::Id(id) => topics.by_id(*id).ok_or_else(|| {
-            Refusal::new(ErrorCode::UnknownTopicId, format!("there is no topic with id {id}"))
-        }),
-    }
+    draft.image().topics().get(topic).ok_or_else(|| {
+        let message = match topic {
+            TopicRef::Name(name) => format!("there is no topic {name:?}"),
+            TopicRef::Id(id) => format!("there is no topic with id {id}"),
+        };
+        Refusal::new(topic.unknown(), message)
+    })
 }
 
 fn check_new_name(name: &str, draft: &Draft) -> Result<TopicName, Refusal> {

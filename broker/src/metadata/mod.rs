@@ -30,6 +30,7 @@ mod quota;
 mod record;
 mod security;
 mod snapshot_schedule;
+mod topic_ref;
 
 pub use acl_filter::{AclFilter, PatternFilter};
 pub use config_resource::{ConfigResource, ResourceKind};
@@ -51,6 +52,7 @@ pub use record::{
 };
 pub use security::{AclEntry, DelegationToken, ResourcePattern, ScramCredential};
 pub use snapshot_schedule::SnapshotSchedule;
+pub use topic_ref::TopicRef;
 
 #[cfg(test)]
 pub(crate) mod tests;

@@ -13,10 +13,10 @@ use std::time::Duration;
 use indexmap::IndexMap;
 use parking_lot::Mutex;
 use protocol::ErrorCode;
-use protocol::ids::{PartitionIndex, TopicId};
+use protocol::ids::PartitionIndex;
 
-use super::lookup::By;
 use crate::machine::Instant;
+use crate::metadata::TopicRef;
 use crate::partition::Wanted;
 
 /// The idle time after which a session may be evicted. Kafka's value.
@@ -28,20 +28,7 @@ pub(crate) const EPOCH_FINAL: i32 = -1;
 pub(crate) const EPOCH_INITIAL: i32 = 0;
 
 /// A topic as the client names it: by name up to version 12, by id since then (KIP-516).
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum TopicKey {
-    Name(Arc<str>),
-    Id(TopicId),
-}
-
-impl TopicKey {
-    pub(crate) fn as_ref(&self) -> By<'_> {
-        match self {
-            Self::Name(name) => By::Name(name),
-            Self::Id(id) => By::Id(*id),
-        }
-    }
-}
+pub(crate) type TopicKey = TopicRef<Arc<str>>;
 
 /// A partition within a session.
 pub(crate) type Key = (TopicKey, PartitionIndex);

@@ -7,14 +7,10 @@ use protocol::ids::{PartitionIndex, TopicId};
 
 use super::Broker;
 use super::hosted::{Hosted, HostedTopic, Topics};
-use crate::metadata::Image;
+use crate::metadata::{Image, TopicRef};
 
-/// A topic as a request names it: by name, or by id in newer versions (KIP-516).
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum By<'a> {
-    Name(&'a str),
-    Id(TopicId),
-}
+/// A topic as a request names it, with a borrowed name.
+pub(crate) type By<'a> = TopicRef<&'a str>;
 
 impl Topics {
     /// Returns the partitions of a topic that this broker hosts.
@@ -61,15 +57,10 @@ impl Broker {
     /// A partition that exists in the cluster is led elsewhere, or its log is not open here yet: the client looks for the
     /// leader and retries. Only one that does not exist is reported as unknown, since clients take that for a deleted topic.
     pub(crate) fn why_not_hosted(&self, topic: By<'_>, index: PartitionIndex) -> ErrorCode {
-        let image = self.image();
-        let known = match topic {
-            By::Name(name) => image.topic(name),
-            By::Id(id) => image.topics().by_id(id),
-        };
-        match (known, topic) {
-            (Some(known), _) if known.partition(index).is_some() => ErrorCode::NotLeaderOrFollower,
-            (None, By::Id(_)) => ErrorCode::UnknownTopicId,
-            _ => ErrorCode::UnknownTopicOrPartition,
+        match self.image().topics().get(&topic) {
+            Some(known) if known.partition(index).is_some() => ErrorCode::NotLeaderOrFollower,
+            Some(_) => ErrorCode::UnknownTopicOrPartition,
+            None => topic.unknown(),
         }
     }
 }

@@ -3,10 +3,12 @@
 //! A topic is stored once, under its name; its id refers to the name. Partitions are numbered from 0 without a gap, so
 //! a topic stores them as a list.
 
+use std::ops::Deref;
 use std::sync::Arc;
 
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 
+use crate::metadata::TopicRef;
 use crate::metadata::map::ChunkedMap;
 use crate::metadata::record::{
     PartitionChangeRecord, PartitionRecord, Reassignment, Record, TopicRecord,
@@ -29,6 +31,14 @@ impl Topics {
     /// Returns the topic with this id.
     pub fn by_id(&self, id: TopicId) -> Option<&Arc<Topic>> {
         self.by_name(self.names.get(&id)?)
+    }
+
+    /// Returns the topic with this name or id.
+    pub fn get(&self, topic: &TopicRef<impl Deref<Target = str>>) -> Option<&Arc<Topic>> {
+        match topic {
+            TopicRef::Name(name) => self.by_name(name),
+            TopicRef::Id(id) => self.by_id(*id),
+        }
     }
 
     /// Returns all topics, sorted by name.
