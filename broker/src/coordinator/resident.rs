@@ -25,6 +25,9 @@ pub trait Resident:
     /// The name of the machine in log messages.
     const NAME: &'static str;
 
+    /// The topic that stores the machine's records.
+    const TOPIC: &'static str;
+
     /// Creates a machine that has seen no records.
     fn new(config: Self::Config) -> Self;
 
@@ -95,6 +98,7 @@ impl Resident for group::Coordinator {
     type Config = group::GroupConfig;
 
     const NAME: &'static str = "group coordinator";
+    const TOPIC: &'static str = TopicName::CONSUMER_OFFSETS;
 
     fn new(config: Self::Config) -> Self {
         Self::new(config)
@@ -182,6 +186,7 @@ impl Resident for txn::Coordinator {
     type Config = txn::TransactionConfig;
 
     const NAME: &'static str = "transaction coordinator";
+    const TOPIC: &'static str = TopicName::TRANSACTION_STATE;
 
     fn new(config: Self::Config) -> Self {
         Self::new(config)

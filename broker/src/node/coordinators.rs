@@ -5,7 +5,7 @@
 //! for the replies. A request locks the coordinator first, then its partition; never the other way round.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicI32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Wake, Waker};
 
@@ -20,7 +20,7 @@ use super::clock_check::ClockCheck;
 use super::flush_queue::FlushQueue;
 use super::hosted::{Hosted, Partition};
 use crate::coordinator::{LoadError, Loader, Next, Resident, Seat};
-use crate::machine::{Ticket, place_of};
+use crate::machine::Ticket;
 use crate::partition::{WaiterId, Watch};
 use crate::platform::watch;
 use crate::platform::{Clock, Workers};
@@ -42,8 +42,6 @@ pub(crate) struct Coordinators<M: Resident> {
     /// Incremented when a coordinator has become available, or may no longer be.
     changed: watch::Sender<u64>,
     next_ticket: AtomicU64,
-    /// The number of partitions of their topic.
-    partitions: AtomicI32,
     /// Receives the messages that are not replies.
     letters: mpsc::UnboundedSender<Letter<M::Output>>,
 }
@@ -117,15 +115,15 @@ impl<M: Resident + 'static> Coordinators<M> {
             coordinators: RwLock::default(),
             changed: watch::Sender::new(0),
             next_ticket: AtomicU64::new(1),
-            partitions: AtomicI32::new(1),
             letters,
         };
         (coordinators, received)
     }
 
-    /// Returns the number of partitions of their topic, as far as it is known here.
-    pub(super) fn partitions(&self) -> i32 {
-        self.partitions.load(Ordering::Relaxed)
+    /// Returns the coordinator of a group or a transactional id, if it is on this broker.
+    pub(super) fn of(&self, id: &str) -> Option<Arc<Driven<M>>> {
+        let (place, _) = self.controller.image().coordinator(M::TOPIC, id)?;
+        self.at(place.partition)
     }
 
     /// Returns the coordinator of this partition, if it is on this broker.
@@ -140,8 +138,7 @@ impl<M: Resident + 'static> Coordinators<M> {
 
     /// Returns whether the coordinator for this name is on this broker and ready.
     pub(crate) fn is_available(&self, name: &str) -> bool {
-        let coordinator = self.at(place_of(name, self.partitions()));
-        coordinator.is_some_and(|coordinator| coordinator.is_available())
+        self.of(name).is_some_and(|coordinator| coordinator.is_available())
     }
 
     /// Waits until the coordinators for all of `names` are on this broker and ready.
@@ -181,14 +178,8 @@ impl<M: Resident + 'static> Coordinators<M> {
     }
 
     /// Starts a coordinator for a partition that this broker now leads. It is loaded in the
-    /// background. The topic has `partitions` partitions.
-    pub(crate) fn load(
-        self: &Arc<Self>,
-        hosted: &Arc<Hosted>,
-        epoch: LeaderEpoch,
-        partitions: i32,
-    ) {
-        self.partitions.store(partitions, Ordering::Relaxed);
+    /// background.
+    pub(crate) fn load(self: &Arc<Self>, hosted: &Arc<Hosted>, epoch: LeaderEpoch) {
         let seat = Seat::new(hosted.id.clone(), epoch, self.config.clone());
         let state = State { seat, askers: BTreeMap::new(), watched: None };
         let coordinator = Arc::new(Driven {

@@ -7,10 +7,7 @@ use protocol::ids::PartitionIndex;
 use tokio::sync::oneshot;
 
 use super::coordinators::Coordinators;
-use crate::group::{
-    self, Ask, EndStaged, GroupId, Input, ListGroups, ListGroupsReply, Output, Request,
-};
-use crate::machine::place_of;
+use crate::group::{self, Ask, EndStaged, Input, ListGroups, ListGroupsReply, Output, Request};
 
 /// All group coordinators of this broker.
 pub(crate) type Groups = Coordinators<group::Coordinator>;
@@ -21,7 +18,7 @@ impl Groups {
     pub(crate) fn ask<A: Ask>(&self, request: A) -> impl Future<Output = A::Reply> + Send + use<A> {
         let request: Request = request.into();
         let group = request.group().expect("the request is about one group");
-        let coordinator = self.at(self.partition_of(group));
+        let coordinator = self.of(group);
         answer::<A>(self.ask_at(coordinator, |ticket| Input::Request(ticket, request)))
     }
 
@@ -48,10 +45,6 @@ impl Groups {
         answer::<EndStaged>(
             self.ask_at(self.at(partition), |ticket| Input::Request(ticket, request)),
         )
-    }
-
-    fn partition_of(&self, group: &GroupId) -> PartitionIndex {
-        place_of(group, self.partitions())
     }
 }
 

@@ -16,7 +16,6 @@ use tokio::sync::oneshot;
 
 use super::Broker;
 use super::coordinators::Coordinators;
-use crate::machine::place_of;
 use crate::txn::{
     self, AddPartitions, Ask, Input, ListTransactions, Listed, Markers, Output, Request,
     VerifyPartitions,
@@ -31,7 +30,7 @@ impl Transactions {
     pub(crate) fn ask<A: Ask>(&self, request: A) -> impl Future<Output = A::Reply> + Send + use<A> {
         let request: Request = request.into();
         let id = request.id().expect("the request is about one id");
-        let coordinator = self.at(place_of(id, self.partitions()));
+        let coordinator = self.of(id);
         answer::<A>(self.ask_at(coordinator, |ticket| Input::Request(ticket, request)))
     }
 
@@ -81,13 +80,10 @@ impl Broker {
         asked: VerifyPartitions,
         adds: bool,
     ) -> Result<(), ErrorCode> {
-        let image = self.image();
-        let place = image.topic(TopicName::TRANSACTION_STATE).and_then(|topic| {
-            let count = i32::try_from(topic.partitions.len()).ok()?;
-            topic.partition(place_of(&asked.id, count))?.leader
-        });
+        let place = self.image().coordinator(TopicName::TRANSACTION_STATE, &asked.id);
         // The client looks for the coordinator again, and retries.
-        let coordinator = place.ok_or(ErrorCode::NotEnoughReplicas)?;
+        let coordinator =
+            place.and_then(|(_, leader)| leader).ok_or(ErrorCode::NotEnoughReplicas)?;
         let missing = match coordinator == self.node_id {
             true if adds => {
                 let VerifyPartitions { id, producer, partitions } = asked;

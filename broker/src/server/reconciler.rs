@@ -216,7 +216,7 @@ impl Reconciler {
             }
             Action::Lead(leadership) => self.lead(leadership)?,
             Action::LoadCoordinator { kind, partition, epoch } => {
-                self.load_coordinator(image, *kind, *partition, *epoch)?;
+                self.load_coordinator(*kind, *partition, *epoch)?;
             }
         }
         Ok(())
@@ -274,17 +274,14 @@ impl Reconciler {
 
     fn load_coordinator(
         &mut self,
-        image: &Image,
         kind: CoordinatorKind,
         partition: PartitionIndex,
         epoch: protocol::ids::LeaderEpoch,
     ) -> Result<(), String> {
-        let count = image.topic(&kind.topic()).map_or(0, |topic| topic.partitions.len());
-        let count = i32::try_from(count).expect("the partition count fits in 32 bits");
         let hosted = self.hosted(&TopicPartition { topic: kind.topic(), partition })?;
         match kind {
-            CoordinatorKind::Group => self.broker.groups.load(&hosted, epoch, count),
-            CoordinatorKind::Transaction => self.broker.transactions.load(&hosted, epoch, count),
+            CoordinatorKind::Group => self.broker.groups.load(&hosted, epoch),
+            CoordinatorKind::Transaction => self.broker.transactions.load(&hosted, epoch),
         }
         self.local.coordinators.insert((kind, partition), epoch);
         Ok(())

@@ -22,9 +22,10 @@ mod users;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use protocol::ids::{PartitionIndex, ProducerId};
+use protocol::ids::{NodeId, PartitionIndex, ProducerId, TopicPartition};
 
 use super::record::{ClusterRecord, FeatureRecord, ProducerIdsRecord, Record};
+use crate::machine::place_of;
 
 pub use acls::{Acls, Entries};
 pub use brokers::{Broker, Brokers};
@@ -121,6 +122,16 @@ impl Image {
     /// Returns a topic by name.
     pub fn topic(&self, name: &str) -> Option<&Arc<Topic>> {
         self.topics.by_name(name)
+    }
+
+    /// Returns the partition of a coordinator's topic that stores a group or a transactional id, and its leader, which is the coordinator.
+    /// Returns `None` until the topic exists.
+    pub fn coordinator(&self, topic: &str, id: &str) -> Option<(TopicPartition, Option<NodeId>)> {
+        let topic = self.topic(topic)?;
+        let partition =
+            place_of(id, i32::try_from(topic.partitions.len()).ok().filter(|count| *count > 0)?);
+        let leader = topic.partition(partition)?.leader;
+        Some((TopicPartition { topic: topic.name.clone(), partition }, leader))
     }
 
     /// Returns a partition of a topic by name.
