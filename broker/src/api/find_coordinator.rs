@@ -14,7 +14,6 @@ use protocol::{ApiKey, ErrorCode, StrBytes};
 use tokio::time::timeout;
 
 use super::{Api, Call, Stage};
-use crate::machine::place_of;
 use crate::node::Broker;
 use crate::reconcile::CoordinatorKind;
 
@@ -107,11 +106,7 @@ fn coordinator(broker: &Broker, listener: &str, key_type: i8, key: StrBytes) -> 
         return failed(ErrorCode::InvalidRequest, "Unsupported coordinator type.");
     };
     let image = broker.image();
-    let place = image.topic(&kind.topic()).and_then(|topic| {
-        let partitions =
-            i32::try_from(topic.partitions.len()).expect("the partition count fits in 32 bits");
-        topic.partition(place_of(&key, partitions))?.leader
-    });
+    let place = image.coordinator(&kind.topic(), &key).and_then(|(_, leader)| leader);
     let is_available = || match kind {
         CoordinatorKind::Group => broker.groups.is_available(&key),
         CoordinatorKind::Transaction => broker.transactions.is_available(&key),

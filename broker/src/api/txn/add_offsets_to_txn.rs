@@ -10,7 +10,6 @@ use protocol::{ApiKey, ErrorCode};
 
 use super::{producer, told};
 use crate::api::{Api, Call, Stage};
-use crate::machine::place_of;
 use crate::node::Broker;
 use crate::reconcile::CoordinatorKind;
 use crate::txn::{AddPartitions, TransactionalId};
@@ -48,11 +47,7 @@ impl Api for AddOffsetsToTxn {
 
 /// Returns the partition that stores the offsets of the group.
 fn place(broker: &Broker, request: &AddOffsetsToTxnRequest) -> Option<TopicPartition> {
-    let image = broker.image();
-    let topic = image.topic(TopicName::CONSUMER_OFFSETS)?;
-    let count = i32::try_from(topic.partitions.len()).expect("the partition count fits in 32 bits");
-    let partition = place_of(&request.group_id, count);
-    Some(TopicPartition { topic: topic.name.clone(), partition })
+    Some(broker.image().coordinator(TopicName::CONSUMER_OFFSETS, &request.group_id)?.0)
 }
 
 fn addition(request: &AddOffsetsToTxnRequest, place: TopicPartition) -> AddPartitions {

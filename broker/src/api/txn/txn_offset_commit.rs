@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName, TopicPartition};
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName};
 use protocol::messages::txn_offset_commit_response::{
     TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
 };
@@ -18,7 +18,7 @@ use crate::api::{Api, Call, Stage};
 use crate::group::{
     CommitPartition, CommitTopic, Generation, OffsetCommit, OffsetCommitReply, StageOffsets,
 };
-use crate::machine::{Moment, place_of};
+use crate::machine::Moment;
 use crate::metadata::Image;
 use crate::node::Broker;
 use crate::node::lookup::By;
@@ -56,16 +56,14 @@ async fn enlist(
     request: &TxnOffsetCommitRequest,
     adds: bool,
 ) -> Result<Option<Moment>, ErrorCode> {
-    let image = broker.image();
-    let topic = image.topic(TopicName::CONSUMER_OFFSETS).ok_or(ErrorCode::NotCoordinator)?;
-    let count = i32::try_from(topic.partitions.len()).expect("the partition count fits in 32 bits");
-    let partition = place_of(&request.group_id, count);
+    let place = broker.image().coordinator(TopicName::CONSUMER_OFFSETS, &request.group_id);
+    let (place, _) = place.ok_or(ErrorCode::NotCoordinator)?;
     // Producers that add partitions implicitly have a new epoch for each transaction, which fences late offsets.
-    let now = if adds { None } else { Some(moment(broker, partition)?) };
+    let now = if adds { None } else { Some(moment(broker, place.partition)?) };
     let asked = VerifyPartitions {
         id: TransactionalId::new(&request.transactional_id),
         producer: producer(request.producer_id, request.producer_epoch),
-        partitions: BTreeSet::from([TopicPartition { topic: topic.name.clone(), partition }]),
+        partitions: BTreeSet::from([place]),
     };
     // Clients that commit offsets know another retriable error than those that produce records.
     broker.enlist(asked, adds).await.map_err(|error| match error {
