@@ -16,7 +16,8 @@ use protocol::message::{self, RequestBody};
 use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use protocol::messages::{
     ApiVersionsRequest, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
-    FindCoordinatorRequest, GroupId, ProduceRequest, TopicName,
+    FindCoordinatorRequest, GroupId, ProduceRequest, SaslAuthenticateRequest, SaslHandshakeRequest,
+    TopicName,
 };
 use protocol::{ApiKey, ErrorCode, StrBytes, header};
 
@@ -37,6 +38,17 @@ impl RawClient {
         stream.set_read_timeout(Some(ANSWER_LIMIT)).expect("a read timeout");
         stream.set_nodelay(true).expect("set TCP_NODELAY");
         Self(stream)
+    }
+
+    /// Connects to a broker and logs in with SASL/PLAIN.
+    pub fn log_in(address: SocketAddr, user: &str, password: &str) -> Self {
+        let mut client = Self::connect(address);
+        let mechanism = SaslHandshakeRequest::default().with_mechanism("PLAIN".into());
+        assert_eq!(client.ask(1, &mechanism).error_code, 0);
+        let token = Bytes::from(format!("\0{user}\0{password}"));
+        let login = SaslAuthenticateRequest::default().with_auth_bytes(token);
+        assert_eq!(client.ask(2, &login).error_code, 0);
+        client
     }
 
     /// Sends a request and decodes the response, which must have no bytes left over.
@@ -69,10 +81,11 @@ impl RawClient {
         request: &R,
     ) -> Vec<R::Response> {
         self.0.write_all(&frame(version, request).repeat(count)).expect("the request is sent");
-        (0..count).map(|_| Self::decode::<R>(version, self.read(&[]))).collect()
+        (0..count).map(|_| Self::decode::<R>(version, self.read().expect("a response"))).collect()
     }
 
-    fn decode<R: RequestBody>(version: i16, answer: Vec<u8>) -> R::Response {
+    /// Decodes the response to a request.
+    pub fn decode<R: RequestBody>(version: i16, answer: Vec<u8>) -> R::Response {
         let mut answer = Bytes::from(answer);
         assert_eq!(header::decode_correlation_id(&mut answer), Ok(CORRELATION_ID));
         let response = message::decode_response(version, &mut answer);
@@ -84,16 +97,20 @@ impl RawClient {
     /// Sends a frame, and returns the response without its length.
     pub fn send(&mut self, frame: &[u8]) -> Vec<u8> {
         self.0.write_all(frame).expect("the request is sent");
-        self.read(frame)
+        self.read().unwrap_or_else(|error| panic!("no answer to {:?}: {error}", frame.get(4..8)))
     }
 
-    fn read(&mut self, frame: &[u8]) -> Vec<u8> {
+    /// Like [`RawClient::send`], but returns `None` if the broker closes the connection.
+    pub fn try_send(&mut self, frame: &[u8]) -> Option<Vec<u8>> {
+        self.0.write_all(frame).and_then(|()| self.read()).ok()
+    }
+
+    fn read(&mut self) -> std::io::Result<Vec<u8>> {
         let mut size = [0; 4];
-        let read = self.0.read_exact(&mut size);
-        read.unwrap_or_else(|error| panic!("no answer to {:?}: {error}", frame.get(4..8)));
+        self.0.read_exact(&mut size)?;
         let mut answer = vec![0; usize::try_from(u32::from_be_bytes(size)).expect("a length")];
-        self.0.read_exact(&mut answer).expect("the whole response");
-        answer
+        self.0.read_exact(&mut answer)?;
+        Ok(answer)
     }
 }
 

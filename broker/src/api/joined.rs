@@ -7,7 +7,7 @@ use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 use super::{Answer, Dispatcher, Peer};
 use crate::node::Broker;
-use crate::node::audit::Deed;
+use crate::node::audit::Interface;
 
 /// The broker that answers administrators. It exists once its node is part of a cluster, and ends with the
 /// node. Other controllers are answered earlier, or there would be no cluster. Clones share the broker.
@@ -20,21 +20,12 @@ impl Joined {
         self.0.set(Arc::downgrade(broker)).expect("a node joins once");
     }
 
-    /// Writes to the audit log that a peer may not send the messages of a node. The log only exists once the node has joined.
+    /// Records that a peer may not send the messages of a node. The audit log only exists once the node has joined.
     pub(crate) fn audit_denial(&self, peer: &Peer) {
         let Some(broker) = self.0.get().and_then(Weak::upgrade) else { return };
-        let deed = Deed {
-            principal: &peer.principal(),
-            address: peer.address.ip(),
-            client: "",
-            api: "Raft",
-            operation: Operation::ClusterAction.name(),
-            thing: (ResourceType::Cluster.name(), CLUSTER_NAME),
-            is_allowed: false,
-        };
-        if let Some(audit) = &broker.audit {
-            audit.note(broker.clock.now(), deed);
-        }
+        let (client, cluster) =
+            (peer.client("", Interface::Raft), (ResourceType::Cluster, CLUSTER_NAME));
+        broker.access.record_decision(&client, Operation::ClusterAction, cluster, false);
     }
 
     /// Runs the ordered part of one request.

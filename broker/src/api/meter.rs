@@ -8,7 +8,7 @@ use protocol::ErrorCode;
 use protocol::ids::TopicId;
 use uuid::Uuid;
 
-use super::Call;
+use super::call::Call;
 use crate::controller::Refusal;
 use crate::machine::Instant;
 use crate::metadata::{Image, QuotaEntity, QuotaKey};
@@ -82,7 +82,7 @@ impl Meter {
     fn charge(&self, key: QuotaKey, quota: Option<Found>, used: usize) {
         let Some(quota) = quota else { return };
         let now = self.broker.clock.instant();
-        self.pause.at_least(self.broker.client_quotas.charge(key, quota, used, now));
+        self.pause.at_least(self.broker.access.quotas.charge(key, quota, used, now));
     }
 
     /// Charges the creation or deletion of partitions. It is refused above the quota, but clients
@@ -98,7 +98,7 @@ impl Meter {
             return Ok(());
         }
         let now = self.broker.clock.instant();
-        let admitted = self.broker.client_quotas.admit_mutations(quota, partitions, now);
+        let admitted = self.broker.access.quotas.admit_mutations(quota, partitions, now);
         admitted.map_err(|wait| {
             self.pause.at_least(wait);
             let message = format!(

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::meter::Pause;
 use crate::auth::{Door, Login, Shown};
+use crate::node::audit::{ANONYMOUS, Client, Interface};
 use crate::telemetry::Present;
 
 /// The address and the identity of a client.
@@ -35,9 +36,6 @@ impl EndpointType {
         }
     }
 }
-
-/// The principal of an unauthenticated client, as in Kafka.
-const ANONYMOUS: &str = "User:ANONYMOUS";
 
 /// The client at the other end of a connection.
 #[derive(Debug)]
@@ -84,6 +82,11 @@ impl Peer {
             Login::Known { session, .. } => Arc::clone(&session.principal),
             _ => self.shown.get().map_or_else(|| ANONYMOUS.into(), Arc::clone),
         }
+    }
+
+    /// Returns the peer as the sender of a request, for authorization and the audit log.
+    pub(super) fn client(&self, id: &str, interface: Interface) -> Client {
+        Client::new(self.principal(), self.address.ip(), id, interface)
     }
 
     /// Returns the identity by which it shares turns with others. It is updated when the client logs in.

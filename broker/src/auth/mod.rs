@@ -175,6 +175,24 @@ impl Login {
         Ok(())
     }
 
+    /// Returns the mechanism of the exchange that is in progress, and the user that the client claims to be with this token.
+    pub fn claim(&self, token: &[u8]) -> Option<(Mechanism, Option<String>)> {
+        let Self::Awaited { chosen: Some((_, mechanism, exchange)), .. } = self else {
+            return None;
+        };
+        let user = match exchange {
+            // A malformed token may have the password in the place of the user.
+            Exchange::Plain => match token.split(|byte| *byte == 0).take(4).collect::<Vec<_>>()[..]
+            {
+                [_, user, _] => Some(String::from_utf8_lossy(user).into_owned()),
+                _ => None,
+            },
+            Exchange::Scram(exchange) => exchange.user().map(str::to_owned),
+            _ => None,
+        };
+        Some((*mechanism, user))
+    }
+
     /// Handles a token from the client, and returns the answer. This may hash a password, which takes milliseconds.
     pub fn take(&mut self, token: &[u8], desk: Desk<'_>) -> Result<Bytes, ErrorCode> {
         let Self::Awaited { door, chosen: Some((_, mechanism, exchange)), before } = self else {

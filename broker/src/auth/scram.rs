@@ -43,6 +43,11 @@ impl Exchange {
         Self { hash, challenged: None }
     }
 
+    /// Returns the user that the client's first message has named.
+    pub(super) fn user(&self) -> Option<&str> {
+        self.challenged.as_ref().map(|challenged| &*challenged.user)
+    }
+
     /// Handles a message from the client. Returns `None` if the login fails.
     pub(super) fn take(&mut self, token: &[u8], desk: Desk<'_>) -> Option<Step> {
         let message = Message::parse(token)?;

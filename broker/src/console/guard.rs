@@ -14,8 +14,10 @@ use base64::engine::general_purpose::STANDARD;
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 use super::Console;
-use crate::auth::{Who, is_password};
+use crate::auth::is_password;
 use crate::node::Broker;
+use crate::node::audit::{ANONYMOUS, Client, Interface};
+use crate::node::rights::Rights;
 
 /// Rejects requests whose user may not see the page.
 pub(super) async fn known_only(
@@ -24,7 +26,7 @@ pub(super) async fn known_only(
     request: Request,
     next: Next,
 ) -> Response {
-    let broker = console.broker().filter(|broker| broker.authorizer.is_some());
+    let broker = console.broker().filter(|broker| broker.access.authorizer.is_some());
     let may_see = broker.is_none_or(|broker| {
         let path = request.uri().path();
         let said = request.headers().get(header::AUTHORIZATION);
@@ -54,15 +56,13 @@ fn user(said: &HeaderValue) -> Option<(String, String)> {
 fn may_see(broker: &Broker, from: SocketAddr, user: &str, password: &str, path: &str) -> bool {
     let (image, config) = (broker.image(), broker.config());
     let logins = config.cluster.listeners.iter().filter_map(|listener| listener.logins.as_ref());
+    let client = |principal: &str| Client::new(principal.into(), from.ip(), "", Interface::Http);
     if !is_password(logins, image.users(), user, password) {
+        broker.access.record_failed_login(&client(ANONYMOUS), "HTTP", "Basic", Some(user));
         return false;
     }
-    let principal = format!("User:{user}");
-    let who = Who { principal: &principal, host: from.ip() };
-    let may = |operation, resource, name: &str| {
-        let authorizer = broker.authorizer.as_ref();
-        authorizer.is_none_or(|one| one.allows(image.acls(), who, operation, (resource, name)))
-    };
+    let rights = Rights::new(broker, || client(&format!("User:{user}")));
+    let may = |operation, resource, name: &str| rights.require(operation, resource, name).is_ok();
     // Topic names need no escapes in a path. Reject escapes, because the page would decode them and show another topic.
     let topic = path.strip_prefix("/topics/").and_then(|rest| rest.split('/').next());
     let may_read =

@@ -96,7 +96,7 @@ impl Console {
         let first = self.since.set(broker.clock.instant()).is_ok()
             && self.broker.set(Arc::clone(broker)).is_ok();
         assert!(first, "a broker starts once");
-        if broker.authorizer.is_some() {
+        if broker.access.authorizer.is_some() {
             info!("metrics and the console require a user with the right to DESCRIBE the CLUSTER");
         }
         tokio::spawn(sampler::run(Arc::clone(broker), Arc::clone(&self.history)))

@@ -18,7 +18,7 @@ const LINES_MAX: usize = 1_000;
 
 /// Writes all entries until the broker stops.
 pub(crate) async fn run(broker: Arc<Broker>) {
-    let Some(audit) = &broker.audit else { return };
+    let Some(audit) = &broker.access.audit else { return };
     let Some(mut waiting) = audit.take_waiting() else { return };
     let config = broker.config();
     let (file, topic) = (&config.audit.audit_log_file, &config.audit.audit_log_topic);

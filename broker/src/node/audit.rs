@@ -3,12 +3,15 @@
 //! Requests add lines without waiting. The lines are written elsewhere. If that cannot keep up, lines
 //! are dropped, and the next one has their number.
 
+use std::fmt;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use jiff::Timestamp;
 use parking_lot::Mutex;
+use protocol::ApiKey;
 use serde_json::json;
 use tokio::sync::mpsc;
 
@@ -39,21 +42,61 @@ pub(crate) struct Audit {
     unwritten: watch::Sender<usize>,
 }
 
-/// An operation that a client has performed, or was not allowed to.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Deed<'a> {
-    /// The principal: `User:ada`.
-    pub(crate) principal: &'a str,
-    /// The address of the client.
+/// The principal of an unauthenticated client, as in Kafka.
+pub(crate) const ANONYMOUS: &str = "User:ANONYMOUS";
+
+/// The sender of a request.
+#[derive(Debug)]
+pub(crate) struct Client {
+    /// The principal, such as `User:ada`.
+    pub(crate) principal: Arc<str>,
     pub(crate) address: IpAddr,
     /// The client id.
-    pub(crate) client: &'a str,
-    /// The name of the API.
-    pub(crate) api: &'a str,
-    /// The operation: `DELETE`.
+    pub(crate) id: String,
+    pub(crate) interface: Interface,
+}
+
+impl Client {
+    pub(crate) fn new(
+        principal: Arc<str>,
+        address: IpAddr,
+        id: &str,
+        interface: Interface,
+    ) -> Self {
+        Self { principal, address, id: id.to_owned(), interface }
+    }
+}
+
+/// The way in which a request has reached the broker.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Interface {
+    Api(ApiKey),
+    /// A message between nodes, on the controller listener.
+    Raft,
+    /// The HTTP port.
+    Http,
+}
+
+impl fmt::Display for Interface {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Api(key) => write!(f, "{key:?}"),
+            Self::Raft => f.write_str("Raft"),
+            Self::Http => f.write_str("HTTP"),
+        }
+    }
+}
+
+/// An operation that a client has performed, or was not allowed to.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Event<'a> {
+    pub(crate) client: &'a Client,
+    /// The operation, such as `DELETE`.
     pub(crate) operation: &'a str,
-    /// The type of the resource, such as `TOPIC`, and its name.
-    pub(crate) thing: (&'a str, &'a str),
+    /// The type of the resource, such as `TOPIC`.
+    pub(crate) resource: &'a str,
+    /// The name of the resource.
+    pub(crate) name: &'a str,
     pub(crate) is_allowed: bool,
 }
 
@@ -92,18 +135,18 @@ impl Audit {
     }
 
     /// Notes an operation, if it is to be logged.
-    pub(crate) fn note(&self, now: Now, deed: Deed<'_>) {
-        let is_told = |one: &String| one == "ALL" || one == deed.operation;
-        let is_told = deed.operation == LOGIN || self.allowed.iter().any(is_told);
-        let is_due = match deed.is_allowed {
-            true if !is_told => return,
+    pub(crate) fn note(&self, now: Now, event: Event<'_>) {
+        let is_wanted = |one: &String| one == "ALL" || one == event.operation;
+        let is_wanted = event.operation == LOGIN || self.allowed.iter().any(is_wanted);
+        let is_due = match event.is_allowed {
+            true if !is_wanted => return,
             true => true,
             false => {
                 self.denied.admit(1, self.denied_per_second, Duration::ZERO, now.instant).is_ok()
             }
         };
         let left_out = self.left_out.load(Ordering::Relaxed);
-        if is_due && self.lines.try_send(line(now, deed, left_out)).is_ok() {
+        if is_due && self.lines.try_send(line(now, event, left_out)).is_ok() {
             self.left_out.fetch_sub(left_out, Ordering::Relaxed);
             self.unwritten.send_modify(|count| *count += 1);
         } else {
@@ -112,18 +155,18 @@ impl Audit {
     }
 }
 
-fn line(now: Now, deed: Deed<'_>, left_out: u64) -> String {
+fn line(now: Now, event: Event<'_>, left_out: u64) -> String {
     let time = Timestamp::from_millisecond(now.wall.get()).unwrap_or_default();
     let mut line = json!({
         "ts": time.to_string(),
-        "principal": deed.principal,
-        "address": deed.address.to_string(),
-        "client_id": deed.client,
-        "api": deed.api,
-        "operation": deed.operation,
-        "resource": deed.thing.0,
-        "name": deed.thing.1,
-        "allowed": deed.is_allowed,
+        "principal": *event.client.principal,
+        "address": event.client.address.to_string(),
+        "client_id": event.client.id,
+        "api": event.client.interface.to_string(),
+        "operation": event.operation,
+        "resource": event.resource,
+        "name": event.name,
+        "allowed": event.is_allowed,
     });
     if left_out > 0 {
         line["left_out_before"] = left_out.into();
@@ -146,21 +189,20 @@ mod tests {
         let audit = Audit::of(&config).expect("auditing is enabled");
         let at =
             |seconds| Now { instant: Instant(Duration::from_secs(seconds)), wall: TimestampMs(0) };
-        let deed = Deed {
-            principal: "User:ada",
-            address: [10, 0, 0, 1].into(),
-            client: "\"\n",
-            api: "DeleteTopics",
+        let api = Interface::Api(ApiKey::DeleteTopics);
+        let event = Event {
+            client: &Client::new("User:ada".into(), [10, 0, 0, 1].into(), "\"\n", api),
             operation: "DELETE",
-            thing: ("TOPIC", "logs"),
+            resource: "TOPIC",
+            name: "logs",
             is_allowed: false,
         };
         for _ in 0..5 {
-            audit.note(at(1), deed);
+            audit.note(at(1), event);
         }
-        audit.note(at(9), deed);
-        audit.note(at(9), Deed { is_allowed: true, operation: "READ", ..deed });
-        audit.note(at(9), Deed { is_allowed: true, ..deed });
+        audit.note(at(9), event);
+        audit.note(at(9), Event { is_allowed: true, operation: "READ", ..event });
+        audit.note(at(9), Event { is_allowed: true, ..event });
         let mut waiting = audit.take_waiting().expect("the first call gets them");
         let lines: Vec<String> = std::iter::from_fn(|| waiting.try_recv().ok()).collect();
         let left_out: Vec<bool> =

@@ -111,11 +111,11 @@ impl Broker {
         let address = from.to_canonical().to_string();
         let quota = image.quotas().of_one(QuotaKey::Connections, QuotaEntity::Address, &address);
         let own = quota.map_or(Ok(Duration::ZERO), |quota| {
-            let (throttle, rate) = self.client_quotas.throttle(QuotaKey::Connections, quota, now);
+            let (throttle, rate) = self.access.quotas.throttle(QuotaKey::Connections, quota, now);
             throttle.admit(1, rate, TURN_MAX, now)
         });
         let rate = f64::from(self.config().network.max_connection_creation_rate.max(1));
-        let all = self.client_quotas.arrivals.admit(1, rate, TURN_MAX, now);
+        let all = self.access.quotas.arrivals.admit(1, rate, TURN_MAX, now);
         Some(own.ok()?.max(all.ok()?))
     }
 }

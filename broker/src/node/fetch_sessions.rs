@@ -4,6 +4,8 @@
 //! It ends with a fetch with epoch −1, by eviction, or with the broker. The cache has a fixed number of
 //! slots (`max.incremental.fetch.session.cache.slots`). When it is full, a new session evicts the one that
 //! was idle longest if it has been idle for [`EVICTABLE_AFTER`]. Otherwise the new client gets no session.
+//!
+//! Session ids are random, and a session belongs to the principal that created it. For everyone else it does not exist.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -18,9 +20,13 @@ use protocol::ids::PartitionIndex;
 use crate::machine::Instant;
 use crate::metadata::TopicRef;
 use crate::partition::Wanted;
+use crate::platform::Chance;
 
 /// The idle time after which a session may be evicted. Kafka's value.
 const EVICTABLE_AFTER: Duration = Duration::from_secs(120);
+
+/// The maximum number of partitions in a session. Each request may add some, so there would be no limit otherwise.
+const PARTITIONS_MAX: usize = 120_000;
 
 /// The epoch of a fetch that wants no session, or ends its session.
 pub(crate) const EPOCH_FINAL: i32 = -1;
@@ -142,6 +148,7 @@ pub(crate) struct Opening {
     pub(crate) epoch: i32,
     pub(crate) wanted: Vec<(Key, Wanted)>,
     pub(crate) forgotten: Vec<Key>,
+    pub(crate) principal: Arc<str>,
     /// True for a follower, which always gets a session.
     pub(crate) is_replica: bool,
 }
@@ -149,55 +156,80 @@ pub(crate) struct Opening {
 /// All fetch sessions of the broker.
 #[derive(Debug)]
 pub(crate) struct Sessions {
-    slots: usize,
-    inner: Mutex<Slots>,
+    capacity: usize,
+    ids: Chance,
+    slots: Mutex<IndexMap<i32, Slot>>,
 }
 
-#[derive(Debug, Default)]
-struct Slots {
-    sessions: IndexMap<i32, Arc<Mutex<Session>>>,
-    last_id: i32,
+#[derive(Debug)]
+struct Slot {
+    principal: Arc<str>,
+    is_replica: bool,
+    session: Arc<Mutex<Session>>,
 }
 
 impl Sessions {
     /// Creates a cache with this many slots.
-    pub(crate) fn new(slots: usize) -> Self {
-        Self { slots, inner: Mutex::default() }
+    pub(crate) fn new(capacity: usize, ids: Chance) -> Self {
+        Self { capacity, ids, slots: Mutex::default() }
     }
 
     /// Finds, creates or ends the session that a fetch names.
     pub(crate) fn open(&self, now: Instant, opening: Opening) -> Result<Opened, ErrorCode> {
-        let mut slots = self.inner.lock();
-        if opening.epoch == EPOCH_FINAL || opening.epoch == EPOCH_INITIAL {
-            slots.sessions.swap_remove(&opening.id);
-            let wants_session = opening.epoch == EPOCH_INITIAL && !opening.wanted.is_empty();
-            let slots_max = if opening.is_replica { usize::MAX } else { self.slots };
-            return Ok(match wants_session.then(|| slots.next_id(slots_max, now)).flatten() {
-                Some(id) => {
-                    let session = Arc::new(Mutex::new(Session::new(now, opening.wanted)));
-                    slots.sessions.insert(id, Arc::clone(&session));
-                    Opened::Created(id, session)
-                }
-                None => Opened::Sessionless(opening.wanted),
-            });
+        let Opening { id, epoch, wanted, forgotten, principal, is_replica } = opening;
+        let mut slots = self.slots.lock();
+        let own = slots
+            .get(&id)
+            .filter(|slot| slot.principal == principal && slot.is_replica == is_replica);
+        let own = own.map(|slot| Arc::clone(&slot.session));
+        if epoch == EPOCH_FINAL || epoch == EPOCH_INITIAL {
+            if own.is_some() {
+                slots.swap_remove(&id);
+            }
+            let wants_session = epoch == EPOCH_INITIAL && !wanted.is_empty();
+            if !wants_session || !(is_replica || self.make_room(&mut slots, now)) {
+                return Ok(Opened::Sessionless(wanted));
+            }
+            let mut ids = std::iter::repeat_with(|| (self.ids.seed() >> 33) as i32);
+            let id = ids.find(|id| *id != 0 && !slots.contains_key(id)).expect("the ids never end");
+            let session = Arc::new(Mutex::new(Session::new(now, wanted)));
+            slots.insert(id, Slot { principal, is_replica, session: Arc::clone(&session) });
+            return Ok(Opened::Created(id, session));
         }
-        let session =
-            Arc::clone(slots.sessions.get(&opening.id).ok_or(ErrorCode::FetchSessionIdNotFound)?);
         drop(slots);
+        let session = own.ok_or(ErrorCode::FetchSessionIdNotFound)?;
         let mut known = session.lock();
-        if known.next_epoch != opening.epoch {
+        if known.next_epoch != epoch {
             return Err(ErrorCode::InvalidFetchSessionEpoch);
         }
-        known.next_epoch = next_epoch(opening.epoch);
+        known.next_epoch = next_epoch(epoch);
         known.used_at = now;
-        known.replace(opening.wanted, &opening.forgotten);
+        known.replace(wanted, &forgotten);
+        let is_too_large = known.partitions.len() > PARTITIONS_MAX;
         drop(known);
-        Ok(Opened::Continued(opening.id, session))
+        if is_too_large {
+            self.slots.lock().swap_remove(&id);
+            return Err(ErrorCode::FetchSessionIdNotFound);
+        }
+        Ok(Opened::Continued(id, session))
+    }
+
+    /// Frees a slot if necessary. Returns `false` if every slot is in use.
+    fn make_room(&self, slots: &mut IndexMap<i32, Slot>, now: Instant) -> bool {
+        if slots.len() < self.capacity {
+            return true;
+        }
+        let oldest = slots
+            .iter()
+            .map(|(id, slot)| (*id, slot.session.lock().used_at))
+            .min_by_key(|(_, at)| *at);
+        let idle = oldest.filter(|(_, used_at)| now.since(*used_at) >= EVICTABLE_AFTER);
+        idle.is_some_and(|(id, _)| slots.swap_remove(&id).is_some())
     }
 
     #[cfg(test)]
     fn len(&self) -> usize {
-        self.inner.lock().sessions.len()
+        self.slots.lock().len()
     }
 }
 
@@ -205,29 +237,6 @@ impl Session {
     fn new(now: Instant, wanted: Vec<(Key, Wanted)>) -> Self {
         let partitions = wanted.into_iter().map(|(key, wanted)| (key, (wanted, None))).collect();
         Self { next_epoch: 1, used_at: now, partitions, first: 0, additions: 0, parked: None }
-    }
-}
-
-impl Slots {
-    /// Frees a slot if necessary, and returns the id for a new session; `None` if every slot is in use.
-    fn next_id(&mut self, limit: usize, now: Instant) -> Option<i32> {
-        if self.sessions.len() >= limit {
-            let (oldest, used_at) = self
-                .sessions
-                .iter()
-                .map(|(id, session)| (*id, session.lock().used_at))
-                .min_by_key(|(_, at)| *at)?;
-            if now.since(used_at) < EVICTABLE_AFTER {
-                return None;
-            }
-            self.sessions.swap_remove(&oldest);
-        }
-        loop {
-            self.last_id = if self.last_id == i32::MAX { 1 } else { self.last_id + 1 };
-            if !self.sessions.contains_key(&self.last_id) {
-                return Some(self.last_id);
-            }
-        }
     }
 }
 
@@ -258,7 +267,7 @@ mod tests {
     }
 
     fn opening(id: i32, epoch: i32, wanted: Vec<(Key, Wanted)>, forgotten: Vec<Key>) -> Opening {
-        Opening { id, epoch, wanted, forgotten, is_replica: false }
+        Opening { id, epoch, wanted, forgotten, principal: "User:ada".into(), is_replica: false }
     }
 
     fn create(sessions: &Sessions, now: Instant) -> (i32, Arc<Mutex<Session>>) {
@@ -272,7 +281,7 @@ mod tests {
 
     #[test]
     fn an_incremental_fetch_changes_adds_and_forgets_partitions() {
-        let sessions = Sessions::new(10);
+        let sessions = Sessions::new(10, Chance::seeded(1));
         let (id, _) = create(&sessions, Instant::default());
         let changes = opening(id, 1, vec![wanted(0, 6), wanted(2, 0)], vec![wanted(1, 0).0]);
         let Ok(Opened::Continued(_, session)) = sessions.open(Instant::default(), changes) else {
@@ -284,7 +293,7 @@ mod tests {
     /// A new partition had to wait for a fetch that did not know of it: for a follower, half a second without replication.
     #[test]
     fn a_waiting_fetch_wakes_for_partitions_that_were_added_before_it_parked() {
-        let sessions = Sessions::new(10);
+        let sessions = Sessions::new(10, Chance::seeded(1));
         let (id, session) = create(&sessions, Instant::default());
         let seen = session.lock().additions();
         let added = sessions.open(Instant::default(), opening(id, 1, vec![wanted(2, 0)], vec![]));
@@ -302,7 +311,7 @@ mod tests {
 
     #[test]
     fn unknown_sessions_and_wrong_epochs_have_their_own_errors() {
-        let sessions = Sessions::new(10);
+        let sessions = Sessions::new(10, Chance::seeded(1));
         let (id, _) = create(&sessions, Instant::default());
         let open = |id, epoch| {
             sessions.open(Instant::default(), opening(id, epoch, vec![], vec![])).map(|_| ())
@@ -315,8 +324,17 @@ mod tests {
     }
 
     #[test]
+    fn a_session_ends_when_it_grows_beyond_the_limit() {
+        let sessions = Sessions::new(1, Chance::seeded(1));
+        let (id, _) = create(&sessions, Instant::default());
+        let more = (0..=PARTITIONS_MAX as i32).map(|partition| wanted(partition, 0)).collect();
+        let grown = sessions.open(Instant::default(), opening(id, 1, more, vec![]));
+        assert_eq!((grown.err(), sessions.len()), (Some(ErrorCode::FetchSessionIdNotFound), 0));
+    }
+
+    #[test]
     fn a_full_cache_evicts_only_idle_sessions() {
-        let sessions = Sessions::new(1);
+        let sessions = Sessions::new(1, Chance::seeded(1));
         let (first, _) = create(&sessions, Instant::default());
         let again = |now| sessions.open(now, opening(0, EPOCH_INITIAL, vec![wanted(0, 0)], vec![]));
         assert!(matches!(again(Instant(Duration::from_secs(119))), Ok(Opened::Sessionless(_))));
@@ -329,7 +347,7 @@ mod tests {
 
     #[test]
     fn the_next_fetch_starts_after_the_last_partition_read() {
-        let sessions = Sessions::new(1);
+        let sessions = Sessions::new(1, Chance::seeded(1));
         let (_, session) = create(&sessions, Instant::default());
         let told = Told { high_watermark: 1, all_synced: 1, log_start_offset: 0, error_code: 0 };
         let mut session = session.lock();

@@ -4,6 +4,7 @@
 //! the log dirs that contain them ([`logs`]), the group coordinators ([`groups`]), the settings, and
 //! the queue of the flushers ([`flush_queue`]). The server creates it and takes it apart.
 
+pub(crate) mod access;
 pub(crate) mod audit;
 pub(crate) mod candidates;
 mod checkpoints;
@@ -25,6 +26,7 @@ pub(crate) mod lookup;
 pub(crate) mod points;
 pub(crate) mod producer_ids;
 pub(crate) mod removals;
+pub(crate) mod rights;
 pub(crate) mod room;
 pub(crate) mod signal;
 pub(crate) mod suspects;
@@ -48,9 +50,8 @@ use storage::log::Lost;
 use tokio::sync::Semaphore;
 use tokio::task::JoinError;
 
-use self::audit::Audit;
+use self::access::Access;
 use self::candidates::Candidates;
-use self::client_quotas::ClientQuotas;
 use self::clock_check::ClockCheck;
 use self::colleagues::Colleagues;
 use self::contact::Contact;
@@ -67,7 +68,6 @@ use self::room::{Intake, Rooms};
 use self::suspects::Suspects;
 use self::throttle::Throttles;
 use self::transactions::Transactions;
-use crate::auth::Authorizer;
 use crate::config::{BrokerConfig, Problem, Settings, TopicConfig};
 use crate::metadata::{ConfigValues, Image, Partition};
 use crate::partition::{AppendError, Silence};
@@ -87,14 +87,7 @@ pub struct Broker {
     /// Checks whether the clock can be trusted.
     pub(crate) clock_check: Arc<ClockCheck>,
     pub(crate) chance: Chance,
-    /// The usage of clients in excess of their quotas.
-    pub(crate) client_quotas: ClientQuotas,
-    /// The delegation tokens, by their secrets.
-    pub(crate) token_index: parking_lot::Mutex<crate::auth::delegation::TokenIndex>,
-    /// The audit log, if it is enabled.
-    pub(crate) audit: Option<Audit>,
-    /// The authorizer; `None` if everything is allowed.
-    pub(crate) authorizer: Option<Arc<Authorizer>>,
+    pub(crate) access: Arc<Access>,
     pub(crate) workers: Workers,
     pub(crate) disk: AnyDisk,
     pub(crate) connector: Arc<dyn Connector>,

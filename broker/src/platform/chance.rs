@@ -22,6 +22,11 @@ impl Chance {
         Self(Some(Arc::new(Mutex::new(SmallRng::seed_from_u64(seed)))))
     }
 
+    /// Returns a source of the same kind, whose use does not change the numbers of this one.
+    pub fn fork(&self) -> Self {
+        Self(self.0.as_ref().map(|seeded| Arc::new(Mutex::new(seeded.lock().clone()))))
+    }
+
     /// Returns a unique id.
     pub fn uuid(&self) -> Uuid {
         match &self.0 {

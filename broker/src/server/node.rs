@@ -234,7 +234,7 @@ impl Node {
     /// Must be called when clients are no longer served.
     pub async fn stop(self) {
         self.cleaner.stop();
-        if let Some(audit) = &self.broker.audit {
+        if let Some(audit) = &self.broker.access.audit {
             audit.finish().await;
         }
         for task in &self.background {

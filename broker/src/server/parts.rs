@@ -8,12 +8,10 @@ use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use super::coordinator_config::coordinators;
-use crate::auth::Authorizer;
 use crate::config::{BrokerConfig, Settings};
 use crate::node::Broker;
-use crate::node::audit::Audit;
+use crate::node::access::Access;
 use crate::node::candidates::Candidates;
-use crate::node::client_quotas::ClientQuotas;
 use crate::node::clock_check::ClockCheck;
 use crate::node::colleagues::Colleagues;
 use crate::node::contact::Contact;
@@ -62,14 +60,13 @@ impl Parts {
             metrics: Arc::clone(&metrics),
         };
         let (groups, (transactions, markers)) = coordinators(config, surroundings);
+        let slots = config.network.max_incremental_fetch_session_cache_slots;
+        let fetch_sessions = Sessions::new(slots, chance.fork());
         Broker {
             clock,
             clock_check,
             chance,
-            client_quotas: ClientQuotas::default(),
-            token_index: Default::default(),
-            audit: Audit::of(&config.audit),
-            authorizer: Authorizer::of(&config.authorization).map(Arc::new),
+            access: Arc::new(Access::new(config, clock)),
             workers,
             disk,
             connector,
@@ -83,7 +80,7 @@ impl Parts {
             markers: Mutex::new(Some(markers)),
             colleagues: Colleagues::default(),
             producer_ids: ProducerIds::new(Arc::clone(&self.controller), node_id),
-            fetch_sessions: Sessions::new(config.network.max_incremental_fetch_session_cache_slots),
+            fetch_sessions,
             flush_queue,
             following: Following::default(),
             suspects: Suspects::default(),

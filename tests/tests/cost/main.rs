@@ -2,20 +2,27 @@
 //! must not delay other clients by a tenth of a second. It may take up to forty times its size in memory, and the same in its response.
 //!
 //! The requests are in [`recipes`], one for each API. The test fails if the broker announces an API without a recipe, so new APIs cannot be
-//! forgotten.
+//! forgotten. [`unauthorized`] uses the same recipes to check what a user without permissions can learn.
 
 mod bystander;
 mod crowd;
+mod fixture;
 mod recipes;
 mod siege;
+mod unauthorized;
 
-use siege::Siege;
+use siege::{Attacker, Siege};
 
+fn besiege(attacker: Attacker) {
+    let mut siege = Siege::begin(attacker);
+    recipes::all(&mut siege);
+    siege.end();
+}
+
+/// The sieges run one after the other, so that they do not disturb each other's measurements.
 #[test]
 fn no_request_delays_others_or_costs_many_times_its_size() {
-    let mut siege = Siege::begin();
-    recipes::data(&mut siege);
-    recipes::groups(&mut siege);
-    recipes::administration(&mut siege);
-    siege.end();
+    [Attacker::SuperUser, Attacker::Unauthorized, Attacker::Unauthenticated]
+        .into_iter()
+        .for_each(besiege);
 }

@@ -2,11 +2,27 @@
 //!
 //! They name existing things where they can, and change nothing that later recipes need.
 
+use std::fmt::Debug;
+
 use bytes::Bytes;
 use protocol::StrBytes;
+use protocol::message::RequestBody;
 use protocol::messages::{self, *};
 
-use super::siege::Siege;
+use super::crowd::{Crowd, Kind};
+
+/// A test that sends the request of every recipe.
+pub(crate) trait Sender {
+    /// Sends requests of one API. `request` creates one for a version and a crowd.
+    fn every<R: RequestBody<Response: Debug>>(&mut self, request: impl Fn(i16, Crowd<'_>) -> R);
+}
+
+/// Passes the recipe of every API to the sender.
+pub(crate) fn all(sender: &mut impl Sender) {
+    data(sender);
+    groups(sender);
+    administration(sender);
+}
 
 fn text(text: &'static str) -> StrBytes {
     StrBytes::from_static_str(text)
@@ -17,34 +33,34 @@ fn group() -> GroupId {
 }
 
 /// Users, ACLs and quotas.
-fn security(siege: &mut Siege) {
-    siege.every::<DescribeAclsRequest>(|_, _| DescribeAclsRequest::default());
-    siege.every::<CreateAclsRequest>(|_, crowd| {
+fn security(sender: &mut impl Sender) {
+    sender.every::<DescribeAclsRequest>(|_, _| DescribeAclsRequest::default());
+    sender.every::<CreateAclsRequest>(|_, crowd| {
         let entry = |name| create_acls_request::AclCreation::default().with_resource_name(name);
         CreateAclsRequest::default().with_creations(crowd.things(entry))
     });
-    siege.every::<DeleteAclsRequest>(|_, crowd| {
+    sender.every::<DeleteAclsRequest>(|_, crowd| {
         use delete_acls_request::DeleteAclsFilter;
         let filter = |name| DeleteAclsFilter::default().with_resource_name_filter(Some(name));
         DeleteAclsRequest::default().with_filters(crowd.things(filter))
     });
-    siege.every::<DescribeUserScramCredentialsRequest>(|_, crowd| {
+    sender.every::<DescribeUserScramCredentialsRequest>(|_, crowd| {
         use describe_user_scram_credentials_request::UserName;
         let users = crowd.things(|name| UserName::default().with_name(name));
         DescribeUserScramCredentialsRequest::default().with_users(Some(users))
     });
-    siege.every::<AlterUserScramCredentialsRequest>(|_, crowd| {
+    sender.every::<AlterUserScramCredentialsRequest>(|_, crowd| {
         use alter_user_scram_credentials_request::ScramCredentialDeletion;
         let user = |name| ScramCredentialDeletion::default().with_name(name).with_mechanism(1);
         AlterUserScramCredentialsRequest::default().with_deletions(crowd.things(user))
     });
-    siege.every::<DescribeClientQuotasRequest>(|_, crowd| {
+    sender.every::<DescribeClientQuotasRequest>(|_, crowd| {
         use describe_client_quotas_request::ComponentData;
         let part =
             |name| ComponentData::default().with_entity_type(text("user")).with_match(Some(name));
         DescribeClientQuotasRequest::default().with_components(crowd.things(part))
     });
-    siege.every::<AlterClientQuotasRequest>(|_, crowd| {
+    sender.every::<AlterClientQuotasRequest>(|_, crowd| {
         use alter_client_quotas_request::{EntityData, EntryData};
         let entry = |name| {
             let user = EntityData::default().with_entity_type(text("user"));
@@ -52,14 +68,14 @@ fn security(siege: &mut Siege) {
         };
         AlterClientQuotasRequest::default().with_entries(crowd.things(entry))
     });
-    siege.every::<CreateDelegationTokenRequest>(|_, crowd| {
+    sender.every::<CreateDelegationTokenRequest>(|_, crowd| {
         use create_delegation_token_request::CreatableRenewers;
         let renewer = |name| CreatableRenewers::default().with_principal_name(name);
         CreateDelegationTokenRequest::default().with_renewers(crowd.things(renewer))
     });
-    siege.every::<RenewDelegationTokenRequest>(|_, _| RenewDelegationTokenRequest::default());
-    siege.every::<ExpireDelegationTokenRequest>(|_, _| ExpireDelegationTokenRequest::default());
-    siege.every::<DescribeDelegationTokenRequest>(|_, crowd| {
+    sender.every::<RenewDelegationTokenRequest>(|_, _| RenewDelegationTokenRequest::default());
+    sender.every::<ExpireDelegationTokenRequest>(|_, _| ExpireDelegationTokenRequest::default());
+    sender.every::<DescribeDelegationTokenRequest>(|_, crowd| {
         use describe_delegation_token_request::DescribeDelegationTokenOwner;
         let owner = |name| DescribeDelegationTokenOwner::default().with_principal_name(name);
         DescribeDelegationTokenRequest::default().with_owners(Some(crowd.things(owner)))
@@ -67,9 +83,9 @@ fn security(siege: &mut Siege) {
 }
 
 /// Records and offsets.
-pub(crate) fn data(siege: &mut Siege) {
-    siege.every::<ApiVersionsRequest>(|_, _| ApiVersionsRequest::default());
-    siege.every::<MetadataRequest>(|version, crowd| {
+fn data(sender: &mut impl Sender) {
+    sender.every::<ApiVersionsRequest>(|_, _| ApiVersionsRequest::default());
+    sender.every::<MetadataRequest>(|version, crowd| {
         use metadata_request::MetadataRequestTopic;
         let topics = crowd.topics(|name| MetadataRequestTopic::default().with_name(Some(name)));
         let request = MetadataRequest::default().with_topics(Some(topics));
@@ -79,7 +95,7 @@ pub(crate) fn data(siege: &mut Siege) {
             _ => request,
         }
     });
-    siege.every::<ProduceRequest>(|version, crowd| {
+    sender.every::<ProduceRequest>(|version, crowd| {
         use produce_request::{PartitionProduceData, TopicProduceData};
         let topics = crowd.topics(|name| {
             let partitions = crowd.parts(|index| {
@@ -91,7 +107,7 @@ pub(crate) fn data(siege: &mut Siege) {
         });
         ProduceRequest::default().with_acks(-1).with_timeout_ms(1000).with_topic_data(topics)
     });
-    siege.every::<FetchRequest>(|version, crowd| {
+    sender.every::<FetchRequest>(|version, crowd| {
         use fetch_request::{FetchPartition, FetchTopic};
         let topics = crowd.topics(|name| {
             let partitions = crowd.parts(|index| {
@@ -104,7 +120,7 @@ pub(crate) fn data(siege: &mut Siege) {
         let request = FetchRequest::default().with_max_bytes(4096).with_topics(topics);
         if version >= 15 { request } else { request.with_replica_id(BrokerId(-1)) }
     });
-    siege.every::<ListOffsetsRequest>(|_, crowd| {
+    sender.every::<ListOffsetsRequest>(|_, crowd| {
         use list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
         let topics = crowd.topics(|name| {
             let partitions = crowd.parts(|index| {
@@ -114,7 +130,7 @@ pub(crate) fn data(siege: &mut Siege) {
         });
         ListOffsetsRequest::default().with_replica_id(BrokerId(-1)).with_topics(topics)
     });
-    siege.every::<OffsetForLeaderEpochRequest>(|_, crowd| {
+    sender.every::<OffsetForLeaderEpochRequest>(|_, crowd| {
         use offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
         let topics = crowd.topics(|name| {
             let partitions =
@@ -123,11 +139,11 @@ pub(crate) fn data(siege: &mut Siege) {
         });
         OffsetForLeaderEpochRequest::default().with_topics(topics)
     });
-    siege.every::<InitProducerIdRequest>(|_, crowd| {
-        let id = crowd.things(|name| name).swap_remove(0);
-        InitProducerIdRequest::default().with_transactional_id(Some(TransactionalId(id)))
+    sender.every::<InitProducerIdRequest>(|_, crowd| {
+        let id = crowd.things(TransactionalId).into_iter().next();
+        InitProducerIdRequest::default().with_transactional_id(id)
     });
-    siege.every::<DeleteRecordsRequest>(|_, crowd| {
+    sender.every::<DeleteRecordsRequest>(|_, crowd| {
         use delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
         let topics = crowd.topics(|name| {
             let partitions =
@@ -136,8 +152,8 @@ pub(crate) fn data(siege: &mut Siege) {
         });
         DeleteRecordsRequest::default().with_topics(topics)
     });
-    transactions(siege);
-    siege.every::<DescribeProducersRequest>(|_, crowd| {
+    transactions(sender);
+    sender.every::<DescribeProducersRequest>(|_, crowd| {
         let topics = crowd.topics(|name| {
             describe_producers_request::TopicRequest::default()
                 .with_name(name)
@@ -148,9 +164,9 @@ pub(crate) fn data(siege: &mut Siege) {
 }
 
 /// Transactions that do not exist.
-fn transactions(siege: &mut Siege) {
+fn transactions(sender: &mut impl Sender) {
     let id = || TransactionalId(text("nobody"));
-    siege.every::<AddPartitionsToTxnRequest>(|version, crowd| {
+    sender.every::<AddPartitionsToTxnRequest>(|version, crowd| {
         use add_partitions_to_txn_request::{
             AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
         };
@@ -170,10 +186,10 @@ fn transactions(siege: &mut Siege) {
             .with_topics(topics);
         request.with_transactions(vec![transaction])
     });
-    siege.every::<AddOffsetsToTxnRequest>(|_, _| {
+    sender.every::<AddOffsetsToTxnRequest>(|_, _| {
         AddOffsetsToTxnRequest::default().with_transactional_id(id()).with_group_id(group())
     });
-    siege.every::<TxnOffsetCommitRequest>(|_, crowd| {
+    sender.every::<TxnOffsetCommitRequest>(|_, crowd| {
         use txn_offset_commit_request::{
             TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
         };
@@ -188,26 +204,45 @@ fn transactions(siege: &mut Siege) {
             .with_group_id(group())
             .with_topics(topics)
     });
-    siege.every::<EndTxnRequest>(|_, _| EndTxnRequest::default().with_transactional_id(id()));
-    siege.every::<WriteTxnMarkersRequest>(|_, _| WriteTxnMarkersRequest::default());
-    siege.every::<DescribeTransactionsRequest>(|_, crowd| {
+    sender.every::<EndTxnRequest>(|_, _| EndTxnRequest::default().with_transactional_id(id()));
+    sender.every::<WriteTxnMarkersRequest>(|_, crowd| {
+        use write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
+        // The partitions do not exist: a marker would change what later recipes find.
+        let partition_indexes = crowd.parts(|index| -1 - index);
+        let topics = crowd.topics(|name| WritableTxnMarkerTopic {
+            name,
+            partition_indexes: partition_indexes.clone(),
+            ..Default::default()
+        });
+        WriteTxnMarkersRequest::default()
+            .with_markers(vec![WritableTxnMarker { topics, ..Default::default() }])
+    });
+    sender.every::<DescribeTransactionsRequest>(|_, crowd| {
         DescribeTransactionsRequest::default().with_transactional_ids(crowd.things(TransactionalId))
     });
-    siege.every::<ListTransactionsRequest>(|_, crowd| {
-        ListTransactionsRequest::default().with_state_filters(crowd.things(|name| name))
+    sender.every::<ListTransactionsRequest>(|version, crowd| {
+        let request = ListTransactionsRequest::default();
+        match (version, crowd.kind) {
+            (2.., Kind::Parts) => {
+                let pattern = StrBytes::from_string(r"(\w{1,50}){1,20}".repeat(crowd.size));
+                request.with_transactional_id_pattern(Some(pattern))
+            }
+            (_, Kind::OnePart) => request,
+            _ => request.with_state_filters(crowd.things(|name| name)),
+        }
     });
 }
 
 /// Groups, their members and their offsets.
-pub(crate) fn groups(siege: &mut Siege) {
-    siege.every::<FindCoordinatorRequest>(|version, crowd| {
+fn groups(sender: &mut impl Sender) {
+    sender.every::<FindCoordinatorRequest>(|version, crowd| {
         let keys = crowd.things(|name| name);
         match version {
             0..=3 => FindCoordinatorRequest::default().with_key(text("t0")),
             _ => FindCoordinatorRequest::default().with_coordinator_keys(keys),
         }
     });
-    siege.every::<JoinGroupRequest>(|_, crowd| {
+    sender.every::<JoinGroupRequest>(|_, crowd| {
         use join_group_request::JoinGroupRequestProtocol;
         let protocol = |name| {
             JoinGroupRequestProtocol::default()
@@ -220,7 +255,7 @@ pub(crate) fn groups(siege: &mut Siege) {
             .with_session_timeout_ms(6_000)
             .with_protocols(crowd.things(protocol))
     });
-    siege.every::<SyncGroupRequest>(|version, crowd| {
+    sender.every::<SyncGroupRequest>(|version, crowd| {
         use sync_group_request::SyncGroupRequestAssignment;
         let share = |name| SyncGroupRequestAssignment::default().with_member_id(name);
         let request = SyncGroupRequest::default()
@@ -233,8 +268,8 @@ pub(crate) fn groups(siege: &mut Siege) {
                 .with_protocol_name(Some(text("range"))),
         }
     });
-    siege.every::<HeartbeatRequest>(|_, _| HeartbeatRequest::default().with_group_id(group()));
-    siege.every::<ConsumerGroupHeartbeatRequest>(|_, crowd| {
+    sender.every::<HeartbeatRequest>(|_, _| HeartbeatRequest::default().with_group_id(group()));
+    sender.every::<ConsumerGroupHeartbeatRequest>(|_, crowd| {
         ConsumerGroupHeartbeatRequest::default()
             .with_group_id(GroupId(text("consumers")))
             .with_member_id(text("one"))
@@ -242,10 +277,10 @@ pub(crate) fn groups(siege: &mut Siege) {
             .with_topic_partitions(Some(Vec::new()))
             .with_subscribed_topic_names(Some(crowd.topics(|name| name)))
     });
-    siege.every::<ConsumerGroupDescribeRequest>(|_, crowd| {
+    sender.every::<ConsumerGroupDescribeRequest>(|_, crowd| {
         ConsumerGroupDescribeRequest::default().with_group_ids(crowd.groups(|group| group))
     });
-    siege.every::<LeaveGroupRequest>(|version, crowd| {
+    sender.every::<LeaveGroupRequest>(|version, crowd| {
         use leave_group_request::MemberIdentity;
         let request = LeaveGroupRequest::default().with_group_id(GroupId(text("joined")));
         match version {
@@ -254,7 +289,7 @@ pub(crate) fn groups(siege: &mut Siege) {
                 .with_members(crowd.things(|name| MemberIdentity::default().with_member_id(name))),
         }
     });
-    siege.every::<OffsetCommitRequest>(|version, crowd| {
+    sender.every::<OffsetCommitRequest>(|version, crowd| {
         use offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
         let topics = crowd.topics(|name| {
             let partitions = crowd
@@ -265,7 +300,7 @@ pub(crate) fn groups(siege: &mut Siege) {
         });
         OffsetCommitRequest::default().with_group_id(GroupId(text("commits"))).with_topics(topics)
     });
-    siege.every::<OffsetFetchRequest>(|version, crowd| match version {
+    sender.every::<OffsetFetchRequest>(|version, crowd| match version {
         0..=7 => {
             let topics = crowd.topics(|name| {
                 offset_fetch_request::OffsetFetchRequestTopic::default()
@@ -283,7 +318,7 @@ pub(crate) fn groups(siege: &mut Siege) {
             OffsetFetchRequest::default().with_groups(groups)
         }
     });
-    siege.every::<OffsetDeleteRequest>(|_, crowd| {
+    sender.every::<OffsetDeleteRequest>(|_, crowd| {
         use offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
         let topics = crowd.topics(|name| {
             let partitions = crowd
@@ -292,23 +327,23 @@ pub(crate) fn groups(siege: &mut Siege) {
         });
         OffsetDeleteRequest::default().with_group_id(GroupId(text("commits"))).with_topics(topics)
     });
-    siege.every::<DescribeGroupsRequest>(|_, crowd| {
+    sender.every::<DescribeGroupsRequest>(|_, crowd| {
         DescribeGroupsRequest::default().with_groups(crowd.groups(|group| group))
     });
-    siege.every::<ListGroupsRequest>(|version, crowd| match version {
+    sender.every::<ListGroupsRequest>(|version, crowd| match version {
         0..=3 => ListGroupsRequest::default(),
         _ => ListGroupsRequest::default().with_states_filter(crowd.things(|state| state)),
     });
-    siege.every::<DeleteGroupsRequest>(|_, crowd| {
+    sender.every::<DeleteGroupsRequest>(|_, crowd| {
         let unknown = |name: GroupId| GroupId(StrBytes::from_string(format!("{}?", &**name)));
         DeleteGroupsRequest::default().with_groups_names(crowd.groups(unknown))
     });
 }
 
 /// Topics, configs, and the cluster.
-pub(crate) fn administration(siege: &mut Siege) {
+fn administration(sender: &mut impl Sender) {
     const TOPIC: i8 = 2;
-    siege.every::<CreateTopicsRequest>(|_, crowd| {
+    sender.every::<CreateTopicsRequest>(|_, crowd| {
         use create_topics_request::{CreatableTopic, CreatableTopicConfig};
         let topics = crowd.topics(|name| {
             let config = |index| {
@@ -327,7 +362,7 @@ pub(crate) fn administration(siege: &mut Siege) {
             .with_timeout_ms(1000)
             .with_validate_only(true)
     });
-    siege.every::<CreatePartitionsRequest>(|_, crowd| {
+    sender.every::<CreatePartitionsRequest>(|_, crowd| {
         use create_partitions_request::{CreatePartitionsAssignment, CreatePartitionsTopic};
         let topics = crowd.topics(|name| {
             let assigned =
@@ -342,7 +377,7 @@ pub(crate) fn administration(siege: &mut Siege) {
             .with_timeout_ms(1000)
             .with_validate_only(true)
     });
-    siege.every::<DescribeTopicPartitionsRequest>(|_, crowd| {
+    sender.every::<DescribeTopicPartitionsRequest>(|_, crowd| {
         let topics = crowd.topics(|name| {
             describe_topic_partitions_request::TopicRequest::default().with_name(name)
         });
@@ -350,8 +385,8 @@ pub(crate) fn administration(siege: &mut Siege) {
             .with_topics(topics)
             .with_response_partition_limit(i32::MAX)
     });
-    siege.every::<DescribeClusterRequest>(|_, _| DescribeClusterRequest::default());
-    siege.every::<DescribeConfigsRequest>(|_, crowd| {
+    sender.every::<DescribeClusterRequest>(|_, _| DescribeClusterRequest::default());
+    sender.every::<DescribeConfigsRequest>(|_, crowd| {
         let resources = crowd.things(|name| {
             describe_configs_request::DescribeConfigsResource::default()
                 .with_resource_type(TOPIC)
@@ -360,7 +395,7 @@ pub(crate) fn administration(siege: &mut Siege) {
         });
         DescribeConfigsRequest::default().with_resources(resources).with_include_synonyms(true)
     });
-    siege.every::<AlterConfigsRequest>(|_, crowd| {
+    sender.every::<AlterConfigsRequest>(|_, crowd| {
         use alter_configs_request::{AlterConfigsResource, AlterableConfig};
         let resources = crowd.things(|name| {
             let config = |index| {
@@ -375,7 +410,7 @@ pub(crate) fn administration(siege: &mut Siege) {
         });
         AlterConfigsRequest::default().with_resources(resources).with_validate_only(true)
     });
-    siege.every::<IncrementalAlterConfigsRequest>(|_, crowd| {
+    sender.every::<IncrementalAlterConfigsRequest>(|_, crowd| {
         use incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
         const APPEND: i8 = 2;
         let resources = crowd.things(|name| {
@@ -392,12 +427,12 @@ pub(crate) fn administration(siege: &mut Siege) {
         });
         IncrementalAlterConfigsRequest::default().with_resources(resources).with_validate_only(true)
     });
-    siege.every::<ListConfigResourcesRequest>(|version, crowd| match version {
+    sender.every::<ListConfigResourcesRequest>(|version, crowd| match version {
         0 => ListConfigResourcesRequest::default(),
         _ => ListConfigResourcesRequest::default()
             .with_resource_types(crowd.parts(|index| if index % 2 == 0 { TOPIC } else { 4 })),
     });
-    siege.every::<DescribeLogDirsRequest>(|_, crowd| {
+    sender.every::<DescribeLogDirsRequest>(|_, crowd| {
         let topics = crowd.topics(|name| {
             describe_log_dirs_request::DescribableLogDirTopic::default()
                 .with_topic(name)
@@ -405,7 +440,7 @@ pub(crate) fn administration(siege: &mut Siege) {
         });
         DescribeLogDirsRequest::default().with_topics(Some(topics))
     });
-    siege.every::<DescribeQuorumRequest>(|_, crowd| {
+    sender.every::<DescribeQuorumRequest>(|_, crowd| {
         let topic = messages::TopicName(text("__cluster_metadata"));
         let topics = crowd.topics(|_| {
             let partition = |index| {
@@ -417,7 +452,7 @@ pub(crate) fn administration(siege: &mut Siege) {
         });
         DescribeQuorumRequest::default().with_topics(topics)
     });
-    siege.every::<ElectLeadersRequest>(|_, crowd| {
+    sender.every::<ElectLeadersRequest>(|_, crowd| {
         let topics = crowd.topics(|name| {
             elect_leaders_request::TopicPartitions::default()
                 .with_topic(name)
@@ -425,7 +460,7 @@ pub(crate) fn administration(siege: &mut Siege) {
         });
         ElectLeadersRequest::default().with_topic_partitions(Some(topics)).with_timeout_ms(1000)
     });
-    siege.every::<AlterPartitionReassignmentsRequest>(|_, crowd| {
+    sender.every::<AlterPartitionReassignmentsRequest>(|_, crowd| {
         use alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
         let topics = crowd.topics(|name| {
             let stays = |index| {
@@ -437,7 +472,7 @@ pub(crate) fn administration(siege: &mut Siege) {
         });
         AlterPartitionReassignmentsRequest::default().with_topics(topics).with_timeout_ms(1000)
     });
-    siege.every::<ListPartitionReassignmentsRequest>(|_, crowd| {
+    sender.every::<ListPartitionReassignmentsRequest>(|_, crowd| {
         let topics = crowd.topics(|name| {
             list_partition_reassignments_request::ListPartitionReassignmentsTopics::default()
                 .with_name(name)
@@ -445,7 +480,7 @@ pub(crate) fn administration(siege: &mut Siege) {
         });
         ListPartitionReassignmentsRequest::default().with_topics(Some(topics)).with_timeout_ms(1000)
     });
-    siege.every::<AddRaftVoterRequest>(|_, crowd| {
+    sender.every::<AddRaftVoterRequest>(|_, crowd| {
         let listener = |name| {
             add_raft_voter_request::Listener::default().with_name(name).with_host(text("nowhere"))
         };
@@ -455,21 +490,21 @@ pub(crate) fn administration(siege: &mut Siege) {
             .with_voter_directory_id(uuid::Uuid::from_u128(7 << 64))
             .with_listeners(crowd.things(listener))
     });
-    siege.every::<RemoveRaftVoterRequest>(|_, _| RemoveRaftVoterRequest::default());
-    siege.every::<UnregisterBrokerRequest>(|_, _| {
+    sender.every::<RemoveRaftVoterRequest>(|_, _| RemoveRaftVoterRequest::default());
+    sender.every::<UnregisterBrokerRequest>(|_, _| {
         UnregisterBrokerRequest::default().with_broker_id(BrokerId(7))
     });
-    siege.every::<UpdateFeaturesRequest>(|_, crowd| {
+    sender.every::<UpdateFeaturesRequest>(|_, crowd| {
         use update_features_request::FeatureUpdateKey;
         let updates = crowd.things(|name| FeatureUpdateKey::default().with_feature(name));
         UpdateFeaturesRequest::default().with_feature_updates(updates)
     });
-    security(siege);
-    siege.every::<SaslHandshakeRequest>(|_, _| SaslHandshakeRequest::default());
-    siege.every::<SaslAuthenticateRequest>(|_, crowd| {
+    security(sender);
+    sender.every::<SaslHandshakeRequest>(|_, _| SaslHandshakeRequest::default());
+    sender.every::<SaslAuthenticateRequest>(|_, crowd| {
         SaslAuthenticateRequest::default().with_auth_bytes(vec![0; crowd.size].into())
     });
-    siege.every::<DeleteTopicsRequest>(|version, crowd| {
+    sender.every::<DeleteTopicsRequest>(|version, crowd| {
         let unknown = |name: TopicName| TopicName(StrBytes::from_string(format!("{}?", &**name)));
         match version {
             0..=5 => DeleteTopicsRequest::default().with_topic_names(crowd.topics(unknown)),

@@ -1,22 +1,18 @@
 //! A siege: one client sends the most expensive requests, while another keeps requesting metadata.
 
 use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
-use protocol::StrBytes;
 use protocol::message::RequestBody;
-use protocol::messages::create_topics_request::CreatableTopic;
-use protocol::messages::metadata_response::MetadataResponseTopic;
-use protocol::messages::offset_commit_request::{
-    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
-use protocol::messages::*;
-use sapwood_tests::process::{Sapwood, cpu_seconds, forget_peak_bytes, peak_bytes, wait};
+use sapwood_tests::process::{Sapwood, cpu_seconds, forget_peak_bytes, free_port, peak_bytes};
 use sapwood_tests::raw_client::{Advertised, RawClient, frame};
 use uuid::Uuid;
 
 use super::bystander::Bystander;
 use super::crowd::{Crowd, Kind};
+use super::fixture::{PASSWORD, USER, guard, populate};
+use super::recipes::Sender;
 
 /// The size of a request.
 const MEGABYTE: usize = 1 << 20;
@@ -30,12 +26,22 @@ const PROCESSOR_MAX: f64 = 1.0;
 /// On a busy machine, a request takes twice as long now and then. An expensive request takes long every time.
 const ATTEMPTS: usize = 5;
 
-const TOPICS: usize = 100;
-const PARTITIONS: i32 = 10;
+/// The client that sends the requests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Attacker {
+    SuperUser,
+    /// A user without any permission.
+    Unauthorized,
+    /// A client that has not authenticated, on a listener that requires it.
+    Unauthenticated,
+}
 
 pub(crate) struct Siege {
     broker: Sapwood,
-    attacker: RawClient,
+    attacker: Attacker,
+    /// The listener that requires authentication.
+    guarded: SocketAddr,
+    client: RawClient,
     bystander: Bystander,
     advertised: Advertised,
     ids: BTreeMap<String, Uuid>,
@@ -55,41 +61,20 @@ struct Cost {
 
 impl Siege {
     /// Starts a broker with a hundred topics, and a group that has committed offsets for all of them.
-    pub(crate) fn begin() -> Self {
+    pub(crate) fn begin(attacker: Attacker) -> Self {
         // A single worker thread: with more of them, a long request would delay others only occasionally.
         let environment = vec![("TOKIO_WORKER_THREADS", "1".into())];
-        let broker = Sapwood::start_in(environment, |_| ()).expect("a broker");
-        let mut attacker = RawClient::connect(broker.address());
-        let advertised = Advertised::by(&mut attacker);
-        let topics = (0..TOPICS).map(|number| {
-            CreatableTopic::default()
-                .with_name(TopicName(text(&format!("t{number}"))))
-                .with_num_partitions(PARTITIONS)
-                .with_replication_factor(1)
-        });
-        let create = CreateTopicsRequest::default().with_topics(topics.collect());
-        let created = attacker.ask(5, &create.with_timeout_ms(60_000));
-        assert!(created.topics.iter().all(|topic| topic.error_code == 0));
-        let all = attacker.ask(12, &MetadataRequest::default().with_topics(None));
-        let id = |topic: MetadataResponseTopic| Some((topic.name?.to_string(), topic.topic_id));
-        let ids = all.topics.into_iter().filter_map(id).collect();
-        commit_everywhere(&mut attacker);
+        let guarded = (Ipv4Addr::LOCALHOST, free_port()).into();
+        let broker = Sapwood::start_in(environment, |properties| guard(properties, guarded));
+        let broker = broker.expect("a broker");
+        let mut client = RawClient::connect(broker.address());
+        let advertised = Advertised::by(&mut client);
+        let ids = populate(&mut client, 100, 10);
         let bystander = Bystander::start(broker.address());
-        Self { broker, attacker, bystander, advertised, ids, problems: Vec::new() }
-    }
-
-    /// Sends a megabyte of each kind of crowd in every version that is served. `request` creates the request for a version.
-    pub(crate) fn every<R: RequestBody>(&mut self, request: impl Fn(i16, Crowd<'_>) -> R) {
-        for version in self.advertised.take(R::KEY) {
-            for kind in Kind::ALL {
-                let frame = megabyte(|size| {
-                    frame(version, &request(version, Crowd { kind, size, ids: &self.ids }))
-                });
-                if let Some(frame) = frame {
-                    self.send(&format!("{:?} {version} {kind:?}", R::KEY), &frame);
-                }
-            }
+        if attacker == Attacker::Unauthorized {
+            client = RawClient::log_in(guarded, USER, PASSWORD);
         }
+        Self { broker, attacker, guarded, client, bystander, advertised, ids, problems: Vec::new() }
     }
 
     fn send(&mut self, name: &str, frame: &[u8]) {
@@ -111,9 +96,19 @@ impl Siege {
     }
 
     fn cost_of(&mut self, frame: &[u8]) -> Cost {
+        if self.attacker == Attacker::Unauthenticated {
+            self.client = RawClient::connect(self.guarded);
+        }
         let before = forget_peak_bytes(self.broker.pid());
         let (worked, mut answer) = (cpu_seconds(self.broker.pid()), 0);
-        let delay = self.bystander.wait_during(|| answer = self.attacker.send(frame).len() as u64);
+        let delay = self.bystander.wait_during(|| match self.attacker {
+            Attacker::Unauthenticated => {
+                answer = self.client.try_send(frame).map_or(0, |answer| answer.len() as u64)
+            }
+            Attacker::SuperUser | Attacker::Unauthorized => {
+                answer = self.client.send(frame).len() as u64
+            }
+        });
         let processor = cpu_seconds(self.broker.pid()) - worked;
         let memory = peak_bytes(self.broker.pid()).saturating_sub(before);
         Cost { delay, processor, memory, answer }
@@ -126,40 +121,31 @@ impl Siege {
     }
 }
 
-/// Encodes a request that is about a megabyte long. Returns `None` if the request does not grow with its `size`.
-fn megabyte(frame: impl Fn(usize) -> Vec<u8>) -> Option<Vec<u8>> {
+impl Sender for Siege {
+    /// Sends a megabyte of each kind of crowd in every version that is served. An attacker without rights sends the first and the last.
+    fn every<R: RequestBody>(&mut self, request: impl Fn(i16, Crowd<'_>) -> R) {
+        let mut versions: Vec<_> = self.advertised.take(R::KEY).collect();
+        if self.attacker != Attacker::SuperUser && versions.len() > 2 {
+            versions.drain(1..versions.len() - 1);
+        }
+        // Larger requests from a client that has not authenticated are refused unread.
+        let bytes =
+            if self.attacker == Attacker::Unauthenticated { MEGABYTE * 2 / 5 } else { MEGABYTE };
+        for (version, kind) in
+            versions.into_iter().flat_map(|version| Kind::ALL.map(|kind| (version, kind)))
+        {
+            let frame =
+                |size| frame(version, &request(version, Crowd { kind, size, ids: &self.ids }));
+            if let Some(frame) = of_length(bytes, frame) {
+                self.send(&format!("{:?} {version} {kind:?}", R::KEY), &frame);
+            }
+        }
+    }
+}
+
+/// Encodes a request that is about this long. Returns `None` if the request does not grow with its `size`.
+fn of_length(bytes: usize, frame: impl Fn(usize) -> Vec<u8>) -> Option<Vec<u8>> {
     let (few, more) = (frame(8).len(), frame(16).len());
     let each = more.checked_sub(few).filter(|each| *each > 0)?;
-    Some(frame((MEGABYTE * 8 / each).max(1)))
-}
-
-fn text(text: &str) -> StrBytes {
-    StrBytes::from_string(text.to_owned())
-}
-
-/// Commits an offset with metadata for every partition, as the group `t0`.
-fn commit_everywhere(client: &mut RawClient) {
-    let partition = |index| {
-        OffsetCommitRequestPartition::default()
-            .with_partition_index(index)
-            .with_committed_offset(1)
-            .with_committed_metadata(Some(text(&"m".repeat(100))))
-    };
-    let topics = (0..TOPICS).map(|number| {
-        OffsetCommitRequestTopic::default()
-            .with_name(TopicName(text(&format!("t{number}"))))
-            .with_partitions((0..PARTITIONS).map(partition).collect())
-    });
-    let commit = OffsetCommitRequest::default()
-        .with_group_id(GroupId(text("t0")))
-        .with_topics(topics.collect());
-    let find = FindCoordinatorRequest::default().with_key(text("t0"));
-    // The broker opens a thousand partitions first, which takes a while on a busy disk.
-    let committed = wait::until("a coordinator", Duration::from_secs(120), || {
-        client.ask(0, &find);
-        let answer = client.ask(5, &commit);
-        let mut partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
-        partitions.all(|partition| partition.error_code == 0).then_some(())
-    });
-    committed.expect("the group commits");
+    Some(frame((bytes * 8 / each).max(1)))
 }

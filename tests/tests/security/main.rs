@@ -5,6 +5,7 @@ mod audit;
 mod controllers;
 mod doctor;
 mod limits;
+mod partial;
 mod quotas;
 mod rights;
 mod secure;

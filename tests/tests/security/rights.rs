@@ -6,7 +6,7 @@ use protocol::ErrorCode;
 use protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use protocol::messages::{
     AddPartitionsToTxnRequest, ConsumerGroupDescribeRequest, DescribeTransactionsRequest, GroupId,
-    SaslAuthenticateRequest, SaslHandshakeRequest, TopicName, TransactionalId,
+    TopicName, TransactionalId,
 };
 use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::peers::apache;
@@ -38,12 +38,7 @@ fn start() -> (Sapwood, String, String) {
 
 /// Opens a connection that is authenticated as `ada`.
 fn raw(address: &str) -> RawClient {
-    let mut ada = RawClient::connect(address.parse().expect("an address"));
-    let mechanism = SaslHandshakeRequest::default().with_mechanism("PLAIN".into());
-    assert_eq!(ada.ask(1, &mechanism).error_code, 0);
-    let login = SaslAuthenticateRequest::default().with_auth_bytes("\0ada\0hers".into());
-    assert_eq!(ada.ask(2, &login).error_code, 0);
-    ada
+    RawClient::log_in(address.parse().expect("an address"), "ada", "hers")
 }
 
 fn operator(open: &str, command: &[&str]) -> Said {

@@ -13,7 +13,7 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "a transaction marker is acknowledged before it is replicated",
         by: By::Cluster,
-        file: "broker/src/api/txn/write_txn_markers.rs",
+        file: "broker/src/api/transactions/write_txn_markers.rs",
         place: "if let Some(awaited) = «produced.awaited» {",
         wrong: "None",
     },
@@ -216,7 +216,7 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "a fetch session omits the second truncation of a follower (found by a seed)",
         by: By::Cluster,
-        file: "broker/src/api/fetch/answer.rs",
+        file: "broker/src/api/records/fetch/answer.rs",
         place: "|| «diverges» ||",
         wrong: "false",
     },

@@ -1,0 +1,134 @@
+//! The gate: authorizes a request before its handler runs.
+//!
+//! Items that the client may not access are removed from the request, so the handler never sees them, and their error is the same
+//! whether they exist or not. A response that lists resources is reduced to those that the client may see.
+
+use super::call::Api;
+use super::shape::Rejection;
+use crate::node::rights::{Denial, Rights};
+
+/// Implements the authorization of an [`Api`].
+///
+/// | declaration | meaning |
+/// |---|---|
+/// | `nothing` | Every authenticated client may send the request. |
+/// | `Alter on Cluster` | The whole request is denied without this permission. |
+/// | `Read on Group(group_id), …` | The same for the resources that these fields name. |
+/// | `Read on each Topic in topics(name)` | Items are denied one by one. This may follow the other forms after a semicolon. |
+macro_rules! needs {
+    (nothing) => {
+        const NEEDS: &str = "";
+
+        fn authorize(&mut self, _: &mut Gate<'_, Self>) -> Result<(), Denial> {
+            Ok(())
+        }
+    };
+    ($operation:ident on each $($each:tt)+) => {
+        needs!(; $operation on each $($each)+);
+    };
+    (
+        $($operation:ident on $resource:ident $(($field:ident))?),*
+        $(; $each_operation:ident on each $each_resource:ident in $list:ident $(($key:ident))?)?
+    ) => {
+        const NEEDS: &str = concat!(
+            $(stringify!($operation), " on ", stringify!($resource), "; ",)*
+            $(stringify!($each_operation), " on each ", stringify!($each_resource))?
+        );
+
+        fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+            $(gate.rights.require(Operation::$operation, ResourceType::$resource, needs!(@name self $($field)?))?;)*
+            $(gate.each(self, |request| &mut request.$list, |rights, item| {
+                rights.require(Operation::$each_operation, ResourceType::$each_resource, &(*item)$(.$key)?)
+            });)?
+            Ok(())
+        }
+    };
+    (@name $request:ident) => {
+        protocol::acl::CLUSTER_NAME
+    };
+    (@name $request:ident $field:ident) => {
+        &$request.$field
+    };
+}
+
+pub(super) use needs;
+
+/// The authorization of one request.
+pub(super) struct Gate<'a, A: Api> {
+    pub(super) rights: &'a Rights,
+    /// The version of the request.
+    pub(super) version: i16,
+    amendments: Amendments<A>,
+}
+
+/// The changes that authorization makes to the response of the handler.
+pub(super) struct Amendments<A: Api> {
+    redaction: Option<Redaction<A::Response>>,
+    /// The denied items, as one request for each reason.
+    denied: Vec<(Denial, A)>,
+}
+
+type Redaction<R> = Box<dyn FnOnce(&mut R) + Send>;
+
+impl<A: Api> Gate<'_, A> {
+    /// Authorizes a request, and removes its denied items.
+    pub(super) fn pass(
+        request: &mut A,
+        version: i16,
+        rights: &Rights,
+    ) -> Result<Amendments<A>, Denial> {
+        let amendments = Amendments { redaction: None, denied: Vec::new() };
+        let mut gate = Gate { rights, version, amendments };
+        if !rights.are_unchecked() {
+            request.authorize(&mut gate)?;
+        }
+        Ok(gate.amendments)
+    }
+
+    /// Removes the items of a list that fail the `check`. The response reports them with their error.
+    pub(super) fn each<T>(
+        &mut self,
+        request: &mut A,
+        list: fn(&mut A) -> &mut Vec<T>,
+        mut check: impl FnMut(&Rights, &T) -> Result<(), Denial>,
+    ) {
+        let (items, denied) = (list(request), &mut self.amendments.denied);
+        let denial = std::cell::Cell::new(None);
+        let is_denied = |item: &mut T| {
+            denial.set(check(self.rights, item).err());
+            denial.get().is_some()
+        };
+        for item in items.extract_if(.., is_denied) {
+            let denial = denial.get().expect("the item was just denied");
+            let known = denied.iter().position(|(known, _)| *known == denial);
+            let index = known.unwrap_or_else(|| {
+                denied.push((denial, A::default()));
+                denied.len() - 1
+            });
+            list(&mut denied[index].1).push(item);
+        }
+    }
+
+    /// Has `redact` remove everything that the client may not see from the handler's response.
+    pub(super) fn redact(
+        &mut self,
+        redact: impl FnOnce(&Rights, &mut A::Response) + Send + 'static,
+    ) {
+        let rights = self.rights.clone();
+        let earlier =
+            self.amendments.redaction.replace(Box::new(move |response| redact(&rights, response)));
+        assert!(earlier.is_none(), "a response is redacted once");
+    }
+}
+
+impl<A: Api> Amendments<A> {
+    /// Redacts the response, and adds the denied items.
+    pub(super) fn apply(self, version: i16, response: &mut A::Response) {
+        if let Some(redact) = self.redaction {
+            redact(response);
+        }
+        for (denial, items) in self.denied {
+            items.refuse_items(&Rejection::new(version, denial.code(), &denial), response);
+        }
+    }
+}

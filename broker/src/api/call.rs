@@ -1,0 +1,131 @@
+//! The trait that every API implements, and the types that its handler works with.
+
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use protocol::header::RequestHead;
+use protocol::message::RequestBody;
+
+use super::access::Gate;
+use super::peer::Peer;
+use super::shape::Rejection;
+use crate::node::Broker;
+use crate::node::rights::{Denial, Rights};
+
+/// An API, implemented for its request.
+///
+/// Most APIs get the methods about their messages from [`shape!`](super::shape::shape), and their authorization from
+/// [`needs!`](super::access::needs). Irregular ones write those methods by hand.
+pub(super) trait Api:
+    RequestBody<Response: Default + Send> + Default + Send + 'static
+{
+    /// The versions that are served.
+    const VERSIONS: RangeInclusive<i16>;
+    /// The maximum number of elements in all lists of a request together. An element takes a few bytes, but its result may take
+    /// a thousand times as many. The default is enough for all partitions of a broker and their topics.
+    const ITEMS_MAX: usize = 120_000;
+    /// True if controller listeners serve the API too, for administrators (KIP-919).
+    const ON_CONTROLLERS: bool = false;
+    /// True if the API is served before the client has authenticated.
+    const BEFORE_AUTHENTICATION: bool = false;
+    /// The required permissions, as `docs/protocol.md` lists them.
+    const NEEDS: &str;
+
+    /// Drops repeated items from a query. A change keeps them, because it is unclear which one is meant, and fails later.
+    fn deduplicate(&mut self) {}
+
+    /// Returns the response that refuses the whole request. By default, each item gets the error.
+    fn refuse(self, rejection: &Rejection) -> Stage<Self::Response> {
+        let mut response = Self::Response::default();
+        self.refuse_items(rejection, &mut response);
+        Stage::Ready(response)
+    }
+
+    /// Adds a result with the error to the response, for each item of the request.
+    fn refuse_items(self, _rejection: &Rejection, _response: &mut Self::Response) {
+        unreachable!("{:?} has no result for each item", Self::KEY)
+    }
+
+    /// Passes every error code of a response to `count`, including those that mean success.
+    fn each_error(response: &Self::Response, count: &mut dyn FnMut(i16));
+
+    /// Removes the items that the client may not access, or denies the whole request.
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial>;
+
+    /// Runs the ordered part of an authorized request: on the connection's own task, in order of arrival, without blocking.
+    fn handle(call: Call<'_>, request: Self) -> Stage<Self::Response>;
+}
+
+/// The limit on items for a request to the controller, which decides on it as a whole and delays all others meanwhile.
+pub(super) const CHANGES_MAX: usize = 20_000;
+/// The limit on items whose results are about a page long.
+pub(super) const DESCRIPTIONS_MAX: usize = 20_000;
+/// The limit on states, types, assignors and the like. Only a handful exist, and each is compared with many things.
+pub(super) const FILTERS_MAX: usize = 100;
+
+/// The state of a request after a stage.
+pub(crate) enum Stage<R> {
+    /// The response is complete.
+    Ready(R),
+    /// The ordered part is done. The remaining work may overlap with later requests.
+    Waiting(BoxFuture<'static, R>),
+    /// The ordered part continues. Later requests of this connection must wait until it returns the next stage.
+    Running(BoxFuture<'static, Self>),
+    /// The client expects no response (`acks=0`).
+    Nothing,
+    /// Closes the connection after the earlier responses: the only way to report an error to a client that expects no response.
+    Close(String),
+}
+
+/// The state of a request, with the response encoded as a frame.
+pub(crate) type Answer = Stage<Vec<Bytes>>;
+
+impl<R: Send + 'static> Stage<R> {
+    /// Returns a stage whose work must be done before the next request of this connection is handled.
+    pub(crate) fn running(work: impl Future<Output = R> + Send + 'static) -> Self {
+        Self::Running(Box::pin(async move { Self::Ready(work.await) }))
+    }
+
+    /// Returns a stage whose work may overlap with later requests.
+    pub(crate) fn waiting(work: impl Future<Output = R> + Send + 'static) -> Self {
+        Self::Waiting(Box::pin(work))
+    }
+
+    /// Converts the response, now or when it is complete.
+    pub(super) fn map<T: Send + 'static>(
+        self,
+        into: impl FnOnce(R) -> T + Send + 'static,
+    ) -> Stage<T> {
+        match self {
+            Self::Ready(answer) => Stage::Ready(into(answer)),
+            Self::Waiting(work) => Stage::waiting(async move { into(work.await) }),
+            Self::Running(work) => Stage::Running(Box::pin(async move { work.await.map(into) })),
+            Self::Nothing => Stage::Nothing,
+            Self::Close(why) => Stage::Close(why),
+        }
+    }
+}
+
+/// A request being handled.
+#[derive(Debug)]
+pub(crate) struct Call<'a> {
+    pub(crate) broker: &'a Arc<Broker>,
+    pub(crate) peer: &'a mut Peer,
+    pub(crate) head: &'a RequestHead,
+    /// For checks that depend on what the handler finds, such as the topics that match a pattern.
+    pub(crate) rights: Rights,
+}
+
+impl Call<'_> {
+    /// Returns the version of the request, which is also that of the response.
+    pub(crate) fn version(&self) -> i16 {
+        self.head.version
+    }
+
+    /// Returns the client id, or an empty string.
+    pub(crate) fn client_id(&self) -> &str {
+        self.head.client_id.as_deref().unwrap_or_default()
+    }
+}

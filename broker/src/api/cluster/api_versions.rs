@@ -1,0 +1,158 @@
+//! ApiVersions (key 18): lists the APIs that this broker serves, derived from the table of APIs.
+//!
+//! Produce is advertised from version 0 although it is served from 3: librdkafka derives the supported record format from
+//! the oldest version (KAFKA-18659). An unknown version of ApiVersions is answered in the oldest format, with error 35
+//! and our range (KIP-511; see the dispatcher).
+//!
+//! Since version 5 a client names the cluster and node that it expects (KIP-1242). If it is mistaken, it is told to
+//! return to its bootstrap servers: the address now belongs to another broker, and the client's metadata is useless here.
+
+use protocol::ApiKey;
+use protocol::ids::NodeId;
+use protocol::messages::api_versions_response::{
+    ApiVersion, FinalizedFeatureKey, SupportedFeatureKey,
+};
+use protocol::messages::{ApiVersionsRequest, ApiVersionsResponse};
+
+use crate::api::peer::EndpointType;
+use crate::api::prelude::*;
+use crate::metadata::KNOWN_FEATURES;
+use crate::raft::RaftHost;
+
+/// The maximum length of the name or version of a client's software.
+const SOFTWARE_LENGTH_MAX: usize = 128;
+
+impl Api for ApiVersionsRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=5;
+    const ON_CONTROLLERS: bool = true;
+    const BEFORE_AUTHENTICATION: bool = true;
+
+    shape!(error_code);
+    needs!(nothing);
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<ApiVersionsResponse> {
+        if call.version() >= 3 {
+            let (name, version) = (&request.client_software_name, &request.client_software_version);
+            if !is_plain(name) || !is_plain(version) {
+                return refused(ErrorCode::InvalidRequest);
+            }
+            let (cluster_id, node_id) = (&*call.broker.cluster_id, call.broker.node_id);
+            if let Err(code) = check_believed(&request, cluster_id, node_id) {
+                return refused(code);
+            }
+            let software = &call.broker.metrics.software;
+            call.peer.software = Some(software.present(&call.peer.listener, name, version));
+        }
+        let response = ApiVersionsResponse::default()
+            .with_api_keys(advertised(call.peer.endpoint_type).collect());
+        match call.version() {
+            0..=2 => Stage::Ready(response),
+            _ => Stage::Ready(with_features(response, &call.broker.controller)),
+        }
+    }
+}
+
+fn refused(code: ErrorCode) -> Stage<ApiVersionsResponse> {
+    Stage::Ready(ApiVersionsResponse::default().with_error_code(code.code()))
+}
+
+/// Adds the features that this node supports and the levels that the cluster has (KIP-584). Clients
+/// use the response with the highest epoch.
+fn with_features(response: ApiVersionsResponse, controller: &RaftHost) -> ApiVersionsResponse {
+    let supported = KNOWN_FEATURES.iter().map(|known| {
+        SupportedFeatureKey::default()
+            .with_name(StrBytes::from_string(known.name.to_string()))
+            .with_min_version(*known.levels.start())
+            .with_max_version(*known.levels.end())
+    });
+    let epoch = i64::try_from(controller.applied()).unwrap_or(i64::MAX);
+    let image = controller.image();
+    let finalized = image.features().iter().map(|(name, level)| {
+        FinalizedFeatureKey::default()
+            .with_name(StrBytes::from_string(name.to_string()))
+            .with_min_version_level(level)
+            .with_max_version_level(level)
+    });
+    response
+        .with_supported_features(supported.collect())
+        .with_finalized_features(finalized.collect())
+        .with_finalized_features_epoch(epoch)
+}
+
+/// Checks that this is the node that the client expects. The request names both the cluster and the node, or neither.
+fn check_believed(
+    request: &ApiVersionsRequest,
+    cluster_id: &str,
+    node_id: NodeId,
+) -> Result<(), ErrorCode> {
+    let node = Some(request.node_id).filter(|node| node.get() >= 0);
+    match (request.cluster_id.as_deref(), node) {
+        (None, None) => Ok(()),
+        (Some(cluster), Some(node)) if cluster == cluster_id && node == node_id => Ok(()),
+        (Some(_), Some(_)) => Err(ErrorCode::RebootstrapRequired),
+        _ => Err(ErrorCode::InvalidRequest),
+    }
+}
+
+/// Returns whether the text has only letters, digits, dots and dashes, with a letter or digit at both ends (KIP-511).
+fn is_plain(text: &str) -> bool {
+    let inner = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'.' || byte == b'-';
+    let outer = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_alphanumeric);
+    let bytes = text.as_bytes();
+    bytes.len() <= SOFTWARE_LENGTH_MAX
+        && bytes.iter().copied().all(inner)
+        && outer(bytes.first())
+        && outer(bytes.last())
+}
+
+fn advertised(on: EndpointType) -> impl Iterator<Item = ApiVersion> {
+    crate::api::served(on).map(|row| {
+        let first = if row.key == ApiKey::Produce { 0 } else { *row.versions.start() };
+        version(row.key, first, *row.versions.end())
+    })
+}
+
+fn version(key: ApiKey, first: i16, last: i16) -> ApiVersion {
+    ApiVersion::default().with_api_key(key as i16).with_min_version(first).with_max_version(last)
+}
+
+/// Returns the response to an unknown version of ApiVersions, to be encoded in version 0.
+pub(in crate::api) fn unsupported_version() -> ApiVersionsResponse {
+    let own = version(
+        ApiKey::ApiVersions,
+        *ApiVersionsRequest::VERSIONS.start(),
+        *ApiVersionsRequest::VERSIONS.end(),
+    );
+    ApiVersionsResponse::default()
+        .with_error_code(ErrorCode::UnsupportedVersion.code())
+        .with_api_keys(vec![own])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The expected results are those of an Apache Kafka 4.4.0 broker.
+    #[test]
+    fn a_client_that_expects_another_cluster_or_node_must_rebootstrap() {
+        let check = |cluster: Option<&str>, node| {
+            let cluster = cluster.map(|id| protocol::StrBytes::from_string(id.to_owned()));
+            let request = ApiVersionsRequest::default().with_cluster_id(cluster);
+            check_believed(&request.with_node_id(NodeId(node)), "ours", NodeId(1))
+        };
+        assert_eq!(check(None, -1), Ok(()));
+        assert_eq!(check(Some("ours"), 1), Ok(()));
+        assert_eq!(check(Some("theirs"), 1), Err(ErrorCode::RebootstrapRequired));
+        assert_eq!(check(Some("ours"), 2), Err(ErrorCode::RebootstrapRequired));
+        assert_eq!(check(Some("ours"), -1), Err(ErrorCode::InvalidRequest));
+        assert_eq!(check(None, 1), Err(ErrorCode::InvalidRequest));
+    }
+
+    #[test]
+    fn client_names_that_could_forge_a_log_line_are_refused() {
+        assert!(is_plain("apache-kafka-java") && is_plain("4.3.1"));
+        assert!(
+            !is_plain("") && !is_plain("-x") && !is_plain("a\nb") && !is_plain(&"x".repeat(129))
+        );
+    }
+}

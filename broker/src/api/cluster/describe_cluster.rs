@@ -1,0 +1,112 @@
+//! DescribeCluster (key 60): returns the cluster's id, its controller, and its brokers or its controllers (KIP-700, KIP-919).
+
+use protocol::acl::CLUSTER_NAME;
+use protocol::ids::NodeId;
+use protocol::messages::describe_cluster_response::DescribeClusterBroker;
+use protocol::messages::{BrokerId, DescribeClusterRequest, DescribeClusterResponse};
+
+use crate::api::operations;
+use crate::api::peer::EndpointType;
+use crate::api::prelude::*;
+use crate::metadata::Endpoint;
+
+impl Api for DescribeClusterRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=2;
+    const ON_CONTROLLERS: bool = true;
+    const NEEDS: &str = "";
+
+    shape!(error_code, error_message);
+
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        gate.redact(|rights, response| {
+            rights.narrow(
+                &mut response.cluster_authorized_operations,
+                ResourceType::Cluster,
+                CLUSTER_NAME,
+            );
+        });
+        Ok(())
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<DescribeClusterResponse> {
+        let allowed = operations::CLUSTER.if_asked(request.include_cluster_authorized_operations);
+        let here = call.peer.endpoint_type;
+        // Version 0 only knows brokers.
+        let told = if call.version() == 0 { EndpointType::Brokers } else { here };
+        let response = DescribeClusterResponse::default()
+            .with_cluster_id(StrBytes::from_string(call.broker.cluster_id.to_string()))
+            .with_endpoint_type(told.code())
+            .with_cluster_authorized_operations(allowed.bits());
+        if request.endpoint_type != here.code() {
+            let (code, message) = mismatch(request.endpoint_type);
+            return Stage::Ready(
+                response
+                    .with_error_code(code.code())
+                    .with_error_message(Some(StrBytes::from_static_str(message)))
+                    .with_controller_id(BrokerId(-1)),
+            );
+        }
+        Stage::Ready(match here {
+            EndpointType::Brokers => {
+                let fenced_too = call.version() >= 2 && request.include_fenced_brokers;
+                response
+                    .with_controller_id(BrokerId(call.broker.node_id.get()))
+                    .with_brokers(brokers(&call, fenced_too))
+            }
+            EndpointType::Controllers => {
+                let leader = call.broker.controller.leader();
+                response
+                    .with_controller_id(BrokerId(leader.map_or(-1, NodeId::get)))
+                    .with_brokers(controllers(&call))
+            }
+        })
+    }
+}
+
+/// Returns the error for an endpoint type that the listener does not serve.
+fn mismatch(wanted: i8) -> (ErrorCode, &'static str) {
+    let is = |endpoint_type: EndpointType| wanted == endpoint_type.code();
+    if is(EndpointType::Controllers) {
+        let why = "This is a broker listener; controllers are described on a controller listener.";
+        (ErrorCode::MismatchedEndpointType, why)
+    } else if is(EndpointType::Brokers) {
+        let why = "This is a controller listener; brokers are described on a broker listener.";
+        (ErrorCode::MismatchedEndpointType, why)
+    } else {
+        (
+            ErrorCode::UnsupportedEndpointType,
+            "Unsupported endpoint type; valid: 1 (brokers), 2 (controllers).",
+        )
+    }
+}
+
+fn brokers(call: &Call<'_>, fenced_too: bool) -> Vec<DescribeClusterBroker> {
+    let image = call.broker.image();
+    let brokers = image.brokers().iter().filter(|broker| fenced_too || !broker.fenced);
+    let brokers = brokers.filter_map(|broker| {
+        let rack = broker.rack.as_ref().map(|rack| StrBytes::from_string(rack.to_string()));
+        let at = node(broker.id, broker.endpoint(&call.peer.listener)?);
+        Some(at.with_rack(rack).with_is_fenced(broker.fenced))
+    });
+    brokers.collect()
+}
+
+/// Returns every controller, voter or not. Nodes that are only brokers follow the quorum too, but have no controller listener.
+fn controllers(call: &Call<'_>) -> Vec<DescribeClusterBroker> {
+    let quorum = call.broker.controller.quorum();
+    let members = quorum.voters.iter().chain(&quorum.observers);
+    let controllers = members.filter_map(|member| {
+        let mut endpoints = member.endpoints.iter();
+        let same = endpoints.clone().find(|endpoint| endpoint.listener == call.peer.listener);
+        Some(node(member.id, same.or_else(|| endpoints.next())?))
+    });
+    controllers.collect()
+}
+
+fn node(id: NodeId, endpoint: &Endpoint) -> DescribeClusterBroker {
+    DescribeClusterBroker::default()
+        .with_broker_id(BrokerId(id.get()))
+        .with_host(StrBytes::from_string(endpoint.host.to_string()))
+        .with_port(i32::from(endpoint.port))
+        .with_rack(None)
+}

@@ -1,0 +1,120 @@
+//! AlterConfigs (key 33): replaces the whole configuration of resources; keys that are not named return to their defaults.
+//!
+//! Older consoles still call it. IncrementalAlterConfigs changes single keys.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use protocol::ConfigResourceKind;
+use protocol::acl::CLUSTER_NAME;
+use protocol::messages::alter_configs_request::AlterConfigsResource;
+use protocol::messages::alter_configs_response::AlterConfigsResourceResponse;
+use protocol::messages::{AlterConfigsRequest, AlterConfigsResponse};
+use tracing::warn;
+
+use crate::api::call::CHANGES_MAX;
+use crate::api::forward::decide;
+use crate::api::prelude::*;
+use crate::api::shape::once;
+use crate::config::alter::{self, Target};
+use crate::controller::{self, Refusal};
+use crate::metadata::{ConfigResource, ResourceKind};
+use crate::node::rights::Rights;
+
+impl Api for AlterConfigsRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=2;
+    const ITEMS_MAX: usize = CHANGES_MAX;
+    const NEEDS: &str = "AlterConfigs on each Topic or Group, and on Cluster for other resources";
+
+    shape!(resources(resource_type, resource_name) => responses, error_message);
+
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        gate.each(
+            self,
+            |request| &mut request.resources,
+            |rights, one| {
+                authorize_resource(
+                    rights,
+                    Operation::AlterConfigs,
+                    one.resource_type,
+                    &one.resource_name,
+                )
+            },
+        );
+        Ok(())
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<AlterConfigsResponse> {
+        let broker = Arc::clone(call.broker);
+        let topics = request.resources.iter().filter(|one| is_topic(one.resource_type));
+        let set = topics.flat_map(|topic| &topic.configs);
+        tell_of_the_past(set.map(|config| &*config.name));
+        Stage::running(async move {
+            let asked = request.resources.iter().map(|one| {
+                let values = one.configs.iter().map(|config| {
+                    (
+                        Arc::from(config.name.as_str()),
+                        config.value.as_ref().map(|value| Arc::from(value.as_str())),
+                    )
+                });
+                let resource = resource(one.resource_type, &one.resource_name)?;
+                Ok((resource, values.collect()))
+            });
+            let validate_only = request.validate_only;
+            let alter = |resources| controller::AlterConfigs { resources, validate_only };
+            let outcomes = decide(&broker, asked.collect(), alter).await;
+            let named = once(|(one, _): &(AlterConfigsResource, _)| {
+                (one.resource_type, one.resource_name.clone())
+            });
+            let resources = request.resources.into_iter().zip(outcomes).filter(named);
+            let responses = resources.map(|(one, outcome)| {
+                let result =
+                    AlterConfigsResourceResponse::default().with_resource_type(one.resource_type);
+                with_outcome!(result.with_resource_name(one.resource_name), outcome)
+            });
+            AlterConfigsResponse::default().with_responses(responses.collect())
+        })
+    }
+}
+
+/// Logs, once per request, which topic keys of earlier Kafka versions it sets: they are accepted and not stored.
+pub(in crate::api) fn tell_of_the_past<'a>(keys: impl Iterator<Item = &'a str>) {
+    let dropped: BTreeSet<&str> =
+        keys.filter(|key| alter::is_of_the_past(Target::Topic, key)).collect();
+    if !dropped.is_empty() {
+        warn!(keys = ?dropped, "ignoring topic configuration keys that Kafka has removed");
+    }
+}
+
+pub(super) fn is_topic(kind: i8) -> bool {
+    kind == ResourceKind::Topic.code()
+}
+
+/// Decodes the type and name of a resource.
+pub(super) fn resource(kind: i8, name: &str) -> Result<ConfigResource, Refusal> {
+    match ResourceKind::from_code(kind) {
+        Some(kind) => Ok(ConfigResource { kind, name: name.into() }),
+        None if kind == ConfigResourceKind::BrokerLogger.code() => Err(Refusal::new(
+            ErrorCode::InvalidRequest,
+            "Logger levels can only be changed with IncrementalAlterConfigs.",
+        )),
+        None => Err(Refusal::new(
+            ErrorCode::InvalidRequest,
+            format!("Unexpected resource type: {kind}."),
+        )),
+    }
+}
+
+/// Authorizes an operation on a configuration. Those of brokers, loggers and client metrics belong to the cluster.
+pub(super) fn authorize_resource(
+    rights: &Rights,
+    operation: Operation,
+    kind: i8,
+    name: &str,
+) -> Result<(), Denial> {
+    match ConfigResourceKind::from_code(kind) {
+        Some(ConfigResourceKind::Topic) => rights.require(operation, ResourceType::Topic, name),
+        Some(ConfigResourceKind::Group) => rights.require(operation, ResourceType::Group, name),
+        _ => rights.require(operation, ResourceType::Cluster, CLUSTER_NAME),
+    }
+}

@@ -1,0 +1,92 @@
+//! DescribeClientQuotas (key 48): lists client quotas (KIP-546).
+
+use protocol::messages::describe_client_quotas_request::ComponentData;
+use protocol::messages::describe_client_quotas_response::{EntityData, EntryData, ValueData};
+use protocol::messages::{DescribeClientQuotasRequest, DescribeClientQuotasResponse};
+
+use crate::api::call::FILTERS_MAX;
+use crate::api::prelude::*;
+use crate::metadata::{Named, QuotaClient, QuotaEntity, QuotaValues};
+
+/// The types of a quota's entities, as named on the wire. `topic` is Sapwood's own.
+pub(super) const USER: &str = "user";
+pub(super) const CLIENT_ID: &str = "client-id";
+pub(super) const IP: &str = "ip";
+pub(super) const TOPIC: &str = "topic";
+
+/// The ways in which a component of the filter is matched.
+const EXACT: i8 = 0;
+const DEFAULT: i8 = 1;
+const ANY: i8 = 2;
+
+impl Api for DescribeClientQuotasRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=1;
+    const ITEMS_MAX: usize = FILTERS_MAX;
+
+    shape!(error_code, error_message);
+    needs!(DescribeConfigs on Cluster);
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<DescribeClientQuotasResponse> {
+        let response = DescribeClientQuotasResponse::default().with_error_message(None);
+        let is_known = |component: &ComponentData| {
+            [USER, CLIENT_ID, IP, TOPIC].contains(&&*component.entity_type)
+                && (EXACT..=ANY).contains(&component.match_type)
+        };
+        if !request.components.iter().all(is_known) {
+            let message = "The filter has an unknown entity type or match type.";
+            return Stage::Ready(
+                response
+                    .with_error_code(ErrorCode::InvalidRequest.code())
+                    .with_error_message(Some(StrBytes::from_static_str(message))),
+            );
+        }
+        let image = call.broker.image();
+        let meant = image.quotas().iter().filter(|(entity, _)| is_meant(&request, entity));
+        let entries = meant.map(|(entity, values)| entry(entity, values)).collect();
+        Stage::Ready(response.with_entries(Some(entries)))
+    }
+}
+
+/// Returns whether the entity matches every component of the filter and, with `strict`, has no other parts.
+fn is_meant(request: &DescribeClientQuotasRequest, entity: &QuotaEntity) -> bool {
+    let parts = parts(entity);
+    let is_found = |component: &ComponentData| {
+        let part = parts.iter().find(|(kind, _)| *kind == &*component.entity_type);
+        part.is_some_and(|(_, named)| match (component.match_type, named) {
+            (EXACT, Named::Name(name)) => component._match.as_deref() == Some(&**name),
+            (DEFAULT, Named::Default) | (ANY, _) => true,
+            _ => false,
+        })
+    };
+    request.components.iter().all(is_found)
+        && (!request.strict || request.components.len() == parts.len())
+}
+
+fn parts(entity: &QuotaEntity) -> Vec<(&'static str, &Named)> {
+    match entity {
+        QuotaEntity::Client(QuotaClient { user, client_id }) => {
+            let user = user.as_ref().map(|named| (USER, named));
+            let client = client_id.as_ref().map(|named| (CLIENT_ID, named));
+            user.into_iter().chain(client).collect()
+        }
+        QuotaEntity::Address(named) => vec![(IP, named)],
+        QuotaEntity::Topic(named) => vec![(TOPIC, named)],
+    }
+}
+
+fn entry(entity: &QuotaEntity, values: &QuotaValues) -> EntryData {
+    let entity = parts(entity).into_iter().map(|(kind, named)| {
+        let name = match named {
+            Named::Default => None,
+            Named::Name(name) => Some(StrBytes::from_string(name.to_string())),
+        };
+        EntityData::default()
+            .with_entity_type(StrBytes::from_static_str(kind))
+            .with_entity_name(name)
+    });
+    let values = values.iter().map(|(key, quota)| {
+        let key = StrBytes::from_static_str(key.name());
+        ValueData::default().with_key(key).with_value(quota.per_second())
+    });
+    EntryData::default().with_entity(entity.collect()).with_values(values.collect())
+}

@@ -1,0 +1,22 @@
+//! The APIs for configurations and quotas.
+
+mod alter_client_quotas;
+pub(super) mod alter_configs;
+mod broker_loggers;
+mod describe_client_quotas;
+mod describe_configs;
+mod incremental_alter_configs;
+mod list_config_resources;
+
+use protocol::messages;
+
+use super::pipeline::{Row, row};
+
+pub(super) const APIS: &[Row] = &[
+    row::<messages::AlterClientQuotasRequest>(),
+    row::<messages::AlterConfigsRequest>(),
+    row::<messages::DescribeClientQuotasRequest>(),
+    row::<messages::DescribeConfigsRequest>(),
+    row::<messages::IncrementalAlterConfigsRequest>(),
+    row::<messages::ListConfigResourcesRequest>(),
+];

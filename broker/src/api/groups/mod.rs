@@ -1,0 +1,116 @@
+//! The APIs of consumer groups, one file each.
+//!
+//! A file converts the client's request to a [`Request`](crate::group::Request), passes it to the group's coordinator, and
+//! converts the reply to the client's version. The rules of groups are in the state machine (`group`), the differences
+//! between versions are here. A field that a version lacks keeps its default, since the encoder rejects any other value.
+
+mod consumer_group_describe;
+mod consumer_group_heartbeat;
+mod delete_groups;
+mod describe_groups;
+mod find_coordinator;
+mod heartbeat;
+mod join_group;
+mod leave_group;
+mod list_groups;
+mod offset_commit;
+mod offset_delete;
+mod offset_fetch;
+mod sync_group;
+#[cfg(test)]
+mod versions;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use protocol::{ErrorCode, StrBytes, messages};
+
+use super::call::{Call, Stage};
+use super::pipeline::{Row, row};
+use crate::group::{Ask, InstanceId};
+use crate::metadata::{Image, Topic};
+use crate::node::groups::in_turn;
+use crate::node::lookup::By;
+
+pub(super) const APIS: &[Row] = &[
+    row::<messages::ConsumerGroupDescribeRequest>(),
+    row::<messages::ConsumerGroupHeartbeatRequest>(),
+    row::<messages::DeleteGroupsRequest>(),
+    row::<messages::DescribeGroupsRequest>(),
+    row::<messages::FindCoordinatorRequest>(),
+    row::<messages::HeartbeatRequest>(),
+    row::<messages::JoinGroupRequest>(),
+    row::<messages::LeaveGroupRequest>(),
+    row::<messages::ListGroupsRequest>(),
+    row::<messages::OffsetCommitRequest>(),
+    row::<messages::OffsetDeleteRequest>(),
+    row::<messages::OffsetFetchRequest>(),
+    row::<messages::SyncGroupRequest>(),
+];
+
+/// Asks the coordinator of the request's group. `respond` converts its reply to the client's version.
+fn ask<A: Ask, R: Send + 'static>(
+    call: &Call<'_>,
+    request: A,
+    respond: impl FnOnce(A::Reply) -> R + Send + 'static,
+) -> Stage<R> {
+    let reply = call.broker.groups.ask(request);
+    Stage::waiting(async move { respond(reply.await) })
+}
+
+/// The maximum number of groups to ask for at once, which limits the memory in use.
+const ASKED_AT_ONCE_MAX: usize = 1_000;
+
+/// Asks the coordinators of many groups at once, so that they share one sync. `respond` gets the replies in the order of the requests.
+fn ask_each<A: Ask + Send + 'static, R: Send + 'static>(
+    call: &Call<'_>,
+    requests: impl Iterator<Item = A>,
+    respond: impl FnOnce(Vec<A::Reply>) -> R + Send + 'static,
+) -> Stage<R>
+where
+    A::Reply: Send + 'static,
+{
+    let groups = Arc::clone(&call.broker.groups);
+    let mut requests = requests.collect::<Vec<_>>().into_iter();
+    let mut ask_some = move || -> Vec<_> {
+        requests.by_ref().take(ASKED_AT_ONCE_MAX).map(|request| groups.ask(request)).collect()
+    };
+    let mut under_way = ask_some();
+    let are_all_asked = under_way.len() < ASKED_AT_ONCE_MAX;
+    let work = async move {
+        let mut replies = Vec::new();
+        while !under_way.is_empty() {
+            replies.extend(in_turn(under_way).await);
+            under_way = ask_some();
+        }
+        respond(replies)
+    };
+    // The client's next request must not overtake the groups that are still to be asked.
+    if are_all_asked { Stage::waiting(work) } else { Stage::running(work) }
+}
+
+/// Returns the topic with this name or, since version 10 of the offset APIs, with this id (KIP-848).
+fn find<'a>(image: &'a Image, topic: By<'_>) -> Result<&'a Arc<Topic>, ErrorCode> {
+    match topic {
+        By::Name(name) => image.topic(name).ok_or(ErrorCode::UnknownTopicOrPartition),
+        By::Id(id) => image.topics().by_id(id).ok_or(ErrorCode::UnknownTopicId),
+    }
+}
+
+/// Copies a string that must outlive the request, since strings of a request keep its whole frame in memory.
+fn kept<T: for<'a> From<&'a str>>(text: &StrBytes) -> T {
+    T::from(text.as_str())
+}
+
+fn wire(text: &str) -> StrBytes {
+    StrBytes::from_string(text.to_owned())
+}
+
+fn wire_instance(instance: Option<&InstanceId>) -> Option<StrBytes> {
+    instance.map(|instance| wire(instance))
+}
+
+/// Converts a timeout. A negative one expires at once.
+fn duration(millis: i32) -> Duration {
+    Duration::from_millis(u64::try_from(millis).unwrap_or(0))
+}

@@ -1,0 +1,410 @@
+//! OffsetFetch (key 9): returns the committed offsets of groups.
+//!
+//! Before version 8 a request names one group (KIP-709). Since version 10 it names topics by id (KIP-848).
+
+use protocol::ids::{PartitionIndex, TopicId, TopicName};
+use protocol::messages::offset_fetch_response::{
+    OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
+    OffsetFetchResponseTopic, OffsetFetchResponseTopics,
+};
+use protocol::messages::{self, GroupId, OffsetFetchRequest, OffsetFetchResponse};
+use uuid::Uuid;
+
+use super::{ask_each, find, kept, wire};
+use crate::api::prelude::*;
+use crate::api::shape::keep_first;
+use crate::api::shape::keep_first_parts;
+use crate::api::shape::push;
+use crate::group::{self, FetchTopic, FetchedPartition, FetchedTopic, OffsetFetchReply};
+use crate::metadata::Image;
+use crate::node::lookup::By;
+use crate::node::rights::Rights;
+
+impl Api for OffsetFetchRequest {
+    const VERSIONS: RangeInclusive<i16> = 1..=10;
+    const NEEDS: &str = "Describe on each Group; Describe on each Topic";
+
+    errors!(
+        error_code,
+        topics.partitions.error_code,
+        groups.error_code,
+        groups.topics.partitions.error_code
+    );
+
+    fn deduplicate(&mut self) {
+        keep_first(&mut self.groups, |group| group.group_id.clone());
+        if let Some(topics) = &mut self.topics {
+            keep_first_parts(
+                topics,
+                |topic| topic.name.clone(),
+                |topic| &mut topic.partition_indexes,
+                |index| *index,
+            );
+        }
+        for topics in self.groups.iter_mut().filter_map(|group| group.topics.as_mut()) {
+            keep_first_parts(
+                topics,
+                |topic| (topic.name.clone(), topic.topic_id),
+                |topic| &mut topic.partition_indexes,
+                |index| *index,
+            );
+        }
+    }
+
+    fn refuse_items(self, rejection: &Rejection, response: &mut OffsetFetchResponse) {
+        for group in rejection.among(self.groups) {
+            let result = push(&mut response.groups);
+            (result.group_id, result.error_code) = (group.group_id, rejection.code.code());
+        }
+        if rejection.version < 8 {
+            let topics = rejection.among(self.topics.unwrap_or_default()).map(|topic| {
+                let indexes = rejection.among(topic.partition_indexes).map(PartitionIndex);
+                let partitions =
+                    indexes.map(|index| FetchedPartition::failed(index, rejection.code));
+                Told { name: topic.name.0, id: TopicId::ZERO, partitions: partitions.collect() }
+            });
+            *response = answer_single(rejection.version, rejection.code, topics.collect());
+        }
+    }
+
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        let describe = |rights: &Rights, group: &str| {
+            rights.require(Operation::Describe, ResourceType::Group, group)
+        };
+        if gate.version < 8 {
+            describe(gate.rights, &self.group_id)?;
+            let lists_all = self.topics.is_none();
+            gate.redact(move |rights, response| redact_single(rights, response, lists_all));
+            return Ok(());
+        }
+        gate.each(
+            self,
+            |request| &mut request.groups,
+            |rights, group| describe(rights, &group.group_id),
+        );
+        let lists_all: Vec<bool> = self.groups.iter().map(|group| group.topics.is_none()).collect();
+        gate.redact(move |rights, response| {
+            for (group, lists_all) in response.groups.iter_mut().zip(lists_all) {
+                redact_group(rights, group, lists_all);
+            }
+        });
+        Ok(())
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<OffsetFetchResponse> {
+        let (version, image) = (call.version(), call.broker.image());
+        // The field exists since version 7.
+        let require_stable = request.require_stable && version >= 7;
+        let fetches = fetches(version, &request, &image);
+        let fetches = fetches
+            .map(|(asked, refused)| (group::OffsetFetch { require_stable, ..asked }, refused));
+        let (asked, refused): (Vec<_>, Vec<_>) = fetches.unzip();
+        ask_each(&call, asked.into_iter(), move |replies| {
+            response(version, replies.into_iter().zip(refused), &image)
+        })
+    }
+}
+
+/// Returns whether a topic stays in the response, and the error that replaces its offsets. A topic that the client may not describe
+/// is left out, unless the client has named it.
+fn verdict(rights: &Rights, name: &str, id: Uuid, lists_all: bool) -> (bool, Option<ErrorCode>) {
+    match lists_all {
+        true => (rights.may_see_topic(name, id), None),
+        false => {
+            (true, rights.require_topic(Operation::Describe, name, id).err().map(Denial::code))
+        }
+    }
+}
+
+fn redact_single(rights: &Rights, response: &mut OffsetFetchResponse, lists_all: bool) {
+    response.topics.retain_mut(|topic| {
+        let (stays, error) = verdict(rights, &topic.name, Uuid::nil(), lists_all);
+        for (one, error) in topic.partitions.iter_mut().zip(error.iter().cycle()) {
+            let hidden =
+                OffsetFetchResponsePartition::default().with_partition_index(one.partition_index);
+            *one = hidden.with_committed_offset(-1).with_error_code(error.code());
+        }
+        stays
+    });
+}
+
+fn redact_group(rights: &Rights, group: &mut OffsetFetchResponseGroup, lists_all: bool) {
+    group.topics.retain_mut(|topic| {
+        let (stays, error) = verdict(rights, &topic.name, topic.topic_id, lists_all);
+        for (one, error) in topic.partitions.iter_mut().zip(error.iter().cycle()) {
+            let hidden =
+                OffsetFetchResponsePartitions::default().with_partition_index(one.partition_index);
+            *one = hidden.with_committed_offset(-1).with_error_code(error.code());
+        }
+        stays
+    });
+}
+
+/// A topic in the response.
+struct Told {
+    name: StrBytes,
+    id: TopicId,
+    partitions: Vec<FetchedPartition>,
+}
+
+/// Returns a fetch for each group, with the response for the topics that need not be looked up.
+fn fetches<'a>(
+    version: i16,
+    request: &'a OffsetFetchRequest,
+    image: &'a Image,
+) -> Box<dyn Iterator<Item = (group::OffsetFetch, Vec<Told>)> + 'a> {
+    if version < 8 {
+        let topics = request.topics.as_ref().map(|topics| {
+            let named =
+                topics.iter().map(|topic| (By::Name(&topic.name), &*topic.partition_indexes));
+            named.collect()
+        });
+        return Box::new(std::iter::once(fetch(&request.group_id, topics, image)));
+    }
+    Box::new(request.groups.iter().map(move |group| {
+        let topics = group.topics.as_ref().map(|topics| {
+            let named = topics.iter().map(|topic| match version {
+                10.. => (By::Id(TopicId(topic.topic_id)), &*topic.partition_indexes),
+                _ => (By::Name(&topic.name), &*topic.partition_indexes),
+            });
+            named.collect()
+        });
+        let (fetch, refused) = fetch(&group.group_id, topics, image);
+        let member = group.member_id.as_ref().filter(|_| group.member_epoch >= 0);
+        let member = member.map(|id| (kept(id), group.member_epoch));
+        (group::OffsetFetch { member, ..fetch }, refused)
+    }))
+}
+
+fn fetch(
+    group: &GroupId,
+    asked: Option<Vec<(By<'_>, &[i32])>>,
+    image: &Image,
+) -> (group::OffsetFetch, Vec<Told>) {
+    let mut refused = Vec::new();
+    let mut wanted = |(topic, partitions): (By<'_>, &[i32])| {
+        let partitions = partitions.iter().copied().map(PartitionIndex);
+        match identify(topic, image) {
+            Ok((name, id)) => Some(FetchTopic { name, id, partitions: partitions.collect() }),
+            Err(error) => {
+                let failed = partitions.map(|partition| FetchedPartition::failed(partition, error));
+                let (name, id) = match topic {
+                    By::Name(name) => (wire(name), TopicId::ZERO),
+                    By::Id(id) => (StrBytes::default(), id),
+                };
+                refused.push(Told { name, id, partitions: failed.collect() });
+                None
+            }
+        }
+    };
+    let topics = asked.map(|asked| asked.into_iter().filter_map(&mut wanted).collect());
+    let fetch =
+        group::OffsetFetch { group: kept(group), member: None, topics, require_stable: false };
+    (fetch, refused)
+}
+
+/// Returns the name and id of a topic. A name without a topic is not an error: nothing is committed for it.
+fn identify(topic: By<'_>, image: &Image) -> Result<(TopicName, TopicId), ErrorCode> {
+    match (find(image, topic), topic) {
+        (Ok(known), _) => Ok((known.name.clone(), known.id)),
+        (Err(_), By::Name(name)) => {
+            TopicName::new(name).map(|name| (name, TopicId::ZERO)).map_err(|_| ErrorCode::None)
+        }
+        (Err(error), By::Id(_)) => Err(error),
+    }
+}
+
+/// Returns the response, with one reply per group in the order of the request.
+fn response(
+    version: i16,
+    replies: impl Iterator<Item = (OffsetFetchReply, Vec<Told>)>,
+    image: &Image,
+) -> OffsetFetchResponse {
+    let mut replies = replies.map(|(mut reply, mut told)| {
+        let known = std::mem::take(&mut reply.topics).into_iter();
+        told.extend(known.map(|topic| tell(topic, image)));
+        // Since version 10 topics are identified by id, and a deleted topic has none.
+        told.retain(|topic| version < 10 || topic.id != TopicId::ZERO);
+        (reply, told)
+    });
+    if version >= 8 {
+        let groups = replies.map(|(reply, told)| answer_group(version, &reply, told));
+        return OffsetFetchResponse::default().with_groups(groups.collect());
+    }
+    let (reply, told) = replies.next().expect("a reply for the one group");
+    answer_single(version, reply.error, told)
+}
+
+fn tell(topic: FetchedTopic, image: &Image) -> Told {
+    let id = if topic.id == TopicId::ZERO {
+        image.topic(&topic.name).map_or(TopicId::ZERO, |known| known.id)
+    } else {
+        topic.id
+    };
+    Told { name: wire(&topic.name), id, partitions: topic.partitions }
+}
+
+fn answer_group(
+    version: i16,
+    reply: &OffsetFetchReply,
+    told: Vec<Told>,
+) -> OffsetFetchResponseGroup {
+    let group = OffsetFetchResponseGroup::default()
+        .with_group_id(GroupId(wire(&reply.group)))
+        .with_error_code(reply.error.code());
+    if !reply.error.is_none() {
+        return group;
+    }
+    let topic = |told: Told| {
+        let partitions = told.partitions.iter().map(|kept| {
+            OffsetFetchResponsePartitions::default()
+                .with_partition_index(kept.partition.get())
+                .with_committed_offset(kept.offset.get())
+                .with_committed_leader_epoch(kept.leader_epoch.get())
+                .with_metadata(Some(wire(&kept.metadata)))
+                .with_error_code(kept.error.code())
+        });
+        let topic = OffsetFetchResponseTopics::default().with_partitions(partitions.collect());
+        match version {
+            10.. => topic.with_topic_id(told.id.0),
+            _ => topic.with_name(messages::TopicName(told.name)),
+        }
+    };
+    group.with_topics(told.into_iter().map(topic).collect())
+}
+
+/// Version 1 has no field for the group's error, so every partition gets it.
+fn answer_single(version: i16, error: ErrorCode, told: Vec<Told>) -> OffsetFetchResponse {
+    if version >= 2 && !error.is_none() {
+        return OffsetFetchResponse::default().with_error_code(error.code());
+    }
+    let topic = |told: Told| {
+        let partitions = told.partitions.iter().map(|kept| {
+            let error = if error.is_none() { kept.error } else { error };
+            OffsetFetchResponsePartition::default()
+                .with_partition_index(kept.partition.get())
+                .with_committed_offset(kept.offset.get())
+                .with_committed_leader_epoch(if version >= 5 {
+                    kept.leader_epoch.get()
+                } else {
+                    -1
+                })
+                .with_metadata(Some(wire(&kept.metadata)))
+                .with_error_code(error.code())
+        });
+        OffsetFetchResponseTopic::default()
+            .with_name(messages::TopicName(told.name))
+            .with_partitions(partitions.collect())
+    };
+    OffsetFetchResponse::default().with_topics(told.into_iter().map(topic).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::ids::{LeaderEpoch, Offset};
+    use protocol::messages::offset_fetch_request::{
+        OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
+    };
+
+    use protocol::ApiKey;
+
+    use super::super::versions::{LOGS, image, in_every_version, logs};
+    use super::*;
+    use crate::group::Ask;
+
+    fn fetched(error: ErrorCode) -> OffsetFetchReply {
+        let kept = FetchedPartition {
+            partition: PartitionIndex(0),
+            offset: Offset(5),
+            leader_epoch: LeaderEpoch(3),
+            metadata: "m".into(),
+            error: ErrorCode::None,
+        };
+        let topic = FetchedTopic { name: logs(), id: TopicId::ZERO, partitions: vec![kept] };
+        OffsetFetchReply { group: "g".into(), error, topics: vec![topic] }
+    }
+
+    fn one_group(name: &str) -> OffsetFetchRequest {
+        let topic = OffsetFetchRequestTopic::default()
+            .with_name(messages::TopicName(wire(name)))
+            .with_partition_indexes(vec![0]);
+        OffsetFetchRequest::default().with_topics(Some(vec![topic]))
+    }
+
+    #[test]
+    fn a_fetch_is_answered_in_every_version() {
+        let answer =
+            |version| response(version, [(fetched(ErrorCode::None), vec![])].into_iter(), &image());
+        in_every_version(ApiKey::OffsetFetch, answer, |version, heard| {
+            let old = heard.topics.iter().flat_map(|topic| &topic.partitions);
+            let old = old.map(|kept| (kept.committed_offset, kept.committed_leader_epoch));
+            let new = heard.groups.iter().flat_map(|group| &group.topics);
+            let new = new.flat_map(|topic| &topic.partitions);
+            let new = new.map(|kept| (kept.committed_offset, kept.committed_leader_epoch));
+            let epoch = if version >= 5 { 3 } else { -1 };
+            assert_eq!(old.chain(new).collect::<Vec<_>>(), [(5, epoch)], "version {version}");
+        });
+    }
+
+    /// A response without partitions and errors means that nothing is committed: kafka-python
+    /// 2.0.2, which uses version 1, then started at the beginning of every partition.
+    #[test]
+    fn a_loading_coordinator_is_reported_in_every_version() {
+        let loading = ErrorCode::CoordinatorLoadInProgress;
+        let answer = |version| {
+            let request = match version {
+                8.. => OffsetFetchRequest::default()
+                    .with_groups(vec![OffsetFetchRequestGroup::default()]),
+                _ => one_group("logs"),
+            };
+            let (fetch, refused) = fetches(version, &request, &image()).next().expect("one group");
+            let reply = group::Request::from(fetch).refused(loading);
+            let reply = group::OffsetFetch::reply(reply).expect("a fetch has a fetch reply");
+            response(version, [(reply, refused)].into_iter(), &image())
+        };
+        in_every_version(ApiKey::OffsetFetch, answer, |version, heard| {
+            let of_partitions = heard.topics.iter().flat_map(|topic| &topic.partitions);
+            let told = match version {
+                1 => of_partitions.map(|kept| kept.error_code).next(),
+                2..8 => Some(heard.error_code),
+                _ => heard.groups.first().map(|group| group.error_code),
+            };
+            assert_eq!(told, Some(loading.code()), "version {version}");
+        });
+    }
+
+    #[test]
+    fn a_fetch_has_several_groups_since_version_8_and_topic_ids_since_version_10() {
+        let topic = |id: TopicId| {
+            OffsetFetchRequestTopics::default()
+                .with_topic_id(id.0)
+                .with_partition_indexes(vec![0, 1])
+        };
+        let unknown = TopicId(Uuid::from_u128(8));
+        let some =
+            OffsetFetchRequestGroup::default().with_topics(Some(vec![topic(LOGS), topic(unknown)]));
+        let all = OffsetFetchRequestGroup::default().with_topics(None);
+        let request = OffsetFetchRequest::default().with_groups(vec![some, all]);
+        let image = image();
+        let (asked, mut refused): (Vec<_>, Vec<_>) = fetches(10, &request, &image).unzip();
+        let topics: Vec<_> = asked.iter().map(|fetch| fetch.topics.is_some()).collect();
+        assert_eq!(topics, [true, false]);
+        let reply = (fetched(ErrorCode::None), refused.remove(0));
+        let answer = response(10, [reply].into_iter(), &image);
+        let told = answer.groups[0].topics.iter().map(|topic| {
+            let errors: Vec<_> = topic.partitions.iter().map(|kept| kept.error_code).collect();
+            (topic.topic_id, errors)
+        });
+        let code = ErrorCode::UnknownTopicId.code();
+        assert_eq!(told.collect::<Vec<_>>(), [(unknown.0, vec![code; 2]), (LOGS.0, vec![0])]);
+    }
+
+    #[test]
+    fn an_invalid_topic_name_has_no_offsets_and_no_error() {
+        let (_, refused) = fetches(7, &one_group("a/b"), &image()).next().expect("one group");
+        let nothing = OffsetFetchReply { topics: Vec::new(), ..fetched(ErrorCode::None) };
+        let answer = response(7, [(nothing, refused)].into_iter(), &image());
+        let partition = &answer.topics[0].partitions[0];
+        assert_eq!((partition.committed_offset, partition.error_code), (-1, 0));
+    }
+}

@@ -1,0 +1,230 @@
+//! The pipeline that every request passes: authenticate, decode, limit, authorize, handle, count, encode.
+
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use protocol::header::{self, RequestHead};
+use protocol::message::{self, Checked, DecodeError};
+use protocol::messages::ApiVersionsRequest;
+use protocol::{ApiKey, ErrorCode};
+use tracing::warn;
+
+use super::access::Gate;
+use super::call::{Answer, Api, Call};
+use super::cluster::api_versions;
+use super::meter::Meter;
+use super::peer::{EndpointType, Peer};
+use super::security::sasl_authenticate;
+use super::served;
+use super::shape::Rejection;
+use crate::machine::Instant;
+use crate::node::Broker;
+use crate::node::audit::Interface;
+use crate::node::rights::Rights;
+use crate::platform::{Clock, Workers};
+use crate::telemetry::Metrics;
+
+/// The maximum number of items that are handled among other connections. More take a millisecond or longer.
+const ITEMS_AMONG_OTHERS_MAX: usize = 1_000;
+
+/// An entry in the list of APIs.
+pub(super) struct Row {
+    pub(super) key: ApiKey,
+    pub(super) versions: RangeInclusive<i16>,
+    pub(super) on_controllers: bool,
+    #[cfg_attr(
+        not(test),
+        expect(dead_code, reason = "a test generates the documentation from it")
+    )]
+    pub(super) needs: &'static str,
+    before_authentication: bool,
+    serve: fn(Call<'_>, &mut Bytes) -> Result<Answer, DecodeError>,
+}
+
+/// Returns the entry for an API.
+pub(super) const fn row<A: Api>() -> Row {
+    Row {
+        key: A::KEY,
+        versions: A::VERSIONS,
+        on_controllers: A::ON_CONTROLLERS,
+        needs: A::NEEDS,
+        before_authentication: A::BEFORE_AUTHENTICATION,
+        serve: serve::<A>,
+    }
+}
+
+/// Handles the frames of one connection. All dispatchers share the broker.
+#[derive(Clone, Debug)]
+pub(crate) struct Dispatcher {
+    broker: Arc<Broker>,
+}
+
+impl Dispatcher {
+    pub(crate) fn new(broker: Arc<Broker>) -> Self {
+        Self { broker }
+    }
+
+    /// Runs the ordered part of one request.
+    pub(crate) fn dispatch(&self, peer: &mut Peer, mut frame: Bytes) -> Answer {
+        if peer.login.takes_bare_token() {
+            return match sasl_authenticate::log_in(&self.broker, peer, "", &frame) {
+                Ok(token) => {
+                    let length = u32::try_from(token.len()).expect("SASL tokens are short");
+                    let length = Bytes::copy_from_slice(&length.to_be_bytes());
+                    Answer::Ready(vec![length, token])
+                }
+                Err(code) => Answer::Close(format!("authentication failed: {code}")),
+            };
+        }
+        let head = match header::decode_request_head(&mut frame) {
+            Ok(head) => head,
+            Err(error) => {
+                return Answer::Close(format!("cannot decode the request header: {error}"));
+            }
+        };
+        let key = ApiKey::try_from(head.api_key).ok();
+        let row = key.and_then(|key| served(peer.endpoint_type).find(|row| row.key == key));
+        let Some(row) = row else {
+            return Answer::Close(match peer.endpoint_type {
+                EndpointType::Brokers => format!("unsupported API key {}", head.api_key),
+                EndpointType::Controllers => format!(
+                    "API key {} is not supported on a controller listener; clients must connect to a broker listener",
+                    head.api_key
+                ),
+            });
+        };
+        if !row.before_authentication
+            && let Some(why) = self.why_unauthenticated(peer)
+        {
+            return Answer::Close(format!("{:?} refused: {why}", row.key));
+        }
+        if !row.versions.contains(&head.version) {
+            return unsupported(row, &head, &frame);
+        }
+        let client_id = head.client_id.as_deref().unwrap_or_default();
+        let rights = Rights::new(&self.broker, || peer.client(client_id, Interface::Api(row.key)));
+        let call = Call { broker: &self.broker, peer, head: &head, rights };
+        let meter = Meter::of(&call).filter(|_| row.key != ApiKey::Heartbeat);
+        let answer = (row.serve)(call, &mut frame).unwrap_or_else(|error| {
+            Answer::Close(format!("cannot decode {:?} version {}: {error}", row.key, head.version))
+        });
+        if let Some(meter) = meter.filter(|_| !peer.copies) {
+            meter.charge_time();
+        }
+        answer
+    }
+
+    /// Returns the reason why the client is not authenticated, or no longer.
+    fn why_unauthenticated(&self, peer: &Peer) -> Option<&'static str> {
+        match peer.login.session() {
+            Some(session) => session.over(&self.broker.image(), self.broker.clock.instant()),
+            None => (!peer.login.is_in()).then_some("the client has not authenticated"),
+        }
+    }
+}
+
+fn serve<A: Api>(call: Call<'_>, body: &mut Bytes) -> Result<Answer, DecodeError> {
+    let checked = message::check::<A>(call.version(), body)?;
+    let is_large = checked.elements() > ITEMS_AMONG_OTHERS_MAX;
+    let workers = call.broker.workers.clone();
+    workers.clone().aside_if(is_large, || answer(call, checked, is_large, workers))
+}
+
+fn answer<A: Api>(
+    call: Call<'_>,
+    checked: Checked<'_, A>,
+    is_large: bool,
+    workers: Workers,
+) -> Result<Answer, DecodeError> {
+    let (version, correlation_id) = (call.version(), call.head.correlation_id);
+    let items = checked.elements();
+    let mut request = checked.decode()?;
+    let stopwatch = Stopwatch::start(call.broker, A::KEY);
+    let admitted = check_limit(&call, A::KEY, items, A::ITEMS_MAX).and_then(|()| {
+        request.deduplicate();
+        let authorized = Gate::pass(&mut request, version, &call.rights);
+        authorized.map_err(|denial| Rejection::new(version, denial.code(), &denial))
+    });
+    let (stage, amendments) = match admitted {
+        Ok(amendments) => (A::handle(call, request), Some(amendments)),
+        Err(rejection) => (request.refuse(&rejection), None),
+    };
+    Ok(stage.map(move |mut response| {
+        workers.aside_if(is_large, || {
+            if let Some(amendments) = amendments {
+                amendments.apply(version, &mut response);
+            }
+            stopwatch.stop();
+            A::each_error(&response, &mut |code| stopwatch.count_error(code));
+            encode::<A>(version, correlation_id, &response)
+        })
+    }))
+}
+
+fn check_limit(call: &Call<'_>, api: ApiKey, items: usize, most: usize) -> Result<(), Rejection> {
+    if items <= most {
+        return Ok(());
+    }
+    warn!(?api, items, most, client_id = call.client_id(), "refused a request with too many items");
+    let message = format!("The request has {items} items, but at most {most} are allowed.");
+    Err(Rejection::new(call.version(), ErrorCode::PolicyViolation, &message).for_first_item())
+}
+
+fn encode<A: Api>(version: i16, correlation_id: i32, response: &A::Response) -> Vec<Bytes> {
+    match message::encode_response(A::KEY, version, correlation_id, response) {
+        Ok(chunks) => chunks.into_vec(),
+        // It is a bug if a response does not encode in its own version. The client would wait forever.
+        Err(error) => panic!("cannot encode {:?} version {version}: {error}", A::KEY),
+    }
+}
+
+/// The metrics of one request.
+struct Stopwatch {
+    clock: Clock,
+    metrics: Arc<Metrics>,
+    key: ApiKey,
+    started: Instant,
+}
+
+impl Stopwatch {
+    fn start(broker: &Broker, key: ApiKey) -> Self {
+        let (clock, metrics) = (broker.clock, Arc::clone(&broker.metrics));
+        metrics.totals.requests.of(key).increment();
+        Self { clock, metrics, key, started: clock.instant() }
+    }
+
+    fn stop(&self) {
+        let took = self.clock.instant().since(self.started);
+        self.metrics.totals.request_seconds.of(self.key).record(took);
+    }
+
+    fn count_error(&self, code: i16) {
+        if let Some(code) = ErrorCode::from_code(code).filter(|code| !code.is_none()) {
+            self.metrics.totals.errors.of(code).increment();
+        }
+    }
+}
+
+/// Answers a version that we do not serve. ApiVersions is answered in its oldest format, with our real range (KIP-511),
+/// so that the client can retry. A version that Kafka once had is answered with an error in its own format. For any
+/// other version there is no format that the client is sure to understand, so the connection is closed.
+fn unsupported(row: &Row, head: &RequestHead, body: &[u8]) -> Answer {
+    if row.key == ApiKey::ApiVersions {
+        let response = api_versions::unsupported_version();
+        return Answer::Ready(encode::<ApiVersionsRequest>(0, head.correlation_id, &response));
+    }
+    warn!(
+        api = ?row.key,
+        version = head.version,
+        client_id = head.client_id.as_deref().unwrap_or_default(),
+        "unsupported API version (supported: {} to {}): the client does not negotiate versions, \
+         so set its protocol version to Kafka 2.1 or newer",
+        row.versions.start(),
+        row.versions.end(),
+    );
+    match message::refusal(head, body) {
+        Some(frame) => Answer::Ready(vec![frame]),
+        None => Answer::Close(format!("{:?} version {} is not supported", row.key, head.version)),
+    }
+}

@@ -1,0 +1,155 @@
+//! DeleteRecords (key 21): deletes the records before an offset, by advancing the log start offset (KIP-107).
+//!
+//! The response waits until all in-sync replicas have the new log start offset on disk, so that deleted
+//! records do not come back after a crash or with another leader. Partitions whose replicas exceed the
+//! request's timeout are reported as REQUEST_TIMED_OUT; their records are deleted here all the same.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use protocol::ids::{Offset, PartitionIndex, TopicName};
+use protocol::messages::delete_records_response::{
+    DeleteRecordsPartitionResult, DeleteRecordsTopicResult,
+};
+use protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
+use tokio::time::{Instant, timeout_at};
+
+use crate::api::prelude::*;
+use crate::node::Broker;
+use crate::node::hosted::Hosted;
+use crate::node::lookup::By;
+use crate::node::signal::Signal;
+use crate::partition::{Deletion, WaiterId};
+
+impl Api for DeleteRecordsRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=2;
+
+    shape!(topics(name).partitions(partition_index) => topics.partitions(partition_index) { low_watermark: -1 });
+    needs!(Delete on each Topic in topics(name));
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<DeleteRecordsResponse> {
+        let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
+        let deadline = Instant::now() + timeout;
+        let mut pending = Vec::new();
+        let topics = request.topics.into_iter().enumerate().map(|(topic_place, topic)| {
+            let partitions = topic.partitions.iter().enumerate().map(|(place, wanted)| {
+                let index = PartitionIndex(wanted.partition_index);
+                let deleted = delete(call.broker, &topic.name, index, Offset(wanted.offset));
+                let result =
+                    DeleteRecordsPartitionResult::default().with_partition_index(index.get());
+                match deleted {
+                    Ok((hosted, deletion)) => {
+                        let place = (topic_place, place);
+                        pending.push(Pending { hosted, deletion, place, parked: None });
+                        result
+                    }
+                    Err(code) => with_outcome(result, Err(code)),
+                }
+            });
+            let partitions = partitions.collect();
+            DeleteRecordsTopicResult::default().with_name(topic.name).with_partitions(partitions)
+        });
+        let response = DeleteRecordsResponse::default().with_topics(topics.collect());
+        if pending.is_empty() {
+            return Stage::Ready(response);
+        }
+        let broker = Arc::clone(call.broker);
+        Stage::waiting(settle(broker, response, pending, deadline))
+    }
+}
+
+/// A partition whose in-sync replicas do not all have the new log start offset on disk yet.
+struct Pending {
+    hosted: Arc<Hosted>,
+    deletion: Deletion,
+    /// The position of its result in the response: topic, partition.
+    place: (usize, usize),
+    parked: Option<WaiterId>,
+}
+
+impl Pending {
+    /// Returns the result, or `None` if it is still pending; then the signal is parked at the partition.
+    fn outcome(&mut self, signal: &Arc<Signal>) -> Option<Result<Offset, ErrorCode>> {
+        let mut partition = match self.hosted.lock() {
+            Ok(partition) => partition,
+            Err(code) => return Some(Err(code)),
+        };
+        if let Some(parked) = self.parked.take() {
+            partition.leave(parked);
+        }
+        let outcome = partition.deletion_outcome(&self.deletion);
+        if outcome.is_none() {
+            self.parked = Some(partition.park_deletion(&self.deletion, signal.waker()));
+        }
+        outcome
+    }
+}
+
+impl Drop for Pending {
+    fn drop(&mut self) {
+        if let Some(parked) = self.parked
+            && let Ok(mut partition) = self.hosted.lock()
+        {
+            partition.leave(parked);
+        }
+    }
+}
+
+/// Waits for the checkpoints of this broker and of the followers, and fills in the results.
+async fn settle(
+    broker: Arc<Broker>,
+    mut response: DeleteRecordsResponse,
+    mut pending: Vec<Pending>,
+    deadline: Instant,
+) -> DeleteRecordsResponse {
+    let written = broker.blocking(|broker| broker.write_checkpoints()).await;
+    let mut late = (!written.unwrap_or(false)).then_some(ErrorCode::KafkaStorageError);
+    loop {
+        let signal = Signal::after(pending.len());
+        pending.retain_mut(|one| {
+            let late = late.map(Err);
+            let Some(outcome) = one.outcome(&signal).or(late) else { return true };
+            let (topic, partition) = one.place;
+            let result = &mut response.topics[topic].partitions[partition];
+            *result = with_outcome(std::mem::take(result), outcome);
+            signal.count_down();
+            false
+        });
+        if pending.is_empty() {
+            return response;
+        }
+        if timeout_at(deadline, signal.given()).await.is_err() {
+            late = Some(ErrorCode::RequestTimedOut);
+        }
+    }
+}
+
+fn with_outcome(
+    result: DeleteRecordsPartitionResult,
+    outcome: Result<Offset, ErrorCode>,
+) -> DeleteRecordsPartitionResult {
+    match outcome {
+        Ok(low_watermark) => result.with_low_watermark(low_watermark.get()),
+        Err(code) => result.with_error_code(code.code()).with_low_watermark(-1),
+    }
+}
+
+fn delete(
+    broker: &Broker,
+    topic: &str,
+    index: PartitionIndex,
+    before: Offset,
+) -> Result<(Arc<Hosted>, Deletion), ErrorCode> {
+    if TopicName::new(topic).is_ok_and(|name| name.is_internal()) {
+        return Err(ErrorCode::InvalidTopicException);
+    }
+    let topics = broker.registry.topics();
+    let topic = By::Name(topic);
+    if topics.topic(topic).is_some_and(|topic| !topic.config.cleanup_policy.delete) {
+        // Deleting from a topic that is only compacted would lose values that compaction must keep.
+        return Err(ErrorCode::PolicyViolation);
+    }
+    let hosted = broker.find(&topics, topic, index)?;
+    let deletion = hosted.lock()?.delete_records(before)?;
+    Ok((Arc::clone(hosted), deletion))
+}

@@ -1,0 +1,402 @@
+//! Fetch (key 1): reads record batches from partitions.
+//!
+//! The ordered part opens the session and tries once. If there is enough to answer (`min_bytes`, or anything
+//! that the client should know at once) and all of it is in the page cache, the response is ready. Otherwise
+//! the rest runs alongside later requests: cold segments are read on the blocking pool, and a fetch that
+//! found too little parks on its partitions until the high watermark advances or `max_wait_ms` is over.
+//!
+//! Records are sent as slices of the log's memory map, without a copy in user space.
+
+mod answer;
+mod readable;
+mod reader;
+mod taken;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use protocol::acl::CLUSTER_NAME;
+use protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId};
+use protocol::messages::{FetchRequest, FetchResponse};
+use protocol::replication;
+use uuid::Uuid;
+
+use self::answer::Answering;
+use self::readable::Readable;
+use self::reader::{near, reader, reads_anywhere};
+use self::taken::{Records, Taken, joined};
+use super::leader_hints;
+use crate::api::meter::Meter;
+use crate::api::prelude::*;
+use crate::api::shape::keep_first_parts;
+use crate::metadata::QuotaKey;
+use crate::node::Broker;
+use crate::node::fetch_sessions::{EPOCH_FINAL, EPOCH_INITIAL, Opening, TopicKey};
+use crate::node::hosted::{Hosted, Partition, Topics};
+use crate::node::signal::Signal;
+use crate::partition::{self, FetchLimits, Fetched, Look, Reader, WaiterId, Wanted};
+use crate::platform::Workers;
+use storage::disk::AnyDisk;
+use storage::log::ReadPlan;
+
+/// The number of partitions up to which it is cheaper to fetch repeated ones than to look for them.
+const REPEATS_MAX: usize = 1_000;
+
+impl Api for FetchRequest {
+    const VERSIONS: RangeInclusive<i16> = 4..=18;
+    const NEEDS: &str = "Read on each Topic; for a follower, only ClusterAction on Cluster";
+
+    shape!(
+        topics(topic, topic_id).partitions(partition) => responses.partitions(partition_index) { high_watermark: -1 }; also error_code
+    );
+
+    fn deduplicate(&mut self) {
+        let topics = &mut self.topics;
+        if topics.iter().map(|topic| topic.partitions.len()).sum::<usize>() > REPEATS_MAX {
+            keep_first_parts(
+                topics,
+                |topic| (topic.topic.clone(), topic.topic_id),
+                |topic| &mut topic.partitions,
+                |one| one.partition,
+            );
+        }
+    }
+
+    /// A consumer's request only names what has changed in its session, so [`Readable`] checks its topics when they are read.
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        match self.replica_id.0 < 0 && self.replica_state.replica_id.0 < 0 {
+            true => Ok(()),
+            false => {
+                gate.rights.require(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME)
+            }
+        }
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<FetchResponse> {
+        let version = call.version();
+        let reader = match reader(&call, &request) {
+            Ok(reader) => reader,
+            Err(code) => return Stage::Ready(answer::failed(code)),
+        };
+        let limits = limits(&request, reader, version, call.broker);
+        let near = near(&request, reader, version, call.broker);
+        let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
+        let mut readable = Readable::new(&call.rights, reader);
+        let mut opening = opening(request, version, reader, call.peer.principal());
+        // A session takes memory and a slot, so a client only gets one for topics that it may read.
+        if opening.epoch == EPOCH_INITIAL
+            && !opening.wanted.iter().all(|((topic, _), _)| readable.check(topic).is_ok())
+        {
+            opening.epoch = EPOCH_FINAL;
+        }
+        let opened = match call.broker.fetch_sessions.open(call.broker.clock.instant(), opening) {
+            Ok(opened) => opened,
+            Err(code) => return Stage::Ready(answer::failed(code)),
+        };
+        let meter = match reader {
+            Reader::Consumer(_) => Meter::of(&call),
+            Reader::Replica { .. } => {
+                call.peer.copies = true;
+                None
+            }
+        };
+        let answering = Answering::new(version, opened);
+        let listener = Arc::clone(&call.peer.listener);
+        let broker = Arc::clone(call.broker);
+        let sends_away = matches!(reader, Reader::Consumer(_)) && broker.sends_away();
+        let fetching = Fetching {
+            broker,
+            readable,
+            listener,
+            version,
+            limits,
+            near,
+            sends_away,
+            wait,
+            answering,
+        };
+        let stage = fetching.first_attempt();
+        let Some(meter) = meter else { return stage };
+        stage.map(move |response| {
+            meter.charge_topics(QuotaKey::Fetched, answer::sizes(&response));
+            response.with_throttle_time_ms(meter.throttle_time())
+        })
+    }
+}
+
+fn limits(request: &FetchRequest, reader: Reader, version: i16, broker: &Broker) -> FetchLimits {
+    let bytes_max = bytes(request.max_bytes).min(broker.fetch_bytes_max());
+    let bytes_min = bytes(request.min_bytes).min(bytes_max);
+    let followers_serve = reads_anywhere(reader, version, broker);
+    FetchLimits { bytes_min, bytes_max, reader, followers_serve }
+}
+
+fn bytes(count: i32) -> usize {
+    usize::try_from(count).unwrap_or(0)
+}
+
+fn topic_key(version: i16, name: &str, id: Uuid) -> TopicKey {
+    if version >= 13 { TopicKey::Id(TopicId(id)) } else { TopicKey::Name(name.into()) }
+}
+
+fn opening(request: FetchRequest, version: i16, reader: Reader, principal: Arc<str>) -> Opening {
+    let mut wanted = Vec::new();
+    for topic in request.topics {
+        let name = topic_key(version, &topic.topic, topic.topic_id);
+        wanted.extend(topic.partitions.into_iter().map(|partition| {
+            let wants = Wanted {
+                from: Offset(partition.fetch_offset),
+                bytes_max: bytes(partition.partition_max_bytes),
+                leader_epoch: LeaderEpoch(partition.current_leader_epoch),
+                last_fetched_epoch: LeaderEpoch(partition.last_fetched_epoch),
+                synced: replication::synced(&partition),
+                start: Some(Offset(partition.log_start_offset)).filter(|start| start.get() >= 0),
+                start_on_disk: replication::start_on_disk(&partition),
+            };
+            ((name.clone(), PartitionIndex(partition.partition)), wants)
+        }));
+    }
+    let mut forgotten = Vec::new();
+    for topic in request.forgotten_topics_data {
+        let name = topic_key(version, &topic.topic, topic.topic_id);
+        forgotten.extend(
+            topic.partitions.into_iter().map(|partition| (name.clone(), PartitionIndex(partition))),
+        );
+    }
+    // Fetch sessions exist since version 7. Before it the fields have their defaults, which mean a fetch without a session.
+    Opening {
+        id: request.session_id,
+        epoch: request.session_epoch,
+        wanted,
+        forgotten,
+        principal,
+        is_replica: matches!(reader, Reader::Replica { .. }),
+    }
+}
+
+/// A fetch in progress.
+struct Fetching {
+    broker: Arc<Broker>,
+    readable: Readable,
+    /// The listener that the client is connected to.
+    listener: Arc<str>,
+    version: i16,
+    limits: FetchLimits,
+    /// The other brokers in the client's rack.
+    near: Vec<NodeId>,
+    /// True if clients are referred to other in-sync replicas, because this broker is cut off.
+    sends_away: bool,
+    /// The maximum time to wait for `min_bytes`.
+    wait: Duration,
+    answering: Answering,
+}
+
+/// The result of one pass over the partitions.
+struct Attempt {
+    taken: Vec<Taken>,
+    /// The session's count of additions at the time of the pass.
+    additions: u64,
+    /// True if there is enough to answer the fetch.
+    is_enough: bool,
+}
+
+impl Fetching {
+    fn first_attempt(mut self) -> Stage<FetchResponse> {
+        let attempt = self.attempt();
+        if attempt.is_enough && attempt.taken.iter().all(Taken::is_warm) {
+            return Stage::Ready(self.answer(attempt));
+        }
+        let metrics = Arc::clone(&self.broker.metrics);
+        Stage::waiting(async move {
+            let _waiting = metrics.totals.waiting_fetches.hold();
+            let deadline = tokio::time::Instant::now() + self.wait;
+            let mut attempt = attempt;
+            while !attempt.is_enough && self.wait_for_more(&attempt, deadline).await {
+                attempt = self.attempt();
+            }
+            attempt.warm_up(&self.broker.workers).await;
+            self.answer(attempt)
+        })
+    }
+
+    /// Plans a read of every requested partition, in the session's order.
+    fn attempt(&mut self) -> Attempt {
+        let topics = self.broker.registry.topics();
+        let mut look = Look::new(self.limits);
+        let (wanted, additions) = self.answering.wanted();
+        let taken = wanted.into_iter().map(|(key, wanted)| {
+            let hosted = self
+                .readable
+                .check(&key.0)
+                .and_then(|()| self.broker.find(&topics, key.0.as_ref(), key.1));
+            let outcome = self.take(&topics, hosted, &wanted, &mut look);
+            Taken { key, outcome }
+        });
+        let taken = taken.collect();
+        Attempt { taken, additions, is_enough: self.wait.is_zero() || look.is_enough() }
+    }
+
+    fn take(
+        &self,
+        topics: &Topics,
+        hosted: Result<&Arc<Hosted>, ErrorCode>,
+        wanted: &Wanted,
+        look: &mut Look,
+    ) -> Result<Records, ErrorCode> {
+        let held_back = hosted.ok().and_then(|hosted| self.held_back(topics, hosted));
+        let fetched = look.at(wanted, |fetch| {
+            let mut partition = hosted?.lock()?;
+            if let Reader::Replica { id, broker_epoch } = fetch.reader
+                && partition.following().is_none()
+                && partition.heard_of(id, broker_epoch, wanted, self.broker.clock.instant())?
+            {
+                self.broker.candidates.note(hosted?);
+            }
+            if self.sends_away && partition.has_others_in_sync() {
+                return Err(ErrorCode::NotLeaderOrFollower);
+            }
+            if let Some(elsewhere) = partition.nearer(&self.near, wanted) {
+                return Ok(elsewhere);
+            }
+            match held_back {
+                Some(follower) if !partition.has_in_sync(follower) => {
+                    self.fetch_held_back(&partition, fetch)
+                }
+                _ => partition.fetch(fetch),
+            }
+        });
+        let Fetched { plan, offsets, diverging, is_sync_awaited, nearer, aborted } = fetched?;
+        let (bytes, cold) = match plan {
+            None => (Bytes::new(), None),
+            Some(plan) => match plan.try_resident() {
+                Some(pieces) => {
+                    self.broker.metrics.totals.resident_reads.increment();
+                    (joined(pieces), None)
+                }
+                None => {
+                    self.broker.metrics.totals.cold_reads.increment();
+                    (Bytes::new(), Some(Box::new(plan)))
+                }
+            },
+        };
+        let hosted = Arc::clone(hosted?);
+        Ok(Records { hosted, offsets, diverging, is_sync_awaited, nearer, bytes, aborted, cold })
+    }
+
+    /// Returns the follower that fetches, if an operator throttles its copy of this partition.
+    fn held_back(&self, topics: &Topics, hosted: &Hosted) -> Option<NodeId> {
+        let Reader::Replica { id: follower, .. } = self.limits.reader else { return None };
+        if self.broker.config().replication.leader_replication_throttled_rate == i64::MAX {
+            return None;
+        }
+        let config = &topics.by_id(hosted.topic_id)?.config;
+        let these = &config.leader_replication_throttled_replicas;
+        these.has(hosted.id.partition, follower).then_some(follower)
+    }
+
+    /// Fetches for a throttled follower. It gets no records while it is above its rate.
+    fn fetch_held_back(
+        &self,
+        partition: &Partition,
+        fetch: &partition::Fetch,
+    ) -> Result<Fetched<AnyDisk>, ErrorCode> {
+        let (sent, now) = (&self.broker.throttles.sent, self.broker.clock.instant());
+        let rate = self.broker.config().replication.leader_replication_throttled_rate as f64;
+        if !sent.wait(rate, now).is_zero() {
+            let wanted = Wanted { bytes_max: 0, ..fetch.wanted };
+            return partition.fetch(&partition::Fetch { wanted, at_least_one: false, ..*fetch });
+        }
+        let fetched = partition.fetch(fetch)?;
+        let bytes = fetched.plan.as_ref().map_or(0, ReadPlan::bytes_len);
+        sent.note(bytes, rate, now);
+        Ok(fetched)
+    }
+
+    /// Waits until a partition advances or the session gets more partitions. Returns `false` if the time is up.
+    async fn wait_for_more(&self, attempt: &Attempt, deadline: tokio::time::Instant) -> bool {
+        let signal = Signal::after(1);
+        let mut parked = Parked::default();
+        self.answering.park(attempt.additions, signal.waker());
+        for Records { hosted, offsets, .. } in
+            attempt.taken.iter().filter_map(|taken| taken.outcome.as_ref().ok())
+        {
+            let (reader, waker) = (self.limits.reader, signal.waker());
+            let place =
+                hosted.lock().map(|mut partition| partition.park_reader(reader, offsets, waker));
+            match place {
+                Ok(Some(id)) => parked.0.push((Arc::clone(hosted), id)),
+                Ok(None) => break,
+                // It was taken out of service meanwhile. The next pass tells the client.
+                Err(_) => signal.count_down(),
+            }
+        }
+        tokio::time::timeout_at(deadline, signal.given()).await.is_ok()
+    }
+
+    fn answer(&mut self, attempt: Attempt) -> FetchResponse {
+        self.count(&attempt);
+        let mut response = self.answering.answer(self.limits.reader, attempt.taken);
+        leader_hints::in_fetch(&self.broker, &self.listener, self.version, &mut response);
+        response
+    }
+
+    /// Counts what is sent, not what is read: a waiting fetch reads its partitions again whenever one of them advances.
+    fn count(&self, attempt: &Attempt) {
+        for Taken { key, outcome } in &attempt.taken {
+            match outcome {
+                Ok(records) => {
+                    records.hosted.metrics.fetch_requests.increment();
+                    records.hosted.metrics.bytes_out.add(records.bytes.len() as u64);
+                }
+                Err(_) => {
+                    let topics = self.broker.registry.topics();
+                    let Some(topic) = topics.topic(key.0.as_ref()) else { continue };
+                    topic.metrics.fetch_requests.increment();
+                    topic.metrics.failed_fetch_requests.increment();
+                }
+            }
+        }
+    }
+}
+
+/// The partitions that a fetch is parked on. It is removed from them on drop: when it is done
+/// waiting, or when its client has disconnected and it is no longer polled.
+#[derive(Default)]
+struct Parked(Vec<(Arc<Hosted>, WaiterId)>);
+
+impl Drop for Parked {
+    fn drop(&mut self) {
+        for (hosted, id) in self.0.drain(..) {
+            if let Ok(mut partition) = hosted.lock() {
+                partition.leave(id);
+            }
+        }
+    }
+}
+
+impl Attempt {
+    /// Reads what is not in the page cache on the blocking pool. A failed read is an error of that
+    /// partition alone. All of them share one line in the log, since consumers retry at once.
+    async fn warm_up(&mut self, workers: &Workers) {
+        let mut failed = Vec::new();
+        for taken in &mut self.taken {
+            let Ok(records) = &mut taken.outcome else { continue };
+            let Some(plan) = records.cold.take() else { continue };
+            match workers.run(move || plan.load()).await {
+                Ok(Ok(pieces)) => records.bytes = joined(pieces),
+                // Retention was faster. The next fetch learns the new log start offset.
+                Ok(Err(error)) if error.kind() == std::io::ErrorKind::NotFound => {}
+                Ok(Err(error)) => {
+                    failed.push((records.hosted.id.clone(), error));
+                    taken.outcome = Err(ErrorCode::KafkaStorageError);
+                }
+                Err(_) => taken.outcome = Err(ErrorCode::KafkaStorageError),
+            }
+        }
+        if let Some((partition, error)) = failed.first() {
+            let partitions = failed.len();
+            tracing::error!(%partition, partitions, %error, "cannot read segments");
+        }
+    }
+}

@@ -1,0 +1,62 @@
+//! The reader of a fetch, and the other replicas that it may read from.
+
+use std::sync::Arc;
+
+use protocol::ErrorCode;
+use protocol::ids::NodeId;
+use protocol::messages::FetchRequest;
+
+use crate::api::call::Call;
+use crate::api::records::isolation;
+use crate::metadata;
+use crate::node::Broker;
+use crate::partition::Reader;
+
+/// Returns the reader. A client that poses as a follower must not move a high watermark (CVE-2018-1288). A follower therefore
+/// needs the rights of a broker, if an authorizer is configured, and the epoch that the controller gave its process (KIP-903).
+/// It may use any listener: while the inter-broker listener is being changed, some brokers already use the new one.
+pub(super) fn reader(call: &Call<'_>, request: &FetchRequest) -> Result<Reader, ErrorCode> {
+    let state = &request.replica_state;
+    let (replica, epoch) = match call.version() {
+        15.. => (NodeId(state.replica_id.0), state.replica_epoch),
+        _ => (NodeId(request.replica_id.0), -1),
+    };
+    if replica < NodeId(0) {
+        return Ok(Reader::Consumer(isolation(request.isolation_level)));
+    }
+    let broker = call.broker;
+    match broker.image().brokers().get(replica) {
+        Some(known) if known.epoch == epoch => {
+            broker.contact.fetched(replica, broker.clock.instant());
+            Ok(Reader::Replica { id: replica, broker_epoch: epoch })
+        }
+        // The follower has registered again, and this broker has not learned of it yet.
+        Some(known) if known.epoch < epoch => Err(ErrorCode::NotLeaderOrFollower),
+        _ => Err(ErrorCode::ClusterAuthorizationFailed),
+    }
+}
+
+/// Returns whether the reader may be referred to followers: a consumer whose version knows of them,
+/// if the operator has enabled it (KIP-392).
+pub(super) fn reads_anywhere(reader: Reader, version: i16, broker: &Broker) -> bool {
+    let is_wanted = || broker.config().replication.replica_selector_class.is_some();
+    version >= 11 && matches!(reader, Reader::Consumer(_)) && is_wanted()
+}
+
+/// Returns the other brokers in the reader's rack, or none if this broker is in it too.
+pub(super) fn near(
+    request: &FetchRequest,
+    reader: Reader,
+    version: i16,
+    broker: &Broker,
+) -> Vec<NodeId> {
+    if request.rack_id.is_empty() || !reads_anywhere(reader, version, broker) {
+        return Vec::new();
+    }
+    let image = broker.image();
+    let is_near = |one: &&Arc<metadata::Broker>| {
+        one.rack.as_deref() == Some(request.rack_id.as_str()) && !one.fenced
+    };
+    let near: Vec<NodeId> = image.brokers().iter().filter(is_near).map(|one| one.id).collect();
+    if near.contains(&broker.node_id) { Vec::new() } else { near }
+}

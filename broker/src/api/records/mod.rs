@@ -1,0 +1,27 @@
+//! The APIs that write, read and delete records.
+
+mod delete_records;
+mod describe_producers;
+mod fetch;
+mod leader_hints;
+mod list_offsets;
+mod offset_for_leader_epoch;
+pub(super) mod produce;
+
+use protocol::{Isolation, messages};
+
+use super::pipeline::{Row, row};
+
+pub(super) const APIS: &[Row] = &[
+    row::<messages::DeleteRecordsRequest>(),
+    row::<messages::DescribeProducersRequest>(),
+    row::<messages::FetchRequest>(),
+    row::<messages::ListOffsetsRequest>(),
+    row::<messages::OffsetForLeaderEpochRequest>(),
+    row::<messages::ProduceRequest>(),
+];
+
+/// Decodes an isolation level. An unknown one counts as the stricter level.
+fn isolation(level: i8) -> Isolation {
+    Isolation::from_code(level).unwrap_or(Isolation::ReadCommitted)
+}

@@ -1,0 +1,427 @@
+//! Produce (key 0): appends record batches to partitions.
+//!
+//! First the records of all partitions are validated, outside any lock ([`records`]). Then those of each partition are
+//! appended under its lock. With `acks=all` the response waits until all partitions have acknowledged them ([`owed`]).
+//!
+//! Incoming records are copied only once, into the log's memory map.
+
+pub(in crate::api) mod owed;
+mod records;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use protocol::Acks;
+use protocol::ids::{PartitionIndex, ProducerId, TopicId, TopicName};
+use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
+use protocol::messages::produce_response::{
+    BatchIndexAndErrorMessage, PartitionProduceResponse, TopicProduceResponse,
+};
+use protocol::messages::{ProduceRequest, ProduceResponse, TopicName as WireTopicName};
+use storage::log::Appended;
+use storage::producer::Origin;
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use self::owed::Owed;
+use self::records::{Records, Refused, UNPACKED_HERE_MAX};
+use super::leader_hints;
+use crate::api::meter::Meter;
+use crate::api::prelude::*;
+use crate::machine::Moment;
+use crate::metadata::QuotaKey;
+use crate::node::Broker;
+use crate::node::hosted::{Hosted, HostedTopic, Partition};
+use crate::node::lookup::By;
+use crate::node::rights::Rights;
+use crate::node::topic::produce_rules;
+use crate::partition::{AllReplicas, ProduceError, Produced, Silence};
+use crate::txn::{TransactionalId, VerifyPartitions};
+
+/// The first version whose clients know TRANSACTION_ABORTABLE (KIP-890).
+const ABORTABLE: i16 = 11;
+/// The first version whose producers do not announce the partitions that they write to (KIP-890).
+const ADDING: i16 = 12;
+
+impl Api for ProduceRequest {
+    const VERSIONS: RangeInclusive<i16> = 3..=13;
+    const NEEDS: &str = "Write on each Topic; Write on TransactionalId, if there is one";
+
+    shape!(
+        topic_data(name, topic_id).partition_data(index) => responses.partition_responses(index) { base_offset: -1 }
+    );
+
+    fn refuse(self, rejection: &Rejection) -> Stage<ProduceResponse> {
+        if self.acks == 0 {
+            return Stage::Close(format!(
+                "a produce request with acks=0 failed: {}",
+                rejection.code
+            ));
+        }
+        let mut response = ProduceResponse::default();
+        self.refuse_items(rejection, &mut response);
+        Stage::Ready(response)
+    }
+
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        if let Some(id) = &self.transactional_id {
+            gate.rights.require(Operation::Write, ResourceType::TransactionalId, id)?;
+        }
+        let check = |rights: &Rights, topic: &TopicProduceData| {
+            rights.require_topic(Operation::Write, &topic.name, topic.topic_id)
+        };
+        if self.acks == 0 {
+            // There is no response that could report single topics.
+            return self.topic_data.iter().try_for_each(|topic| check(gate.rights, topic));
+        }
+        gate.each(self, |request| &mut request.topic_data, check);
+        Ok(())
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<ProduceResponse> {
+        let meter = Meter::of(&call);
+        let stage = produce(&call, request, meter.as_ref());
+        match meter.map(|meter| meter.throttle_time()) {
+            None | Some(0) => stage,
+            Some(pause) => stage.map(move |response| response.with_throttle_time_ms(pause)),
+        }
+    }
+}
+
+fn produce(
+    call: &Call<'_>,
+    request: ProduceRequest,
+    meter: Option<&Meter>,
+) -> Stage<ProduceResponse> {
+    if let Some(meter) = meter {
+        let topics = request.topic_data.iter().map(|topic| {
+            let records = topic.partition_data.iter();
+            let records = records.filter_map(|partition| partition.records.as_ref());
+            (&*topic.name.0, topic.topic_id, records.map(Bytes::len).sum())
+        });
+        meter.charge_topics(QuotaKey::Produced, topics);
+    }
+    let acks = Acks::from_code(request.acks);
+    let producing = Producing {
+        broker: Arc::clone(call.broker),
+        listener: Arc::clone(&call.peer.listener),
+        version: call.version(),
+        acks,
+        silence: (acks == Some(Acks::All)).then(|| call.broker.silence()),
+        timeout: Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0)),
+        transaction: request.transactional_id.as_ref().map(|id| TransactionalId::new(id)),
+    };
+    let mut unpacked_left = UNPACKED_HERE_MAX;
+    let topics = request.topic_data.into_iter();
+    let mut topics: Vec<_> =
+        topics.map(|topic| producing.accept_topic(topic, &mut unpacked_left)).collect();
+    let unverified = producing.unverified(&mut topics);
+    if unverified.is_none() && topics.iter().all(AcceptedTopic::is_read) {
+        return producing.append(topics);
+    }
+    Stage::Running(Box::pin(async move {
+        let broker = Arc::clone(&producing.broker);
+        if let Some(asked) = unverified
+            && let Err(code) = broker.enlist(asked, producing.version >= ADDING).await
+        {
+            // The client aborts the transaction and continues. An older one has to give up.
+            let code = match code {
+                ErrorCode::InvalidTxnState if producing.version >= ABORTABLE => {
+                    ErrorCode::TransactionAbortable
+                }
+                other => other,
+            };
+            topics.iter_mut().for_each(|topic| topic.refuse_unverified(code));
+        }
+        if topics.iter().all(AcceptedTopic::is_read) {
+            return producing.append(topics);
+        }
+        let _permit = broker.unpacking.acquire().await.expect("the semaphore is never closed");
+        let appended = broker.blocking(move |_| producing.append(topics)).await;
+        appended.expect("an append does not panic")
+    }))
+}
+
+/// A produce request in progress.
+struct Producing {
+    broker: Arc<Broker>,
+    /// The listener that the client is connected to.
+    listener: Arc<str>,
+    version: i16,
+    /// `None` if the number in the request is invalid.
+    acks: Option<Acks>,
+    /// The nodes that cannot help to acknowledge the records. Only set for `acks=all`.
+    silence: Option<Silence>,
+    /// The maximum time that the replicas may take.
+    timeout: Duration,
+    /// The transactional id, if the records belong to a transaction.
+    transaction: Option<TransactionalId>,
+}
+
+/// The records for one topic.
+struct AcceptedTopic {
+    name: WireTopicName,
+    id: Uuid,
+    hosted: Option<Arc<HostedTopic>>,
+    /// By partition index, in the order of the request.
+    partitions: Vec<(i32, Result<Accepted, Refused>)>,
+}
+
+/// Valid records for an existing partition.
+struct Accepted {
+    hosted: Arc<Hosted>,
+    records: Records,
+    /// The moment at which the coordinator was asked whether the transaction includes this
+    /// partition, as it may have ended since. Or the error, if it does not.
+    verified_at: Option<Result<Moment, ErrorCode>>,
+}
+
+impl AcceptedTopic {
+    fn is_read(&self) -> bool {
+        let mut accepted =
+            self.partitions.iter().filter_map(|(_, accepted)| accepted.as_ref().ok());
+        accepted.all(|accepted| accepted.records.is_read())
+    }
+
+    /// Refuses the partitions that the transaction has not written to yet.
+    fn refuse_unverified(&mut self, code: ErrorCode) {
+        let accepted =
+            self.partitions.iter_mut().filter_map(|(_, accepted)| accepted.as_mut().ok());
+        for verified_at in accepted.filter_map(|accepted| accepted.verified_at.as_mut()) {
+            *verified_at = verified_at.and(Err(code));
+        }
+    }
+}
+
+impl Producing {
+    fn accept_topic(&self, topic: TopicProduceData, unpacked_left: &mut usize) -> AcceptedTopic {
+        let TopicProduceData { name, topic_id: id, partition_data, .. } = topic;
+        let reference = if self.version >= 13 { By::Id(TopicId(id)) } else { By::Name(&name) };
+        let hosted = self.broker.registry.topics().topic(reference).cloned();
+        let partitions = partition_data.into_iter().map(|data| {
+            if let Some(topic) = &hosted {
+                topic.metrics.produce_requests.increment();
+            }
+            (data.index, self.accept(reference, hosted.as_deref(), data, unpacked_left))
+        });
+        let partitions = partitions.collect();
+        // A copy: the response may wait, and the name would keep the whole request in memory.
+        let name = WireTopicName(StrBytes::from_string(name.to_string()));
+        AcceptedTopic { name, id, hosted, partitions }
+    }
+
+    fn accept(
+        &self,
+        reference: By<'_>,
+        topic: Option<&HostedTopic>,
+        data: PartitionProduceData,
+        unpacked_left: &mut usize,
+    ) -> Result<Accepted, Refused> {
+        if self.acks.is_none() {
+            return Err(ErrorCode::InvalidRequiredAcks.into());
+        }
+        let index = PartitionIndex(data.index);
+        let missing = || self.why_missing(reference, index);
+        let topic = topic.ok_or_else(missing)?;
+        if topic.name.is_internal() {
+            return Err(ErrorCode::InvalidTopicException.into());
+        }
+        let hosted = Arc::clone(topic.partition(index).ok_or_else(missing)?);
+        let rules = produce_rules(&topic.config, self.version, self.broker.date());
+        let records = Records::read_here(data.records.unwrap_or_default(), rules, unpacked_left)?;
+        if self.transaction.is_none() && records.transaction().is_some() {
+            // It was not checked whether the producer may write in that transaction, which may belong to another client (CVE-2018-17196).
+            return Err(ErrorCode::TransactionalIdAuthorizationFailed.into());
+        }
+        Ok(Accepted { hosted, records, verified_at: None })
+    }
+
+    /// Returns the partitions that the transaction has not written to yet, with its producer. Its coordinator must
+    /// know of them, or it would end the transaction without them, and their readers would wait forever (KIP-890).
+    fn unverified(&self, topics: &mut [AcceptedTopic]) -> Option<VerifyPartitions> {
+        let id = self.transaction.clone()?;
+        let (mut partitions, mut producer) = (BTreeSet::new(), None);
+        for (_, accepted) in topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+            let Ok(accepted) = accepted else { continue };
+            let Some(by) = accepted.records.transaction() else { continue };
+            let Ok(partition) = accepted.hosted.lock() else { continue };
+            if partition.has_open(by) {
+                continue;
+            }
+            let moment = partition.moment();
+            if moment.is_ok() {
+                partitions.insert(accepted.hosted.id.clone());
+                producer = Some(by);
+            }
+            accepted.verified_at = Some(moment);
+        }
+        Some(VerifyPartitions { id, producer: producer?, partitions })
+    }
+
+    fn why_missing(&self, topic: By<'_>, index: PartitionIndex) -> ErrorCode {
+        match topic {
+            By::Name(name) if TopicName::new(name).is_err() => ErrorCode::InvalidTopicException,
+            _ => self.broker.why_not_hosted(topic, index),
+        }
+    }
+
+    /// Appends the accepted records, and returns the response for all partitions.
+    fn append(self, topics: Vec<AcceptedTopic>) -> Stage<ProduceResponse> {
+        let partitions = topics.iter().map(|topic| topic.partitions.len()).sum();
+        let mut owed = Owed::by(partitions);
+        let topics = topics.into_iter().enumerate();
+        let responses = topics.map(|(place, topic)| self.append_topic(place, topic, &mut owed));
+        let mut response = ProduceResponse::default().with_responses(responses.collect());
+        let Self { broker, listener, version, timeout, .. } = self;
+        match self.acks {
+            Some(Acks::None) => unheard(&response),
+            _ if owed.is_empty() => {
+                leader_hints::in_produce(&broker, &listener, version, &mut response);
+                Stage::Ready(response)
+            }
+            _ => {
+                let since = Instant::now();
+                Stage::waiting(async move {
+                    let mut response = owed.settle(&broker, response, since, timeout).await;
+                    leader_hints::in_produce(&broker, &listener, version, &mut response);
+                    response
+                })
+            }
+        }
+    }
+
+    fn append_topic(
+        &self,
+        topic_place: usize,
+        topic: AcceptedTopic,
+        owed: &mut Owed,
+    ) -> TopicProduceResponse {
+        let AcceptedTopic { name, id, hosted, partitions } = topic;
+        let partitions = partitions.into_iter().enumerate().map(|(place, (index, accepted))| {
+            let min_insync_replicas =
+                hosted.as_ref().map_or(1, |one| one.config.min_insync_replicas);
+            let appended = accepted.and_then(|accepted| {
+                self.append_records(accepted, min_insync_replicas, owed, (topic_place, place))
+            });
+            match appended {
+                Ok(appended) => PartitionProduceResponse::default()
+                    .with_index(index)
+                    .with_base_offset(appended.base_offset.get())
+                    .with_log_append_time_ms(appended.log_append_time.map_or(-1, |time| time.get()))
+                    .with_log_start_offset(appended.log_start_offset.get()),
+                Err(refused) => {
+                    if let Some(topic) = &hosted {
+                        topic.metrics.failed_produce_requests.increment();
+                    }
+                    self.refusal(index, refused)
+                }
+            }
+        });
+        let partitions = partitions.collect();
+        TopicProduceResponse::default()
+            .with_name(name)
+            .with_topic_id(id)
+            .with_partition_responses(partitions)
+    }
+
+    fn append_records(
+        &self,
+        Accepted { hosted, records, verified_at }: Accepted,
+        min_insync_replicas: i32,
+        owed: &mut Owed,
+        place: (usize, usize),
+    ) -> Result<Appended, Refused> {
+        let broker = &self.broker;
+        let batch = records.read()?;
+        let bytes = batch.size_in_bytes() as u64;
+        let records = u64::from(batch.header().record_count.unsigned_abs());
+        let (silence, waiter) = (self.silence.clone(), owed.waker());
+        let all = silence.map(|silence| AllReplicas { min_insync_replicas, silence, waiter });
+        let origin = Origin::Client { verified: verified_at.is_some() };
+        let now = broker.date();
+        let mut partition = hosted.lock()?;
+        let is_open = verified_at.map_or(Ok(()), |verified_at| {
+            self.check_open(&partition, verified_at?, batch.header().producer_id)
+        });
+        if let Err(code) = is_open.and_then(|()| broker.check_room(hosted.log_dir)) {
+            if code.is_retriable() {
+                partition.put_off(&[batch], now);
+            }
+            return Err(code.into());
+        }
+        let produced = partition.produce(vec![batch], now, origin, all);
+        drop(partition);
+        // A disk that fails takes all partitions of its log dir offline, including this one.
+        let Produced { appended, awaited, wants_sync } = produced.map_err(|error| match error {
+            ProduceError::NotEnoughReplicas => ErrorCode::NotEnoughReplicas,
+            ProduceError::Append(error) => {
+                let code = broker.append_failed(&hosted, &error);
+                if code == ErrorCode::MessageTooLarge {
+                    hosted.metrics.bytes_rejected.add(bytes);
+                }
+                code
+            }
+        })?;
+        hosted.metrics.bytes_in.add(bytes);
+        hosted.metrics.records_in.add(records);
+        match awaited {
+            Some(awaited) => {
+                broker.flush_queue.ask(&hosted);
+                owed.push(hosted, awaited, place);
+            }
+            None if wants_sync => broker.flush_queue.note(&hosted),
+            None => {}
+        }
+        Ok(appended)
+    }
+
+    /// Checks that the transaction has not ended since its coordinator was asked.
+    fn check_open(
+        &self,
+        partition: &Partition,
+        since: Moment,
+        producer: ProducerId,
+    ) -> Result<(), ErrorCode> {
+        // Producers that add partitions implicitly have a new epoch for each transaction, which fences late records.
+        let is_checked = self.version < ADDING;
+        match is_checked && partition.may_have_ended_since(since, producer) {
+            // The client retries, and the coordinator is asked again.
+            true => Err(ErrorCode::NotEnoughReplicas),
+            false => Ok(()),
+        }
+    }
+
+    fn refusal(&self, index: i32, refused: Refused) -> PartitionProduceResponse {
+        // Errors for single records exist since version 8 (KIP-467).
+        let records = refused.records.into_iter().filter(|_| self.version >= 8).map(|record| {
+            BatchIndexAndErrorMessage::default()
+                .with_batch_index(record.batch_index)
+                .with_batch_index_error_message(
+                    (self.version >= 9).then(|| StrBytes::from_string(record.message)),
+                )
+        });
+        PartitionProduceResponse::default()
+            .with_index(index)
+            .with_error_code(refused.code.code())
+            .with_base_offset(-1)
+            .with_log_append_time_ms(-1)
+            .with_log_start_offset(-1)
+            .with_record_errors(records.collect())
+            .with_error_message(refused.message.map(StrBytes::from_string))
+    }
+}
+
+/// Closes the connection if an append failed: the client expects no response, but then looks for the leader again.
+fn unheard(response: &ProduceResponse) -> Stage<ProduceResponse> {
+    let codes = response
+        .responses
+        .iter()
+        .flat_map(|topic| &topic.partition_responses)
+        .map(|one| one.error_code);
+    match codes.filter_map(ErrorCode::from_code).find(|code| !code.is_none()) {
+        Some(code) => Stage::Close(format!("a produce request with acks=0 failed: {code}")),
+        None => Stage::Nothing,
+    }
+}

@@ -1,0 +1,73 @@
+//! ExpireDelegationToken (key 40): makes a token expire at once or soon (KIP-48).
+
+use std::sync::Arc;
+
+use protocol::messages::{ExpireDelegationTokenRequest, ExpireDelegationTokenResponse};
+
+use super::create_delegation_token::may_have_tokens;
+use crate::api::prelude::*;
+use crate::auth::delegation;
+use crate::controller::{ChangeToken, Refusal, TokenChange};
+use crate::node::Broker;
+
+impl Api for ExpireDelegationTokenRequest {
+    const VERSIONS: RangeInclusive<i16> = 1..=2;
+
+    shape!(error_code);
+    needs!(nothing);
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<ExpireDelegationTokenResponse> {
+        let period = Some(request.expiry_time_period_ms).filter(|period| *period >= 0);
+        hold_for(&call, &request.hmac, period, |code, until| {
+            ExpireDelegationTokenResponse::default()
+                .with_error_code(code.code())
+                .with_expiry_timestamp_ms(until)
+        })
+    }
+}
+
+/// Sets the lifetime of the token with this secret to `period` milliseconds from now, or expires
+/// it. Only its owner, requester and renewers may.
+pub(super) fn hold_for<R: Send + 'static>(
+    call: &Call<'_>,
+    secret: &[u8],
+    period: Option<i64>,
+    answer: impl FnOnce(ErrorCode, i64) -> R + Send + 'static,
+) -> Stage<R> {
+    let broker = Arc::clone(call.broker);
+    let principal = call.peer.principal();
+    let found = match &broker.config().delegation.delegation_token_secret_key {
+        None => Err(ErrorCode::DelegationTokenAuthDisabled),
+        Some(_) if !may_have_tokens(call.peer) => Err(ErrorCode::DelegationTokenRequestNotAllowed),
+        Some(key) => broker
+            .access.tokens
+            .lock()
+            .find(&broker.image(), key, secret)
+            .ok_or(ErrorCode::DelegationTokenNotFound)
+            .and_then(|(id, token)| match delegation::is_his(&token, &principal) {
+                true => Ok(id),
+                false => Err(ErrorCode::DelegationTokenOwnerMismatch),
+            }),
+    };
+    let id = match found {
+        Ok(id) => id,
+        Err(code) => return Stage::Ready(answer(code, 0)),
+    };
+    let now = broker.clock.wall().get();
+    let change = match period {
+        Some(period) => TokenChange::HoldUntil(now.saturating_add(period)),
+        None => TokenChange::End,
+    };
+    Stage::running(async move {
+        match change_token(&broker, ChangeToken { id, change }).await {
+            Ok(until) => answer(ErrorCode::None, until),
+            Err(code) => answer(code, 0),
+        }
+    })
+}
+
+/// Has the controller change a token. Returns its expiry timestamp.
+pub(super) async fn change_token(broker: &Broker, change: ChangeToken) -> Result<i64, ErrorCode> {
+    let decided = broker.controller.submit(change).await;
+    decided.map_err(|error| Refusal::from(error).code)?.map_err(|refusal| refusal.code)
+}

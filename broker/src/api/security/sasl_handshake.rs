@@ -1,0 +1,33 @@
+//! SaslHandshake (key 17): selects the SASL mechanism for a login.
+//!
+//! A client that uses SASL on a listener without logins gets the same error as from Kafka's plaintext
+//! listeners. Clients show that error, whereas a closed connection would be taken for a firewall's.
+
+use protocol::messages::{SaslHandshakeRequest, SaslHandshakeResponse};
+
+use crate::api::prelude::*;
+use crate::auth::Framing;
+
+impl Api for SaslHandshakeRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=1;
+    const BEFORE_AUTHENTICATION: bool = true;
+
+    shape!(error_code);
+    needs!(nothing);
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<SaslHandshakeResponse> {
+        let framing = if call.version() == 0 { Framing::Bare } else { Framing::Requests };
+        let mechanisms = call.peer.login.mechanisms().iter();
+        let mechanisms = mechanisms.map(|one| StrBytes::from_static_str(one.name())).collect();
+        let chosen = call.peer.login.choose(&request.mechanism, framing);
+        let response = SaslHandshakeResponse::default();
+        Stage::Ready(match chosen {
+            Err(ErrorCode::IllegalSaslState) => {
+                response.with_error_code(ErrorCode::IllegalSaslState.code())
+            }
+            _ => response
+                .with_error_code(chosen.err().unwrap_or(ErrorCode::None).code())
+                .with_mechanisms(mechanisms),
+        })
+    }
+}

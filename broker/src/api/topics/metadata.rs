@@ -1,0 +1,281 @@
+//! Metadata (key 3): returns the brokers, the topics, and the leader of each partition.
+//!
+//! A topic that does not exist is created if the client and `auto.create.topics.enable` allow it.
+//! The response then waits until the new topic accepts writes, so that the client need not retry.
+
+use std::sync::Arc;
+
+use protocol::acl::CLUSTER_NAME;
+use protocol::ids::{NodeId, TopicId, TopicName};
+use protocol::messages::metadata_request::MetadataRequestTopic;
+use protocol::messages::metadata_response::{
+    MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
+};
+use protocol::messages::{self, BrokerId, MetadataRequest, MetadataResponse};
+use tokio::time::timeout;
+
+use crate::api::operations::{self, Operations};
+use crate::api::prelude::*;
+use crate::api::shape::keep_first;
+use crate::api::shape::push;
+use crate::metadata::{Image, Partition, Topic};
+use crate::node::Broker;
+use crate::node::rights::Rights;
+use crate::node::suspects::SUSPICION;
+
+/// A requested topic.
+enum Asked {
+    Name(StrBytes),
+    Id(TopicId),
+    /// A missing topic that the client may not create.
+    Denied(StrBytes),
+}
+
+impl Api for MetadataRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=13;
+    const NEEDS: &str = "Describe on each Topic; Create on it or on Cluster to create it";
+
+    errors!(topics.error_code, topics.partitions.error_code);
+
+    fn deduplicate(&mut self) {
+        self.topics
+            .iter_mut()
+            .for_each(|topics| keep_first(topics, |topic| (topic.name.clone(), topic.topic_id)));
+    }
+
+    fn refuse_items(self, rejection: &Rejection, response: &mut MetadataResponse) {
+        for topic in rejection.among(self.topics.unwrap_or_default()) {
+            let result = push(&mut response.topics);
+            (result.name, result.topic_id, result.error_code) =
+                (topic.name, topic.topic_id, rejection.code.code());
+        }
+    }
+
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        let lists_all = named(self, gate.version).is_none();
+        if !lists_all {
+            gate.each(
+                self,
+                |request| request.topics.get_or_insert_default(),
+                |rights, topic| {
+                    rights.require_topic(Operation::Describe, name(&topic.name), topic.topic_id)
+                },
+            );
+        }
+        // In version 0 the handler takes an empty list for all topics.
+        let are_all_denied = !lists_all && named(self, gate.version).is_none();
+        gate.redact(move |rights, response| {
+            let may_see =
+                |topic: &str| rights.may_see(Operation::Describe, ResourceType::Topic, topic);
+            response
+                .topics
+                .retain(|topic| !are_all_denied && (!lists_all || may_see(name(&topic.name))));
+            for topic in &mut response.topics {
+                rights.narrow(
+                    &mut topic.topic_authorized_operations,
+                    ResourceType::Topic,
+                    name(&topic.name),
+                );
+            }
+            rights.narrow(
+                &mut response.cluster_authorized_operations,
+                ResourceType::Cluster,
+                CLUSTER_NAME,
+            );
+        });
+        Ok(())
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<MetadataResponse> {
+        let version = call.version();
+        let (mut asked, image) = (asked(&request, version), call.broker.image());
+        // Up to version 3 there is no field to forbid it.
+        let may_create = (version < 4 || request.allow_auto_topic_creation)
+            && call.broker.config().topics.auto_create_topics_enable;
+        let creatable = asked.iter_mut().flatten().filter(|_| may_create);
+        let missing: Vec<_> =
+            creatable.filter_map(|one| to_create(&image, &call.rights, one)).collect();
+        let (broker, listener) = (Arc::clone(call.broker), Arc::clone(&call.peer.listener));
+        let allowed = Allowed {
+            cluster: operations::CLUSTER.if_asked(request.include_cluster_authorized_operations),
+            topic: operations::TOPIC.if_asked(request.include_topic_authorized_operations),
+        };
+        if missing.is_empty() {
+            let suspects = broker.suspects.now(broker.clock.instant());
+            if suspects.is_empty() {
+                return Stage::Ready(answer(&broker, &image, &listener, asked, allowed));
+            }
+            return Stage::waiting(async move {
+                await_successors(&broker, &suspects).await;
+                answer(&broker, &broker.image(), &listener, asked, allowed)
+            });
+        }
+        Stage::running(async move {
+            broker.auto_create(missing).await;
+            answer(&broker, &broker.image(), &listener, asked, allowed)
+        })
+    }
+}
+
+/// Waits until these brokers lead no partition any more, or the suspicion has proved wrong.
+async fn await_successors(broker: &Broker, suspects: &[NodeId]) {
+    let mut images = broker.controller.subscribe();
+    let is_settled = |image: &Arc<Image>| {
+        let leads = |partition: &Arc<Partition>| {
+            partition.leader.is_some_and(|leader| suspects.contains(&leader))
+        };
+        !image.topics().iter().flat_map(|topic| &topic.partitions).any(leads)
+    };
+    drop(timeout(SUSPICION, images.wait_for(is_settled)).await);
+}
+
+/// The operations that the client may perform, if it has asked for them (KIP-430).
+#[derive(Clone, Copy)]
+struct Allowed {
+    cluster: Operations,
+    topic: Operations,
+}
+
+/// Returns the topics that a request names; `None` means all topics, for which version 0 uses an empty list.
+fn named(request: &MetadataRequest, version: i16) -> Option<&Vec<MetadataRequestTopic>> {
+    request.topics.as_ref().filter(|topics| version > 0 || !topics.is_empty())
+}
+
+fn name(name: &Option<messages::TopicName>) -> &str {
+    name.as_ref().map_or("", |name| name.as_str())
+}
+
+fn asked(request: &MetadataRequest, version: i16) -> Option<Vec<Asked>> {
+    let topics = named(request, version)?;
+    let asked = topics.iter().map(|topic| match &topic.name {
+        Some(name) if topic.topic_id.is_nil() => Asked::Name(name.0.clone()),
+        _ => Asked::Id(TopicId(topic.topic_id)),
+    });
+    Some(asked.collect())
+}
+
+/// Returns the name of a topic if it is missing and the client may create it. Otherwise a missing topic becomes denied.
+fn to_create(image: &Image, rights: &Rights, asked: &mut Asked) -> Option<TopicName> {
+    let Asked::Name(name) = asked else { return None };
+    let missing = image.topic(name).is_none().then(|| TopicName::new(name).ok()).flatten()?;
+    let allowed =
+        rights.require_or_cluster(Operation::Create, ResourceType::Topic, name, Operation::Create);
+    if allowed.is_err() {
+        *asked = Asked::Denied(name.clone());
+    }
+    allowed.is_ok().then_some(missing)
+}
+
+fn answer(
+    broker: &Broker,
+    image: &Image,
+    listener: &str,
+    asked: Option<Vec<Asked>>,
+    allowed: Allowed,
+) -> MetadataResponse {
+    let topics = match asked {
+        None => image.topics().iter().map(|known| topic(image, known, allowed.topic)).collect(),
+        Some(asked) => asked.into_iter().map(|one| one_topic(image, one, allowed.topic)).collect(),
+    };
+    let mut response = MetadataResponse::default()
+        .with_brokers(brokers(image, listener, &broker.suspects.listed(broker.clock.instant())))
+        .with_cluster_id(Some(StrBytes::from_string(broker.cluster_id.to_string())))
+        .with_controller_id(BrokerId(broker.node_id.get()))
+        .with_cluster_authorized_operations(allowed.cluster.bits())
+        .with_topics(topics);
+    if broker.sends_away() {
+        send_away(BrokerId(broker.node_id.get()), &mut response);
+    }
+    response
+}
+
+/// Responds like the controllers, which have fenced this broker, so that the client asks another one for the new leaders.
+/// A partition without other in-sync replicas has no new leader: a client that only asks for such partitions stays.
+fn send_away(me: BrokerId, response: &mut MetadataResponse) {
+    let partitions = response.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
+    let mut is_replaced = false;
+    for led in partitions.filter(|one| one.leader_id == me && one.isr_nodes.len() > 1) {
+        led.error_code = ErrorCode::LeaderNotAvailable.code();
+        led.leader_id = BrokerId(-1);
+        is_replaced = true;
+    }
+    response.brokers.retain(|broker| !is_replaced || broker.node_id != me);
+}
+
+/// Returns the live brokers and those that have `just_died`, at the addresses advertised on the client's listener.
+fn brokers(image: &Image, listener: &str, just_died: &[NodeId]) -> Vec<MetadataResponseBroker> {
+    let is_listed = |id: NodeId| image.brokers().is_active(id) || just_died.contains(&id);
+    let listed = image.brokers().iter().filter(|broker| is_listed(broker.id));
+    let reachable = listed.filter_map(|broker| Some((broker, broker.endpoint(listener)?)));
+    let answer = reachable.map(|(broker, endpoint)| {
+        MetadataResponseBroker::default()
+            .with_node_id(BrokerId(broker.id.get()))
+            .with_host(StrBytes::from_string(endpoint.host.to_string()))
+            .with_port(i32::from(endpoint.port))
+            .with_rack(broker.rack.as_ref().map(|rack| StrBytes::from_string(rack.to_string())))
+    });
+    answer.collect()
+}
+
+fn one_topic(image: &Image, asked: Asked, allowed: Operations) -> MetadataResponseTopic {
+    let unknown = MetadataResponseTopic::default();
+    match asked {
+        Asked::Name(name) => match image.topic(&name) {
+            Some(known) => topic(image, known, allowed),
+            None => {
+                let legal = TopicName::new(&name).is_ok();
+                let code = if legal {
+                    ErrorCode::UnknownTopicOrPartition
+                } else {
+                    ErrorCode::InvalidTopicException
+                };
+                unknown
+                    .with_error_code(code.code())
+                    .with_name(Some(messages::TopicName(name)))
+                    .with_topic_authorized_operations(allowed.bits())
+            }
+        },
+        Asked::Denied(name) => unknown
+            .with_error_code(ErrorCode::TopicAuthorizationFailed.code())
+            .with_name(Some(messages::TopicName(name))),
+        Asked::Id(id) => match image.topics().by_id(id) {
+            Some(known) => topic(image, known, allowed),
+            None => unknown
+                .with_error_code(ErrorCode::UnknownTopicId.code())
+                .with_topic_id(id.0)
+                .with_name(None),
+        },
+    }
+}
+
+fn topic(image: &Image, topic: &Topic, allowed: Operations) -> MetadataResponseTopic {
+    let partitions = topic.numbered().map(|(index, known)| partition(image, index.get(), known));
+    MetadataResponseTopic::default()
+        .with_name(Some(messages::TopicName(StrBytes::from_string(topic.name.to_string()))))
+        .with_topic_id(topic.id.0)
+        .with_is_internal(topic.name.is_internal())
+        .with_partitions(partitions.collect())
+        .with_topic_authorized_operations(allowed.bits())
+}
+
+fn partition(image: &Image, index: i32, known: &Partition) -> MetadataResponsePartition {
+    let code = if known.leader.is_some() { ErrorCode::None } else { ErrorCode::LeaderNotAvailable };
+    MetadataResponsePartition::default()
+        .with_error_code(code.code())
+        .with_partition_index(index)
+        .with_leader_id(BrokerId(known.leader.map_or(-1, NodeId::get)))
+        .with_leader_epoch(known.leader_epoch.get())
+        .with_replica_nodes(node_ids(&known.replicas))
+        .with_isr_nodes(node_ids(&known.isr))
+        .with_offline_replicas(offline(image, known))
+}
+
+pub(super) fn node_ids(nodes: &[NodeId]) -> Vec<BrokerId> {
+    nodes.iter().map(|node| BrokerId(node.get())).collect()
+}
+
+/// Returns the replicas whose brokers are not active.
+pub(super) fn offline(image: &Image, partition: &Partition) -> Vec<BrokerId> {
+    let offline = partition.replicas.iter().filter(|node| !image.brokers().is_active(**node));
+    offline.map(|node| BrokerId(node.get())).collect()
+}

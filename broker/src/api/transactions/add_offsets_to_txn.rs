@@ -1,0 +1,54 @@
+//! AddOffsetsToTxn (key 25): adds the partition of `__consumer_offsets` that stores a group's offsets to a transaction.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use protocol::ids::{TopicName, TopicPartition};
+use protocol::messages::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
+
+use super::{producer, told};
+use crate::api::prelude::*;
+use crate::node::Broker;
+use crate::reconcile::CoordinatorKind;
+use crate::txn::{AddPartitions, TransactionalId};
+
+impl Api for AddOffsetsToTxnRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=4;
+
+    shape!(error_code);
+    needs!(Write on TransactionalId(transactional_id), Read on Group(group_id));
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<AddOffsetsToTxnResponse> {
+        let (version, broker) = (call.version(), Arc::clone(call.broker));
+        let answer =
+            |code: ErrorCode| AddOffsetsToTxnResponse::default().with_error_code(code.code());
+        let respond = move |added: Result<(), ErrorCode>| {
+            answer(added.err().map_or(ErrorCode::None, |error| told(error, version >= 2)))
+        };
+        if let Some(place) = place(&broker, &request) {
+            let added = broker.transactions.ask(addition(&request, place));
+            return Stage::waiting(async move { respond(added.await) });
+        }
+        // A client that has committed nothing yet has not looked for the group's coordinator, which would have created the topic.
+        Stage::running(async move {
+            broker.auto_create(vec![CoordinatorKind::Group.topic()]).await;
+            match place(&broker, &request) {
+                Some(place) => respond(broker.transactions.ask(addition(&request, place)).await),
+                None => answer(ErrorCode::CoordinatorNotAvailable),
+            }
+        })
+    }
+}
+
+/// Returns the partition that stores the offsets of the group.
+fn place(broker: &Broker, request: &AddOffsetsToTxnRequest) -> Option<TopicPartition> {
+    Some(broker.image().coordinator(TopicName::CONSUMER_OFFSETS, &request.group_id)?.0)
+}
+
+fn addition(request: &AddOffsetsToTxnRequest, place: TopicPartition) -> AddPartitions {
+    AddPartitions {
+        id: TransactionalId::new(&request.transactional_id),
+        producer: producer(request.producer_id, request.producer_epoch),
+        partitions: BTreeSet::from([place]),
+    }
+}

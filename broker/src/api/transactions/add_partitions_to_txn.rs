@@ -1,0 +1,204 @@
+//! AddPartitionsToTxn (key 24): adds partitions to a transaction before it writes to them. Before version 4 the
+//! producer sends it. Since then brokers do, to add partitions or to verify that the producer has (KIP-890).
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use futures::FutureExt;
+use futures::future::{join_all, ready};
+use protocol::acl::CLUSTER_NAME;
+use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
+use protocol::messages::add_partitions_to_txn_request::{
+    AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
+};
+use protocol::messages::add_partitions_to_txn_response::{
+    AddPartitionsToTxnPartitionResult, AddPartitionsToTxnResult, AddPartitionsToTxnTopicResult,
+};
+use protocol::messages::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
+
+use super::{producer, told};
+use crate::api::prelude::*;
+use crate::api::shape::push;
+use crate::metadata::Image;
+use crate::node::Broker;
+use crate::txn::{AddPartitions, TransactionalId, VerifyPartitions};
+
+/// The first version that is sent by brokers.
+const OF_BROKERS: i16 = 4;
+
+impl Api for AddPartitionsToTxnRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=5;
+    const NEEDS: &str = "Write on TransactionalId; Write on each Topic; since version 4, only ClusterAction on Cluster";
+
+    errors!(
+        error_code,
+        results_by_topic_v3_and_below.results_by_partition.partition_error_code,
+        results_by_transaction.topic_results.results_by_partition.partition_error_code
+    );
+
+    fn refuse_items(self, rejection: &Rejection, response: &mut AddPartitionsToTxnResponse) {
+        if rejection.version >= OF_BROKERS {
+            response.error_code = rejection.code.code();
+        }
+        for topic in rejection.among(self.v3_and_below_topics) {
+            let results = push(&mut response.results_by_topic_v3_and_below);
+            results.name = topic.name;
+            for index in rejection.among(topic.partitions) {
+                let result = push(&mut results.results_by_partition);
+                (result.partition_index, result.partition_error_code) =
+                    (index, rejection.code.code());
+            }
+        }
+    }
+
+    /// All partitions are added to the transaction, or none.
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        let rights = gate.rights;
+        if gate.version >= OF_BROKERS {
+            return rights.require(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME);
+        }
+        rights.require(
+            Operation::Write,
+            ResourceType::TransactionalId,
+            &self.v3_and_below_transactional_id,
+        )?;
+        let topics = self.v3_and_below_topics.iter();
+        let denials: Vec<_> = topics
+            .map(|topic| rights.require(Operation::Write, ResourceType::Topic, &topic.name).err())
+            .collect();
+        if denials.iter().any(Option::is_some) {
+            let mut denials = denials.into_iter();
+            gate.each(
+                self,
+                |request| &mut request.v3_and_below_topics,
+                |_, _| Err(denials.next().flatten().unwrap_or(Denial::NotAttempted)),
+            );
+        }
+        Ok(())
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<AddPartitionsToTxnResponse> {
+        let (version, broker) = (call.version(), Arc::clone(call.broker));
+        if version >= OF_BROKERS {
+            let transactions = request.transactions.into_iter();
+            let results: Vec<_> = transactions.map(|one| of_broker(&broker, one)).collect();
+            return Stage::waiting(async move {
+                AddPartitionsToTxnResponse::default()
+                    .with_results_by_transaction(join_all(results).await)
+            });
+        }
+        let topics = request.v3_and_below_topics;
+        let partitions = match partitions(&topics, &broker.image()) {
+            Ok(partitions) => partitions,
+            Err(missing) => return Stage::Ready(answer(&topics, |one| refused(&missing, one))),
+        };
+        let asked = AddPartitions {
+            id: TransactionalId::new(&request.v3_and_below_transactional_id),
+            producer: producer(
+                request.v3_and_below_producer_id,
+                request.v3_and_below_producer_epoch,
+            ),
+            partitions,
+        };
+        let added = broker.transactions.ask(asked);
+        Stage::waiting(async move {
+            let code = added.await.err().map_or(ErrorCode::None, |error| told(error, version >= 2));
+            answer(&topics, |_| code)
+        })
+    }
+}
+
+/// Returns all requested partitions or, as an error, those that do not exist. In that case none is added.
+fn partitions(
+    topics: &[AddPartitionsToTxnTopic],
+    image: &Image,
+) -> Result<BTreeSet<TopicPartition>, BTreeSet<TopicPartition>> {
+    let (there, missing): (BTreeSet<_>, BTreeSet<_>) = named(topics).partition(|one| {
+        image.topic(&one.topic).is_some_and(|topic| topic.partition(one.partition).is_some())
+    });
+    let count: usize = topics.iter().map(|one| one.partitions.len()).sum();
+    if missing.is_empty() && there.len() == count { Ok(there) } else { Err(missing) }
+}
+
+/// Returns the result for a partition if some partitions of the request do not exist.
+fn refused(missing: &BTreeSet<TopicPartition>, one: &TopicPartition) -> ErrorCode {
+    match missing.contains(one) {
+        true => ErrorCode::UnknownTopicOrPartition,
+        false => ErrorCode::OperationNotAttempted,
+    }
+}
+
+fn named(topics: &[AddPartitionsToTxnTopic]) -> impl Iterator<Item = TopicPartition> {
+    let topics = topics.iter().filter_map(|one| Some((TopicName::new(&one.name).ok()?, one)));
+    topics.flat_map(|(topic, one)| {
+        let partitions = one.partitions.iter().map(|index| PartitionIndex(*index));
+        partitions.map(move |partition| TopicPartition { topic: topic.clone(), partition })
+    })
+}
+
+fn results(
+    topics: &[AddPartitionsToTxnTopic],
+    code: impl Fn(&TopicPartition) -> ErrorCode,
+) -> Vec<AddPartitionsToTxnTopicResult> {
+    let topics = topics.iter().map(|one| {
+        let topic = TopicName::new(&one.name).ok();
+        let partitions = one.partitions.iter().map(|index| {
+            let partition = PartitionIndex(*index);
+            let code = match &topic {
+                Some(topic) => code(&TopicPartition { topic: topic.clone(), partition }),
+                None => ErrorCode::UnknownTopicOrPartition,
+            };
+            AddPartitionsToTxnPartitionResult::default()
+                .with_partition_index(*index)
+                .with_partition_error_code(code.code())
+        });
+        AddPartitionsToTxnTopicResult::default()
+            .with_name(one.name.clone())
+            .with_results_by_partition(partitions.collect())
+    });
+    topics.collect()
+}
+
+fn answer(
+    topics: &[AddPartitionsToTxnTopic],
+    code: impl Fn(&TopicPartition) -> ErrorCode,
+) -> AddPartitionsToTxnResponse {
+    AddPartitionsToTxnResponse::default().with_results_by_topic_v3_and_below(results(topics, code))
+}
+
+/// Handles a request from another broker. The coordinator gets it at once: its reply may wait for
+/// markers, and the requests behind it must not.
+fn of_broker(
+    broker: &Broker,
+    asked: AddPartitionsToTxnTransaction,
+) -> impl Future<Output = AddPartitionsToTxnResult> + Send + use<> {
+    let AddPartitionsToTxnTransaction { transactional_id, topics, verify_only, .. } = asked;
+    let id = TransactionalId::new(&transactional_id);
+    let producer = producer(asked.producer_id, asked.producer_epoch);
+    let answered = match verify_only {
+        true => {
+            let partitions = named(&topics).collect();
+            let missing = broker.transactions.ask(VerifyPartitions { id, producer, partitions });
+            let code = |one: &TopicPartition, missing: &Result<BTreeSet<_>, _>| match missing {
+                Ok(missing) if missing.contains(one) => ErrorCode::InvalidTxnState,
+                Ok(_) => ErrorCode::None,
+                Err(error) => *error,
+            };
+            missing.map(move |missing| results(&topics, |one| code(one, &missing))).boxed()
+        }
+        // A coordinator that does not know a topic yet would later take it for deleted, and write no marker.
+        false => match partitions(&topics, &broker.image()) {
+            Ok(partitions) => {
+                let added = broker.transactions.ask(AddPartitions { id, producer, partitions });
+                let code = |added: Result<(), _>| added.err().unwrap_or(ErrorCode::None);
+                added.map(code).map(move |code| results(&topics, |_| code)).boxed()
+            }
+            Err(missing) => ready(results(&topics, |one| refused(&missing, one))).boxed(),
+        },
+    };
+    answered.map(|results| {
+        AddPartitionsToTxnResult::default()
+            .with_transactional_id(transactional_id)
+            .with_topic_results(results)
+    })
+}

@@ -1,0 +1,56 @@
+//! EndTxn (key 26): commits or aborts a transaction. The response is sent when the decision is
+//! final; the partitions learn of it soon after.
+
+use std::sync::Arc;
+
+use protocol::control::Outcome;
+use protocol::messages::{EndTxnRequest, EndTxnResponse, ProducerId as WireProducerId};
+
+use super::{producer, told};
+use crate::api::prelude::*;
+use crate::txn::{EndTransaction, Producer, TransactionalId};
+
+/// The first version in which a producer gets a new epoch at the end of each transaction (KIP-890).
+const RAISING: i16 = 5;
+
+impl Api for EndTxnRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=5;
+
+    shape!(error_code);
+    needs!(Write on TransactionalId(transactional_id));
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<EndTxnResponse> {
+        let (version, broker) = (call.version(), Arc::clone(call.broker));
+        let producer = producer(request.producer_id, request.producer_epoch);
+        let asked = EndTransaction {
+            id: TransactionalId::new(&request.transactional_id),
+            producer,
+            outcome: if request.committed { Outcome::Commit } else { Outcome::Abort },
+            next: producer.next().filter(|_| version >= RAISING),
+        };
+        if version < RAISING || asked.next.is_some() {
+            let ended = broker.transactions.ask(asked);
+            return Stage::waiting(async move { answer(version, ended.await) });
+        }
+        Stage::running(async move {
+            match broker.producer_ids.next(broker.epoch()).await {
+                Ok(fresh) => {
+                    let next = Some(Producer::first(fresh));
+                    answer(version, broker.transactions.ask(EndTransaction { next, ..asked }).await)
+                }
+                Err(error) => answer(version, Err(error)),
+            }
+        })
+    }
+}
+
+fn answer(version: i16, ended: Result<Producer, ErrorCode>) -> EndTxnResponse {
+    let response = EndTxnResponse::default();
+    match ended {
+        Ok(next) if version >= RAISING => response
+            .with_producer_id(WireProducerId(next.id.get()))
+            .with_producer_epoch(next.epoch.get()),
+        Ok(_) => response,
+        Err(error) => response.with_error_code(told(error, version >= 2).code()),
+    }
+}

@@ -1,0 +1,76 @@
+//! InitProducerId (key 22): returns an id and an epoch for an idempotent or transactional producer (KIP-98, KIP-360).
+//!
+//! A producer without a transactional id gets a new id each time, even if it names its previous one: no other
+//! producer can be using that, so there is nothing to fence.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use protocol::ids::ProducerId;
+use protocol::messages::{
+    InitProducerIdRequest, InitProducerIdResponse, ProducerId as WireProducerId,
+};
+
+use super::{producer, told};
+use crate::api::prelude::*;
+use crate::txn::{InitProducer, Producer, TransactionalId};
+
+impl Api for InitProducerIdRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=5;
+    const NEEDS: &str =
+        "Write on TransactionalId; without one, Write on any Topic or IdempotentWrite on Cluster";
+
+    errors!(error_code);
+
+    fn refuse(self, rejection: &Rejection) -> Stage<InitProducerIdResponse> {
+        Stage::Ready(failed(rejection.code))
+    }
+
+    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        match &self.transactional_id {
+            Some(id) => gate.rights.require(Operation::Write, ResourceType::TransactionalId, id),
+            None => gate.rights.require_idempotent_write(),
+        }
+    }
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<InitProducerIdResponse> {
+        let id = request.transactional_id.as_ref().map(|id| TransactionalId::new(id));
+        if id.as_ref().is_some_and(|id| id.is_empty()) {
+            return Stage::Ready(failed(ErrorCode::InvalidRequest));
+        }
+        let (version, broker) = (call.version(), Arc::clone(call.broker));
+        Stage::running(async move {
+            let fresh = match broker.producer_ids.next(broker.epoch()).await {
+                Ok(fresh) => fresh,
+                Err(code) => return failed(code),
+            };
+            let Some(id) = id else { return given(Producer::first(fresh)) };
+            let known = producer(request.producer_id, request.producer_epoch);
+            let asked = InitProducer {
+                id,
+                timeout: Duration::from_millis(
+                    u64::try_from(request.transaction_timeout_ms).unwrap_or(0),
+                ),
+                expected: (known.id != ProducerId::NONE).then_some(known),
+                fresh,
+            };
+            match broker.transactions.ask(asked).await {
+                Ok(producer) => given(producer),
+                Err(error) => failed(told(error, version >= 4)),
+            }
+        })
+    }
+}
+
+fn given(producer: Producer) -> InitProducerIdResponse {
+    InitProducerIdResponse::default()
+        .with_producer_id(WireProducerId(producer.id.get()))
+        .with_producer_epoch(producer.epoch.get())
+}
+
+fn failed(code: ErrorCode) -> InitProducerIdResponse {
+    InitProducerIdResponse::default()
+        .with_error_code(code.code())
+        .with_producer_id(WireProducerId(-1))
+        .with_producer_epoch(-1)
+}

@@ -1,0 +1,42 @@
+//! The APIs of transactions, one file each.
+//!
+//! As with groups, the rules are in the state machine ([`txn`](crate::txn)), and the differences between versions are here.
+
+mod add_offsets_to_txn;
+mod add_partitions_to_txn;
+mod describe_transactions;
+mod end_txn;
+mod init_producer_id;
+mod list_transactions;
+mod txn_offset_commit;
+mod write_txn_markers;
+
+use protocol::ErrorCode;
+use protocol::ids::{ProducerEpoch, ProducerId};
+use protocol::messages::{self, ProducerId as WireProducerId};
+
+use super::pipeline::{Row, row};
+use crate::txn::Producer;
+
+pub(super) const APIS: &[Row] = &[
+    row::<messages::AddOffsetsToTxnRequest>(),
+    row::<messages::AddPartitionsToTxnRequest>(),
+    row::<messages::DescribeTransactionsRequest>(),
+    row::<messages::EndTxnRequest>(),
+    row::<messages::InitProducerIdRequest>(),
+    row::<messages::ListTransactionsRequest>(),
+    row::<messages::TxnOffsetCommitRequest>(),
+    row::<messages::WriteTxnMarkersRequest>(),
+];
+
+fn producer(id: WireProducerId, epoch: i16) -> Producer {
+    Producer { id: ProducerId(id.0), epoch: ProducerEpoch(epoch) }
+}
+
+/// Returns the error for clients that may not know PRODUCER_FENCED yet (KIP-588).
+fn told(error: ErrorCode, knows_fenced: bool) -> ErrorCode {
+    match error {
+        ErrorCode::ProducerFenced if !knows_fenced => ErrorCode::InvalidProducerEpoch,
+        other => other,
+    }
+}

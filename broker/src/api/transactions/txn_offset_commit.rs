@@ -1,0 +1,142 @@
+//! TxnOffsetCommit (key 28): commits a group's offsets as part of a transaction.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName};
+use protocol::messages::txn_offset_commit_response::{
+    TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
+};
+use protocol::messages::{
+    TopicName as WireTopicName, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
+};
+
+use super::{producer, told};
+use crate::api::prelude::*;
+use crate::group::{
+    CommitPartition, CommitTopic, Generation, OffsetCommit, OffsetCommitReply, StageOffsets,
+};
+use crate::machine::Moment;
+use crate::metadata::Image;
+use crate::node::Broker;
+use crate::node::lookup::By;
+use crate::txn::{TransactionalId, VerifyPartitions};
+
+impl Api for TxnOffsetCommitRequest {
+    const VERSIONS: RangeInclusive<i16> = 0..=5;
+
+    shape!(topics(name).partitions(partition_index) => topics.partitions(partition_index));
+    needs!(Write on TransactionalId(transactional_id), Read on Group(group_id); Read on each Topic in topics(name));
+
+    fn handle(call: Call<'_>, request: Self) -> Stage<TxnOffsetCommitResponse> {
+        let (version, broker) = (call.version(), Arc::clone(call.broker));
+        let mut staged = staged(&request, &broker.image());
+        Stage::running(async move {
+            match enlist(&broker, &request, version >= ADDING).await {
+                Ok(verified_at) => staged.verified_at = verified_at,
+                Err(error) => return refusal(&request, told(error, version >= 2)),
+            }
+            answer(&request, &broker.groups.ask(staged).await)
+        })
+    }
+}
+
+/// The first version whose producers do not announce that they commit offsets (KIP-890).
+const ADDING: i16 = 5;
+
+/// Makes sure that the transaction includes the partition that stores the group's offsets. Returns
+/// the moment since which it may have ended again.
+async fn enlist(
+    broker: &Broker,
+    request: &TxnOffsetCommitRequest,
+    adds: bool,
+) -> Result<Option<Moment>, ErrorCode> {
+    let place = broker.image().coordinator(TopicName::CONSUMER_OFFSETS, &request.group_id);
+    let (place, _) = place.ok_or(ErrorCode::NotCoordinator)?;
+    // Producers that add partitions implicitly have a new epoch for each transaction, which fences late offsets.
+    let now = if adds { None } else { Some(moment(broker, place.partition)?) };
+    let asked = VerifyPartitions {
+        id: TransactionalId::new(&request.transactional_id),
+        producer: producer(request.producer_id, request.producer_epoch),
+        partitions: BTreeSet::from([place]),
+    };
+    // Clients that commit offsets know another retriable error than those that produce records.
+    broker.enlist(asked, adds).await.map_err(|error| match error {
+        ErrorCode::NotEnoughReplicas => ErrorCode::CoordinatorLoadInProgress,
+        other => other,
+    })?;
+    Ok(now)
+}
+
+/// Returns the current moment in the partition that stores the offsets.
+fn moment(broker: &Broker, partition: PartitionIndex) -> Result<Moment, ErrorCode> {
+    let topics = broker.registry.topics();
+    let hosted = broker.find(&topics, By::Name(TopicName::CONSUMER_OFFSETS), partition);
+    let moment = hosted.and_then(|hosted| hosted.lock()?.moment());
+    moment.map_err(|_| ErrorCode::NotCoordinator)
+}
+
+fn staged(request: &TxnOffsetCommitRequest, image: &Image) -> StageOffsets {
+    let topics = request.topics.iter().filter_map(|asked| {
+        let topic = image.topic(&asked.name)?;
+        let there = asked.partitions.iter().filter(|partition| {
+            topic.partition(PartitionIndex(partition.partition_index)).is_some()
+        });
+        let partitions = there.map(|partition| CommitPartition {
+            partition: PartitionIndex(partition.partition_index),
+            offset: Offset(partition.committed_offset),
+            leader_epoch: LeaderEpoch(partition.committed_leader_epoch),
+            metadata: partition.committed_metadata.as_deref().unwrap_or_default().into(),
+        });
+        Some(CommitTopic {
+            name: topic.name.clone(),
+            id: topic.id,
+            partitions: partitions.collect(),
+        })
+    });
+    StageOffsets {
+        producer: producer(request.producer_id, request.producer_epoch),
+        verified_at: None,
+        commit: OffsetCommit {
+            group: request.group_id.as_str().into(),
+            generation: Generation(request.generation_id),
+            member_id: request.member_id.as_str().into(),
+            instance_id: request.group_instance_id.as_deref().map(Into::into),
+            retention: None,
+            knows_group_id_not_found: false,
+            topics: topics.collect(),
+        },
+    }
+}
+
+fn respond(
+    request: &TxnOffsetCommitRequest,
+    code: impl Fn(&str, PartitionIndex) -> ErrorCode,
+) -> TxnOffsetCommitResponse {
+    let topics = request.topics.iter().map(|topic| {
+        let partitions = topic.partitions.iter().map(|partition| {
+            let index = partition.partition_index;
+            TxnOffsetCommitResponsePartition::default()
+                .with_partition_index(index)
+                .with_error_code(code(&topic.name, PartitionIndex(index)).code())
+        });
+        TxnOffsetCommitResponseTopic::default()
+            .with_name(WireTopicName(StrBytes::from_string(topic.name.to_string())))
+            .with_partitions(partitions.collect())
+    });
+    TxnOffsetCommitResponse::default().with_topics(topics.collect())
+}
+
+fn refusal(request: &TxnOffsetCommitRequest, error: ErrorCode) -> TxnOffsetCommitResponse {
+    respond(request, |_, _| error)
+}
+
+/// Returns the response. Partitions that the coordinator was not asked about do not exist.
+fn answer(request: &TxnOffsetCommitRequest, reply: &OffsetCommitReply) -> TxnOffsetCommitResponse {
+    respond(request, |name, index| {
+        let topic = reply.topics.iter().find(|topic| *topic.name == *name);
+        let partitions = topic.into_iter().flat_map(|topic| &topic.partitions);
+        let found = partitions.filter(|(known, _)| *known == index).map(|(_, error)| *error).next();
+        found.unwrap_or(ErrorCode::UnknownTopicOrPartition)
+    })
+}
