@@ -52,7 +52,7 @@ impl Meter {
             principal: call.peer.principal(),
             client: call.client_id().to_owned(),
             pause: call.peer.pause.clone(),
-            came: call.broker.clock.instant(),
+            came: call.broker.platform.clock.instant(),
         })
     }
 
@@ -74,14 +74,14 @@ impl Meter {
 
     /// Charges the time since the request arrived. Heartbeats are exempt, so that clients can show that they are alive.
     pub(super) fn charge_time(&self) {
-        let took = self.broker.clock.instant().since(self.came).as_micros();
+        let took = self.broker.platform.clock.instant().since(self.came).as_micros();
         let key = QuotaKey::RequestTime;
         self.charge(key, self.own(key), usize::try_from(took).unwrap_or(usize::MAX));
     }
 
     fn charge(&self, key: QuotaKey, quota: Option<Found>, used: usize) {
         let Some(quota) = quota else { return };
-        let now = self.broker.clock.instant();
+        let now = self.broker.platform.clock.instant();
         self.pause.at_least(self.broker.access.quotas.charge(key, quota, used, now));
     }
 
@@ -97,7 +97,7 @@ impl Meter {
             self.charge(QuotaKey::Mutations, Some(quota), partitions);
             return Ok(());
         }
-        let now = self.broker.clock.instant();
+        let now = self.broker.platform.clock.instant();
         let admitted = self.broker.access.quotas.admit_mutations(quota, partitions, now);
         admitted.map_err(|wait| {
             self.pause.at_least(wait);

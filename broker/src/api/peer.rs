@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use super::meter::Pause;
-use crate::auth::{Door, Login, Shown};
+use crate::auth::{ListenerAuth, Login, Shown};
 use crate::node::audit::{ANONYMOUS, Client, Interface};
 use crate::telemetry::Present;
 
@@ -109,7 +109,7 @@ impl Peer {
     }
 
     /// Returns the peer for a listener that requires a login.
-    pub(crate) fn asked(self, door: Arc<Door>) -> Self {
+    pub(crate) fn asked(self, door: Arc<ListenerAuth>) -> Self {
         Self { login: Login::at(door), ..self }
     }
 

@@ -118,7 +118,9 @@ impl Dispatcher {
     /// Returns the reason why the client is not authenticated, or no longer.
     fn why_unauthenticated(&self, peer: &Peer) -> Option<&'static str> {
         match peer.login.session() {
-            Some(session) => session.over(&self.broker.image(), self.broker.clock.instant()),
+            Some(session) => {
+                session.over(&self.broker.image(), self.broker.platform.clock.instant())
+            }
             None => (!peer.login.is_in()).then_some("the client has not authenticated"),
         }
     }
@@ -127,7 +129,7 @@ impl Dispatcher {
 fn serve<A: Api>(call: Call<'_>, body: &mut Bytes) -> Result<Answer, DecodeError> {
     let checked = message::check::<A>(call.version(), body)?;
     let is_large = checked.elements() > ITEMS_AMONG_OTHERS_MAX;
-    let workers = call.broker.workers.clone();
+    let workers = call.broker.platform.workers.clone();
     workers.clone().aside_if(is_large, || answer(call, checked, is_large, workers))
 }
 
@@ -189,7 +191,7 @@ struct Stopwatch {
 
 impl Stopwatch {
     fn start(broker: &Broker, key: ApiKey) -> Self {
-        let (clock, metrics) = (broker.clock, Arc::clone(&broker.metrics));
+        let (clock, metrics) = (broker.platform.clock, Arc::clone(&broker.metrics));
         metrics.totals.requests.of(key).increment();
         Self { clock, metrics, key, started: clock.instant() }
     }

@@ -15,7 +15,7 @@ use crate::metadata::{AclEntry, Acls};
 
 /// The requester of an operation.
 #[derive(Clone, Copy, Debug)]
-pub struct Who<'a> {
+pub struct Requester<'a> {
     /// The principal, such as `User:ada`.
     pub principal: &'a str,
     /// The client's address.
@@ -43,7 +43,7 @@ impl Authorizer {
     pub fn allows(
         &self,
         acls: &Acls,
-        who: Who<'_>,
+        who: Requester<'_>,
         operation: Operation,
         (resource, name): (ResourceType, &str),
     ) -> bool {
@@ -67,7 +67,7 @@ impl Authorizer {
 
     /// Returns whether `who` may send the messages of a node, with which it can change any metadata. That requires an explicit right: a
     /// starting node has not loaded the ACLs yet, so `allow.everyone.if.no.acl.found` would let everyone in.
-    pub fn allows_node(&self, acls: &Acls, who: Who<'_>) -> bool {
+    pub fn allows_node(&self, acls: &Acls, who: Requester<'_>) -> bool {
         let cluster = (ResourceType::Cluster, CLUSTER_NAME);
         let has_acls = || acls.about(cluster.0, cluster.1).next().is_some();
         self.super_users.contains(who.principal)
@@ -78,7 +78,7 @@ impl Authorizer {
     pub fn allows_any(
         &self,
         acls: &Acls,
-        who: Who<'_>,
+        who: Requester<'_>,
         operation: Operation,
         resource: ResourceType,
     ) -> bool {
@@ -96,7 +96,7 @@ impl Authorizer {
     }
 }
 
-fn speaks_of(entry: &AclEntry, who: Who<'_>) -> bool {
+fn speaks_of(entry: &AclEntry, who: Requester<'_>) -> bool {
     (*entry.principal == *who.principal || *entry.principal == *ANY_USER)
         && (&*entry.host == ANY || is_within(who.host, &entry.host))
 }
@@ -162,7 +162,7 @@ mod tests {
     }
 
     fn may(acls: &Acls, principal: &str, host: &str, operation: Operation, name: &str) -> bool {
-        let who = Who { principal, host: host.parse().expect("an address") };
+        let who = Requester { principal, host: host.parse().expect("an address") };
         strict().allows(acls, who, operation, (Topic, name))
     }
 
@@ -200,7 +200,7 @@ mod tests {
             );
         }
         let any = |principal, operation| {
-            let who = Who { principal, host: "::1".parse().expect("an address") };
+            let who = Requester { principal, host: "::1".parse().expect("an address") };
             strict().allows_any(&acls, who, operation, Topic)
         };
         assert!(any("User:ada", Write) && any("User:bob", Write) && any("User:root", Write));
@@ -210,7 +210,7 @@ mod tests {
     fn a_setting_decides_on_resources_without_acls() {
         let acls = acls(&[("logs", "User:ada", "*", Operation::Read, Permission::Allow)]);
         let lenient = Authorizer { allows_unsaid: true, ..strict() };
-        let who = Who { principal: "User:bob", host: "::1".parse().expect("an address") };
+        let who = Requester { principal: "User:bob", host: "::1".parse().expect("an address") };
         assert!(lenient.allows(&acls, who, Operation::Write, (Topic, "other")));
         assert!(!lenient.allows(&acls, who, Operation::Write, (Topic, "logs")));
         assert!(!strict().allows(&acls, who, Operation::Write, (Topic, "other")));

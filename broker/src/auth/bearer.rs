@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::Step;
 use super::issuer::Issuer;
-use super::session::Voucher;
+use super::session::Credential;
 
 /// A login under way.
 #[derive(Debug, Default)]
@@ -29,7 +29,7 @@ impl Exchange {
         });
         Some(match bearer {
             Ok(bearer) => {
-                Step::Known(bearer.user.into(), Voucher::Token(bearer.until), Bytes::new())
+                Step::Known(bearer.user.into(), Credential::Token(bearer.until), Bytes::new())
             }
             Err(why) => {
                 tracing::info!(%why, "rejected an OAuth token");

@@ -17,7 +17,7 @@ use libgssapi::error::Error;
 use tracing::info;
 
 use super::Step;
-use super::session::Voucher;
+use super::session::Credential;
 use crate::config::Kerberos;
 
 /// "No security layer", and a maximum message size of 0 (RFC 4752, section 3.2).
@@ -77,6 +77,6 @@ impl Exchange {
         let name = name.ok_or_else(|| {
             format!("no rule in sasl.kerberos.principal.to.local.rules matches {principal}")
         })?;
-        Ok(Step::Known(name.into(), Voucher::Configuration, Default::default()))
+        Ok(Step::Known(name.into(), Credential::Configuration, Default::default()))
     }
 }

@@ -11,10 +11,10 @@
 mod authorizer;
 mod bearer;
 pub(crate) mod delegation;
-mod door;
 mod issuer;
 #[cfg(feature = "gssapi")]
 mod kerberos;
+mod listener_auth;
 mod scram;
 mod session;
 #[cfg(test)]
@@ -29,15 +29,15 @@ use protocol::sasl::Mechanism;
 use protocol::sasl::scram::{Keys, ScramHash};
 use uuid::Uuid;
 
-pub use authorizer::{Authorizer, Who};
-pub use door::Door;
+pub use authorizer::{Authorizer, Requester};
 pub use issuer::Issuer;
+pub use listener_auth::ListenerAuth;
 pub use session::Session;
 
 use crate::config::{Logins, Secret};
 use crate::machine::Now;
 use crate::metadata::{Image, ScramCredential, Users};
-use session::Voucher;
+use session::Credential;
 
 /// The principal of a connection, set once it has authenticated.
 pub type Shown = Arc<OnceLock<Arc<str>>>;
@@ -51,7 +51,7 @@ pub enum Login {
     /// The client must authenticate, or reauthenticate.
     Awaited {
         /// The authentication settings of the listener.
-        door: Arc<Door>,
+        door: Arc<ListenerAuth>,
         /// The mechanism that the client has chosen, and the state of its exchange.
         chosen: Option<(Framing, Mechanism, Exchange)>,
         /// The previous session, if the client reauthenticates.
@@ -60,7 +60,7 @@ pub enum Login {
     /// The client has authenticated.
     Known {
         /// The authentication settings of the listener.
-        door: Arc<Door>,
+        door: Arc<ListenerAuth>,
         /// The client's session.
         session: Session,
     },
@@ -93,7 +93,7 @@ pub enum Exchange {
 
 /// The context that a login is checked against.
 #[derive(Clone, Copy, Debug)]
-pub struct Desk<'a> {
+pub struct LoginContext<'a> {
     /// The metadata image, with the cluster's users and delegation tokens.
     pub image: &'a Image,
     /// The key from which the secrets of delegation tokens are derived, if they are enabled.
@@ -110,12 +110,12 @@ enum Step {
     /// The client must answer this challenge.
     Challenge(Bytes),
     /// The client is this user. Holds the credential that proved it, and the last message to the client.
-    Known(Arc<str>, Voucher, Bytes),
+    Known(Arc<str>, Credential, Bytes),
 }
 
 impl Login {
     /// Creates the login of a new connection to a listener that requires authentication.
-    pub fn at(door: Arc<Door>) -> Self {
+    pub fn at(door: Arc<ListenerAuth>) -> Self {
         Self::Awaited { door, chosen: None, before: None }
     }
 
@@ -194,7 +194,7 @@ impl Login {
     }
 
     /// Handles a token from the client, and returns the answer. This may hash a password, which takes milliseconds.
-    pub fn take(&mut self, token: &[u8], desk: Desk<'_>) -> Result<Bytes, ErrorCode> {
+    pub fn take(&mut self, token: &[u8], desk: LoginContext<'_>) -> Result<Bytes, ErrorCode> {
         let Self::Awaited { door, chosen: Some((_, mechanism, exchange)), before } = self else {
             return Err(ErrorCode::IllegalSaslState);
         };
@@ -231,8 +231,8 @@ fn plain(logins: &Logins, users: &Users, token: &[u8]) -> Option<Step> {
     let is_himself = wanted.is_empty() || wanted == user;
     let is_right = is_password(std::iter::once(logins), users, user, password);
     let voucher = match logins.password(user) {
-        Some(_) => Voucher::Configuration,
-        None => Voucher::User(user.into()),
+        Some(_) => Credential::Configuration,
+        None => Credential::User(user.into()),
     };
     (is_whole && is_himself && is_right).then(|| Step::Known(user.into(), voucher, Bytes::new()))
 }

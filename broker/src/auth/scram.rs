@@ -10,8 +10,8 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use protocol::ids::TimestampMs;
 use protocol::sasl::scram::{Keys, Message, ScramHash, TOKEN_AUTH, to_base64, unescape};
 
-use super::session::Voucher;
-use super::{Desk, Step, delegation};
+use super::session::Credential;
+use super::{LoginContext, Step, delegation};
 use crate::metadata::{ScramCredential, Users};
 
 /// The iterations reported for unknown users: the number that most clients use for new credentials.
@@ -28,7 +28,7 @@ pub struct Exchange {
 #[derive(Debug)]
 struct Challenged {
     user: Arc<str>,
-    voucher: Voucher,
+    voucher: Credential,
     credential: Arc<ScramCredential>,
     /// The channel binding that the client's second message must repeat from the first one.
     binding: String,
@@ -49,7 +49,7 @@ impl Exchange {
     }
 
     /// Handles a message from the client. Returns `None` if the login fails.
-    pub(super) fn take(&mut self, token: &[u8], desk: Desk<'_>) -> Option<Step> {
+    pub(super) fn take(&mut self, token: &[u8], desk: LoginContext<'_>) -> Option<Step> {
         let message = Message::parse(token)?;
         match self.challenged.take() {
             None => self.challenge(message, desk),
@@ -58,7 +58,7 @@ impl Exchange {
     }
 
     /// Answers `n,,n=ada,r=…`. Channel binding and other authorization identities are not supported.
-    fn challenge(&mut self, message: Message<'_>, desk: Desk<'_>) -> Option<Step> {
+    fn challenge(&mut self, message: Message<'_>, desk: LoginContext<'_>) -> Option<Step> {
         let mut parts = message.text().splitn(3, ',');
         let (binding, wanted) = (parts.next()?, parts.next()?);
         let bare = Message::parse(parts.next()?.as_bytes())?;
@@ -73,13 +73,17 @@ impl Exchange {
             false => {
                 let credential = desk.image.users().credential(&user, self.hash);
                 credential.map(|known| {
-                    (user.as_str().into(), Voucher::User(user.as_str().into()), Arc::clone(known))
+                    (
+                        user.as_str().into(),
+                        Credential::User(user.as_str().into()),
+                        Arc::clone(known),
+                    )
                 })
             }
         };
         let (user, voucher, credential) = known.unwrap_or_else(|| {
             let decoy = decoy(self.hash, &user, desk.image.users());
-            (user.into(), Voucher::Configuration, Arc::new(decoy))
+            (user.into(), Credential::Configuration, Arc::new(decoy))
         });
         let nonce = format!("{}{}", bare.get('r')?, desk.unique.simple());
         let (salt, iterations) = (to_base64(&credential.salt), credential.iterations);
@@ -91,7 +95,11 @@ impl Exchange {
     }
 
     /// Returns the owner of a delegation token, and the credential that proves knowledge of its secret.
-    fn token(&self, id: &str, desk: Desk<'_>) -> Option<(Arc<str>, Voucher, Arc<ScramCredential>)> {
+    fn token(
+        &self,
+        id: &str,
+        desk: LoginContext<'_>,
+    ) -> Option<(Arc<str>, Credential, Arc<ScramCredential>)> {
         let token = desk.image.tokens().get(id)?;
         let until = TimestampMs(token.until);
         let secret = delegation::secret(desk.token_key?, id);
@@ -102,7 +110,8 @@ impl Exchange {
         let owner = token.owner.strip_prefix("User:").unwrap_or(&token.owner);
         let credential = ScramCredential { salt, iterations: ITERATIONS, keys };
         let holds = until > desk.now.wall;
-        holds.then(|| (owner.into(), Voucher::Delegation(id.into(), until), Arc::new(credential)))
+        holds
+            .then(|| (owner.into(), Credential::Delegation(id.into(), until), Arc::new(credential)))
     }
 }
 

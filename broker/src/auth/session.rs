@@ -6,7 +6,7 @@ use std::time::Duration;
 use protocol::ids::TimestampMs;
 use protocol::sasl::Mechanism;
 
-use super::Door;
+use super::ListenerAuth;
 use crate::machine::{Instant, Now};
 use crate::metadata::Image;
 
@@ -16,14 +16,14 @@ pub struct Session {
     /// The principal, such as `User:ada`.
     pub principal: Arc<str>,
     pub(super) mechanism: Mechanism,
-    voucher: Voucher,
+    voucher: Credential,
     /// The time by which the client must reauthenticate: after `connections.max.reauth.ms`, or when its token expires (KIP-368).
     until: Option<Instant>,
 }
 
 /// The credential that a session depends on. The session ends when it is gone.
 #[derive(Clone, Debug)]
-pub(super) enum Voucher {
+pub(super) enum Credential {
     /// A password in the configuration, which stays valid until the broker restarts.
     Configuration,
     /// A user of the cluster.
@@ -36,19 +36,19 @@ pub(super) enum Voucher {
 
 impl Session {
     pub(super) fn new(
-        door: &Door,
+        door: &ListenerAuth,
         user: &str,
         mechanism: Mechanism,
-        voucher: Voucher,
+        voucher: Credential,
         now: Now,
     ) -> Self {
         let lasting = door.logins.lasting.get(&mechanism).copied();
         let token_lasts = match &voucher {
-            Voucher::Token(until) | Voucher::Delegation(_, until) => {
+            Credential::Token(until) | Credential::Delegation(_, until) => {
                 let left = until.get().saturating_sub(now.wall.get());
                 Some(Duration::from_millis(u64::try_from(left).unwrap_or(0)))
             }
-            Voucher::Configuration | Voucher::User(_) => None,
+            Credential::Configuration | Credential::User(_) => None,
         };
         let until = lasting.into_iter().chain(token_lasts).min();
         let principal = format!("User:{user}").into();
@@ -66,8 +66,8 @@ impl Session {
             return Some("the client has not reauthenticated in time");
         }
         match &self.voucher {
-            Voucher::User(user) if image.users().get(user).is_none() => Some("user was deleted"),
-            Voucher::Delegation(id, _) if image.tokens().get(id).is_none() => {
+            Credential::User(user) if image.users().get(user).is_none() => Some("user was deleted"),
+            Credential::Delegation(id, _) if image.tokens().get(id).is_none() => {
                 Some("delegation token has expired")
             }
             _ => None,
@@ -81,6 +81,6 @@ impl Session {
 
     /// Returns whether the client used a delegation token. Such a client cannot get another token.
     pub(crate) fn is_by_token(&self) -> bool {
-        matches!(self.voucher, Voucher::Delegation(..))
+        matches!(self.voucher, Credential::Delegation(..))
     }
 }

@@ -11,7 +11,7 @@ use crate::config::{BrokerConfig, Sources, load};
 use crate::metadata::ScramCredentialRecord;
 
 /// Returns the settings of a listener on which `ada` has a password.
-fn door() -> Arc<Door> {
+fn door() -> Arc<ListenerAuth> {
     let overrides = [
         "listeners=SASL_PLAINTEXT://:9092",
         "security.inter.broker.protocol=SASL_PLAINTEXT",
@@ -24,7 +24,7 @@ fn door() -> Arc<Door> {
         .expect("a valid configuration");
     let config: &BrokerConfig = settings.broker();
     let logins = config.cluster.listeners[0].logins.clone().expect("it has logins");
-    Arc::new(Door { logins, issuer: None })
+    Arc::new(ListenerAuth { logins, issuer: None })
 }
 
 fn awaited() -> Login {
@@ -32,8 +32,8 @@ fn awaited() -> Login {
 }
 
 /// Returns the context for a login against these users.
-fn desk(image: &Image) -> Desk<'_> {
-    Desk { image, token_key: None, unique: Uuid::nil(), now: Now::default() }
+fn desk(image: &Image) -> LoginContext<'_> {
+    LoginContext { image, token_key: None, unique: Uuid::nil(), now: Now::default() }
 }
 
 #[test]
@@ -166,11 +166,11 @@ fn a_session_ends_with_its_token_although_no_maximum_is_configured() {
     let (start, minute) = (Now::default(), Duration::from_secs(60));
     let until = TimestampMs(start.wall.get() + 60_000);
     let session = |voucher| Session::new(&door(), "ada", Mechanism::Plain, voucher, start);
-    for voucher in [Voucher::Token(until), Voucher::Delegation("id".into(), until)] {
+    for voucher in [Credential::Token(until), Credential::Delegation("id".into(), until)] {
         let session = session(voucher);
         assert_eq!(session.left(start.instant), Some(minute));
         let over = session.over(&Image::default(), start.instant.after(minute));
         assert_eq!(over, Some("the client has not reauthenticated in time"));
     }
-    assert_eq!(session(Voucher::Configuration).left(start.instant), None);
+    assert_eq!(session(Credential::Configuration).left(start.instant), None);
 }

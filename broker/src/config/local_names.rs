@@ -31,7 +31,7 @@ enum Rule {
         text: String,
         fits: Option<Regex>,
         replace: Option<Replace>,
-        letters: Letters,
+        letters: Case,
     },
 }
 
@@ -43,7 +43,7 @@ struct Replace {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Letters {
+enum Case {
     Kept,
     Small,
     Capital,
@@ -88,9 +88,9 @@ impl Rule {
             fits: part(3).map(pattern::whole).transpose().map_err(invalid)?,
             replace: replace.transpose().map_err(invalid)?,
             letters: match part(7) {
-                Some("L") => Letters::Small,
-                Some(_) => Letters::Capital,
-                None => Letters::Kept,
+                Some("L") => Case::Small,
+                Some(_) => Case::Capital,
+                None => Case::Kept,
             },
         })
     }
@@ -117,9 +117,9 @@ impl Rule {
             None => made,
         };
         Some(match letters {
-            Letters::Kept => made,
-            Letters::Small => made.to_lowercase(),
-            Letters::Capital => made.to_uppercase(),
+            Case::Kept => made,
+            Case::Small => made.to_lowercase(),
+            Case::Capital => made.to_uppercase(),
         })
     }
 }

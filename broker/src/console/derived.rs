@@ -59,7 +59,7 @@ impl Derived {
         if !page.wants(Compat::Jmx) {
             return;
         }
-        let at = broker.clock.instant().0;
+        let at = broker.platform.clock.instant().0;
         self.request_times(broker, at, page);
         self.idle(threads, at, page);
         self.appends(broker, at, page);

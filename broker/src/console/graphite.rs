@@ -46,7 +46,7 @@ impl Graphite {
             rounds.tick().await;
             let Ok(page) = metrics::text(console, &[]).await else { continue };
             let Some(broker) = console.broker() else { continue };
-            let seconds = broker.clock.wall().0 / 1000;
+            let seconds = broker.platform.clock.wall().0 / 1000;
             line.send(&self.address, lines(&page, &self.prefix, seconds).as_bytes()).await;
         }
     }

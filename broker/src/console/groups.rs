@@ -78,7 +78,7 @@ pub(super) struct Position {
 
 /// Returns all groups of this broker, by name. Groups whose coordinator is loading or does not answer in time are left out.
 pub(super) async fn survey(broker: &Arc<Broker>) -> Vec<Group> {
-    let listed = broker.groups.ask_all(&ListGroups::default()).into_iter();
+    let listed = broker.coordinators.groups.ask_all(&ListGroups::default()).into_iter();
     let listed = in_turn(listed.map(|reply| timeout(PATIENCE, reply))).await;
     let groups = listed.into_iter().flatten().flat_map(|reply| reply.groups);
     let mut ids: Vec<_> = groups.map(|group| group.group).collect();
@@ -91,7 +91,7 @@ pub(super) async fn survey(broker: &Arc<Broker>) -> Vec<Group> {
 
 /// Returns a group; `None` if it does not exist, or if its coordinator is gone or does not answer in time.
 pub(super) fn group(broker: &Broker, id: GroupId) -> impl Future<Output = Option<Group>> {
-    let groups = &broker.groups;
+    let groups = &broker.coordinators.groups;
     let classic = groups.ask(DescribeGroup { group: id.clone() });
     let consumers = groups.ask(DescribeConsumers { group: id.clone() });
     let fetch =
@@ -158,7 +158,7 @@ fn positions(broker: &Broker, fetched: OffsetFetchReply) -> Vec<Position> {
 }
 
 fn position(broker: &Broker, topic: &TopicName, kept: &FetchedPartition) -> Position {
-    let topics = broker.registry.topics();
+    let topics = broker.partitions.registry.topics();
     let hosted = topics.by_name(topic).and_then(|topic| topic.partition(kept.partition));
     let offsets = hosted.and_then(|hosted| Some(hosted.lock().ok()?.offsets()));
     // Do not count records that retention has deleted. A committed offset can also be past the end of the log.

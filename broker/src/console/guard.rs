@@ -32,7 +32,7 @@ pub(super) async fn known_only(
         let said = request.headers().get(header::AUTHORIZATION);
         said.and_then(user).is_some_and(|(user, password)| {
             // Checking a password hashes it, which takes a millisecond.
-            broker.workers.aside_if(true, || may_see(broker, from, &user, &password, path))
+            broker.platform.workers.aside_if(true, || may_see(broker, from, &user, &password, path))
         })
     });
     if may_see {

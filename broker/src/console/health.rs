@@ -123,7 +123,7 @@ fn controller(broker: &Broker) -> Check {
 }
 
 fn replicas(broker: &Broker) -> Check {
-    let behind = broker.copies_behind();
+    let behind = broker.replication.copies_behind(&broker.image(), broker.node_id);
     let detail = match behind {
         0 => "all replicas have caught up since the start".to_owned(),
         _ => format!("{behind} replicas on this broker have not caught up since its start"),
@@ -134,12 +134,13 @@ fn replicas(broker: &Broker) -> Check {
 /// Passes as long as one log directory works, because its partitions are served. The detail lists the failed ones.
 fn log_dirs(broker: &Broker) -> Check {
     let failed: Vec<String> = broker
+        .partitions
         .logs
         .dirs()
         .filter(|dir| dir.health().failure().is_some())
         .map(|dir| dir.path().display().to_string())
         .collect();
-    let ok = failed.len() < broker.logs.dirs().len();
+    let ok = failed.len() < broker.partitions.logs.dirs().len();
     let detail = match failed.is_empty() {
         true => "no log dir has failed".to_owned(),
         false => format!("failed and offline until a restart: {}", failed.join(", ")),
@@ -149,7 +150,7 @@ fn log_dirs(broker: &Broker) -> Check {
 
 /// Always passes: a wrong clock only stops retention, and clients are served.
 fn clock(broker: &Broker) -> Check {
-    let wrong = broker.clock_check.wrong_by(broker.clock.now());
+    let wrong = broker.peers.clock_check.wrong_by(broker.platform.clock.now());
     let detail = match wrong {
         None => "no other node disagrees".to_owned(),
         Some(skew) => format!(
@@ -179,7 +180,7 @@ fn transactions(broker: &Broker) -> Check {
 
 /// Always passes, but reports records that were missing at start. Waiting does not bring them back, and the others are served.
 fn records(broker: &Broker) -> Check {
-    let lost = broker.lost_records();
+    let lost = broker.partitions.lost_records();
     let Some((partition, Lost { from, up_to })) = lost.first() else {
         return Check::new("records", true, "no records are missing");
     };

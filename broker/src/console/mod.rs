@@ -93,7 +93,7 @@ impl Console {
 
     /// Announces that the broker serves clients. Returns a task that samples its counters until it is aborted.
     pub(crate) fn opened(&self, broker: &Arc<Broker>) -> JoinHandle<()> {
-        let first = self.since.set(broker.clock.instant()).is_ok()
+        let first = self.since.set(broker.platform.clock.instant()).is_ok()
             && self.broker.set(Arc::clone(broker)).is_ok();
         assert!(first, "a broker starts once");
         if broker.access.authorizer.is_some() {
@@ -104,7 +104,9 @@ impl Console {
 
     /// Returns the time since the broker began to serve clients.
     fn served_for(&self, broker: &Broker) -> Duration {
-        self.since.get().map_or(Duration::ZERO, |since| broker.clock.instant().since(*since))
+        self.since
+            .get()
+            .map_or(Duration::ZERO, |since| broker.platform.clock.instant().since(*since))
     }
 
     fn broker(&self) -> Option<&Arc<Broker>> {

@@ -95,7 +95,7 @@ pub(super) fn since(
     positions: &mut Positions,
     count: usize,
 ) -> (Vec<Shown>, i64) {
-    let topics = broker.registry.topics();
+    let topics = broker.partitions.registry.topics();
     let Some(topic) = topics.by_name(topic) else { return (Vec::new(), 0) };
     let (mut all, mut passed_over) = (Vec::new(), 0);
     let share = (count / topic.partitions.len().max(1)).max(1);

@@ -13,8 +13,8 @@ use crate::group::consumer::ConsumerGroupState;
 use crate::metadata::{Image, Partition};
 use crate::node::Broker;
 use crate::node::clock_check::Skew;
+use crate::node::disk_space::space;
 use crate::node::hosted::Hosted;
-use crate::node::room::space;
 use crate::telemetry::foreign::*;
 use crate::telemetry::rows::*;
 use crate::telemetry::{MetricRow, Page, observe_process};
@@ -46,7 +46,7 @@ pub(super) fn broker(broker: &Broker, page: &mut Page) {
 
 /// Adds the metrics of the partitions on this broker.
 fn hosted(broker: &Broker, image: &Image, page: &mut Page) {
-    let all = broker.registry.partitions();
+    let all = broker.partitions.registry.partitions();
     let mut leaders = 0;
     let mut lag = 0;
     let (mut under_replicated, mut under_min, mut at_min) = (0, 0, 0);
@@ -57,9 +57,10 @@ fn hosted(broker: &Broker, image: &Image, page: &mut Page) {
         }
         leaders += 1;
         let Some(known) = image.partition(&hosted.id.topic, hosted.id.partition) else { continue };
-        let wanted = broker.registry.topics().by_id(hosted.topic_id).map_or(1, |topic| {
-            required_in_sync(topic.config.min_insync_replicas, known.settled_replicas())
-        });
+        let wanted =
+            broker.partitions.registry.topics().by_id(hosted.topic_id).map_or(1, |topic| {
+                required_in_sync(topic.config.min_insync_replicas, known.settled_replicas())
+            });
         let (is_under, is_at) = (known.isr.len() < wanted, known.isr.len() == wanted);
         under_replicated += usize::from(known.isr.len() < known.replicas.len());
         under_min += usize::from(is_under);
@@ -109,7 +110,7 @@ fn partition(
 
 fn log_dirs(broker: &Broker, page: &mut Page) {
     let mut all_offline = 0;
-    for dir in broker.logs.dirs() {
+    for dir in broker.partitions.logs.dirs() {
         let path = dir.path().display().to_string();
         let offline = dir.health().failure().is_some();
         all_offline += u32::from(offline);
@@ -123,10 +124,10 @@ fn log_dirs(broker: &Broker, page: &mut Page) {
 }
 
 fn clock(broker: &Broker, page: &mut Page) {
-    let now = broker.clock.now();
-    let ahead_ms = broker.clock_check.skew(now).map_or(0, Skew::ahead_ms);
+    let now = broker.platform.clock.now();
+    let ahead_ms = broker.peers.clock_check.skew(now).map_or(0, Skew::ahead_ms);
     page.sample(&CLOCK_AHEAD, &[], ahead_ms as f64 / 1000.0);
-    let is_wrong = broker.clock_check.wrong_by(now).is_some();
+    let is_wrong = broker.peers.clock_check.wrong_by(now).is_some();
     page.sample(&CLOCK_WRONG, &[], f64::from(u8::from(is_wrong)));
 }
 

@@ -14,10 +14,10 @@ pub(super) async fn run(broker: Arc<Broker>, history: Arc<Mutex<History>>) {
     let mut looks = tokio::time::interval(LOOK);
     looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     looks.tick().await;
-    let mut last = broker.clock.instant();
+    let mut last = broker.platform.clock.instant();
     loop {
         looks.tick().await;
-        let now = broker.clock.instant();
+        let now = broker.platform.clock.instant();
         let seconds = now.since(last).as_secs_f32().max(f32::EPSILON);
         last = now;
         let (all, topics) = read(&broker.metrics);

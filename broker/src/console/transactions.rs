@@ -35,7 +35,7 @@ pub(super) struct Coordinated {
 
 /// Queries all coordinators. Those that do not answer in time are left out.
 pub(super) async fn coordinated(broker: &Arc<Broker>) -> Coordinated {
-    let asked = broker.transactions.ask_all(&ListTransactions::default());
+    let asked = broker.coordinators.transactions.ask_all(&ListTransactions::default());
     let listed = timeout(PATIENCE, in_turn(asked)).await.unwrap_or_default();
     let mut found = Coordinated::default();
     let mut open = Vec::new();
@@ -47,8 +47,10 @@ pub(super) async fn coordinated(broker: &Arc<Broker>) -> Coordinated {
     }
     open.truncate(DESCRIBED_MAX);
     // Send all requests first, then wait for the answers in turn.
-    let asked: Vec<_> =
-        open.into_iter().map(|id| broker.transactions.ask(DescribeTransaction { id })).collect();
+    let asked: Vec<_> = open
+        .into_iter()
+        .map(|id| broker.coordinators.transactions.ask(DescribeTransaction { id }))
+        .collect();
     let described = timeout(PATIENCE, in_turn(asked)).await.unwrap_or_default();
     found.open = described
         .into_iter()
@@ -80,14 +82,14 @@ fn obstacle(broker: &Broker, hosted: &Hosted) -> Option<Obstacle> {
     // Use the broker's clock: record timestamps can be older than the transaction.
     let open = open.filter_map(|(id, state)| Some((state.open_since?, id, state.touched)));
     let (offset, producer, written) = open.min()?;
-    let idle = broker.clock.wall().get().saturating_sub(written.get());
+    let idle = broker.platform.clock.wall().get().saturating_sub(written.get());
     let idle = Duration::from_millis(u64::try_from(idle).unwrap_or(0));
     Some(Obstacle { partition: hosted.id.clone(), offset, producer, idle })
 }
 
 /// Returns all transactions that block consumers on this broker, the longest idle first.
 pub(super) fn obstacles(broker: &Broker) -> Vec<Obstacle> {
-    let all = broker.registry.partitions();
+    let all = broker.partitions.registry.partitions();
     let mut found: Vec<_> = all.iter().filter_map(|hosted| obstacle(broker, hosted)).collect();
     found.sort_by_key(|one| std::cmp::Reverse(one.idle));
     found

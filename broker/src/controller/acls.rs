@@ -8,6 +8,7 @@ use protocol::acl::{ANY, CLUSTER_NAME, PatternType, ResourceType};
 use super::credentials::check_level;
 use super::draft::Draft;
 use super::{Controller, Refusal};
+use crate::metadata::codec::structs;
 use crate::metadata::{AclEntry, AclFilter, AclRecord, ResourcePattern};
 
 /// A request to create ACL entries.
@@ -22,6 +23,11 @@ pub struct CreateAcls {
 pub struct DeleteAcls {
     /// The filters for the entries to delete.
     pub filters: Vec<AclFilter>,
+}
+
+structs! {
+    CreateAcls { entries }
+    DeleteAcls { filters }
 }
 
 impl Controller {

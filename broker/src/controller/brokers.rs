@@ -22,6 +22,7 @@ use super::leaders::{Happened, settle};
 use super::reassignments::finish;
 use super::{Controller, Refusal};
 use crate::machine::Now;
+use crate::metadata::codec::structs;
 use crate::metadata::{
     Broker, BrokerChangeRecord, BrokerRecord, Endpoint, Image, RemoveBrokerRecord, Topic,
 };
@@ -85,6 +86,14 @@ pub struct HeartbeatReply {
     pub fenced: bool,
     /// True if it leads no partition any more and may stop.
     pub should_shut_down: bool,
+}
+
+structs! {
+    BrokerGone { id, epoch }
+    Heartbeat { id, epoch, caught_up, want_fence, want_shut_down, read_only }
+    HeartbeatReply { fenced, should_shut_down }
+    RegisterBroker { id, cluster_id, incarnation, log_dirs, endpoints, rack, fenced }
+    UnregisterBroker { id }
 }
 
 impl Controller {

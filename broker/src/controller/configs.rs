@@ -13,6 +13,7 @@ use protocol::{ConfigOperation, ErrorCode};
 
 use super::draft::Draft;
 use super::{Controller, Duplicates, Refusal};
+use crate::metadata::codec::structs;
 use crate::metadata::{ConfigRecord, ConfigResource, ConfigValues, ResourceKind};
 
 /// The rules of configuration keys. They must be pure: the same arguments always give the same result.
@@ -108,6 +109,12 @@ impl ConfigChange {
     pub fn set(key: Arc<str>, value: Arc<str>) -> Self {
         Self { key, operation: ConfigOperation::Set, value: Some(value) }
     }
+}
+
+structs! {
+    AlterConfigs { resources, validate_only }
+    ConfigChange { key, operation, value }
+    IncrementalAlterConfigs { resources, validate_only }
 }
 
 impl Controller {

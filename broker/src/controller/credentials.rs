@@ -7,6 +7,7 @@ use protocol::sasl::scram::ScramHash;
 
 use super::draft::Draft;
 use super::{Controller, Refusal};
+use crate::metadata::codec::structs;
 use crate::metadata::{MetadataVersion, ScramCredential, ScramCredentialRecord};
 
 /// A request to change the credentials of users.
@@ -23,6 +24,11 @@ pub struct UserChange {
     pub user: Arc<str>,
     /// The new credential for each mechanism; `None` deletes the current one.
     pub credentials: Vec<(ScramHash, Option<ScramCredential>)>,
+}
+
+structs! {
+    AlterCredentials { users }
+    UserChange { user, credentials }
 }
 
 impl Controller {

@@ -9,6 +9,7 @@ use super::draft::Draft;
 use super::leaders::{self, Settled};
 use super::{Controller, Refusal};
 use crate::machine::Instant;
+use crate::metadata::codec::structs;
 use crate::metadata::{Partition, Topic};
 
 /// A request to elect leaders.
@@ -49,6 +50,13 @@ pub struct Election {
     pub partition: PartitionIndex,
     /// The error if there is no new leader.
     pub outcome: Result<(), Refusal>,
+}
+
+structs! {
+    ElectLeaders { unclean, partitions }
+    Election { topic, partition, outcome }
+    UncleanElection { topic, partition, replicas }
+    UncleanElections { partitions, only_if_enabled }
 }
 
 impl Controller {

@@ -5,6 +5,7 @@ use protocol::ids::{NodeId, PartitionIndex, TopicId};
 use super::draft::Draft;
 use super::leaders::{Happened, settled};
 use super::{Controller, Refusal, brokers};
+use crate::metadata::codec::structs;
 
 /// A report that a broker cannot serve some of its replicas until it restarts.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,6 +28,11 @@ pub struct ReplicasLost {
     pub epoch: i64,
     /// The partitions.
     pub partitions: Vec<(TopicId, PartitionIndex)>,
+}
+
+structs! {
+    ReplicasFailed { id, epoch, partitions }
+    ReplicasLost { id, epoch, partitions }
 }
 
 impl Controller {

@@ -7,6 +7,7 @@ use protocol::ids::NodeId;
 
 use super::draft::Draft;
 use super::{AlterCredentials, Controller, Refusal, UserChange};
+use crate::metadata::codec::structs;
 use crate::metadata::{
     ClusterRecord, FeatureRecord, KnownFeature, METADATA_VERSION, MetadataVersion,
 };
@@ -51,6 +52,13 @@ pub struct FeatureUpdate {
     pub level: i16,
     /// True if the change must be a downgrade, false if it must be an upgrade.
     pub allow_downgrade: bool,
+}
+
+structs! {
+    Bootstrap { cluster_id, fresh_cluster_id }
+    FeatureUpdate { name, level, allow_downgrade }
+    FoundCluster { cluster, users }
+    UpdateFeatures { updates, validate_only, known }
 }
 
 impl Controller {

@@ -26,6 +26,7 @@ mod acls;
 mod active;
 mod assignment;
 mod brokers;
+mod codec;
 mod configs;
 mod credentials;
 mod draft;
@@ -46,7 +47,6 @@ pub mod sessions;
 mod submit_error;
 mod tokens;
 mod topics;
-mod travel;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -187,73 +187,6 @@ impl Controller {
     pub fn begin_again(&self, image: Image) -> Self {
         Self::new(image, Arc::clone(&self.options), Arc::clone(&self.rules))
     }
-
-    fn decide(&mut self, now: Now, request: Request, draft: &mut Draft) -> Reply {
-        match request {
-            Request::Bootstrap(request) => Reply::Bootstrap(self.bootstrap(request, draft)),
-            Request::FoundCluster(request) => Reply::FoundCluster(self.found(request, draft)),
-            Request::CreateTopics(request) => {
-                Reply::CreateTopics(self.create_topics(request, draft))
-            }
-            Request::DeleteTopics(request) => {
-                Reply::DeleteTopics(self.delete_topics(&request, draft))
-            }
-            Request::CreatePartitions(request) => {
-                Reply::CreatePartitions(self.create_partitions(request, draft))
-            }
-            Request::AlterPartition(request) => {
-                Reply::AlterPartition(self.alter_partition(&request, draft))
-            }
-            Request::ElectLeaders(request) => {
-                Reply::ElectLeaders(self.elect_leaders(request, draft))
-            }
-            Request::AlterConfigs(request) => {
-                Reply::AlterConfigs(reviewed(self.alter_configs(request, draft), draft))
-            }
-            Request::IncrementalAlterConfigs(request) => Reply::IncrementalAlterConfigs(reviewed(
-                self.incremental_alter_configs(request, draft),
-                draft,
-            )),
-            Request::RegisterBroker(request) => {
-                Reply::RegisterBroker(self.register_broker(now, request, draft))
-            }
-            Request::UnregisterBroker(request) => {
-                Reply::UnregisterBroker(self.unregister_broker(request, draft))
-            }
-            Request::Heartbeat(request) => Reply::Heartbeat(self.heartbeat(now, request, draft)),
-            Request::AlterReassignments(request) => {
-                Reply::AlterReassignments(self.alter_reassignments(request, draft))
-            }
-            Request::BrokerGone(request) => Reply::BrokerGone(self.fence_the_gone(request, draft)),
-            Request::ReplicasFailed(request) => {
-                Reply::ReplicasFailed(self.replicas_failed(&request, draft))
-            }
-            Request::ReplicasLost(lost) => Reply::ReplicasLost(self.replicas_lost(&lost, draft)),
-            Request::UncleanElections(request) => {
-                Reply::UncleanElections(self.elect_unclean(request, draft))
-            }
-            Request::AllocateProducerIds(request) => {
-                Reply::AllocateProducerIds(self.allocate_producer_ids(request, draft))
-            }
-            Request::UpdateFeatures(request) => {
-                Reply::UpdateFeatures(self.update_features(request, draft))
-            }
-            Request::AlterCredentials(request) => {
-                Reply::AlterCredentials(self.alter_credentials(request, draft))
-            }
-            Request::AlterQuotas(request) => Reply::AlterQuotas(self.alter_quotas(request, draft)),
-            Request::ChangeToken(ask) => Reply::ChangeToken(self.change_token(now, ask, draft)),
-            Request::CreateAcls(request) => Reply::CreateAcls(self.create_acls(request, draft)),
-            Request::DeleteAcls(request) => Reply::DeleteAcls(self.delete_acls(request, draft)),
-        }
-    }
-}
-
-/// Updates the partitions affected by a change of `min.insync.replicas`, which the request may have made.
-fn reviewed<T>(reply: T, draft: &mut Draft) -> T {
-    eligible::review(draft);
-    reassignments::finish_all(draft);
-    reply
 }
 
 impl Machine for Controller {

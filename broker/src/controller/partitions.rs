@@ -10,6 +10,7 @@ use super::draft::Draft;
 use super::eligible::{Next, eligible};
 use super::topics;
 use super::{Controller, Duplicates, Refusal, assignment, placement, reassignments};
+use crate::metadata::codec::structs;
 use crate::metadata::{Partition, PartitionChangeRecord, Topic, TopicRef};
 
 /// A request to add partitions to topics.
@@ -71,6 +72,14 @@ pub struct PartitionState {
     pub isr: Arc<[NodeId]>,
     /// The partition epoch.
     pub partition_epoch: i32,
+}
+
+structs! {
+    AlterPartition { broker, broker_epoch, partitions }
+    CreatePartitions { topics, validate_only }
+    IsrChange { topic_id, partition, leader_epoch, partition_epoch, isr, joining }
+    MorePartitions { name, count, assignments }
+    PartitionState { leader, leader_epoch, isr, partition_epoch }
 }
 
 impl Controller {

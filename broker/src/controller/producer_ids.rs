@@ -6,6 +6,7 @@ use protocol::ids::{NodeId, ProducerId};
 use super::draft::Draft;
 use super::{Controller, Refusal};
 use crate::metadata::ProducerIdsRecord;
+use crate::metadata::codec::structs;
 
 /// The number of ids in a block.
 pub const PRODUCER_IDS_BLOCK: i64 = 1_000;
@@ -26,6 +27,11 @@ pub struct ProducerIdBlock {
     pub first: ProducerId,
     /// The number of ids.
     pub count: i64,
+}
+
+structs! {
+    AllocateProducerIds { broker, broker_epoch }
+    ProducerIdBlock { first, count }
 }
 
 impl Controller {

@@ -5,6 +5,7 @@ use protocol::ErrorCode;
 use super::credentials::check_level;
 use super::draft::Draft;
 use super::{Controller, Refusal};
+use crate::metadata::codec::structs;
 use crate::metadata::{Quota, QuotaEntity, QuotaKey, QuotaRecord};
 
 /// A request to change quotas.
@@ -23,6 +24,11 @@ pub struct QuotaChange {
     pub entity: QuotaEntity,
     /// The new value of each quota; `None` deletes the current one.
     pub quotas: Vec<(QuotaKey, Option<Quota>)>,
+}
+
+structs! {
+    AlterQuotas { entities, validate_only }
+    QuotaChange { entity, quotas }
 }
 
 impl Controller {

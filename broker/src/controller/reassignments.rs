@@ -23,6 +23,7 @@ use super::eligible::{Next, eligible};
 use super::topics;
 use super::{Controller, Duplicates, Refusal, assignment, leaders};
 use crate::config::required_in_sync;
+use crate::metadata::codec::structs;
 use crate::metadata::{LeaderChange, Partition, PartitionChangeRecord, Reassignment, TopicRef};
 
 /// A request to reassign partitions.
@@ -43,6 +44,11 @@ pub struct Reassign {
     pub partition: PartitionIndex,
     /// The new replicas, the preferred leader first; `None` cancels the current reassignment.
     pub replicas: Option<Vec<NodeId>>,
+}
+
+structs! {
+    AlterReassignments { partitions, may_change_factor }
+    Reassign { topic, partition, replicas }
 }
 
 impl Controller {

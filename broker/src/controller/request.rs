@@ -1,4 +1,4 @@
-//! The requests to the controller, each with the type of its reply.
+//! The requests to the controller: the number of each on the wire, the type of its reply, and the method that decides on it.
 
 use std::sync::Arc;
 
@@ -10,58 +10,171 @@ use super::{
     ProducerIdBlock, Refusal, RegisterBroker, ReplicasFailed, ReplicasLost, UncleanElections,
     UnregisterBroker, UpdateFeatures,
 };
-use crate::machine::requests;
+use super::{Controller, Draft, eligible, reassignments};
+use crate::machine::{Now, requests};
+use crate::metadata::codec::enums;
 use crate::metadata::{AclEntry, ResourcePattern};
 
+/// Defines `Request` and `Reply`, and their encoding. A number is never reused.
+macro_rules! numbered {
+    ($($(#[$doc:meta])* $number:literal: $request:ident => $reply:ty;)+) => {
+        requests! { (Clone, Debug, PartialEq) $($(#[$doc])* $request => $reply;)+ }
+        enums! {
+            Request: "unknown controller request" { $($number => $request(it),)+ }
+            Reply: "unknown controller reply" { $($number => $request(it),)+ }
+        }
+    };
+}
+
 // A reply that is a list has one item per item of the request, in the same order.
-requests! {
-    (Clone, Debug, PartialEq)
+numbered! {
     /// A node starts a cluster or rejoins it. The reply is the cluster id.
-    Bootstrap => Result<Arc<str>, Refusal>;
+    0: Bootstrap => Result<Arc<str>, Refusal>;
     /// The same, with the users of a new cluster.
-    FoundCluster => Result<Arc<str>, Refusal>;
+    21: FoundCluster => Result<Arc<str>, Refusal>;
     /// CreateTopics (KIP-4).
-    CreateTopics => Vec<Result<CreatedTopic, Refusal>>;
+    1: CreateTopics => Vec<Result<CreatedTopic, Refusal>>;
     /// DeleteTopics, by name or by id.
-    DeleteTopics => Vec<Result<DeletedTopic, Refusal>>;
+    2: DeleteTopics => Vec<Result<DeletedTopic, Refusal>>;
     /// CreatePartitions: adds partitions to topics.
-    CreatePartitions => Vec<Result<(), Refusal>>;
+    3: CreatePartitions => Vec<Result<(), Refusal>>;
     /// AlterPartition: a leader proposes an ISR (KIP-497).
-    AlterPartition => Result<Vec<Result<PartitionState, Refusal>>, Refusal>;
+    4: AlterPartition => Result<Vec<Result<PartitionState, Refusal>>, Refusal>;
     /// ElectLeaders, preferred or unclean (KIP-460). Each item is a partition with its outcome.
-    ElectLeaders => Vec<Election>;
+    5: ElectLeaders => Vec<Election>;
     /// AlterConfigs: replaces the configuration of resources.
-    AlterConfigs => Vec<Result<(), Refusal>>;
+    6: AlterConfigs => Vec<Result<(), Refusal>>;
     /// IncrementalAlterConfigs: sets, deletes, appends to or subtracts from keys (KIP-339).
-    IncrementalAlterConfigs => Vec<Result<(), Refusal>>;
+    7: IncrementalAlterConfigs => Vec<Result<(), Refusal>>;
     /// A broker's process registers (KIP-631). The reply is its broker epoch.
-    RegisterBroker => Result<i64, Refusal>;
+    8: RegisterBroker => Result<i64, Refusal>;
     /// An operator removes a broker for good.
-    UnregisterBroker => Result<(), Refusal>;
+    9: UnregisterBroker => Result<(), Refusal>;
     /// A broker's heartbeat (KIP-631).
-    Heartbeat => Result<HeartbeatReply, Refusal>;
+    10: Heartbeat => Result<HeartbeatReply, Refusal>;
     /// AlterPartitionReassignments: moves partitions to other replicas (KIP-455).
-    AlterReassignments => Vec<Result<(), Refusal>>;
+    14: AlterReassignments => Vec<Result<(), Refusal>>;
     /// Another node has found that a broker's process has ended.
-    BrokerGone => Result<(), Refusal>;
+    13: BrokerGone => Result<(), Refusal>;
     /// Replicas are offline although their broker is alive (KIP-112).
-    ReplicasFailed => Result<(), Refusal>;
+    15: ReplicasFailed => Result<(), Refusal>;
     /// A starting broker lacks records of some of its replicas.
-    ReplicasLost => Result<(), Refusal>;
+    22: ReplicasLost => Result<(), Refusal>;
     /// Elects leaders that may lack records, for partitions without a leader. Each item is a partition with its outcome.
-    UncleanElections => Vec<Election>;
+    23: UncleanElections => Vec<Election>;
     /// A broker requests a block of producer ids (KIP-730).
-    AllocateProducerIds => Result<ProducerIdBlock, Refusal>;
+    11: AllocateProducerIds => Result<ProducerIdBlock, Refusal>;
     /// UpdateFeatures: changes feature levels (KIP-584).
-    UpdateFeatures => Result<(), Refusal>;
+    12: UpdateFeatures => Result<(), Refusal>;
     /// AlterUserScramCredentials: sets and deletes passwords (KIP-554).
-    AlterCredentials => Vec<Result<(), Refusal>>;
+    16: AlterCredentials => Vec<Result<(), Refusal>>;
     /// AlterClientQuotas (KIP-546).
-    AlterQuotas => Vec<Result<(), Refusal>>;
+    19: AlterQuotas => Vec<Result<(), Refusal>>;
     /// Creates, renews or expires a delegation token (KIP-48). The reply is its expiry time.
-    ChangeToken => Result<i64, Refusal>;
+    20: ChangeToken => Result<i64, Refusal>;
     /// CreateAcls (KIP-140).
-    CreateAcls => Vec<Result<(), Refusal>>;
+    17: CreateAcls => Vec<Result<(), Refusal>>;
     /// DeleteAcls. Each item has the entries that a filter has deleted.
-    DeleteAcls => Vec<Vec<(ResourcePattern, AclEntry)>>;
+    18: DeleteAcls => Vec<Vec<(ResourcePattern, AclEntry)>>;
+}
+
+impl Request {
+    /// Returns whether the request may use the reserved space: it keeps the cluster running, or frees space.
+    pub(super) fn may_use_headroom(&self) -> bool {
+        match self {
+            Self::DeleteTopics(_)
+            | Self::Bootstrap(_)
+            | Self::FoundCluster(_)
+            | Self::RegisterBroker(_)
+            | Self::UnregisterBroker(_)
+            | Self::Heartbeat(_)
+            | Self::BrokerGone(_)
+            | Self::ReplicasFailed(_)
+            | Self::ReplicasLost(_)
+            | Self::UncleanElections(_)
+            | Self::AlterPartition(_)
+            | Self::ElectLeaders(_)
+            | Self::DeleteAcls(_)
+            | Self::AllocateProducerIds(_) => true,
+            Self::CreateTopics(_)
+            | Self::AlterReassignments(_)
+            | Self::CreatePartitions(_)
+            | Self::AlterConfigs(_)
+            | Self::IncrementalAlterConfigs(_)
+            | Self::UpdateFeatures(_)
+            | Self::AlterCredentials(_)
+            | Self::AlterQuotas(_)
+            | Self::ChangeToken(_)
+            | Self::CreateAcls(_) => false,
+        }
+    }
+}
+
+impl Controller {
+    pub(super) fn decide(&mut self, now: Now, request: Request, draft: &mut Draft) -> Reply {
+        match request {
+            Request::Bootstrap(request) => Reply::Bootstrap(self.bootstrap(request, draft)),
+            Request::FoundCluster(request) => Reply::FoundCluster(self.found(request, draft)),
+            Request::CreateTopics(request) => {
+                Reply::CreateTopics(self.create_topics(request, draft))
+            }
+            Request::DeleteTopics(request) => {
+                Reply::DeleteTopics(self.delete_topics(&request, draft))
+            }
+            Request::CreatePartitions(request) => {
+                Reply::CreatePartitions(self.create_partitions(request, draft))
+            }
+            Request::AlterPartition(request) => {
+                Reply::AlterPartition(self.alter_partition(&request, draft))
+            }
+            Request::ElectLeaders(request) => {
+                Reply::ElectLeaders(self.elect_leaders(request, draft))
+            }
+            Request::AlterConfigs(request) => {
+                Reply::AlterConfigs(reviewed(self.alter_configs(request, draft), draft))
+            }
+            Request::IncrementalAlterConfigs(request) => Reply::IncrementalAlterConfigs(reviewed(
+                self.incremental_alter_configs(request, draft),
+                draft,
+            )),
+            Request::RegisterBroker(request) => {
+                Reply::RegisterBroker(self.register_broker(now, request, draft))
+            }
+            Request::UnregisterBroker(request) => {
+                Reply::UnregisterBroker(self.unregister_broker(request, draft))
+            }
+            Request::Heartbeat(request) => Reply::Heartbeat(self.heartbeat(now, request, draft)),
+            Request::AlterReassignments(request) => {
+                Reply::AlterReassignments(self.alter_reassignments(request, draft))
+            }
+            Request::BrokerGone(request) => Reply::BrokerGone(self.fence_the_gone(request, draft)),
+            Request::ReplicasFailed(request) => {
+                Reply::ReplicasFailed(self.replicas_failed(&request, draft))
+            }
+            Request::ReplicasLost(lost) => Reply::ReplicasLost(self.replicas_lost(&lost, draft)),
+            Request::UncleanElections(request) => {
+                Reply::UncleanElections(self.elect_unclean(request, draft))
+            }
+            Request::AllocateProducerIds(request) => {
+                Reply::AllocateProducerIds(self.allocate_producer_ids(request, draft))
+            }
+            Request::UpdateFeatures(request) => {
+                Reply::UpdateFeatures(self.update_features(request, draft))
+            }
+            Request::AlterCredentials(request) => {
+                Reply::AlterCredentials(self.alter_credentials(request, draft))
+            }
+            Request::AlterQuotas(request) => Reply::AlterQuotas(self.alter_quotas(request, draft)),
+            Request::ChangeToken(ask) => Reply::ChangeToken(self.change_token(now, ask, draft)),
+            Request::CreateAcls(request) => Reply::CreateAcls(self.create_acls(request, draft)),
+            Request::DeleteAcls(request) => Reply::DeleteAcls(self.delete_acls(request, draft)),
+        }
+    }
+}
+
+/// Updates the partitions affected by a change of `min.insync.replicas`, which the request may have made.
+fn reviewed<T>(reply: T, draft: &mut Draft) -> T {
+    eligible::review(draft);
+    reassignments::finish_all(draft);
+    reply
 }

@@ -8,6 +8,7 @@ use super::credentials::check_level;
 use super::draft::Draft;
 use super::{Controller, Refusal};
 use crate::machine::Now;
+use crate::metadata::codec::{enums, structs};
 use crate::metadata::{DelegationToken, DelegationTokenRecord};
 
 /// The maximum total length of the principals in a token, in bytes. Every node keeps all tokens in memory.
@@ -31,6 +32,18 @@ pub enum TokenChange {
     HoldUntil(i64),
     /// Expires it now.
     End,
+}
+
+structs! {
+    ChangeToken { id, change }
+}
+
+enums! {
+    TokenChange: "unknown delegation token change" {
+        0 => Create(it),
+        1 => HoldUntil(it),
+        2 => End,
+    }
 }
 
 impl Controller {

@@ -8,6 +8,7 @@ use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 use super::configs::ConfigChange;
 use super::draft::Draft;
 use super::{Controller, Duplicates, KeyValue, Refusal, assignment, leaders, placement};
+use crate::metadata::codec::structs;
 use crate::metadata::{
     ConfigResource, PartitionRecord, Reassignment, RemoveTopicRecord, Topic, TopicRecord, TopicRef,
 };
@@ -80,6 +81,14 @@ pub struct DeletedTopic {
 
 /// The cluster's own log, which clients may not create.
 const METADATA_TOPIC: &str = "__cluster_metadata";
+
+structs! {
+    CreateTopics { topics, validate_only }
+    CreatedTopic { name, id, partitions, replication_factor }
+    DeleteTopics { topics }
+    DeletedTopic { name, id }
+    NewTopic { name, id, partitions, replication_factor, assignments, configs }
+}
 
 impl Controller {
     pub(super) fn create_topics(

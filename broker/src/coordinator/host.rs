@@ -12,15 +12,15 @@ use protocol::ids::{LeaderEpoch, Offset, Sequence, TimestampMs};
 use storage::disk::Disk;
 use storage::producer::Origin;
 
+use super::machine::PartitionMachine;
 use super::parked::Parked;
-use super::resident::Resident;
 use crate::machine::fields::Encoded;
 use crate::machine::{Instant, Now, Out, Producer, Release, Setting};
 use crate::partition::{AppendError, Partition, Waiter};
 
 /// A machine that was built from its whole partition.
 #[derive(Debug)]
-pub(super) struct Host<M: Resident> {
+pub(super) struct Host<M: PartitionMachine> {
     machine: M,
     /// The replies that wait for the log.
     parked: Parked<M::Output>,
@@ -32,14 +32,14 @@ pub(super) struct Host<M: Resident> {
 
 /// A decision whose records could not be appended.
 #[derive(Debug)]
-pub(super) struct Failed<M: Resident> {
+pub(super) struct Failed<M: PartitionMachine> {
     /// The error from the log.
     pub(super) error: AppendError,
     /// The outputs that the machine had already produced.
     pub(super) outputs: Vec<M::Output>,
 }
 
-impl<M: Resident> Host<M> {
+impl<M: PartitionMachine> Host<M> {
     pub(super) fn new(machine: M, patience: Duration) -> Self {
         Self { machine, parked: Parked::new(), letters: Parked::new(), patience }
     }

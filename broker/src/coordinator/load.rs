@@ -10,7 +10,7 @@ use protocol::ids::{Offset, TopicName};
 use storage::disk::Disk;
 use storage::log::{ReadLimits, ReadPlan};
 
-use super::resident::Resident;
+use super::machine::PartitionMachine;
 use crate::machine::Producer;
 use crate::partition::{Partition, Waiter};
 
@@ -45,7 +45,7 @@ pub enum LoadError {
     Batch(#[from] BatchError),
 }
 
-impl<M: Resident> Loader<M> {
+impl<M: PartitionMachine> Loader<M> {
     /// Starts at the first record of the log.
     pub(super) fn new<D: Disk, W: Waiter>(config: M::Config, partition: &Partition<D, W>) -> Self {
         let offsets = partition.offsets();

@@ -14,7 +14,7 @@ use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
 use super::consumer::{Found, Places};
 use super::ids::{Generation, GroupId, InstanceId, MemberId};
 use super::records::ClassicMember;
-use crate::machine::{Moment, Producer};
+use crate::machine::{MarkerCursor, Producer};
 use crate::metadata::Image;
 
 /// JoinGroup, versions 0 to 9.
@@ -198,8 +198,8 @@ pub struct OffsetCommit {
 pub struct StageOffsets {
     /// The producer of the transaction.
     pub producer: Producer,
-    /// The partition's [`Moment`] when the transaction was confirmed as open: it may have ended since. `None`: the epoch fences late offsets.
-    pub verified_at: Option<Moment>,
+    /// The partition's [`MarkerCursor`] when the transaction was confirmed as open: it may have ended since. `None`: the epoch fences late offsets.
+    pub verified_at: Option<MarkerCursor>,
     /// The offsets, and their group.
     pub commit: OffsetCommit,
 }

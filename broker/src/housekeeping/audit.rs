@@ -60,7 +60,8 @@ fn producer(broker: &Broker, topic: &str) -> Option<(Producer, TopicName)> {
     let own = image.brokers().get(broker.node_id)?;
     let endpoint = own.endpoint(config.cluster.inter_broker.as_str())?;
     let mut options = ClusterOptions::new(vec![Address::new(&*endpoint.host, endpoint.port)]);
-    options.platform = Platform { connector: Arc::clone(&broker.connector), ..Platform::system() };
+    options.platform =
+        Platform { connector: Arc::clone(&broker.platform.connector), ..Platform::system() };
     options.connection.login = config.cluster.own_login().cloned();
     options.connection.client_id = StrBytes::from_static_str("audit");
     let producer = Producer::new(Cluster::lazily(options), ProducerOptions::default());

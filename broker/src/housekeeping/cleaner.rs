@@ -151,10 +151,10 @@ async fn look(cleaner: &Arc<Cleaner>) -> Option<Job> {
 impl Cleaner {
     /// Selects the log that needs a round most, and marks it as taken.
     fn dirtiest(&self) -> Option<Job> {
-        if !self.broker.clock_check.is_trusted(self.broker.clock.now()) {
+        if !self.broker.peers.clock_check.is_trusted(self.broker.platform.clock.now()) {
             return None;
         }
-        let topics = self.broker.registry.topics();
+        let topics = self.broker.partitions.registry.topics();
         let compacted = topics.all().filter(|topic| topic.config.cleanup_policy.compact);
         let mut jobs: Vec<Job> = compacted
             .flat_map(|topic| topic.partitions.iter().flatten().map(move |hosted| (topic, hosted)))
@@ -176,8 +176,8 @@ impl Cleaner {
             (log.compaction(partition.compactable()), log.truncations())
         };
         let policy = policy(config);
-        let point = self.broker.logs.cleaner_point(hosted.log_dir, &hosted.id);
-        match compaction.dirt(point, self.broker.clock.wall(), &policy) {
+        let point = self.broker.partitions.logs.cleaner_point(hosted.log_dir, &hosted.id);
+        match compaction.dirt(point, self.broker.platform.clock.wall(), &policy) {
             Ok(dirt) if dirt.is_worth_a_round(&policy) => Some(Job {
                 hosted: Arc::clone(hosted),
                 config: Arc::clone(config),
@@ -197,7 +197,7 @@ impl Cleaner {
 
     /// Compacts one log.
     fn round(&self, job: &Job) -> Ended {
-        let began = self.broker.clock.instant();
+        let began = self.broker.platform.clock.instant();
         let (read, left) = (Cell::new(0), Cell::new(0));
         let throttle = Throttle::new(self);
         let pace = |bytes| {
@@ -209,11 +209,11 @@ impl Cleaner {
             left.set(left.get() + swap.stats().bytes_after);
             self.put_in_place(job, swap)
         };
-        let (now, rules) = (self.broker.clock.wall(), self.rules(&job.config));
+        let (now, rules) = (self.broker.platform.clock.wall(), self.rules(&job.config));
         let result = job.compaction.run(job.dirt, now, rules, Pace::new(&pace), swap_in);
         let ended = self.settle(job, result);
         if matches!(ended, Ended::Cleaner) {
-            let took = self.broker.clock.instant().since(began);
+            let took = self.broker.platform.clock.instant().since(began);
             info!(
                 partition = %job.hosted.id, bytes_before = read.get(), bytes_after = left.get(), ?took,
                 "compacted a log"
@@ -236,14 +236,14 @@ impl Cleaner {
         }
         match partition.log_mut().swap_in(swap) {
             Ok(Some(removal)) => {
-                let now = self.broker.clock.instant();
-                self.broker.removals.note(hosted.log_dir, now, removal);
+                let now = self.broker.platform.clock.instant();
+                self.broker.partitions.removals.note(hosted.log_dir, now, removal);
                 ControlFlow::Continue(())
             }
             Ok(None) => ControlFlow::Break(()),
             Err(failure) => {
                 drop(partition);
-                self.broker.fail_log_dir(
+                self.broker.partitions.fail_log_dir(
                     hosted.log_dir,
                     "compaction",
                     &io::Error::other(failure.to_string()),
@@ -266,7 +266,7 @@ impl Cleaner {
                 Ended::NotNow
             }
             Err(CompactError::Io(error)) => {
-                self.broker.fail_log_dir(hosted.log_dir, "compaction", &error);
+                self.broker.partitions.fail_log_dir(hosted.log_dir, "compaction", &error);
                 Ended::NotNow
             }
             Err(CompactError::Batch(error)) => {
@@ -282,11 +282,11 @@ impl Cleaner {
     fn note(&self, hosted: &Hosted, point: Offset) -> Ended {
         match hosted.lock() {
             Ok(partition) if partition.is_in_service() => {
-                self.broker.logs.note_cleaner_point(hosted.log_dir, &hosted.id, point);
+                self.broker.partitions.logs.note_cleaner_point(hosted.log_dir, &hosted.id, point);
             }
             _ => return Ended::NotNow,
         }
-        if let Err(error) = self.broker.logs.write_cleaner_points(hosted.log_dir) {
+        if let Err(error) = self.broker.partitions.logs.write_cleaner_points(hosted.log_dir) {
             // The only consequence is that a restart reads more than necessary.
             warn!(partition = %hosted.id, %error, "cannot write the cleaner checkpoint");
         }
@@ -337,7 +337,7 @@ impl<'a> Throttle<'a> {
         Self {
             cleaner,
             bytes_per_second,
-            began: cleaner.broker.clock.instant(),
+            began: cleaner.broker.platform.clock.instant(),
             passed: Cell::new(0),
         }
     }
@@ -350,7 +350,8 @@ impl<'a> Throttle<'a> {
             if self.cleaner.is_stopping() {
                 return ControlFlow::Break(());
             }
-            let ahead = due - self.cleaner.broker.clock.instant().since(self.began).as_secs_f64();
+            let ahead =
+                due - self.cleaner.broker.platform.clock.instant().since(self.began).as_secs_f64();
             if ahead < NAP_MIN.as_secs_f64() {
                 return ControlFlow::Continue(());
             }

@@ -22,10 +22,10 @@ pub(crate) async fn run(broker: Arc<Broker>) {
     let mut wrong = 0;
     loop {
         // The clock may jump before the response arrives.
-        let asked = broker.clock.now();
-        let compared = broker.controller.compare_clocks(broker.clock, PAUSE).await;
-        broker.clock_check.note(asked, &compared);
-        match broker.clock_check.wrong_by(broker.clock.now()) {
+        let asked = broker.platform.clock.now();
+        let compared = broker.controller.compare_clocks(broker.platform.clock, PAUSE).await;
+        broker.peers.clock_check.note(asked, &compared);
+        match broker.peers.clock_check.wrong_by(broker.platform.clock.now()) {
             Some(skew) => {
                 wrong += 1;
                 if wrong == WRONG_MAX {

@@ -27,10 +27,10 @@ pub(crate) fn start(broker: &Arc<Broker>, count: usize) -> io::Result<Vec<onesho
         let tell = move |()| {
             let _ = ended.send(());
         };
-        broker.workers.apart(&format!("flusher-{number}"), move || flusher.run(), tell)?;
+        broker.platform.workers.apart(&format!("flusher-{number}"), move || flusher.run(), tell)?;
         Ok(has_ended)
     };
-    (0..count * broker.rooms.len()).map(start).collect()
+    (0..count * broker.partitions.disk_space.len()).map(start).collect()
 }
 
 struct Flusher {
@@ -40,7 +40,7 @@ struct Flusher {
 
 impl Flusher {
     async fn run(self) {
-        let queue = &self.broker.flush_queue;
+        let queue = &self.broker.partitions.flush_queue;
         while let Some(hosted) = queue.next(self.log_dir).await {
             self.sync(&hosted).await;
             if hosted.end_sync() {
@@ -54,7 +54,9 @@ impl Flusher {
         let Some(task) = hosted.lock().ok().and_then(|partition| partition.unflushed()) else {
             return;
         };
-        let Broker { clock, metrics, workers, flush_queue, .. } = &*self.broker;
+        let Broker { platform, partitions, metrics, .. } = &*self.broker;
+        let (clock, workers, flush_queue) =
+            (platform.clock, &platform.workers, &partitions.flush_queue);
         let began = clock.instant();
         let ran = workers.here(|| task.run()).await;
         metrics.totals.flush_seconds.record(clock.instant().since(began));
@@ -65,7 +67,7 @@ impl Flusher {
                 drop(partition);
                 flush_queue.wakes().hand_over(released);
                 if let Some(Following { leader, .. }) = following {
-                    self.broker.following.has_synced(leader, hosted);
+                    self.broker.replication.following.has_synced(leader, hosted);
                 }
             }
             Err(failure) => self.failed(hosted, &failure),
@@ -77,10 +79,10 @@ impl Flusher {
         if let SyncError::NoSpace { .. } = failure {
             // Nothing is lost, but acknowledgements have to wait until there is space. Housekeeping requests the sync again.
             warn!(partition = %hosted.id, %failure, "cannot sync a log until there is more disk space");
-            self.broker.flush_queue.note(hosted);
+            self.broker.partitions.flush_queue.note(hosted);
         } else {
             let why = io::Error::other(failure.to_string());
-            self.broker.fail_log_dir(hosted.log_dir, "sync", &why);
+            self.broker.partitions.fail_log_dir(hosted.log_dir, "sync", &why);
         }
     }
 }

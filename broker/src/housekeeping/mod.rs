@@ -45,13 +45,13 @@ const SPACE_CHECK: Duration = Duration::from_secs(1);
 impl Broker {
     /// Releases the memory and files that quiet logs do not need, and removes expired producers.
     fn cool_logs(&self, log_dir: usize) {
-        let now = self.clock.now();
-        let expiration_ms = match self.clock_check.is_trusted(now) {
+        let now = self.platform.clock.now();
+        let expiration_ms = match self.peers.clock_check.is_trusted(now) {
             true => i64::from(self.config().log.producer_id_expiration_ms),
             false => i64::MAX,
         };
         let limits = ProducerLimits { expiration_ms, producers_max: PRODUCERS_MAX };
-        for hosted in self.registry.partitions_in(log_dir) {
+        for hosted in self.partitions.registry.partitions_in(log_dir) {
             if let Ok(mut partition) = hosted.lock() {
                 partition.log_mut().producers_mut().forget(now.wall, &limits);
                 partition.log_mut().cool();
@@ -61,7 +61,7 @@ impl Broker {
 
     /// Releases space that was allocated ahead of the appends, because other logs need it when a disk runs low.
     fn give_back_space(&self, log_dir: usize) {
-        for hosted in self.registry.partitions_in(log_dir) {
+        for hosted in self.partitions.registry.partitions_in(log_dir) {
             let Ok(mut partition) = hosted.lock() else { continue };
             if let Err(error) = partition.log_mut().give_back_space() {
                 warn!(partition = %hosted.id, %error, "cannot release preallocated space");
@@ -72,7 +72,7 @@ impl Broker {
     /// Requests a sync of everything that is still unsynced: with `write.caching`, this includes acknowledged records.
     /// Otherwise a restart would read all of it again, and the files of full segments would stay open.
     fn sync_what_is_left(&self, log_dir: usize) {
-        for hosted in self.registry.partitions_in(log_dir) {
+        for hosted in self.partitions.registry.partitions_in(log_dir) {
             let Ok(partition) = hosted.lock() else { continue };
             // A closed log accepts no appends either, but it has not failed.
             let has_failed = partition.is_in_service() && partition.log().is_failed();
@@ -81,24 +81,26 @@ impl Broker {
             if has_failed {
                 // Some writers, such as a group coordinator, cannot report the failure themselves.
                 let why = std::io::Error::other("a write to one of its logs failed");
-                self.fail_log_dir(hosted.log_dir, "append", &why);
+                self.partitions.fail_log_dir(hosted.log_dir, "append", &why);
             } else if is_left {
-                self.flush_queue.ask(&hosted);
+                self.partitions.flush_queue.ask(&hosted);
             }
         }
     }
 
     /// Deletes the old segments of a log dir, and removes the files of segments that were deleted earlier.
     fn remove_old_segments(&self, log_dir: usize) {
-        let now = self.clock.now();
-        for hosted in self.registry.partitions_in(log_dir) {
+        let now = self.platform.clock.now();
+        for hosted in self.partitions.registry.partitions_in(log_dir) {
             match self.retain(&hosted, now) {
-                Ok(Some(removal)) => self.removals.note(log_dir, self.clock.instant(), removal),
+                Ok(Some(removal)) => {
+                    self.partitions.removals.note(log_dir, self.platform.clock.instant(), removal)
+                }
                 Ok(None) => {}
                 Err(error) => warn!(partition = %hosted.id, %error, "cannot delete old segments"),
             }
         }
-        for removal in self.removals.due(log_dir, self.clock.instant()) {
+        for removal in self.partitions.removals.due(log_dir, self.platform.clock.instant()) {
             if let Err(error) = removal.run() {
                 warn!(%error, "cannot remove the files of an old segment");
             }
@@ -117,7 +119,9 @@ impl Broker {
         let high_watermark = partition.offsets().high_watermark;
         let (leads, log) = (partition.leader().is_ok(), partition.log_mut());
         let retained = match leads {
-            true if self.clock_check.is_trusted(now) => log.retention(now.wall, high_watermark)?,
+            true if self.peers.clock_check.is_trusted(now) => {
+                log.retention(now.wall, high_watermark)?
+            }
             true => log.retention_by_size(high_watermark)?,
             false => log.delete_before_start(high_watermark)?,
         };
@@ -140,7 +144,8 @@ async fn blocking(broker: &Arc<Broker>, work: impl FnOnce(&Broker) + Send + 'sta
 
 /// Runs until the broker is dropped or the task is aborted.
 pub(crate) async fn run(broker: Arc<Broker>) {
-    let log_dirs = (0..broker.rooms.len()).map(|log_dir| look_after(&broker, log_dir));
+    let log_dirs =
+        (0..broker.partitions.disk_space.len()).map(|log_dir| look_after(&broker, log_dir));
     tokio::join!(sync_noted(&broker), join_all(log_dirs));
 }
 
@@ -148,7 +153,7 @@ async fn sync_noted(broker: &Broker) {
     let mut lazy_sync = tokio::time::interval(LAZY_SYNC);
     loop {
         lazy_sync.tick().await;
-        broker.flush_queue.ask_for_noted();
+        broker.partitions.flush_queue.ask_for_noted();
     }
 }
 
@@ -165,7 +170,7 @@ async fn look_after(broker: &Arc<Broker>, log_dir: usize) {
     loop {
         tokio::select! {
             biased;
-            _ = space.tick() => if broker.rooms.look(log_dir, &broker.disk, broker.free_bytes_min()) {
+            _ = space.tick() => if broker.partitions.disk_space.look(log_dir, &broker.platform.disk, broker.partitions.free_bytes_min()) {
                 blocking(broker, move |broker| broker.give_back_space(log_dir)).await;
             },
             // Everything that waits for the disk runs on threads that may block.
@@ -173,15 +178,15 @@ async fn look_after(broker: &Arc<Broker>, log_dir: usize) {
                 blocking(broker, move |broker| broker.remove_old_segments(log_dir)).await;
             }
             _ = cooling.tick() => blocking(broker, move |broker| broker.cool_logs(log_dir)).await,
-            () = broker.logs.checkpoints_wanted(log_dir) => blocking(broker, move |broker| {
+            () = broker.partitions.logs.checkpoints_wanted(log_dir) => blocking(broker, move |broker| {
                 broker.write_checkpoints_in(log_dir);
             }).await,
             _ = checkpoint.tick() => blocking(broker, move |broker| {
                 broker.sync_what_is_left(log_dir);
                 broker.write_checkpoints_in(log_dir);
             }).await,
-            _ = generation.tick(), if broker.rooms.len() > 1 => {
-                blocking(broker, move |broker| broker.logs.next_generation(log_dir)).await;
+            _ = generation.tick(), if broker.partitions.disk_space.len() > 1 => {
+                blocking(broker, move |broker| broker.partitions.logs.next_generation(log_dir)).await;
             }
         }
     }

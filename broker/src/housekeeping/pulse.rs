@@ -20,13 +20,15 @@ pub(crate) async fn run(broker: Arc<Broker>) {
         loop {
             sleep(PAUSE).await;
             if broker.image().brokers().len() > 1 {
-                broker.rooms.ask(log_dir, broker.clock.instant());
-                let answered =
-                    broker.blocking(move |broker| broker.rooms.await_answer(log_dir, &broker.disk));
+                broker.partitions.disk_space.ask(log_dir, broker.platform.clock.instant());
+                let answered = broker.blocking(move |broker| {
+                    broker.partitions.disk_space.await_answer(log_dir, &broker.platform.disk)
+                });
                 // A panic has been reported where it happened.
                 let _ = answered.await;
             }
         }
     };
-    let _: Vec<()> = join_all((0..broker.rooms.len()).map(ask_again_and_again)).await;
+    let _: Vec<()> =
+        join_all((0..broker.partitions.disk_space.len()).map(ask_again_and_again)).await;
 }

@@ -55,7 +55,7 @@ impl Scrubber {
     }
 
     async fn round(&self) {
-        for hosted in self.broker.registry.partitions() {
+        for hosted in self.broker.partitions.registry.partitions() {
             let Some((segments, truncations)) = segments(&hosted) else { continue };
             for segment in segments {
                 match self.inspect(&segment).await {

@@ -22,7 +22,7 @@
 //! - **forgetting**: without any soft state, the state that `apply` rebuilds is still valid.
 
 pub mod fields;
-mod moment;
+mod marker_cursor;
 mod place;
 mod producer;
 mod requests;
@@ -32,7 +32,7 @@ use std::time::Duration;
 
 use protocol::ids::TimestampMs;
 
-pub use moment::Moment;
+pub use marker_cursor::MarkerCursor;
 pub use place::place_of;
 pub use producer::{Producer, Setting};
 pub(crate) use requests::requests;

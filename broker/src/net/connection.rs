@@ -26,12 +26,12 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::time::{Instant, Sleep};
 
 pub(crate) use super::closed::Closed;
-use super::lanes::Lane;
 pub(crate) use super::limits::Limits;
 use super::memory::Share;
 use super::outbox::Outbox;
 use super::permit::ConnectionPermit;
 pub(crate) use super::requests::Requests;
+use super::scheduler::TenantQueue;
 use crate::api::Answer;
 use crate::platform::watch;
 use crate::telemetry::ListenerMetrics;
@@ -117,7 +117,11 @@ impl<S: AsyncRead + AsyncWrite + Unpin, R: Requests> Connection<S, R> {
     }
 
     /// Serves the client until the connection ends, and returns the reason.
-    pub(crate) async fn serve(mut self, lane: Lane, mut shutdown: watch::Receiver<bool>) -> Closed {
+    pub(crate) async fn serve(
+        mut self,
+        lane: TenantQueue,
+        mut shutdown: watch::Receiver<bool>,
+    ) -> Closed {
         let stopping = shutdown.wait_for(|stop| *stop);
         let mut stopping = pin!(stopping);
         let mut turn = |cx: &mut Context<'_>| {

@@ -12,7 +12,7 @@ use protocol::ids::NodeId;
 
 use super::connection::Requests;
 use crate::api::{Answer, Joined, Peer};
-use crate::auth::{Authorizer, Who};
+use crate::auth::{Authorizer, Requester};
 use crate::raft::{RAFT_API, RaftHost};
 
 /// Handles the requests of one connection.
@@ -38,7 +38,7 @@ impl FromControllers {
 
     fn is_from_node(&self) -> bool {
         self.authorizer.as_ref().is_none_or(|authorizer| {
-            let who = Who { principal: &self.peer.principal(), host: self.peer.address.ip() };
+            let who = Requester { principal: &self.peer.principal(), host: self.peer.address.ip() };
             authorizer.allows_node(self.host.image().acls(), who)
         })
     }

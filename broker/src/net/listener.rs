@@ -11,12 +11,12 @@ use tokio::net::TcpListener;
 use tracing::{debug, info, warn};
 
 use super::connection::{Closed, Connection, Limits, Requests};
-use super::lanes::{Lane, Lanes};
 use super::memory::{MemoryBudget, Share};
 use super::permit::ConnectionCounts;
+use super::scheduler::{FairScheduler, TenantQueue};
 use super::tls::Certified;
 use crate::api::Peer;
-use crate::auth::Door;
+use crate::auth::ListenerAuth;
 use crate::auth::Shown;
 use crate::platform::watch;
 use crate::telemetry::choices::RefuseReason;
@@ -39,7 +39,7 @@ pub(crate) struct Shared {
     pub(crate) answerers: Answerers,
     pub(crate) limits: Limits,
     pub(crate) budget: Arc<MemoryBudget>,
-    pub(crate) lanes: Arc<Lanes>,
+    pub(crate) lanes: Arc<FairScheduler>,
     pub(crate) counts: Arc<ConnectionCounts>,
     pub(crate) turns: Turns,
     pub(crate) metrics: Arc<ListenerMetrics>,
@@ -47,7 +47,7 @@ pub(crate) struct Shared {
     /// The certificates, if the listener uses TLS.
     pub(crate) tls: Option<Arc<Certified>>,
     /// The ways to log in, if the listener requires a login.
-    pub(crate) door: Option<Arc<Door>>,
+    pub(crate) door: Option<Arc<ListenerAuth>>,
 }
 
 /// The socket options of a listener and its connections.
@@ -151,7 +151,7 @@ pub(crate) fn welcome<S>(
         None => peer,
         Some(door) => peer.asked(Arc::clone(door)),
     };
-    let lane = Lane::new(&shared.lanes, peer.origin());
+    let lane = TenantQueue::new(&shared.lanes, peer.origin());
     let requests = (shared.answerers)(peer);
     let metrics = Arc::clone(&shared.metrics);
     let share = Share::new(&shared.budget);

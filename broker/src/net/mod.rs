@@ -2,13 +2,12 @@
 //!
 //! [`listener`] accepts connections, [`permit`] counts them, [`connection`] reads requests and writes responses,
 //! [`controllers`] responds to other controllers, [`provider`] reads the keys of token issuers, [`outbox`] holds
-//! unsent responses, [`memory`] limits the memory for partly received requests, [`lanes`] lets tenants take turns.
+//! unsent responses, [`memory`] limits the memory for partly received requests, [`scheduler`] lets tenants take turns.
 
 mod closed;
 pub(crate) mod connection;
 pub(crate) mod controllers;
 mod expiry;
-pub(crate) mod lanes;
 mod limits;
 pub(crate) mod listener;
 pub(crate) mod memory;
@@ -16,6 +15,7 @@ mod outbox;
 pub(crate) mod permit;
 pub(crate) mod principal;
 pub(crate) mod provider;
-mod renewed;
+mod reloaded;
 mod requests;
+pub(crate) mod scheduler;
 pub(crate) mod tls;

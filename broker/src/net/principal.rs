@@ -19,11 +19,11 @@ pub(crate) struct Rules(Vec<Rule>);
 #[derive(Debug)]
 enum Rule {
     Default,
-    Replace { pattern: Regex, with: String, letters: Letters },
+    Replace { pattern: Regex, with: String, letters: Case },
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Letters {
+enum Case {
     Kept,
     Small,
     Capital,
@@ -68,9 +68,9 @@ impl Rule {
         let parts = text.trim().strip_prefix("RULE:").ok_or_else(wrong)?;
         let [pattern, with, letters] = &split(parts)[..] else { return Err(wrong()) };
         let letters = match letters.as_str() {
-            "" => Letters::Kept,
-            "L" => Letters::Small,
-            "U" => Letters::Capital,
+            "" => Case::Kept,
+            "L" => Case::Small,
+            "U" => Case::Capital,
             _ => return Err(wrong()),
         };
         let pattern = client::pattern::whole(pattern).map_err(|error| error.to_string())?;
@@ -86,9 +86,9 @@ impl Rule {
         let mut made = String::new();
         found.expand(with, &mut made);
         Some(match letters {
-            Letters::Kept => made,
-            Letters::Small => made.to_lowercase(),
-            Letters::Capital => made.to_uppercase(),
+            Case::Kept => made,
+            Case::Small => made.to_lowercase(),
+            Case::Capital => made.to_uppercase(),
         })
     }
 }

@@ -25,7 +25,7 @@ use tokio_rustls::{Accept, TlsAcceptor};
 
 use super::expiry::Expiry;
 use super::principal::Rules;
-use super::renewed::{Made, Renewed};
+use super::reloaded::{Made, Reloaded};
 use crate::auth::Shown;
 use crate::config::{ClientAuth, Secret, Tls};
 
@@ -54,7 +54,7 @@ pub enum TlsError {
 
 /// The certificate of a listener that uses TLS, and the authorities that it trusts.
 pub(crate) struct Certified {
-    acceptor: Renewed<TlsAcceptor>,
+    acceptor: Reloaded<TlsAcceptor>,
     names: Arc<Rules>,
 }
 
@@ -67,7 +67,7 @@ impl fmt::Debug for Certified {
 impl Certified {
     pub(crate) fn open(settings: Tls) -> Result<Self, TlsError> {
         let names = Rules::parse(&settings.ssl_principal_mapping_rules).map_err(TlsError::Names)?;
-        let acceptor = Renewed::new(files(&settings), move || acceptor(&settings))?;
+        let acceptor = Reloaded::new(files(&settings), move || acceptor(&settings))?;
         Ok(Self { acceptor, names: Arc::new(names) })
     }
 
@@ -180,11 +180,11 @@ pub(crate) fn connector(
         // The listener with the same certificate warns before it expires.
         Ok((options.over(Arc::clone(&under))?, None))
     };
-    Ok(Arc::new(Outgoing(Renewed::new(files, make)?)))
+    Ok(Arc::new(Outgoing(Reloaded::new(files, make)?)))
 }
 
 /// Connects to other nodes, with the certificates that are current at that time.
-struct Outgoing(Renewed<client::tls::Tls>);
+struct Outgoing(Reloaded<client::tls::Tls>);
 
 impl fmt::Debug for Outgoing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -12,7 +12,7 @@ impl Broker {
     /// Closes every log. Returns whether all of them were closed cleanly.
     pub(crate) fn close_logs(&self) -> bool {
         let mut all_closed = true;
-        for hosted in self.registry.partitions() {
+        for hosted in self.partitions.registry.partitions() {
             match hosted.lock().map(|mut partition| partition.close()) {
                 Ok(Ok(_)) => {}
                 Ok(Err(error)) => {
@@ -23,24 +23,25 @@ impl Broker {
             }
         }
         all_closed &= self.write_checkpoints();
-        self.logs.outdate_copies();
+        self.partitions.logs.outdate_copies();
         all_closed
     }
 
     /// Writes the checkpoints of all log dirs. Returns whether all were written.
     pub(crate) fn write_checkpoints(&self) -> bool {
-        let written: Vec<bool> =
-            (0..self.rooms.len()).map(|log_dir| self.write_checkpoints_in(log_dir)).collect();
+        let written: Vec<bool> = (0..self.partitions.disk_space.len())
+            .map(|log_dir| self.write_checkpoints_in(log_dir))
+            .collect();
         written.into_iter().all(|is_written| is_written)
     }
 
     /// Writes the checkpoints of one log dir.
     pub(crate) fn write_checkpoints_in(&self, log_dir: usize) -> bool {
         // One at a time, so that older offsets do not overwrite newer ones.
-        let turn = self.logs.turn(log_dir);
+        let turn = self.partitions.logs.turn(log_dir);
         let mut points = Points::default();
         let mut moved = Vec::new();
-        for hosted in self.registry.partitions_in(log_dir) {
+        for hosted in self.partitions.registry.partitions_in(log_dir) {
             let Ok(partition) = hosted.lock() else { continue };
             let offsets = partition.offsets();
             points.note(&hosted.id, &offsets);
@@ -49,11 +50,11 @@ impl Broker {
                 moved.push((hosted, offsets.start));
             }
         }
-        let stays_empty = points.recovery.is_empty() && !self.logs.lists_any(log_dir);
-        if stays_empty || self.logs.dir(log_dir).health().failure().is_some() {
+        let stays_empty = points.recovery.is_empty() && !self.partitions.logs.lists_any(log_dir);
+        if stays_empty || self.partitions.logs.dir(log_dir).health().failure().is_some() {
             return true;
         }
-        if let Err(error) = self.logs.write_checkpoints(&turn, &points) {
+        if let Err(error) = self.partitions.logs.write_checkpoints(&turn, &points) {
             warn!(%error, "cannot write the checkpoints of a log dir");
             return false;
         }
@@ -68,7 +69,7 @@ impl Broker {
         let following = partition.following();
         drop(partition);
         if let Some(Following { leader, .. }) = following {
-            self.following.has_synced(leader, hosted);
+            self.replication.following.has_synced(leader, hosted);
         }
     }
 }

@@ -107,7 +107,7 @@ impl Broker {
     /// Returns how long a new connection waits, by `max.connection.creation.rate` and the quota of
     /// its address, or `None` if that is too long.
     pub(crate) fn turn(&self, from: IpAddr) -> Option<Duration> {
-        let (image, now) = (self.image(), self.clock.instant());
+        let (image, now) = (self.image(), self.platform.clock.instant());
         let address = from.to_canonical().to_string();
         let quota = image.quotas().of_one(QuotaKey::Connections, QuotaEntity::Address, &address);
         let own = quota.map_or(Ok(Duration::ZERO), |quota| {

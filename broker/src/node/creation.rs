@@ -35,7 +35,7 @@ impl Broker {
 
     /// Waits until this broker hosts the partitions of `names` that it should lead.
     pub(crate) async fn await_hosted(&self, names: Vec<TopicName>) {
-        let mut changed = self.registry_changed.subscribe();
+        let mut changed = self.partitions.registry_changed.subscribe();
         let hosted = changed.wait_for(|_| names.iter().all(|name| self.hosts(name)));
         if tokio::time::timeout(HOSTED_WAIT, hosted).await.is_err() {
             let topics = listed(names.iter());
@@ -47,7 +47,7 @@ impl Broker {
     fn hosts(&self, name: &TopicName) -> bool {
         let image = self.image();
         let Some(topic) = image.topic(name) else { return true };
-        let topics = self.registry.topics();
+        let topics = self.partitions.registry.topics();
         let mine = topic.numbered().filter(|(_, partition)| partition.leader == Some(self.node_id));
         mine.map(|(index, _)| index).all(|index| {
             topics.by_id(topic.id).and_then(|hosted| hosted.partition(index)).is_some()
@@ -127,7 +127,7 @@ impl Broker {
         let segment_bytes = segment_bytes.max(1 << 20);
         NewTopic {
             name: name.to_owned(),
-            id: TopicId(self.chance.uuid()),
+            id: TopicId(self.platform.chance.uuid()),
             partitions,
             replication_factor: replication_factor.min(brokers.max(1)),
             assignments: Vec::new(),
@@ -142,7 +142,7 @@ impl Broker {
     fn plain_topic(&self, name: &TopicName) -> NewTopic {
         NewTopic {
             name: name.to_string(),
-            id: TopicId(self.chance.uuid()),
+            id: TopicId(self.platform.chance.uuid()),
             partitions: DEFAULT,
             replication_factor: -1,
             assignments: Vec::new(),

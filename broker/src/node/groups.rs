@@ -6,11 +6,11 @@ use protocol::ErrorCode;
 use protocol::ids::PartitionIndex;
 use tokio::sync::oneshot;
 
-use super::coordinators::Coordinators;
+use super::coordinator_map::CoordinatorMap;
 use crate::group::{self, Ask, EndStaged, Input, ListGroups, ListGroupsReply, Output, Request};
 
 /// All group coordinators of this broker.
-pub(crate) type Groups = Coordinators<group::Coordinator>;
+pub(crate) type Groups = CoordinatorMap<group::Coordinator>;
 
 impl Groups {
     /// Asks the coordinator of the request's group. The reply comes once it is safe to send. There

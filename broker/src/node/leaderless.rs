@@ -81,7 +81,7 @@ async fn log_ends(
         DescribableLogDirTopic::default().with_topic(name).with_partitions(partitions)
     });
     let request = DescribeLogDirsRequest::default().with_topics(Some(topics.collect()));
-    let answer = timeout(ANSWER_WAIT_MAX, broker.ask_broker(whom, &request, VERSION)).await;
+    let answer = timeout(ANSWER_WAIT_MAX, broker.peers.ask(whom, &request, VERSION)).await;
     let Ok(Ok(answer)) = answer else { return Vec::new() };
     let topics = answer.results.into_iter().flat_map(|dir| dir.topics);
     let each = topics.flat_map(|topic| {

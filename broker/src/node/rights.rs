@@ -11,7 +11,7 @@ use uuid::Uuid;
 use super::Broker;
 use super::access::Access;
 use super::audit::Client;
-use crate::auth::{Authorizer, Who};
+use crate::auth::{Authorizer, Requester};
 use crate::metadata::Image;
 
 /// The rights of a client at the time of its request. `None` if there is neither an authorizer nor an audit log.
@@ -151,12 +151,12 @@ impl Rights {
         }
     }
 
-    fn authorizer(&self) -> Option<(&Authorizer, &Image, Who<'_>)> {
+    fn authorizer(&self) -> Option<(&Authorizer, &Image, Requester<'_>)> {
         let Checker { access, image, client } = &**self.0.as_ref()?;
         Some((
             access.authorizer.as_ref()?,
             image,
-            Who { principal: &client.principal, host: client.address },
+            Requester { principal: &client.principal, host: client.address },
         ))
     }
 

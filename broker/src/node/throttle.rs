@@ -11,18 +11,18 @@ const AHEAD: Duration = Duration::from_secs(1);
 
 /// Usage above the rate is paused until the rate has made up for it. The excess is kept in bytes, so that a higher rate applies at once.
 #[derive(Debug, Default)]
-pub(crate) struct Throttle(Mutex<Owed>);
+pub(crate) struct Throttle(Mutex<Excess>);
 
 /// The usage in excess of the rate at a point in time.
 #[derive(Debug, Default)]
-struct Owed {
+struct Excess {
     bytes: f64,
     at: Instant,
     /// The rate at that time.
     rate: f64,
 }
 
-impl Owed {
+impl Excess {
     /// Returns the excess that is left at `now`.
     fn left(&self, rate: f64, now: Instant) -> f64 {
         (self.bytes - rate * now.since(self.at).as_secs_f64()).max(0.0)
@@ -33,7 +33,7 @@ impl Throttle {
     /// Records usage, at a rate in bytes per second.
     pub(crate) fn note(&self, bytes: usize, rate: f64, now: Instant) {
         let mut owed = self.0.lock();
-        *owed = Owed { bytes: owed.left(rate, now) + bytes as f64, at: now.max(owed.at), rate };
+        *owed = Excess { bytes: owed.left(rate, now) + bytes as f64, at: now.max(owed.at), rate };
     }
 
     /// Returns how long usage must pause at this rate.

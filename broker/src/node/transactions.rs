@@ -15,14 +15,14 @@ use protocol::{ErrorCode, StrBytes};
 use tokio::sync::oneshot;
 
 use super::Broker;
-use super::coordinators::Coordinators;
+use super::coordinator_map::CoordinatorMap;
 use crate::txn::{
     self, AddPartitions, Ask, Input, ListTransactions, Listed, Markers, Output, Request,
     VerifyPartitions,
 };
 
 /// All transaction coordinators of this broker.
-pub(crate) type Transactions = Coordinators<txn::Coordinator>;
+pub(crate) type Transactions = CoordinatorMap<txn::Coordinator>;
 
 impl Transactions {
     /// Asks the coordinator of the request's transactional id. The reply comes once it is safe to
@@ -87,13 +87,14 @@ impl Broker {
         let missing = match coordinator == self.node_id {
             true if adds => {
                 let VerifyPartitions { id, producer, partitions } = asked;
-                let added = self.transactions.ask(AddPartitions { id, producer, partitions });
+                let added =
+                    self.coordinators.transactions.ask(AddPartitions { id, producer, partitions });
                 added.await.map(|()| BTreeSet::new())
             }
-            true => self.transactions.ask(asked).await,
+            true => self.coordinators.transactions.ask(asked).await,
             false => {
                 let request = question(&asked, adds);
-                let answer = self.ask_broker(coordinator, &request, OF_BROKERS).await;
+                let answer = self.peers.ask(coordinator, &request, OF_BROKERS).await;
                 // The coordinator is down, and will soon be replaced.
                 let answer = answer.map_err(|_| ErrorCode::NotEnoughReplicas)?;
                 if answer.error_code != 0 {

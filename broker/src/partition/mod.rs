@@ -10,16 +10,16 @@
 //! `write.caching=true`. A power failure may lose records that consumers have read but that were never acknowledged;
 //! the leader epoch, raised at every start, lets clients notice (KIP-320).
 
+mod deferred;
 mod deletion;
-mod ended;
 mod fetch;
 mod follower;
-mod gaps;
 mod in_sync;
 mod leader;
 mod listing;
 mod offsets;
 mod produce;
+mod recent_markers;
 mod replicas;
 mod waiters;
 
@@ -32,10 +32,10 @@ use storage::disk::Disk;
 use storage::log::{Appended, FlushTask, Flushed, LeaderAppend, Log, TruncateError};
 use storage::producer::Origin;
 
-use self::ended::Ended;
-use self::gaps::Gaps;
+use self::deferred::DeferredBatches;
 use self::produce::PastLeadership;
-use crate::machine::{Instant, Moment, Producer};
+use self::recent_markers::RecentMarkers;
+use crate::machine::{Instant, MarkerCursor, Producer};
 
 pub use deletion::Deletion;
 pub use fetch::{Fetch, FetchLimits, Fetched, Look, Reader, Wanted};
@@ -73,8 +73,8 @@ pub struct Partition<D: Disk, W: Waiter> {
     /// The last [`LeaderOffsets::synced`] that this replica was told.
     synced_by_all: Offset,
     waiters: Waiters<W>,
-    gaps: Gaps,
-    ended: Ended,
+    gaps: DeferredBatches,
+    ended: RecentMarkers,
     past: Option<Box<PastLeadership>>,
 }
 
@@ -125,8 +125,8 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
             synced_by_all: Offset::ZERO,
             log,
             waiters: Waiters::new(),
-            gaps: Gaps::default(),
-            ended: Ended::default(),
+            gaps: DeferredBatches::default(),
+            ended: RecentMarkers::default(),
             past: None,
         }
     }
@@ -255,12 +255,12 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     }
 
     /// Returns the current moment, for [`Partition::may_have_ended_since`].
-    pub fn moment(&self) -> Result<Moment, ErrorCode> {
+    pub fn moment(&self) -> Result<MarkerCursor, ErrorCode> {
         Ok(self.ended.now(self.leader()?.epoch()))
     }
 
     /// Returns whether a transaction that this producer had open at `since` may have ended.
-    pub fn may_have_ended_since(&self, since: Moment, producer: ProducerId) -> bool {
+    pub fn may_have_ended_since(&self, since: MarkerCursor, producer: ProducerId) -> bool {
         let same_leader = self.leader().is_ok_and(|leader| leader.epoch() == since.epoch);
         !same_leader || self.ended.may_have_since(since, producer)
     }

@@ -26,7 +26,7 @@ use storage::disk::Disk;
 use storage::log::Appended;
 use storage::producer::Origin;
 
-use super::{AppendError, Leader, Offsets, Partition, Waiter, Watch, gaps};
+use super::{AppendError, Leader, Offsets, Partition, Waiter, Watch, deferred};
 use crate::machine::Instant;
 
 /// The nodes that this broker has not heard from lately. Records that depend on them cannot be acknowledged soon.
@@ -72,7 +72,7 @@ pub struct Awaited {
     /// The end offset of the records.
     end: Offset,
     /// The producer and its first sequence, if the producer is idempotent.
-    first: Option<gaps::First>,
+    first: Option<deferred::First>,
     /// The topic's `min.insync.replicas`.
     min_insync_replicas: i32,
 }
@@ -104,7 +104,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         origin: Origin,
         all: Option<AllReplicas<W>>,
     ) -> Result<Produced, ProduceError> {
-        let (first, epoch) = (gaps::first(&batches), self.may_append(all.as_ref()));
+        let (first, epoch) = (deferred::first(&batches), self.may_append(all.as_ref()));
         let epoch = epoch.inspect_err(|_| self.gaps.note(first, self.log.producers(), now))?;
         self.gaps.hear(now);
         let sequenced = first.filter(|(_, sequence)| *sequence != Sequence::NONE);
@@ -142,7 +142,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
 
     /// Notes that these batches were rejected for a temporary reason outside the partition.
     pub fn put_off(&mut self, batches: &[RecordBatch], now: TimestampMs) {
-        self.gaps.note(gaps::first(batches), self.log.producers(), now);
+        self.gaps.note(deferred::first(batches), self.log.producers(), now);
     }
 
     /// Returns the leader epoch if records may be appended now.

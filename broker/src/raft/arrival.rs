@@ -21,7 +21,7 @@ use tokio::time::{sleep, timeout};
 
 use super::cluster_check::belongs_elsewhere;
 use super::host::RaftHost;
-use super::message::{Answer, Fetch, Introduction, Joining, Letter, Message, Seat};
+use super::message::{Answer, Fetch, Introduction, Joining, Message, QuorumRole, RelayedMessage};
 use super::network::Lane;
 use super::start::StartError;
 use super::types::Member;
@@ -66,7 +66,7 @@ pub struct Arrival {
     /// True if it creates a cluster with them if there is none.
     pub founds: bool,
     /// The role that it wants in the quorum.
-    pub seat: Seat,
+    pub seat: QuorumRole,
 }
 
 /// The introductions of the controllers in the configuration.
@@ -149,7 +149,7 @@ impl RaftHost {
             let is_named = arrival.controllers.iter().any(|named| named.id == Some(me.node_id));
             let has_moved = member.endpoints != me.endpoints && !is_named;
             let is_true = !has_moved && member.features == me.features;
-            let is_settled = is_true && (votes || arrival.seat == Seat::Observer);
+            let is_settled = is_true && (votes || arrival.seat == QuorumRole::Observer);
             if is_settled && has_joined() && (self.is_leader() || self.part.hears_leader()) {
                 unheard = 0;
                 sleep(LOOK_AGAIN).await;
@@ -282,9 +282,10 @@ impl RaftHost {
         let mut answered = None;
         loop {
             let fetch = Fetch { directory_id: me, answered: answered.take() };
-            match self.ask_at(&at, Lane::Letters, &Message::Fetch(fetch), FETCH_WAIT_MAX).await {
-                Ok(Answer::Fetched(Some(Letter { number, bytes }))) => {
-                    answered = Some(Letter { number, bytes: self.part.receive(bytes).await });
+            match self.ask_at(&at, Lane::Mailboxes, &Message::Fetch(fetch), FETCH_WAIT_MAX).await {
+                Ok(Answer::Fetched(Some(RelayedMessage { number, bytes }))) => {
+                    answered =
+                        Some(RelayedMessage { number, bytes: self.part.receive(bytes).await });
                 }
                 Ok(_) => {}
                 Err(_) => sleep(ASK_AGAIN).await,
@@ -412,7 +413,7 @@ mod tests {
     }
 
     fn arrival(controllers: Vec<NamedController>) -> Arrival {
-        Arrival { controllers, founds: true, seat: Seat::Voter }
+        Arrival { controllers, founds: true, seat: QuorumRole::Voter }
     }
 
     fn named(id: i32) -> NamedController {

@@ -16,8 +16,9 @@ use tokio::time::{sleep, timeout};
 
 use super::clocks::Clocks;
 use super::commit::{Outcome, commit, confirm, hand_over};
-use super::desk::{Desk, ReplyTo};
+use super::failure_detector::FailureDetector;
 use super::host::RaftHost;
+use super::inbox::{ControllerInbox, ReplyTo};
 use super::membership;
 use super::options::{Deps, RaftOptions};
 use super::parts::Parts;
@@ -25,7 +26,6 @@ use super::pulse;
 use super::quorum::QuorumInfo;
 use super::receiver::{self, Heard};
 use super::types::Metrics;
-use super::watchman::Watchman;
 use crate::controller::{ActiveController, Controller, LogSpace, Request, Submission, SubmitError};
 use crate::metadata::SnapshotSchedule;
 use crate::platform::watch;
@@ -47,7 +47,7 @@ const LAST_COMMIT_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// See the module documentation.
 pub(super) struct ControllerLoop<D: Disk> {
-    watchman: Watchman,
+    watchman: FailureDetector,
     pub(super) parts: Parts<D>,
     deps: Deps,
     node: NodeId,
@@ -94,11 +94,12 @@ impl<D: Disk> ControllerLoop<D> {
         let (closed, has_closed) = watch::channel(None);
         let (quorum, quorum_seen) = watch::channel(QuorumInfo::default());
         let (clock, heard, clocks) = (deps.platform.clock, Heard::default(), Clocks::default());
-        let desk = Desk { clock, submissions, heartbeats, applied: parts.state_machine.next() };
+        let desk =
+            ControllerInbox { clock, submissions, heartbeats, applied: parts.state_machine.next() };
         let (takes_part, may_take_part) = watch::channel(false);
         let sources = (&quorum_seen, &heard, &clocks);
         let part = receiver::part(&parts, options, &deps, &desk, sources, may_take_part.clone());
-        let watchman = Watchman {
+        let watchman = FailureDetector {
             node: options.node_id,
             desk: desk.clone(),
             images: parts.state_machine.images(),

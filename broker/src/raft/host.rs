@@ -9,12 +9,12 @@ use protocol::ids::NodeId;
 use tokio::time::timeout;
 
 use super::clocks::Clocks;
-use super::desk::Desk;
+use super::failure_detector::FailureDetector;
+use super::inbox::ControllerInbox;
 use super::message::{Answer, Message, Submit, Submitted};
 use super::network::{Lane, Transport};
 use super::quorum::{QuorumInfo, ReplicaInfo};
 use super::receiver::Part;
-use super::watchman::Watchman;
 use crate::controller::{Ask, Reply, Request, SubmitError};
 use crate::metadata::Image;
 use crate::platform::watch;
@@ -23,11 +23,11 @@ use crate::platform::watch;
 pub struct RaftHost {
     pub(super) node: NodeId,
     pub(super) images: watch::Receiver<Arc<Image>>,
-    pub(super) desk: Desk,
+    pub(super) desk: ControllerInbox,
     pub(super) transport: Arc<dyn Transport>,
     pub(super) quorum: watch::Receiver<QuorumInfo>,
     pub(super) part: Arc<dyn Part>,
-    pub(super) watchman: Watchman,
+    pub(super) watchman: FailureDetector,
     /// True if this node votes and accepts entries.
     pub(super) takes_part: watch::Receiver<bool>,
     /// The clock readings of the other nodes.

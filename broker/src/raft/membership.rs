@@ -16,7 +16,7 @@ use tokio::time::sleep;
 use tracing::{debug, info};
 
 use super::addresses::Addresses;
-use super::message::{Answer, Joining, Leaving, Seat};
+use super::message::{Answer, Joining, Leaving, QuorumRole};
 use super::types::{Member, Membership, Metrics, Raft};
 use crate::machine::Instant;
 use crate::metadata::KnownFeature;
@@ -98,17 +98,17 @@ pub(super) async fn take_in<D: Disk>(
     if known.is_none() {
         info!(%node, directory = %id, "a node joins the quorum");
     }
-    raft.add_learner(id, member, seat != Seat::Observer).await.map_err(text)?;
+    raft.add_learner(id, member, seat != QuorumRole::Observer).await.map_err(text)?;
     let (had_votes, had_none): (BTreeSet<_>, BTreeSet<_>) =
         before.into_iter().partition(|old| membership.voter_ids().any(|voter| voter == *old));
     if !had_none.is_empty() {
         change(raft, ChangeMembers::RemoveNodes(had_none)).await?;
     }
     let new = match seat {
-        Seat::Observer => return Ok(Answer::Taken),
-        Seat::VoterNow => BTreeSet::from([id]),
-        Seat::Voter if !had_votes.is_empty() => BTreeSet::from([id]),
-        Seat::Voter => wishes.granted(id, membership),
+        QuorumRole::Observer => return Ok(Answer::Taken),
+        QuorumRole::VoterNow => BTreeSet::from([id]),
+        QuorumRole::Voter if !had_votes.is_empty() => BTreeSet::from([id]),
+        QuorumRole::Voter => wishes.granted(id, membership),
     };
     if !new.contains(&id) {
         return Ok(Answer::Observes(

@@ -70,12 +70,12 @@ pub(super) struct Joining {
     pub(super) directory_id: DirectoryId,
     /// Its entry in the membership.
     pub(super) member: Member,
-    pub(super) seat: Seat,
+    pub(super) seat: QuorumRole,
 }
 
 /// The role that a node wants in the quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Seat {
+pub enum QuorumRole {
     /// It copies the log, but does not vote.
     Observer,
     /// It votes as soon as this makes the number of voters odd. Two voters tolerate no more failures than one, and fail twice as often.
@@ -98,12 +98,12 @@ pub(super) enum Leaving {
 pub(super) struct Fetch {
     pub(super) directory_id: DirectoryId,
     /// The answer to the letter with this number.
-    pub(super) answered: Option<Letter>,
+    pub(super) answered: Option<RelayedMessage>,
 }
 
 /// A message to a member that cannot be connected to, or its answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Letter {
+pub(super) struct RelayedMessage {
     pub(super) number: u64,
     pub(super) bytes: Vec<u8>,
 }
@@ -185,7 +185,7 @@ pub(super) enum Answer {
     /// To `Join` and `Leave`: ask the active controller, which is at these addresses.
     Led(Vec<Endpoint>),
     /// To `Fetch`: a letter, if there is one.
-    Fetched(Option<Letter>),
+    Fetched(Option<RelayedMessage>),
     /// To the last `Piece`: the snapshot is installed, or this vote is newer than the sender's.
     Installed(Vote),
     /// To `TransferLeader`: the node stands for election.
@@ -221,7 +221,7 @@ enums! {
         12 => Confirm(it),
         13 => CompareClocks(it),
     }
-    Seat: "unknown quorum role" {
+    QuorumRole: "unknown quorum role" {
         0 => Observer,
         1 => Voter,
         2 => VoterNow,
@@ -259,7 +259,7 @@ structs! {
     Introduction { node_id, directory_id, cluster_id, has_log, endpoints, features }
     Joining { directory_id, member, seat }
     Fetch { directory_id, answered }
-    Letter { number, bytes }
+    RelayedMessage { number, bytes }
     Remembered { by, confirmed }
     Confirmation { member, confirmed }
 }
@@ -416,13 +416,13 @@ mod tests {
             endpoints: Vec::new(),
             features: KNOWN_FEATURES.to_vec(),
         };
-        let letter = Letter { number: 5, bytes: vec![6, 7] };
+        let letter = RelayedMessage { number: 5, bytes: vec![6, 7] };
         let member = Member { node_id: NodeId(3), endpoints: Vec::new(), features: Vec::new() };
         let messages = [
             Message::Introduce(introduction.clone()),
             Message::Describe,
             Message::CompareClocks(ClockReading { node: NodeId(9), wall_ms: 8 }),
-            Message::Join(Joining { directory_id: dir(3), member, seat: Seat::VoterNow }),
+            Message::Join(Joining { directory_id: dir(3), member, seat: QuorumRole::VoterNow }),
             Message::Leave(Leaving::Voter(dir(3))),
             Message::Leave(Leaving::Node(NodeId(3))),
             Message::Fetch(Fetch { directory_id: dir(3), answered: Some(letter.clone()) }),

@@ -25,7 +25,7 @@
 //! [`crate::controller::ActiveController`] decides when to write an entry and which requests it answers. For the files
 //! see [`journal`] and [`snapshot`].
 //!
-//! Members communicate over a [`Transport`], which is [`Lines`] between processes. [`arrival`] describes how a node
+//! Members communicate over a [`Transport`], which is [`ControllerConnections`] between processes. [`arrival`] describes how a node
 //! joins or creates a cluster.
 
 mod addresses;
@@ -34,17 +34,18 @@ mod clocks;
 mod cluster_check;
 mod commit;
 mod confirmed;
+mod connections;
 mod controller_loop;
-mod desk;
+mod failure_detector;
 #[cfg(test)]
 mod fixtures;
 mod format;
 mod found;
 mod host;
+mod inbox;
 mod journal;
-mod letters;
-mod lines;
 mod log_store;
+mod mailboxes;
 mod membership;
 mod message;
 mod network;
@@ -67,15 +68,14 @@ mod tests;
 mod types;
 mod voters;
 mod watch;
-mod watchman;
 mod writer;
 
 pub use crate::controller::SubmitError;
 pub use arrival::{Arrival, NamedController};
 pub use clocks::ClocksCompared;
+pub use connections::{ControllerConnections, RAFT_API};
 pub use host::RaftHost;
-pub use lines::{Lines, RAFT_API};
-pub use message::Seat;
+pub use message::QuorumRole;
 pub use network::{Lane, Nowhere, Transport};
 pub use options::{Deps, RaftOptions};
 pub use quorum::{QuorumInfo, ReplicaInfo};

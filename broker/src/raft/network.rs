@@ -23,7 +23,7 @@ use tokio::time::timeout;
 
 use super::addresses::Addresses;
 use super::confirmed::{Confirmations, Confirmed};
-use super::letters::Letters;
+use super::mailboxes::Mailboxes;
 use super::message::{Answer, Confirmation, Message, Piece};
 use super::snapshot::{Snapshot, SnapshotBytes};
 use super::types::{LogId, Member, Types, Vote};
@@ -43,7 +43,7 @@ pub enum Lane {
     /// Requests to the controller, which are answered when they are committed.
     Requests,
     /// Fetches of letters, which wait until there is one.
-    Letters,
+    Mailboxes,
 }
 
 /// Sends messages to other controllers.
@@ -101,7 +101,7 @@ pub(super) struct Network {
     /// Knows the state of this node's disk.
     pub(super) writer: Writer,
     /// The messages to members without an address.
-    pub(super) letters: Letters,
+    pub(super) letters: Mailboxes,
     pub(super) transport: Arc<dyn Transport>,
     pub(super) workers: Workers,
 }

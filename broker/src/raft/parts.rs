@@ -11,8 +11,8 @@ use storage::disk::Disk;
 
 use super::addresses::Addresses;
 use super::confirmed::Confirmations;
-use super::letters::Letters;
 use super::log_store::LogStore;
+use super::mailboxes::Mailboxes;
 use super::stale_disk::StaleDiskCheck;
 use super::state_machine::StateMachine;
 use super::types::{Member, Raft};
@@ -26,7 +26,7 @@ pub(super) struct Parts<D: Disk> {
     pub(super) log: LogStore,
     pub(super) writer: Writer,
     pub(super) addresses: Addresses,
-    pub(super) letters: Letters,
+    pub(super) letters: Mailboxes,
     pub(super) confirmations: Confirmations,
     pub(super) stale_disk: Arc<StaleDiskCheck>,
     /// The initial voters for an empty log; empty if this node waits to join a cluster.

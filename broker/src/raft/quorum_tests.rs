@@ -140,8 +140,8 @@ impl Quorum {
     }
 
     /// Adds a new node, which knows one address of the cluster.
-    async fn join(&mut self, id: i32, seat: Seat) {
-        let is_controller = seat != Seat::Observer;
+    async fn join(&mut self, id: i32, seat: QuorumRole) {
+        let is_controller = seat != QuorumRole::Observer;
         let at = if is_controller { endpoints(id) } else { Vec::new() };
         self.open_with(id, &[], at).await;
         let known = NamedController { id: None, endpoints: endpoints(1).into() };
@@ -350,11 +350,11 @@ async fn new_controllers_become_voters_once_the_number_of_voters_stays_odd() {
         first.join_cluster(None, Vec::new(), &Chance::seeded(seed)).await.expect("a majority");
         register(&first).await;
         quorum.create(names(0..10)).await;
-        quorum.join(2, Seat::Voter).await;
+        quorum.join(2, QuorumRole::Voter).await;
         quorum.has(1, 1).await;
-        quorum.join(4, Seat::Observer).await;
+        quorum.join(4, QuorumRole::Observer).await;
         quorum.has(1, 2).await;
-        quorum.join(3, Seat::Voter).await;
+        quorum.join(3, QuorumRole::Voter).await;
         quorum.has(3, 1).await;
         quorum.create(names(10..20)).await;
         quorum.kill(1).await;

@@ -16,8 +16,8 @@ use storage::disk::Disk;
 use super::addresses::Addresses;
 use super::clocks::Clocks;
 use super::confirmed::Confirmations;
-use super::desk::Desk;
-use super::letters::Letters;
+use super::inbox::ControllerInbox;
+use super::mailboxes::Mailboxes;
 use super::membership::{self, HEARD_WITHIN, Wishes};
 use super::message::{
     Answer, Confirmation, Fetch, Introduction, Message, Piece, Remembered, Submit, Submitted,
@@ -61,7 +61,7 @@ struct Receiver<D: Disk> {
     node_id: NodeId,
     me: DirectoryId,
     raft: Raft<D>,
-    desk: Desk,
+    desk: ControllerInbox,
     images: watch::Receiver<Arc<Image>>,
     quorum: watch::Receiver<QuorumInfo>,
     /// The snapshot that is being received.
@@ -71,7 +71,7 @@ struct Receiver<D: Disk> {
     /// The features that this release supports.
     features: Vec<KnownFeature>,
     addresses: Addresses,
-    letters: Letters,
+    letters: Mailboxes,
     wishes: Wishes,
     clock: Clock,
     clocks: Clocks,
@@ -97,7 +97,7 @@ pub(super) fn part<D: Disk>(
     parts: &Parts<D>,
     options: &RaftOptions,
     deps: &Deps,
-    desk: &Desk,
+    desk: &ControllerInbox,
     (quorum, heard, clocks): (&watch::Receiver<QuorumInfo>, &Heard, &Clocks),
     takes_part: watch::Receiver<bool>,
 ) -> Arc<dyn Part> {

@@ -17,8 +17,8 @@ use super::controller_loop::{CLOSE_WAIT_MAX, ControllerLoop};
 use super::found::Found;
 use super::host::RaftHost;
 use super::journal::{self, JournalOptions, OpenError};
-use super::letters::Letters;
 use super::log_store::LogStore;
+use super::mailboxes::Mailboxes;
 use super::network::Network;
 use super::options::{Deps, RaftOptions};
 use super::parts::Parts;
@@ -210,7 +210,7 @@ pub(super) async fn open<D: Disk>(
 ) -> Result<(RaftHost, ControllerLoop<D>), StartError> {
     options.check()?;
     let found = Found::load(disk, options, &deps).await?;
-    let (addresses, letters) = (Addresses::new(options.addresses.clone()), Letters::default());
+    let (addresses, letters) = (Addresses::new(options.addresses.clone()), Mailboxes::default());
     let controllers = found.controllers(options, &addresses);
     let Found { journal, contents, snapshots, saved, known } = found;
     let (writer, task) = Writer::new(journal, deps.platform.workers.clone());

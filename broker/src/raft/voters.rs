@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::host::RaftHost;
 use super::membership::HEARD_WITHIN;
-use super::message::{Joining, Leaving, Message, Seat};
+use super::message::{Joining, Leaving, Message, QuorumRole};
 use super::types::Member;
 use crate::controller::Refusal;
 
@@ -27,7 +27,7 @@ impl RaftHost {
                 format!("node {node} is already a voter, with directory.id {}", known.directory_id);
             return Err(Refusal::new(ErrorCode::DuplicateVoter, message));
         }
-        let joining = Joining { directory_id: id, member, seat: Seat::VoterNow };
+        let joining = Joining { directory_id: id, member, seat: QuorumRole::VoterNow };
         self.ask_leader(Message::Join(joining)).await
     }
 

@@ -76,7 +76,10 @@ impl Fetcher {
                 }
                 Err(trouble) => {
                     is_told = true;
-                    self.broker.suspects.lost(leader, self.broker.clock.instant());
+                    self.broker
+                        .peers
+                        .recently_failed
+                        .lost(leader, self.broker.platform.clock.instant());
                     info!(%leader, %trouble, "cannot copy from a leader; trying again");
                 }
             }
@@ -87,7 +90,7 @@ impl Fetcher {
 
     /// Returns whether a log dir accepts any partition copied from here. A leader creates no session for a fetch without partitions.
     fn has_room_for_any(&self) -> bool {
-        let intakes = self.broker.intakes();
+        let intakes = self.broker.partitions.intakes();
         self.source.any(|hosted| intakes[hosted.log_dir].takes(&hosted.id.topic))
     }
 
@@ -100,7 +103,7 @@ impl Fetcher {
         session.id = first.session_id;
         self.take(&mut session, 0, first).await?;
         (*is_told, *rest) = (false, REST_MIN);
-        self.broker.suspects.found(self.source.leader);
+        self.broker.peers.recently_failed.found(self.source.leader);
         session.ask_long(self).await?;
         while !self.source.is_empty() && !session.is_spent() {
             let again_at = session.next_resumes_at();
@@ -168,8 +171,10 @@ impl Fetcher {
 
     /// Returns when to continue copying a partition that is throttled or has no room, after `bytes` more were copied.
     fn held_back(&self, hosted: &Hosted, bytes: usize) -> Option<Instant> {
-        let Broker { clock, node_id, throttles, registry, .. } = &*self.broker;
-        if !self.broker.may_copy(hosted) {
+        let Broker { platform, node_id, replication, partitions, .. } = &*self.broker;
+        let (clock, throttles, registry) =
+            (platform.clock, &replication.throttles, &partitions.registry);
+        if !partitions.may_copy(hosted) {
             return Some(clock.deadline(clock.instant().after(REST_LOOK)));
         }
         let rate = self.broker.config().replication.follower_replication_throttled_rate;
@@ -220,7 +225,7 @@ impl Fetcher {
         let records = data.records.unwrap_or_default();
         let bytes = records.len();
         let mut rests = None;
-        let now = self.broker.clock.wall();
+        let now = self.broker.platform.clock.wall();
         let mut partition = hosted.lock().map_err(|code| code.to_string())?;
         let start = partition.log().start_offset();
         let copied = partition.append_copied(epoch, records, leader, now);
@@ -230,7 +235,7 @@ impl Fetcher {
         copied.map_err(|error| self.append_failed(hosted, &error))?;
         if has_new_start {
             self.source.note(hosted.key());
-            self.broker.logs.want_checkpoints(hosted.log_dir);
+            self.broker.partitions.logs.want_checkpoints(hosted.log_dir);
         } else if bytes == 0 && leader.start > Offset::ZERO {
             // The leader repeats its log start until the follower has reported the same one.
             self.source.note(hosted.key());
@@ -241,8 +246,8 @@ impl Fetcher {
                 self.source.note(hosted.key());
             }
             match is_awaited {
-                true => self.broker.flush_queue.ask(hosted),
-                false if wants_sync => self.broker.flush_queue.note(hosted),
+                true => self.broker.partitions.flush_queue.ask(hosted),
+                false if wants_sync => self.broker.partitions.flush_queue.note(hosted),
                 false => {}
             }
         }
@@ -250,7 +255,7 @@ impl Fetcher {
     }
 
     fn append_failed(&self, hosted: &Hosted, error: &AppendError) -> String {
-        self.broker.append_failed(hosted, error);
+        self.broker.partitions.append_failed(hosted, error);
         error.to_string()
     }
 
@@ -259,8 +264,8 @@ impl Fetcher {
         let held = Arc::clone(hosted);
         let work = move |broker: &Arc<Broker>| {
             // Must be taken before the partition's lock, in the same order as when checkpoints are written.
-            let turn = broker.logs.turn(held.log_dir);
-            let lower = |end| broker.logs.lower(&turn, &held.id, end);
+            let turn = broker.partitions.logs.turn(held.log_dir);
+            let lower = |end| broker.partitions.logs.lower(&turn, &held.id, end);
             held.lock().map_err(CutError::NotFollowing)?.cut(epoch, cut, lower)
         };
         let cut_off = self.broker.blocking(work).await.map_err(|error| error.to_string())?;
@@ -269,13 +274,13 @@ impl Fetcher {
                 info!(partition = %hosted.id, ?cut, end = end.get(), "truncated a replica to where it matches its leader");
                 self.source.note(hosted.key());
                 if let Cut::BeginAt(_) = cut {
-                    self.broker.logs.want_checkpoints(hosted.log_dir);
+                    self.broker.partitions.logs.want_checkpoints(hosted.log_dir);
                 }
                 Ok(())
             }
             Err(error) => {
                 if let Some(failure) = error.disk_failure() {
-                    self.broker.fail_log_dir(hosted.log_dir, "truncate", failure);
+                    self.broker.partitions.fail_log_dir(hosted.log_dir, "truncate", failure);
                 }
                 warn!(partition = %hosted.id, %error, "cannot truncate a replica");
                 Err(error.to_string())

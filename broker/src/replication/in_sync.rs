@@ -46,18 +46,18 @@ pub(super) async fn run(broker: Arc<Broker>) {
     loop {
         let mut candidates = tokio::select! {
             biased;
-            noted = broker.candidates.next() => noted,
-            _ = look.tick() => broker.registry.partitions(),
+            noted = broker.replication.candidates.next() => noted,
+            _ = look.tick() => broker.partitions.registry.partitions(),
             () = sleep(AGAIN), if !unsettled.is_empty() => Vec::new(),
             _ = report.tick() => {
                 let image = broker.image();
-                broker.following.report_again(|hosted| is_out_of_sync(hosted, broker.node_id, &image));
+                broker.replication.following.report_again(|hosted| is_out_of_sync(hosted, broker.node_id, &image));
                 Vec::new()
             }
         };
         let Unsettled { mut open, refused } = std::mem::take(&mut unsettled);
         candidates.extend(refused);
-        let (now, image) = (broker.clock.instant(), broker.image());
+        let (now, image) = (broker.platform.clock.instant(), broker.image());
         let serves = |id, epoch| image.brokers().check_in_sync(id, epoch).is_ok();
         let propose = |hosted: Arc<Hosted>| {
             let proposal = hosted.lock().ok()?.propose(now, lag_max, serves)?;

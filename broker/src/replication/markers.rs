@@ -25,7 +25,7 @@ use protocol::{ErrorCode, StrBytes};
 use tokio::task::JoinSet;
 
 use crate::node::Broker;
-use crate::node::coordinators::Letters;
+use crate::node::coordinator_map::Outbox;
 use crate::node::transactions::by_topic;
 use crate::txn::{Markers, Output, TransactionalId};
 
@@ -50,7 +50,7 @@ struct Delivery {
 type Whose = (PartitionIndex, TransactionalId);
 
 /// Runs until it is aborted, which also aborts its deliveries.
-pub(crate) async fn run(broker: Arc<Broker>, mut letters: Letters<Output>) {
+pub(crate) async fn run(broker: Arc<Broker>, mut letters: Outbox<Output>) {
     let mut deliveries = JoinSet::new();
     // The deliveries in progress, each with the one to start next.
     let mut under_way: BTreeMap<Whose, Option<Delivery>> = BTreeMap::new();
@@ -95,10 +95,10 @@ async fn deliver(broker: &Broker, delivery: Delivery) {
         place.is_some_and(|place| place.leader_epoch == epoch)
     };
     let (mut left, mut rest) = (markers.partitions.clone(), REST_MIN);
-    while is_ours() && broker.transactions.awaits(partition, &markers) {
+    while is_ours() && broker.coordinators.transactions.awaits(partition, &markers) {
         left = write(broker, epoch.get(), &markers, left).await;
         if left.is_empty() {
-            return broker.transactions.written(partition, markers);
+            return broker.coordinators.transactions.written(partition, markers);
         }
         tokio::time::sleep(rest).await;
         rest = (rest * 2).min(REST_MAX);
@@ -125,7 +125,7 @@ async fn write(
     }
     let told = leaders.into_iter().map(async |(leader, partitions)| {
         let request = request(coordinator_epoch, markers, &partitions);
-        match broker.ask_broker(leader, &request, VERSION).await {
+        match broker.peers.ask(leader, &request, VERSION).await {
             Ok(answer) => {
                 let topics = answer.markers.iter().flat_map(|marker| &marker.topics);
                 let written = topics.flat_map(|topic| {

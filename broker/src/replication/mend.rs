@@ -159,6 +159,6 @@ fn put_in_place(
         swap.discard(partition.log().disk()).map_err(MendError::from)?;
         return Err(Unmended::Changed);
     };
-    broker.removals.note(hosted.log_dir, broker.clock.instant(), removal);
+    broker.partitions.removals.note(hosted.log_dir, broker.platform.clock.instant(), removal);
     Ok(())
 }

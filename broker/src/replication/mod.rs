@@ -45,12 +45,12 @@ pub(crate) async fn run(broker: Arc<Broker>) {
     let mut tasks = JoinSet::new();
     tasks.spawn(in_sync::run(Arc::clone(&broker)));
     tasks.spawn(unclean::run(Arc::clone(&broker)));
-    let letters = broker.markers.lock().take();
+    let letters = broker.coordinators.markers.lock().take();
     letters.map(|letters| tasks.spawn(markers::run(Arc::clone(&broker), letters)));
-    let mut count = broker.following.subscribe();
+    let mut count = broker.replication.following.subscribe();
     let mut fetched = BTreeSet::new();
     loop {
-        let sources = broker.following.sources().into_iter();
+        let sources = broker.replication.following.sources().into_iter();
         for source in sources.filter(|source| fetched.insert(source.leader)) {
             tasks.spawn(copy_on(Arc::clone(&broker), source));
         }
@@ -78,5 +78,5 @@ async fn copy_on(broker: Arc<Broker>, source: Arc<Source>) {
 
 /// Connects to another broker on behalf of one of this broker's tasks.
 async fn connect(broker: &Broker, to: NodeId, task: &str) -> Result<Connection, Trouble> {
-    Ok(broker.connect(to, task).await.ok_or(Trouble::Nowhere)??)
+    Ok(broker.peers.connect(to, task).await.ok_or(Trouble::Nowhere)??)
 }

@@ -14,9 +14,9 @@ use protocol::replication;
 use tokio::time::Instant;
 
 use super::fetcher::{Fetcher, Trouble};
+use crate::node::disk_space::Intake;
 use crate::node::following::{Key, News};
 use crate::node::hosted::Hosted;
-use crate::node::room::Intake;
 use crate::partition::Wanted;
 
 /// The first version in which a replica sends its broker epoch (KIP-903).
@@ -143,7 +143,7 @@ impl Session {
 
     /// Marks the partitions in log dirs whose intake has changed since the last fetch.
     fn look_at_log_dirs(&mut self, fetcher: &Fetcher) {
-        let now = fetcher.broker.intakes();
+        let now = fetcher.broker.partitions.intakes();
         let before = std::mem::replace(&mut self.intakes, now);
         let changed = self.intakes.iter().enumerate();
         let changed = changed.filter(|(number, intake)| before.get(*number) != Some(*intake));

@@ -9,7 +9,7 @@ use storage::dir::DirectoryId;
 use super::error::StartError;
 use crate::config::{BrokerConfig, HostPort, InitialControllers, Voter};
 use crate::metadata::{Endpoint, KNOWN_FEATURES};
-use crate::raft::{Arrival, Member, NamedController, RaftHost, Seat};
+use crate::raft::{Arrival, Member, NamedController, QuorumRole, RaftHost};
 
 /// Makes the node a member of the quorum, and keeps asking for the seat that it wants there.
 pub(super) async fn arrive(
@@ -38,7 +38,7 @@ fn arrival(config: &BrokerConfig, initial: Option<&InitialControllers>) -> Arriv
     let BrokerConfig { cluster, controller, node, .. } = config;
     let joins = !cluster.voters.is_empty() || controller.controller_quorum_auto_join_enable;
     let is_controller = node.process_roles.controller;
-    let seat = if is_controller && joins { Seat::Voter } else { Seat::Observer };
+    let seat = if is_controller && joins { QuorumRole::Voter } else { QuorumRole::Observer };
     let founds = is_controller && initial != Some(&InitialControllers::Others);
     Arrival { controllers: named(config), founds, seat }
 }

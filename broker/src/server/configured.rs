@@ -37,9 +37,9 @@ impl Reconciler {
         values: &Arc<ConfigValues>,
     ) -> Result<(), String> {
         let config = Arc::new(self.broker.settings().topic(&**values));
-        let topic = self.broker.registry.topics().by_name(name).cloned();
+        let topic = self.broker.partitions.registry.topics().by_name(name).cloned();
         if let Some(topic) = topic {
-            self.broker.registry.configure(topic.id, &config);
+            self.broker.partitions.registry.configure(topic.id, &config);
             let mut configured = Ok(());
             for hosted in topic.partitions.iter().flatten() {
                 match self.lock(hosted) {

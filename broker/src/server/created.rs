@@ -17,9 +17,9 @@ impl Created {
     /// Returns an empty list, which knows how many partitions the broker already has.
     pub(super) fn beside(broker: &Broker) -> Self {
         let mut used = BTreeMap::new();
-        let hosted = broker.registry.partitions();
+        let hosted = broker.partitions.registry.partitions();
         let open = hosted.iter().map(|hosted| hosted.log_dir);
-        for log_dir in open.chain(broker.logs.unopened_dirs()) {
+        for log_dir in open.chain(broker.partitions.logs.unopened_dirs()) {
             *used.entry(log_dir).or_insert(0) += 1;
         }
         Self { hosted: Vec::new(), used }

@@ -32,18 +32,18 @@ const OPENERS: usize = 16;
 fn open_all(broker: &Arc<Broker>, image: &Image, found: &[FoundLog]) -> Vec<Opened> {
     let wanted = broker.config().log.num_recovery_threads_per_data_dir;
     let threads = wanted.max(OPENERS);
-    broker.workers.each(found, threads, |log| open_one(broker, image, log))
+    broker.platform.workers.each(found, threads, |log| open_one(broker, image, log))
 }
 
 fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
     let partition = &found.partition;
     let config = log_config(&broker.resolve_topic(image, &partition.topic), partition);
-    let is_told = broker.logs.is_unopened(partition);
-    let log = match broker.logs.open_found(found, config, broker.clock.wall()) {
+    let is_told = broker.partitions.logs.is_unopened(partition);
+    let log = match broker.partitions.logs.open_found(found, config, broker.platform.clock.wall()) {
         Ok(log) => Some(log),
         Err(error) => {
             if !is_told {
-                let log_dir = broker.logs.dir(found.log_dir).path().display();
+                let log_dir = broker.partitions.logs.dir(found.log_dir).path().display();
                 error!(%partition, %log_dir, %error, "cannot open a log; its partition is offline, and its files are left unchanged");
             }
             None
@@ -51,7 +51,7 @@ fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
     };
     // Without an id in its folder, a log belongs to the topic with its name.
     let by_name = || image.topic(&partition.topic).map_or(TopicId::ZERO, |topic| topic.id);
-    let topic_id = broker.logs.topic_id(found).unwrap_or_else(by_name);
+    let topic_id = broker.partitions.logs.topic_id(found).unwrap_or_else(by_name);
     Opened { found: found.clone(), topic_id, log }
 }
 
@@ -60,7 +60,7 @@ impl Reconciler {
     pub(super) fn open_logs(&mut self, image: &Image, found: &[FoundLog]) {
         let mut hosted = Vec::with_capacity(found.len());
         for Opened { found, topic_id, log } in open_all(&self.broker, image, found) {
-            let high_watermark = self.broker.logs.high_watermark(&found);
+            let high_watermark = self.broker.partitions.logs.high_watermark(&found);
             let FoundLog { partition, log_dir } = found;
             let role = Role::Idle { epoch: LeaderEpoch::NONE };
             let is_wanted = image.topic(&partition.topic).is_some_and(|topic| topic.id == topic_id);
@@ -69,7 +69,7 @@ impl Reconciler {
             let local = LocalPartition { topic_id, role, origin };
             topic.partitions.entry(partition.partition).or_insert(local);
             let Some(log) = log else { continue };
-            if !self.broker.logs.lists(log_dir, &partition) {
+            if !self.broker.partitions.logs.lists(log_dir, &partition) {
                 self.unlisted.entry(log_dir).or_default().insert(partition.clone());
             }
             let config = self.broker.resolve_topic(image, &partition.topic);
@@ -80,19 +80,23 @@ impl Reconciler {
         }
         // Checkpoints must always see a log as either hosted or unopened: in the latter case they keep its offsets.
         let dirs: BTreeSet<usize> = hosted.iter().map(|(hosted, _)| hosted.log_dir).collect();
-        let _turns: Vec<_> = dirs.into_iter().map(|dir| self.broker.logs.turn(dir)).collect();
-        self.broker.registry.add(&hosted);
-        hosted.iter().for_each(|(hosted, _)| self.broker.logs.forget_unopened(&hosted.id));
+        let _turns: Vec<_> =
+            dirs.into_iter().map(|dir| self.broker.partitions.logs.turn(dir)).collect();
+        self.broker.partitions.registry.add(&hosted);
+        hosted
+            .iter()
+            .for_each(|(hosted, _)| self.broker.partitions.logs.forget_unopened(&hosted.id));
     }
 
     /// Retries the logs that could not be opened. If this takes long it is done rarely, since new topics have to wait for it.
     pub(super) fn open_again(&mut self, image: &Image) {
-        let (began, found) = (self.broker.clock.instant(), self.broker.logs.to_open_again());
+        let (began, found) =
+            (self.broker.platform.clock.instant(), self.broker.partitions.logs.to_open_again());
         if found.is_empty() || began < self.open_again_at {
             return;
         }
         self.open_logs(image, &found);
-        let ended = self.broker.clock.instant();
+        let ended = self.broker.platform.clock.instant();
         self.open_again_at = ended.after(ended.since(began) * 20);
     }
 }

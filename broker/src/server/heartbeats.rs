@@ -50,14 +50,14 @@ pub(super) async fn run(
         }
         let interval = broker.config().node.broker_heartbeat_interval;
         let caught_up = *serves.borrow_and_update();
-        let sent = broker.clock.instant();
-        told.disks(!broker.takes_records());
+        let sent = broker.platform.clock.instant();
+        told.disks(!broker.partitions.takes_records());
         let answer = beat(&broker, caught_up, false, interval).await;
-        broker.contact.tried(sent, answer.is_ok());
-        if answer.is_err() && broker.is_last_alive().await {
-            broker.contact.note_alone(broker.clock.instant());
+        broker.peers.isolation.tried(sent, answer.is_ok());
+        if answer.is_err() && broker.peers.is_last_alive().await {
+            broker.peers.isolation.note_alone(broker.platform.clock.instant());
         }
-        told.silence(broker.is_unanswered());
+        told.silence(broker.peers.is_unanswered());
         give_up_unserved(&broker, interval).await;
         let pause = match answer {
             Ok(Ok(HeartbeatReply { fenced, .. })) if !fenced || !caught_up => interval,
@@ -107,7 +107,8 @@ async fn beat(
     want_shut_down: bool,
     wait: Duration,
 ) -> Result<Result<HeartbeatReply, Refusal>, SubmitError> {
-    let (id, epoch, read_only) = (broker.node_id, broker.epoch(), !broker.takes_records());
+    let (id, epoch, read_only) =
+        (broker.node_id, broker.epoch(), !broker.partitions.takes_records());
     let heartbeat =
         Heartbeat { id, epoch, caught_up, want_fence: false, want_shut_down, read_only };
     broker.controller.submit_within(heartbeat, wait).await

@@ -15,15 +15,15 @@ use tokio::task::JoinHandle;
 use super::error::StartError;
 use super::node::{Node, OpenedNode};
 use crate::api::Dispatcher;
-use crate::auth::{Authorizer, Door, Shown};
+use crate::auth::{Authorizer, ListenerAuth, Shown};
 use crate::config::{BrokerConfig, Listener, Settings};
 use crate::net::connection::Limits;
 use crate::net::controllers::FromControllers;
-use crate::net::lanes::Lanes;
 use crate::net::listener::{self, Answerers, Connections, Shared, SocketOptions, Turns};
 use crate::net::memory::MemoryBudget;
 use crate::net::permit::{ConnectionCounts, ConnectionLimits};
 use crate::net::provider;
+use crate::net::scheduler::FairScheduler;
 use crate::net::tls::Certified;
 use crate::node::Broker;
 use crate::node::descriptors::connections_max;
@@ -37,7 +37,7 @@ pub(super) struct Bound {
     /// The address that it is bound to.
     pub(super) at: SocketAddr,
     tls: Option<Arc<Certified>>,
-    door: Option<Arc<Door>>,
+    door: Option<Arc<ListenerAuth>>,
 }
 
 /// Binds every listener.
@@ -72,7 +72,7 @@ pub(super) async fn bind_all(config: &BrokerConfig) -> Result<Vec<Bound>, StartE
                     Some(oauth) => Some(provider::open(oauth).await?),
                     None => None,
                 };
-                Some(Arc::new(Door { logins, issuer }))
+                Some(Arc::new(ListenerAuth { logins, issuer }))
             }
         };
         let (listener, tls) = (listener.clone(), tls.map(Arc::new));
@@ -87,14 +87,14 @@ pub(super) fn serve_clients(
     bound: Vec<Bound>,
     shutdown: &watch::Sender<bool>,
 ) -> Vec<JoinHandle<()>> {
-    let (lobby, answerers) = (Lobby::of_clients(broker), for_clients(broker));
+    let (lobby, answerers) = (SharedResources::of_clients(broker), for_clients(broker));
     let config = broker.config();
     let (own, others): (Vec<_>, Vec<_>) =
         bound.into_iter().partition(|bound| bound.listener.name == config.cluster.inter_broker);
     // If clients have no listener of their own, the connections of brokers wait for their turn with those of clients.
     let turns = if others.is_empty() { Arc::clone(&lobby.turns) } else { at_once() };
     let mut tasks = serve(&lobby, &answerers, others, shutdown);
-    tasks.extend(serve(&Lobby { turns, ..lobby }, &answerers, own, shutdown));
+    tasks.extend(serve(&SharedResources { turns, ..lobby }, &answerers, own, shutdown));
     tasks
 }
 
@@ -105,11 +105,16 @@ pub(super) fn serve_controllers(
     bound: Vec<Bound>,
     shutdown: &watch::Sender<bool>,
 ) -> Vec<JoinHandle<()>> {
-    serve(&Lobby::new(&node.settings, &node.metrics), &for_controllers(node), bound, shutdown)
+    serve(
+        &SharedResources::new(&node.settings, &node.metrics),
+        &for_controllers(node),
+        bound,
+        shutdown,
+    )
 }
 
 fn serve(
-    lobby: &Lobby,
+    lobby: &SharedResources,
     answerers: &Answerers,
     bound: Vec<Bound>,
     shutdown: &watch::Sender<bool>,
@@ -152,15 +157,23 @@ impl StreamListener {
     /// Creates a listener with this name, with which one of the node's endpoints must be registered.
     pub fn new(node: &Node, name: &str) -> Self {
         let broker = &node.broker;
-        Self::with(&Lobby::new(&broker.settings, &broker.metrics), name, &for_clients(broker))
+        Self::with(
+            &SharedResources::new(&broker.settings, &broker.metrics),
+            name,
+            &for_clients(broker),
+        )
     }
 
     /// Creates a listener for other controllers.
     pub fn for_controllers(node: &OpenedNode, name: &str) -> Self {
-        Self::with(&Lobby::new(&node.settings, &node.metrics), name, &for_controllers(node))
+        Self::with(
+            &SharedResources::new(&node.settings, &node.metrics),
+            name,
+            &for_controllers(node),
+        )
     }
 
-    fn with(lobby: &Lobby, name: &str, answerers: &Answerers) -> Self {
+    fn with(lobby: &SharedResources, name: &str, answerers: &Answerers) -> Self {
         let shutdown = watch::Sender::new(false);
         let shared = lobby.for_listener(name, answerers, &shutdown);
         Self { shared, connections: Connections::none(), shutdown }
@@ -192,17 +205,17 @@ impl fmt::Debug for StreamListener {
 }
 
 /// The resources that the connections of several listeners share.
-struct Lobby {
+struct SharedResources {
     metrics: Arc<Metrics>,
     limits: Limits,
     budget: Arc<MemoryBudget>,
-    lanes: Arc<Lanes>,
+    lanes: Arc<FairScheduler>,
     counts: Arc<ConnectionCounts>,
     /// The wait for new connections of clients.
     turns: Turns,
 }
 
-impl Lobby {
+impl SharedResources {
     /// Returns the resources for clients. Brokers may connect to their own listener at any rate.
     fn of_clients(broker: &Arc<Broker>) -> Self {
         let lobby = Self::new(&broker.settings, &broker.metrics);
@@ -236,7 +249,7 @@ impl Lobby {
         let budget = MemoryBudget::new(network.queued_max_request_bytes, Arc::clone(metrics));
         // As many connections are served at once as there are threads: with fewer, all would wait
         // while those few wait for pages of a memory map.
-        let lanes = Lanes::new(Handle::current().metrics().num_workers());
+        let lanes = FairScheduler::new(Handle::current().metrics().num_workers());
         let turns = at_once();
         Self { metrics: Arc::clone(metrics), limits, budget, lanes, counts, turns }
     }

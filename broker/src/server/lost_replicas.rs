@@ -51,14 +51,18 @@ impl Reconciler {
     pub(super) fn list(&mut self, hosted: &Hosted) -> Result<(), String> {
         let unlisted = self.unlisted.entry(hosted.log_dir).or_default();
         if unlisted.contains(&hosted.id) {
-            self.broker.logs.list(hosted.log_dir, &*unlisted).map_err(|error| error.to_string())?;
+            self.broker
+                .partitions
+                .logs
+                .list(hosted.log_dir, &*unlisted)
+                .map_err(|error| error.to_string())?;
             unlisted.clear();
         }
         Ok(())
     }
 
     fn has_lost(&self, id: &TopicPartition, topic: TopicId, index: PartitionIndex) -> bool {
-        let logs = &self.broker.logs;
+        let logs = &self.broker.partitions.logs;
         let local = self.local.topics.get(&id.topic);
         let local = local.and_then(|local| local.partitions.get(&index));
         if local.is_none_or(|local| local.topic_id != topic) {
@@ -91,7 +95,8 @@ pub(super) async fn report(
         }
     }
     let process = *process;
-    let settled = broker.blocking(move |broker| broker.logs.settle_memories(process)).await;
+    let settled =
+        broker.blocking(move |broker| broker.partitions.logs.settle_memories(process)).await;
     Ok(settled.map_err(io::Error::other)??)
 }
 

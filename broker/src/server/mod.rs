@@ -6,7 +6,6 @@
 mod arrival;
 mod config_rules;
 mod configured;
-mod coordinator_config;
 mod created;
 mod demo;
 mod dev;

@@ -32,7 +32,7 @@ use crate::node::Broker;
 use crate::node::logs::{Logs, LogsError};
 use crate::node::wake_queue::WakeQueue;
 use crate::platform::{Platform, Vital, watch};
-use crate::raft::{Deps, Lines, RaftHost, RaftOptions};
+use crate::raft::{ControllerConnections, Deps, RaftHost, RaftOptions};
 use crate::replication;
 use crate::telemetry::Metrics;
 
@@ -130,7 +130,7 @@ impl OpenedNode {
             Ok(node) => Ok(node),
             Err(error) => {
                 // The flushers hold a reference to the broker, and end with the queue.
-                broker.flush_queue.close();
+                broker.partitions.flush_queue.close();
                 Err(error)
             }
         }
@@ -245,17 +245,17 @@ impl Node {
         }
         let broker = self.broker;
         // A change in progress continues although its task is gone, and must be waited for: it may load another coordinator.
-        let _ = broker.blocking(|broker| *broker.may_change.lock() = false).await;
-        broker.groups.unload_all();
-        broker.transactions.unload_all();
-        broker.flush_queue.close();
+        let _ = broker.blocking(|broker| *broker.partitions.may_change.lock() = false).await;
+        broker.coordinators.groups.unload_all();
+        broker.coordinators.transactions.unload_all();
+        broker.partitions.flush_queue.close();
         for flusher in self.flushers {
             let _ = flusher.await;
         }
         let all_closed = broker.blocking(|broker| broker.close_logs()).await.unwrap_or(false);
         broker.controller.shutdown().await;
         if all_closed {
-            broker.logs.close(broker.epoch());
+            broker.partitions.logs.close(broker.epoch());
         } else {
             warn!("some logs could not be closed cleanly; the next start recovers them");
         }
@@ -324,7 +324,7 @@ async fn open_controller(
         controller: Arc::new(controller),
         rules: Arc::new(Rows(Arc::clone(settings))),
         platform: platform.clone(),
-        transport: Arc::new(Lines::new(connector(
+        transport: Arc::new(ControllerConnections::new(connector(
             "the controllers",
             config.cluster.to_controllers.as_ref(),
             platform,

@@ -1,33 +1,21 @@
 //! The parts of a broker, before its partitions are open.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI64};
+use std::sync::atomic::AtomicI64;
 
 use arc_swap::ArcSwap;
-use parking_lot::Mutex;
-use tokio::sync::Semaphore;
 
-use super::coordinator_config::coordinators;
 use crate::config::{BrokerConfig, Settings};
 use crate::node::Broker;
 use crate::node::access::Access;
-use crate::node::candidates::Candidates;
-use crate::node::clock_check::ClockCheck;
-use crate::node::colleagues::Colleagues;
-use crate::node::contact::Contact;
-use crate::node::coordinators::Surroundings;
-use crate::node::fetch_sessions::Sessions;
-use crate::node::flush_queue::FlushQueue;
-use crate::node::following::Following;
-use crate::node::hosted::Registry;
+use crate::node::coordinator_map::Services;
+use crate::node::coordinators::Coordinators;
 use crate::node::logs::Logs;
-use crate::node::producer_ids::ProducerIds;
-use crate::node::removals::Removals;
-use crate::node::room::Rooms;
-use crate::node::suspects::Suspects;
-use crate::node::throttle::Throttles;
+use crate::node::partitions::Partitions;
+use crate::node::peers::Peers;
+use crate::node::replication::Replication;
 use crate::node::wake_queue::WakeQueue;
-use crate::platform::{Platform, watch};
+use crate::platform::Platform;
 use crate::raft::RaftHost;
 use crate::telemetry::Metrics;
 
@@ -46,61 +34,30 @@ pub(super) struct Parts {
 impl Parts {
     /// Returns the broker, with an empty registry.
     pub(super) fn into_broker(self, config: &BrokerConfig) -> Broker {
-        let Platform { clock, chance, workers, disk, connector } = self.platform;
-        let node_id = config.cluster.node_id;
-        let flush_queue = Arc::new(FlushQueue::new(config.cluster.log_dirs.len(), self.wakes));
-        let metrics = self.metrics;
-        let clock_check = Arc::new(ClockCheck::default());
-        let surroundings = Surroundings {
-            clock,
-            clock_check: Arc::clone(&clock_check),
-            workers: workers.clone(),
-            flush_queue: Arc::clone(&flush_queue),
-            controller: Arc::clone(&self.controller),
+        let Self { platform, settings, logs, cluster_id, controller, metrics, epoch, wakes } = self;
+        let partitions = Partitions::new(&platform, &settings, &metrics, logs, wakes);
+        let peers = Peers::new(&platform, &settings, &controller);
+        let surroundings = Services {
+            clock: platform.clock,
+            clock_check: Arc::clone(&peers.clock_check),
+            workers: platform.workers.clone(),
+            flush_queue: Arc::clone(&partitions.flush_queue),
+            controller: Arc::clone(&controller),
             metrics: Arc::clone(&metrics),
         };
-        let (groups, (transactions, markers)) = coordinators(config, surroundings);
-        let slots = config.network.max_incremental_fetch_session_cache_slots;
-        let fetch_sessions = Sessions::new(slots, chance.fork());
         Broker {
-            clock,
-            clock_check,
-            chance,
-            access: Arc::new(Access::new(config, clock)),
-            workers,
-            disk,
-            connector,
-            node_id,
-            cluster_id: self.cluster_id,
-            settings: self.settings,
-            registry: Registry::default(),
-            registry_changed: watch::Sender::new(0),
-            groups: Arc::new(groups),
-            transactions: Arc::new(transactions),
-            markers: Mutex::new(Some(markers)),
-            colleagues: Colleagues::default(),
-            producer_ids: ProducerIds::new(Arc::clone(&self.controller), node_id),
-            fetch_sessions,
-            flush_queue,
-            following: Following::default(),
-            suspects: Suspects::default(),
-            contact: Contact::default(),
-            candidates: Candidates::default(),
-            throttles: Throttles::default(),
-            unpacking: Semaphore::new(unpacking_max()),
-            rooms: Rooms::new(&config.cluster.log_dirs),
-            removals: Removals::default(),
+            node_id: config.cluster.node_id,
+            cluster_id,
+            epoch: AtomicI64::new(epoch),
+            settings,
+            controller,
             metrics,
-            epoch: AtomicI64::new(self.epoch),
-            controller: self.controller,
-            logs: self.logs,
-            caught_up: AtomicBool::new(false),
-            may_change: Mutex::new(true),
+            partitions,
+            coordinators: Coordinators::new(config, surroundings),
+            replication: Replication::default(),
+            peers,
+            access: Arc::new(Access::new(config, platform.clock)),
+            platform,
         }
     }
-}
-
-/// Returns how many requests may decompress large records at once: half the number of processors, so that the others can respond.
-fn unpacking_max() -> usize {
-    std::thread::available_parallelism().map_or(1, |count| count.get().div_ceil(2))
 }

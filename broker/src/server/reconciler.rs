@@ -19,8 +19,8 @@ use super::leaderships;
 use crate::machine::Instant;
 use crate::metadata::{Diff, Image};
 use crate::node::Broker;
+use crate::node::disk_space::Intake;
 use crate::node::hosted::{Hosted, Partition};
-use crate::node::room::Intake;
 use crate::node::topic::log_config;
 use crate::platform::pass_on;
 use crate::reconcile::{
@@ -54,7 +54,7 @@ impl Reconciler {
     /// Opens every log in the log dirs, several at a time.
     pub(super) fn open(broker: Arc<Broker>) -> std::io::Result<Self> {
         let mut reconciler = Self::new(broker);
-        let found = reconciler.broker.logs.find(&reconciler.broker.chance)?;
+        let found = reconciler.broker.partitions.logs.find(&reconciler.broker.platform.chance)?;
         reconciler.open_logs(&reconciler.broker.image(), &found);
         Ok(reconciler)
     }
@@ -98,7 +98,7 @@ impl Reconciler {
 
     /// Brings the broker in line with the image.
     async fn follow(mut self, image: Arc<Image>) -> Result<Self, JoinError> {
-        if !self.broker.logs.to_open_again().is_empty() {
+        if !self.broker.partitions.logs.to_open_again().is_empty() {
             let (broker, image) = (Arc::clone(&self.broker), Arc::clone(&image));
             let open_again = move |_: &Arc<Broker>| {
                 self.open_again(&image);
@@ -109,9 +109,9 @@ impl Reconciler {
         let me = self.broker.node_id;
         let diff = Diff::between(&self.image, &image);
         leaderships::count(me, &self.image, &image, &diff, &self.broker.metrics);
-        let now = self.broker.clock.instant();
-        self.broker.suspects.follow(&diff.brokers, &self.image, &image, now);
-        self.broker.groups.forget_topics(diff.removed().cloned().collect());
+        let now = self.broker.platform.clock.instant();
+        self.broker.peers.recently_failed.follow(&diff.brokers, &self.image, &image, now);
+        self.broker.coordinators.groups.forget_topics(diff.removed().cloned().collect());
         let actions = if self.failures.is_empty() {
             reconcile::plan_changed(me, &self.local, &image, &diff)
         } else {
@@ -119,7 +119,10 @@ impl Reconciler {
         };
         let this = self.carry_out(image, actions).await?;
         if !diff.brokers.is_empty() {
-            this.broker.candidates.note_all(this.broker.registry.partitions());
+            this.broker
+                .replication
+                .candidates
+                .note_all(this.broker.partitions.registry.partitions());
         }
         Ok(this)
     }
@@ -133,7 +136,7 @@ impl Reconciler {
         self.retire_all(&actions).await;
         let broker = Arc::clone(&self.broker);
         let work = move |broker: &Arc<Broker>| {
-            let may_change = broker.may_change.lock();
+            let may_change = broker.partitions.may_change.lock();
             if *may_change {
                 self.perform(&image, actions);
                 self.image = image;
@@ -162,7 +165,7 @@ impl Reconciler {
         for action in actions {
             // New partitions are published before anything is done with them, all at once.
             if !matches!(action, Action::Create { .. }) {
-                created.publish(&self.broker.registry);
+                created.publish(&self.broker.partitions.registry);
             }
             if let Err(why) = self.perform_one(image, &action, &mut created) {
                 let failure = format!("{action:?}: {why}");
@@ -172,8 +175,8 @@ impl Reconciler {
                 self.failures.insert(failure);
             }
         }
-        created.publish(&self.broker.registry);
-        self.broker.registry_changed.send_modify(|count| *count += 1);
+        created.publish(&self.broker.partitions.registry);
+        self.broker.partitions.registry_changed.send_modify(|count| *count += 1);
     }
 
     fn perform_one(
@@ -199,7 +202,7 @@ impl Reconciler {
             }
             Action::Rest { partition, epoch } => {
                 let hosted = self.hosted(partition)?;
-                self.broker.following.forget(&hosted);
+                self.broker.replication.following.forget(&hosted);
                 let mut held = self.lock(&hosted)?;
                 held.go_offline(ErrorCode::LeaderNotAvailable);
                 drop(held);
@@ -211,7 +214,7 @@ impl Reconciler {
                 let mut held = self.lock(&hosted)?;
                 held.follow(*leader, *epoch);
                 drop(held);
-                self.broker.following.follow(*leader, &hosted);
+                self.broker.replication.following.follow(*leader, &hosted);
                 self.note_role(partition, Role::Follower { leader: *leader, epoch: *epoch });
             }
             Action::Lead(leadership) => self.lead(leadership)?,
@@ -230,10 +233,10 @@ impl Reconciler {
         created: &mut Created,
     ) -> Result<(), String> {
         let config = self.broker.resolve_topic(image, &id.topic);
-        let now = self.broker.clock.wall();
-        let logs = &self.broker.logs;
+        let now = self.broker.platform.clock.wall();
+        let logs = &self.broker.partitions.logs;
         // First the dirs that accept records, and among these the one with the fewest partitions.
-        let intakes = self.broker.intakes();
+        let intakes = self.broker.partitions.intakes();
         let rank = |number: usize| (intakes[number] != Intake::All, created.in_dir(number));
         let made = logs.create(id, topic_id, log_config(&config, id), now, rank);
         let (log_dir, log) = made.map_err(|error| error.to_string())?;
@@ -256,15 +259,18 @@ impl Reconciler {
         let Leadership { partition, epoch, partition_epoch, .. } = leadership;
         let hosted = self.hosted(partition)?;
         // A log without an error of its own may be in a dir that has failed: nothing is written there any more.
-        if self.broker.logs.dir(hosted.log_dir).health().failure().is_some() {
+        if self.broker.partitions.logs.dir(hosted.log_dir).health().failure().is_some() {
             return Ok(());
         }
         self.list(&hosted)?;
-        self.broker.following.forget(&hosted);
+        self.broker.replication.following.forget(&hosted);
         let mut held = self.lock(&hosted)?;
-        held.become_leader(leadership.of(self.broker.node_id), self.broker.clock.instant());
+        held.become_leader(
+            leadership.of(self.broker.node_id),
+            self.broker.platform.clock.instant(),
+        );
         drop(held);
-        self.broker.candidates.note(&hosted);
+        self.broker.replication.candidates.note(&hosted);
         self.note_role(
             partition,
             Role::Leader { epoch: *epoch, partition_epoch: *partition_epoch },
@@ -280,8 +286,10 @@ impl Reconciler {
     ) -> Result<(), String> {
         let hosted = self.hosted(&TopicPartition { topic: kind.topic(), partition })?;
         match kind {
-            CoordinatorKind::Group => self.broker.groups.load(&hosted, epoch),
-            CoordinatorKind::Transaction => self.broker.transactions.load(&hosted, epoch),
+            CoordinatorKind::Group => self.broker.coordinators.groups.load(&hosted, epoch),
+            CoordinatorKind::Transaction => {
+                self.broker.coordinators.transactions.load(&hosted, epoch)
+            }
         }
         self.local.coordinators.insert((kind, partition), epoch);
         Ok(())
@@ -289,8 +297,8 @@ impl Reconciler {
 
     fn unload_coordinator(&mut self, kind: CoordinatorKind, partition: PartitionIndex) {
         match kind {
-            CoordinatorKind::Group => self.broker.groups.unload(partition),
-            CoordinatorKind::Transaction => self.broker.transactions.unload(partition),
+            CoordinatorKind::Group => self.broker.coordinators.groups.unload(partition),
+            CoordinatorKind::Transaction => self.broker.coordinators.transactions.unload(partition),
         }
         self.local.coordinators.remove(&(kind, partition));
     }
@@ -314,7 +322,7 @@ impl Reconciler {
             Some(held) => held.map_err(|code| code.to_string()),
             None => {
                 self.hanging.insert(hosted.log_dir);
-                let dir = self.broker.logs.dir(hosted.log_dir).path().display();
+                let dir = self.broker.partitions.logs.dir(hosted.log_dir).path().display();
                 Err(format!("the disk of log dir {dir} does not respond"))
             }
         }
@@ -322,12 +330,12 @@ impl Reconciler {
 
     /// Returns the partition of the topic with this id, not of another one with its name.
     pub(super) fn hosted_of(&self, id: &TopicPartition, topic_id: TopicId) -> Option<Arc<Hosted>> {
-        let topics = self.broker.registry.topics();
+        let topics = self.broker.partitions.registry.topics();
         topics.by_id(topic_id)?.partition(id.partition).cloned()
     }
 
     fn hosted(&self, id: &TopicPartition) -> Result<Arc<Hosted>, String> {
-        let topics = self.broker.registry.topics();
+        let topics = self.broker.partitions.registry.topics();
         let hosted =
             topics.by_name(&id.topic).and_then(|topic| topic.partition(id.partition)).cloned();
         hosted.ok_or_else(|| format!("the log of {id} is not open"))

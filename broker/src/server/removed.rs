@@ -15,21 +15,21 @@ impl Reconciler {
         how: Retire,
     ) -> Result<(), String> {
         let hosted = self.hosted_of(id, topic_id).map(|hosted| hosted.log_dir);
-        let log_dir = hosted.or_else(|| self.broker.logs.dir_of_unopened(id));
+        let log_dir = hosted.or_else(|| self.broker.partitions.logs.dir_of_unopened(id));
         if let Some(number) = log_dir {
             let folder = self.take_name(id, number, how)?;
             if let Some(hosted) = self.hosted_of(id, topic_id) {
-                self.broker.following.forget(&hosted);
+                self.broker.replication.following.forget(&hosted);
             }
             // Not earlier: a folder that could not be renamed is retried.
-            self.broker.registry.remove(id, topic_id);
-            self.broker.logs.forget_unopened(id);
+            self.broker.partitions.registry.remove(id, topic_id);
+            self.broker.partitions.logs.forget_unopened(id);
             self.unlisted.entry(number).or_default().remove(id);
             // While the checkpoints list the partition, a new one with its name would count as lost after a crash.
-            self.broker.logs.want_checkpoints(number);
+            self.broker.partitions.logs.want_checkpoints(number);
             match folder {
                 Some(folder) if how == Retire::Delete => {
-                    let dir = self.broker.logs.dir(number);
+                    let dir = self.broker.partitions.logs.dir(number);
                     dir.remove(&folder).map_err(|error| error.to_string())?;
                 }
                 Some(folder) => {
@@ -55,7 +55,11 @@ impl Reconciler {
         log_dir: usize,
         how: Retire,
     ) -> Result<Option<Folder>, String> {
-        match self.broker.logs.dir(log_dir).retire(id, how, self.broker.chance.uuid()) {
+        match self.broker.partitions.logs.dir(log_dir).retire(
+            id,
+            how,
+            self.broker.platform.chance.uuid(),
+        ) {
             Ok(folder) => Ok(Some(folder)),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(error.to_string()),

@@ -17,8 +17,8 @@ use storage::log::Lost;
 
 use crate::api::prelude::*;
 use crate::node::Broker;
+use crate::node::disk_space::space;
 use crate::node::hosted::Hosted;
-use crate::node::room::space;
 
 impl Api for DescribeLogDirsRequest {
     const VERSIONS: RangeInclusive<i16> = 1..=5;
@@ -48,7 +48,7 @@ impl Api for DescribeLogDirsRequest {
 }
 
 fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> DescribeLogDirsResponse {
-    let mut hosted = broker.registry.partitions();
+    let mut hosted = broker.partitions.registry.partitions();
     if let Some(named) = wanted.map(named) {
         hosted.retain(|hosted| {
             let partitions = named.get(hosted.id.topic.as_str());
@@ -56,7 +56,7 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
         });
     }
     hosted.sort_unstable_by(|a, b| a.id.cmp(&b.id));
-    let dirs = broker.logs.dirs().enumerate().map(|(number, dir)| {
+    let dirs = broker.partitions.logs.dirs().enumerate().map(|(number, dir)| {
         let path = StrBytes::from_string(dir.path().display().to_string());
         let result = DescribeLogDirsResult::default().with_log_dir(path);
         let space = space(dir.path()).ok();
@@ -71,7 +71,7 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
             }
         }
     });
-    let wrong = broker.clock_check.wrong_by(broker.clock.now());
+    let wrong = broker.peers.clock_check.wrong_by(broker.platform.clock.now());
     let wrong = wrong.map(|skew| ClockSkew { ahead_ms: skew.ahead_ms() }.to_fields());
     DescribeLogDirsResponse::default()
         .with_results(dirs.collect())

@@ -43,7 +43,7 @@ impl Api for DescribeQuorumRequest {
             let answer = |topic: AskedTopic| {
                 let is_metadata = &**topic.topic_name == METADATA_TOPIC;
                 let partitions = topic.partitions.iter().map(|one| match one.partition_index {
-                    0 if is_metadata => described(&quorum, broker.clock, version),
+                    0 if is_metadata => described(&quorum, broker.platform.clock, version),
                     unknown => PartitionData::default()
                         .with_partition_index(unknown)
                         .with_error_code(ErrorCode::UnknownTopicOrPartition.code())

@@ -43,7 +43,7 @@ impl Api for ConsumerGroupHeartbeatRequest {
         };
         let interval = of_group(&broker, &heartbeat.group, "consumer.heartbeat.interval.ms");
         let interval = interval.unwrap_or(broker.config().groups.group_consumer_heartbeat_interval);
-        let asked = broker.groups.ask(heartbeat.clone());
+        let asked = broker.coordinators.groups.ask(heartbeat.clone());
         Stage::waiting(async move {
             let mut reply = asked.await;
             if let Ok(told) = &reply
@@ -69,7 +69,7 @@ async fn look_again(
 ) -> Result<ConsumerHeartbeatReply, Refused> {
     let found = find(pattern, &heartbeat.image, rights)?;
     let heartbeat = ConsumerHeartbeat { epoch: told.epoch, found: Some(found), ..heartbeat };
-    let reply = broker.groups.ask(heartbeat).await?;
+    let reply = broker.coordinators.groups.ask(heartbeat).await?;
     let assigned = reply.assigned.or_else(|| told.assigned.clone());
     Ok(ConsumerHeartbeatReply { assigned, ..reply })
 }
@@ -100,7 +100,7 @@ fn heartbeat(
     let session_timeout = of_group(broker, &group, "consumer.session.timeout.ms");
     let member_id = match request.member_id.is_empty() {
         // In version 0 the broker may choose the id.
-        true if request.member_epoch == 0 => broker.chance.uuid().to_string().into(),
+        true if request.member_epoch == 0 => broker.platform.chance.uuid().to_string().into(),
         _ => kept(&request.member_id),
     };
     Ok(ConsumerHeartbeat {

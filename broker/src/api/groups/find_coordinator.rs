@@ -12,8 +12,7 @@ use protocol::messages::{BrokerId, FindCoordinatorRequest, FindCoordinatorRespon
 use tokio::time::timeout;
 
 use crate::api::prelude::*;
-use crate::api::shape::keep_first;
-use crate::api::shape::push;
+use crate::api::shape::{keep_first, push};
 use crate::node::Broker;
 use crate::reconcile::CoordinatorKind;
 
@@ -68,9 +67,11 @@ impl Api for FindCoordinatorRequest {
                 let names = names(version, &request);
                 let available = async {
                     match kind {
-                        CoordinatorKind::Group => broker.groups.await_available(&names).await,
+                        CoordinatorKind::Group => {
+                            broker.coordinators.groups.await_available(&names).await
+                        }
                         CoordinatorKind::Transaction => {
-                            broker.transactions.await_available(&names).await;
+                            broker.coordinators.transactions.await_available(&names).await;
                         }
                     }
                 };
@@ -136,8 +137,8 @@ fn coordinator(broker: &Broker, listener: &str, key_type: i8, key: StrBytes) -> 
     let image = broker.image();
     let place = image.coordinator(&kind.topic(), &key).and_then(|(_, leader)| leader);
     let is_available = || match kind {
-        CoordinatorKind::Group => broker.groups.is_available(&key),
-        CoordinatorKind::Transaction => broker.transactions.is_available(&key),
+        CoordinatorKind::Group => broker.coordinators.groups.is_available(&key),
+        CoordinatorKind::Transaction => broker.coordinators.transactions.is_available(&key),
     };
     if place == Some(broker.node_id) && !is_available() {
         return failed(

@@ -26,7 +26,7 @@ impl Api for JoinGroupRequest {
         let client = Client {
             id: call.client_id(),
             host: call.peer.address.ip(),
-            unique: call.broker.chance.uuid(),
+            unique: call.broker.platform.chance.uuid(),
         };
         let join =
             group::JoinGroup { image: call.broker.image(), ..join(version, &client, &request) };

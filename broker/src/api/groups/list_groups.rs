@@ -34,7 +34,7 @@ impl Api for ListGroupsRequest {
             states: request.states_filter.iter().map(|state| state.to_string()).collect(),
             types: request.types_filter.iter().map(|kind| kind.to_string()).collect(),
         };
-        let replies = call.broker.groups.ask_all(&list);
+        let replies = call.broker.coordinators.groups.ask_all(&list);
         Stage::waiting(async move { response(version, &in_turn(replies).await) })
     }
 }

@@ -54,7 +54,7 @@ fn ask<A: Ask, R: Send + 'static>(
     request: A,
     respond: impl FnOnce(A::Reply) -> R + Send + 'static,
 ) -> Stage<R> {
-    let reply = call.broker.groups.ask(request);
+    let reply = call.broker.coordinators.groups.ask(request);
     Stage::waiting(async move { respond(reply.await) })
 }
 
@@ -70,7 +70,7 @@ fn ask_each<A: Ask + Send + 'static, R: Send + 'static>(
 where
     A::Reply: Send + 'static,
 {
-    let groups = Arc::clone(&call.broker.groups);
+    let groups = Arc::clone(&call.broker.coordinators.groups);
     let mut requests = requests.collect::<Vec<_>>().into_iter();
     let mut ask_some = move || -> Vec<_> {
         requests.by_ref().take(ASKED_AT_ONCE_MAX).map(|request| groups.ask(request)).collect()

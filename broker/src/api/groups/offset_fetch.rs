@@ -12,9 +12,7 @@ use uuid::Uuid;
 
 use super::{ask_each, find, kept, wire};
 use crate::api::prelude::*;
-use crate::api::shape::keep_first;
-use crate::api::shape::keep_first_parts;
-use crate::api::shape::push;
+use crate::api::shape::{keep_first, keep_first_parts, push};
 use crate::group::{self, FetchTopic, FetchedPartition, FetchedTopic, OffsetFetchReply};
 use crate::metadata::Image;
 use crate::node::lookup::By;

@@ -143,7 +143,7 @@ fn delete(
     if TopicName::new(topic).is_ok_and(|name| name.is_internal()) {
         return Err(ErrorCode::InvalidTopicException);
     }
-    let topics = broker.registry.topics();
+    let topics = broker.partitions.registry.topics();
     let topic = By::Name(topic);
     if topics.topic(topic).is_some_and(|topic| !topic.config.cleanup_policy.delete) {
         // Deleting from a topic that is only compacted would lose values that compaction must keep.

@@ -41,7 +41,7 @@ fn producers(
     topic: &str,
     index: PartitionIndex,
 ) -> Result<Vec<ProducerState>, ErrorCode> {
-    let topics = broker.registry.topics();
+    let topics = broker.partitions.registry.topics();
     let partition = broker.find(&topics, By::Name(topic), index)?.lock()?;
     match partition.leader() {
         // Every replica tracks them, and the request may be about a follower.

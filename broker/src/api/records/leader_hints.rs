@@ -27,7 +27,7 @@ impl LeaderHints {
             image: broker.image(),
             listener: Arc::clone(listener),
             named: BTreeMap::new(),
-            replaced: broker.is_cut_off().then_some(broker.node_id),
+            replaced: broker.peers.is_cut_off().then_some(broker.node_id),
         }
     }
 

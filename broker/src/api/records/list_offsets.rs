@@ -100,7 +100,7 @@ fn listed(
     wanted: &ListOffsetsPartition,
     isolation: Isolation,
 ) -> Result<Listed, ErrorCode> {
-    let topics = broker.registry.topics();
+    let topics = broker.partitions.registry.topics();
     let index = PartitionIndex(wanted.partition_index);
     let partition = broker.find(&topics, By::Name(topic), index)?.lock()?;
     partition.leader()?.check_epoch(LeaderEpoch(wanted.current_leader_epoch))?;
@@ -134,7 +134,7 @@ fn before(
     topic: &str,
     wanted: &ListOffsetsPartition,
 ) -> Result<Vec<Listed>, ErrorCode> {
-    let topics = broker.registry.topics();
+    let topics = broker.partitions.registry.topics();
     let index = PartitionIndex(wanted.partition_index);
     let hosted = broker.find(&topics, By::Name(topic), index)?;
     let places = hosted.lock()?.places()?;

@@ -58,7 +58,7 @@ fn end_of(
     topic: &str,
     wanted: &OffsetForLeaderPartition,
 ) -> Result<EpochEnd, ErrorCode> {
-    let topics = broker.registry.topics();
+    let topics = broker.partitions.registry.topics();
     let index = PartitionIndex(wanted.partition);
     let partition = broker.find(&topics, By::Name(topic), index)?.lock()?;
     partition.leader()?.check_epoch(LeaderEpoch(wanted.current_leader_epoch))?;

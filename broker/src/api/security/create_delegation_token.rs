@@ -37,7 +37,7 @@ impl Api for CreateDelegationTokenRequest {
             }
         };
         let (broker, version) = (Arc::clone(call.broker), call.version());
-        let id: Arc<str> = broker.chance.uuid().simple().to_string().into();
+        let id: Arc<str> = broker.platform.chance.uuid().simple().to_string().into();
         Stage::running(async move {
             let change = TokenChange::Create(token.clone());
             match change_token(&broker, ChangeToken { id: id.clone(), change }).await {
@@ -75,7 +75,7 @@ fn asked(
     if !renewers.iter().chain([&owner]).all(|one| one.starts_with("User:")) {
         return Err(ErrorCode::InvalidPrincipalType);
     }
-    let issued = call.broker.clock.wall().get();
+    let issued = call.broker.platform.clock.wall().get();
     let after =
         |wait: Duration| issued.saturating_add(i64::try_from(wait.as_millis()).unwrap_or(i64::MAX));
     let latest = after(config.delegation.delegation_token_max_lifetime);

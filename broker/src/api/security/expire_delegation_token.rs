@@ -40,7 +40,8 @@ pub(super) fn hold_for<R: Send + 'static>(
         None => Err(ErrorCode::DelegationTokenAuthDisabled),
         Some(_) if !may_have_tokens(call.peer) => Err(ErrorCode::DelegationTokenRequestNotAllowed),
         Some(key) => broker
-            .access.tokens
+            .access
+            .tokens
             .lock()
             .find(&broker.image(), key, secret)
             .ok_or(ErrorCode::DelegationTokenNotFound)
@@ -53,7 +54,7 @@ pub(super) fn hold_for<R: Send + 'static>(
         Ok(id) => id,
         Err(code) => return Stage::Ready(answer(code, 0)),
     };
-    let now = broker.clock.wall().get();
+    let now = broker.platform.clock.wall().get();
     let change = match period {
         Some(period) => TokenChange::HoldUntil(now.saturating_add(period)),
         None => TokenChange::End,

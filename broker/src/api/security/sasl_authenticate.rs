@@ -6,7 +6,7 @@ use protocol::messages::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 
 use crate::api::Peer;
 use crate::api::prelude::*;
-use crate::auth::{Desk, Login};
+use crate::auth::{Login, LoginContext};
 use crate::node::Broker;
 use crate::node::audit::Interface;
 
@@ -23,7 +23,7 @@ impl Api for SaslAuthenticateRequest {
         let code = match log_in(call.broker, call.peer, client, &request.auth_bytes) {
             Ok(token) => {
                 let session = call.peer.login.session();
-                let left = session.and_then(|one| one.left(call.broker.clock.instant()));
+                let left = session.and_then(|one| one.left(call.broker.platform.clock.instant()));
                 let left = left.map_or(0, |left| i64::try_from(left.as_millis()).unwrap_or(0));
                 return Stage::Ready(
                     response.with_auth_bytes(token).with_session_lifetime_ms(left),
@@ -60,14 +60,14 @@ pub(in crate::api) fn log_in(
     token: &[u8],
 ) -> Result<Bytes, ErrorCode> {
     let (image, config) = (broker.image(), broker.config());
-    let desk = Desk {
+    let desk = LoginContext {
         image: &image,
         token_key: config.delegation.delegation_token_secret_key.as_ref(),
-        unique: broker.chance.uuid(),
-        now: broker.clock.now(),
+        unique: broker.platform.chance.uuid(),
+        now: broker.platform.clock.now(),
     };
     let claim = peer.login.claim(token);
-    let answer = broker.workers.aside_if(true, || peer.login.take(token, desk));
+    let answer = broker.platform.workers.aside_if(true, || peer.login.take(token, desk));
     peer.note_login();
     let client = peer.client(client, Interface::Api(ApiKey::SaslAuthenticate));
     match (claim, &answer) {

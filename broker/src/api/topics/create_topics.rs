@@ -114,7 +114,7 @@ fn new_topic(broker: &Broker, topic: &CreatableTopic) -> NewTopic {
     });
     NewTopic {
         name: topic.name.to_string(),
-        id: TopicId(broker.chance.uuid()),
+        id: TopicId(broker.platform.chance.uuid()),
         partitions: topic.num_partitions,
         replication_factor: topic.replication_factor,
         assignments: assignments.collect(),

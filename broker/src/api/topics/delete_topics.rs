@@ -12,8 +12,7 @@ use crate::api::call::CHANGES_MAX;
 use crate::api::forward::decide;
 use crate::api::meter::Meter;
 use crate::api::prelude::*;
-use crate::api::shape::once;
-use crate::api::shape::push;
+use crate::api::shape::{once, push};
 use crate::controller::{self, DeletedTopic, Refusal, TopicRef};
 use crate::node::rights::Rights;
 

@@ -9,8 +9,7 @@ use protocol::messages::{ElectLeadersRequest, ElectLeadersResponse, TopicName};
 
 use crate::api::call::CHANGES_MAX;
 use crate::api::prelude::*;
-use crate::api::shape::keep_first_parts;
-use crate::api::shape::push;
+use crate::api::shape::{keep_first_parts, push};
 use crate::controller::{self, Election, Refusal, SubmitError, UncleanElections};
 use crate::node::Broker;
 use crate::node::leaderless::{candidates, leaderless};

@@ -16,12 +16,11 @@ use tokio::time::timeout;
 
 use crate::api::operations::{self, Operations};
 use crate::api::prelude::*;
-use crate::api::shape::keep_first;
-use crate::api::shape::push;
+use crate::api::shape::{keep_first, push};
 use crate::metadata::{Image, Partition, Topic};
 use crate::node::Broker;
+use crate::node::recently_failed::SUSPICION;
 use crate::node::rights::Rights;
-use crate::node::suspects::SUSPICION;
 
 /// A requested topic.
 enum Asked {
@@ -101,7 +100,7 @@ impl Api for MetadataRequest {
             topic: operations::TOPIC.if_asked(request.include_topic_authorized_operations),
         };
         if missing.is_empty() {
-            let suspects = broker.suspects.now(broker.clock.instant());
+            let suspects = broker.peers.recently_failed.now(broker.platform.clock.instant());
             if suspects.is_empty() {
                 return Stage::Ready(answer(&broker, &image, &listener, asked, allowed));
             }
@@ -178,12 +177,16 @@ fn answer(
         Some(asked) => asked.into_iter().map(|one| one_topic(image, one, allowed.topic)).collect(),
     };
     let mut response = MetadataResponse::default()
-        .with_brokers(brokers(image, listener, &broker.suspects.listed(broker.clock.instant())))
+        .with_brokers(brokers(
+            image,
+            listener,
+            &broker.peers.recently_failed.listed(broker.platform.clock.instant()),
+        ))
         .with_cluster_id(Some(StrBytes::from_string(broker.cluster_id.to_string())))
         .with_controller_id(BrokerId(broker.node_id.get()))
         .with_cluster_authorized_operations(allowed.cluster.bits())
         .with_topics(topics);
-    if broker.sends_away() {
+    if broker.peers.sends_away() {
         send_away(BrokerId(broker.node_id.get()), &mut response);
     }
     response

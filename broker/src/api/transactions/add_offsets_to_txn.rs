@@ -26,14 +26,16 @@ impl Api for AddOffsetsToTxnRequest {
             answer(added.err().map_or(ErrorCode::None, |error| told(error, version >= 2)))
         };
         if let Some(place) = place(&broker, &request) {
-            let added = broker.transactions.ask(addition(&request, place));
+            let added = broker.coordinators.transactions.ask(addition(&request, place));
             return Stage::waiting(async move { respond(added.await) });
         }
         // A client that has committed nothing yet has not looked for the group's coordinator, which would have created the topic.
         Stage::running(async move {
             broker.auto_create(vec![CoordinatorKind::Group.topic()]).await;
             match place(&broker, &request) {
-                Some(place) => respond(broker.transactions.ask(addition(&request, place)).await),
+                Some(place) => {
+                    respond(broker.coordinators.transactions.ask(addition(&request, place)).await)
+                }
                 None => answer(ErrorCode::CoordinatorNotAvailable),
             }
         })

@@ -100,7 +100,7 @@ impl Api for AddPartitionsToTxnRequest {
             ),
             partitions,
         };
-        let added = broker.transactions.ask(asked);
+        let added = broker.coordinators.transactions.ask(asked);
         Stage::waiting(async move {
             let code = added.await.err().map_or(ErrorCode::None, |error| told(error, version >= 2));
             answer(&topics, |_| code)
@@ -178,7 +178,8 @@ fn of_broker(
     let answered = match verify_only {
         true => {
             let partitions = named(&topics).collect();
-            let missing = broker.transactions.ask(VerifyPartitions { id, producer, partitions });
+            let missing =
+                broker.coordinators.transactions.ask(VerifyPartitions { id, producer, partitions });
             let code = |one: &TopicPartition, missing: &Result<BTreeSet<_>, _>| match missing {
                 Ok(missing) if missing.contains(one) => ErrorCode::InvalidTxnState,
                 Ok(_) => ErrorCode::None,
@@ -189,7 +190,11 @@ fn of_broker(
         // A coordinator that does not know a topic yet would later take it for deleted, and write no marker.
         false => match partitions(&topics, &broker.image()) {
             Ok(partitions) => {
-                let added = broker.transactions.ask(AddPartitions { id, producer, partitions });
+                let added = broker.coordinators.transactions.ask(AddPartitions {
+                    id,
+                    producer,
+                    partitions,
+                });
                 let code = |added: Result<(), _>| added.err().unwrap_or(ErrorCode::None);
                 added.map(code).map(move |code| results(&topics, |_| code)).boxed()
             }

@@ -35,7 +35,8 @@ impl Api for DescribeTransactionsRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeTransactionsResponse> {
         let ids = request.transactional_ids.iter().map(|id| TransactionalId::new(id));
-        let asked = ids.map(|id| call.broker.transactions.ask(DescribeTransaction { id }));
+        let asked =
+            ids.map(|id| call.broker.coordinators.transactions.ask(DescribeTransaction { id }));
         let asked: Vec<_> = asked.collect();
         Stage::waiting(async move {
             let described = in_turn(asked).await.into_iter().map(state);

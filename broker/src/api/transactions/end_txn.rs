@@ -29,14 +29,21 @@ impl Api for EndTxnRequest {
             next: producer.next().filter(|_| version >= RAISING),
         };
         if version < RAISING || asked.next.is_some() {
-            let ended = broker.transactions.ask(asked);
+            let ended = broker.coordinators.transactions.ask(asked);
             return Stage::waiting(async move { answer(version, ended.await) });
         }
         Stage::running(async move {
-            match broker.producer_ids.next(broker.epoch()).await {
+            match broker.coordinators.producer_ids.next(broker.epoch()).await {
                 Ok(fresh) => {
                     let next = Some(Producer::first(fresh));
-                    answer(version, broker.transactions.ask(EndTransaction { next, ..asked }).await)
+                    answer(
+                        version,
+                        broker
+                            .coordinators
+                            .transactions
+                            .ask(EndTransaction { next, ..asked })
+                            .await,
+                    )
                 }
                 Err(error) => answer(version, Err(error)),
             }

@@ -40,7 +40,7 @@ impl Api for InitProducerIdRequest {
         }
         let (version, broker) = (call.version(), Arc::clone(call.broker));
         Stage::running(async move {
-            let fresh = match broker.producer_ids.next(broker.epoch()).await {
+            let fresh = match broker.coordinators.producer_ids.next(broker.epoch()).await {
                 Ok(fresh) => fresh,
                 Err(code) => return failed(code),
             };
@@ -54,7 +54,7 @@ impl Api for InitProducerIdRequest {
                 expected: (known.id != ProducerId::NONE).then_some(known),
                 fresh,
             };
-            match broker.transactions.ask(asked).await {
+            match broker.coordinators.transactions.ask(asked).await {
                 Ok(producer) => given(producer),
                 Err(error) => failed(told(error, version >= 4)),
             }

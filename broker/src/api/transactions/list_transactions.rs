@@ -49,7 +49,7 @@ impl Api for ListTransactionsRequest {
             producers: request.producer_id_filters.iter().map(|id| ProducerId(id.0)).collect(),
             open_for: u64::try_from(request.duration_filter).ok().map(Duration::from_millis),
         };
-        let asked = call.broker.transactions.ask_all(&list);
+        let asked = call.broker.coordinators.transactions.ask_all(&list);
         Stage::waiting(async move {
             let mut states = Vec::new();
             for Listed { error, transactions } in in_turn(asked).await {

@@ -16,7 +16,7 @@ use crate::api::prelude::*;
 use crate::group::{
     CommitPartition, CommitTopic, Generation, OffsetCommit, OffsetCommitReply, StageOffsets,
 };
-use crate::machine::Moment;
+use crate::machine::MarkerCursor;
 use crate::metadata::Image;
 use crate::node::Broker;
 use crate::node::lookup::By;
@@ -36,7 +36,7 @@ impl Api for TxnOffsetCommitRequest {
                 Ok(verified_at) => staged.verified_at = verified_at,
                 Err(error) => return refusal(&request, told(error, version >= 2)),
             }
-            answer(&request, &broker.groups.ask(staged).await)
+            answer(&request, &broker.coordinators.groups.ask(staged).await)
         })
     }
 }
@@ -50,7 +50,7 @@ async fn enlist(
     broker: &Broker,
     request: &TxnOffsetCommitRequest,
     adds: bool,
-) -> Result<Option<Moment>, ErrorCode> {
+) -> Result<Option<MarkerCursor>, ErrorCode> {
     let place = broker.image().coordinator(TopicName::CONSUMER_OFFSETS, &request.group_id);
     let (place, _) = place.ok_or(ErrorCode::NotCoordinator)?;
     // Producers that add partitions implicitly have a new epoch for each transaction, which fences late offsets.
@@ -69,8 +69,8 @@ async fn enlist(
 }
 
 /// Returns the current moment in the partition that stores the offsets.
-fn moment(broker: &Broker, partition: PartitionIndex) -> Result<Moment, ErrorCode> {
-    let topics = broker.registry.topics();
+fn moment(broker: &Broker, partition: PartitionIndex) -> Result<MarkerCursor, ErrorCode> {
+    let topics = broker.partitions.registry.topics();
     let hosted = broker.find(&topics, By::Name(TopicName::CONSUMER_OFFSETS), partition);
     let moment = hosted.and_then(|hosted| hosted.lock()?.moment());
     moment.map_err(|_| ErrorCode::NotCoordinator)

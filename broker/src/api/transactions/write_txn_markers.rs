@@ -18,7 +18,7 @@ use tokio::time::Instant;
 
 use super::producer;
 use crate::api::prelude::*;
-use crate::api::records::produce::owed::Owed;
+use crate::api::records::produce::pending_acks::PendingAcks;
 use crate::api::shape::push;
 use crate::group::EndStaged;
 use crate::node::Broker;
@@ -63,7 +63,7 @@ impl Api for WriteTxnMarkersRequest {
         let broker = Arc::clone(call.broker);
         let mut staged = Vec::new();
         let topics = request.markers.iter().flat_map(|marker| &marker.topics);
-        let mut owed = Owed::by(topics.map(|topic| topic.partition_indexes.len()).sum());
+        let mut owed = PendingAcks::by(topics.map(|topic| topic.partition_indexes.len()).sum());
         let mut written = ProduceResponse::default();
         for marker in &request.markers {
             for topic in &marker.topics {
@@ -77,7 +77,10 @@ impl Api for WriteTxnMarkersRequest {
                             marker: end(marker),
                             raises: marker.transaction_version >= 2,
                         };
-                        staged.push(((place, at), broker.groups.end_staged(index, ended)));
+                        staged.push((
+                            (place, at),
+                            broker.coordinators.groups.end_staged(index, ended),
+                        ));
                         return PartitionProduceResponse::default().with_index(index.get());
                     }
                     let outcome =
@@ -116,25 +119,25 @@ fn append(
     marker: &WritableTxnMarker,
     topic: &str,
     index: PartitionIndex,
-    owed: &mut Owed,
+    owed: &mut PendingAcks,
     place: (usize, usize),
 ) -> Result<(), ErrorCode> {
-    let topics = broker.registry.topics();
+    let topics = broker.partitions.registry.topics();
     let hosted = Arc::clone(broker.find(&topics, By::Name(topic), index)?);
     let config = topics.by_id(hosted.topic_id).map(|topic| Arc::clone(&topic.config));
     let min_insync_replicas = config.map_or(1, |config| config.min_insync_replicas);
     let (producer, now) = (producer(marker.producer_id, marker.producer_epoch), broker.date());
     let batch = end(marker).batch(producer.id, producer.epoch, now, LeaderEpoch(0), Offset::ZERO);
-    let (silence, waiter) = (broker.silence(), owed.waker());
+    let (silence, waiter) = (broker.peers.silence(), owed.waker());
     let all = AllReplicas { min_insync_replicas, silence, waiter };
     let origin = Origin::Markers { transaction_version: marker.transaction_version.into() };
     let produced = hosted.lock()?.produce(vec![batch], now, origin, Some(all));
     let produced = produced.map_err(|error| match error {
         ProduceError::NotEnoughReplicas => ErrorCode::NotEnoughReplicas,
-        ProduceError::Append(error) => broker.append_failed(&hosted, &error),
+        ProduceError::Append(error) => broker.partitions.append_failed(&hosted, &error),
     })?;
     if let Some(awaited) = produced.awaited {
-        broker.flush_queue.ask(&hosted);
+        broker.partitions.flush_queue.ask(&hosted);
         owed.push(hosted, awaited, place);
     }
     Ok(())

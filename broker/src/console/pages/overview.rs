@@ -11,7 +11,7 @@ use super::{groups, layout, numbers, starting, topics};
 use crate::console::transactions::obstacles;
 use crate::console::{Console, groups as coordinated};
 use crate::node::Broker;
-use crate::node::room::space;
+use crate::node::disk_space::space;
 
 /// The maximum number of topics and groups. Their own pages show all of them.
 const SHOWN: usize = 10;
@@ -60,8 +60,13 @@ fn warnings(broker: &Broker) -> Markup {
     let short =
         partitions().filter(|partition| partition.isr.len() < partition.replicas.len()).count();
     let hanging = obstacles(broker).iter().filter(|one| one.is_late(broker)).count();
-    let failed = broker.logs.dirs().filter(|dir| dir.health().failure().is_some());
-    let full = broker.logs.dirs().enumerate().filter(|(number, _)| !broker.rooms.has_room(*number));
+    let failed = broker.partitions.logs.dirs().filter(|dir| dir.health().failure().is_some());
+    let full = broker
+        .partitions
+        .logs
+        .dirs()
+        .enumerate()
+        .filter(|(number, _)| !broker.partitions.disk_space.has_space(*number));
     html! {
         @for dir in failed {
             p.notice { strong.bad { "A log dir has failed: " } code { (dir.path().display()) }
@@ -138,7 +143,7 @@ fn facts(console: &Console, broker: &Arc<Broker>) -> Markup {
             dt { "Controller" } dd { (quorum.leader.map_or_else(|| "none".to_owned(), |leader| format!("node {leader}"))) }
             dt { "Clients connect to" } dd { code { (endpoints.unwrap_or_default()) } }
             dt { "Uptime" } dd { (numbers::duration(console.served_for(broker))) }
-            @for dir in broker.logs.dirs() {
+            @for dir in broker.partitions.logs.dirs() {
                 dt { "Log dir" }
                 dd { code { (dir.path().display()) } " " (room(dir.path())) }
             }

@@ -55,7 +55,7 @@ pub(super) async fn stream(
     headers: HeaderMap,
 ) -> Response {
     let Some(broker) = console.broker() else { return starting() };
-    let topics = broker.registry.topics();
+    let topics = broker.partitions.registry.topics();
     let Some(hosted) = topics.by_name(&name) else { return missing("topic", &name, "/topics") };
     let Ok(place) = Arc::clone(&console.tails).try_acquire_owned() else {
         let said = "too many clients are following topics; try again later\n";

@@ -47,7 +47,7 @@ pub(super) async fn page(State(console): State<Console>, Path(name): Path<String
 
 /// Returns the newest records, and the positions from which the page continues. May block on the disk.
 async fn records(broker: &Arc<Broker>, topic: &Topic) -> (Vec<Shown>, Positions) {
-    let Some(hosted) = broker.registry.topics().by_id(topic.id).cloned() else {
+    let Some(hosted) = broker.partitions.registry.topics().by_id(topic.id).cloned() else {
         return Default::default();
     };
     let read = move || {
@@ -99,7 +99,7 @@ fn charts(name: &str, history: &History) -> Markup {
 
 /// Renders a table of partitions. Its bars show how evenly they are filled.
 fn partitions(broker: &Broker, topic: &Topic) -> Markup {
-    let topics = broker.registry.topics();
+    let topics = broker.partitions.registry.topics();
     let hosted = |index| topics.by_id(topic.id).and_then(|topic| topic.partition(index));
     let rows: Vec<_> = topic
         .numbered()

@@ -51,7 +51,7 @@ pub(super) enum Sort {
 
 /// Returns all topics, sorted by name.
 pub(super) fn survey(broker: &Broker, history: &History) -> Vec<Listed> {
-    let (image, topics) = (broker.image(), broker.registry.topics());
+    let (image, topics) = (broker.image(), broker.partitions.registry.topics());
     let listed = image.topics().iter().map(|topic| {
         let hosted = topics.by_id(topic.id);
         let (mut records, mut bytes) = (0, 0);

@@ -63,7 +63,7 @@ fn places(broker: &Broker, waiting: &[Obstacle]) -> Markup {
 }
 
 fn open(broker: &Broker, known: &Coordinated) -> Markup {
-    let now = broker.clock.wall().get();
+    let now = broker.platform.clock.wall().get();
     let open_for = |started: i64| {
         Duration::from_millis(u64::try_from(now.saturating_sub(started)).unwrap_or(0))
     };

@@ -273,7 +273,7 @@ impl<T> Decided<T> {
         submission: Submission<T>,
     ) {
         let Submission { request, deadline, reply_to } = submission;
-        self.may_use_headroom &= may_use_headroom(&request);
+        self.may_use_headroom &= request.may_use_headroom();
         self.asked.insert(ticket, (deadline, reply_to));
         self.decide(controller, now, Input::Request(ticket, request));
     }
@@ -286,35 +286,5 @@ impl<T> Decided<T> {
         self.entries.add(&records, controller.image().features().metadata_version());
         // There is only one proposal at a time, so immediate and deferred outputs are released together.
         self.answers.extend(outputs.into_iter().map(|(_, answer)| answer));
-    }
-}
-
-/// Returns whether the request may use the reserved space: it keeps the cluster running, or frees space.
-fn may_use_headroom(request: &Request) -> bool {
-    match request {
-        Request::DeleteTopics(_)
-        | Request::Bootstrap(_)
-        | Request::FoundCluster(_)
-        | Request::RegisterBroker(_)
-        | Request::UnregisterBroker(_)
-        | Request::Heartbeat(_)
-        | Request::BrokerGone(_)
-        | Request::ReplicasFailed(_)
-        | Request::ReplicasLost(_)
-        | Request::UncleanElections(_)
-        | Request::AlterPartition(_)
-        | Request::ElectLeaders(_)
-        | Request::DeleteAcls(_)
-        | Request::AllocateProducerIds(_) => true,
-        Request::CreateTopics(_)
-        | Request::AlterReassignments(_)
-        | Request::CreatePartitions(_)
-        | Request::AlterConfigs(_)
-        | Request::IncrementalAlterConfigs(_)
-        | Request::UpdateFeatures(_)
-        | Request::AlterCredentials(_)
-        | Request::AlterQuotas(_)
-        | Request::ChangeToken(_)
-        | Request::CreateAcls(_) => false,
     }
 }

@@ -9,9 +9,9 @@ use tokio::sync::oneshot;
 use super::*;
 use crate::api::Origin;
 use crate::auth::Shown;
-use crate::net::lanes::Lanes;
 use crate::net::memory::MemoryBudget;
 use crate::net::permit::{ConnectionCounts, ConnectionLimits};
+use crate::net::scheduler::FairScheduler;
 use crate::platform::watch;
 
 /// Answers each request with itself, in the way that its first byte selects.
@@ -70,7 +70,7 @@ pub(crate) fn serve_with(
         user: Shown::default(),
         certified: Shown::default(),
     };
-    let lane = Lane::new(&Lanes::new(1), origin);
+    let lane = TenantQueue::new(&FairScheduler::new(1), origin);
     let (shutdown, stopping) = watch::channel(false);
     let connection = Connection::new(server, requests, limits, permit, share, Arc::default());
     let closed = tokio::spawn(connection.serve(lane, stopping));

@@ -245,7 +245,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a truncation does not lower the recovery point",
         by: By::Cluster,
         file: "broker/src/replication/fetcher.rs",
-        place: "let lower = |end| «broker.logs.lower(&turn, &held.id, end)»;",
+        place: "let lower = |end| «broker.partitions.logs.lower(&turn, &held.id, end)»;",
         wrong: "Ok(())",
     },
     Planted {

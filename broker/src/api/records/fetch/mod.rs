@@ -10,6 +10,7 @@
 mod answer;
 mod readable;
 mod reader;
+mod request;
 mod taken;
 
 use std::sync::Arc;
@@ -17,14 +18,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use protocol::acl::CLUSTER_NAME;
-use protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, TopicId};
+use protocol::ids::NodeId;
 use protocol::messages::{FetchRequest, FetchResponse};
-use protocol::replication;
-use uuid::Uuid;
 
 use self::answer::Answering;
 use self::readable::Readable;
-use self::reader::{near, reader, reads_anywhere};
+use self::reader::{near, reader};
+use self::request::{limits, opening};
 use self::taken::{Records, Taken, joined};
 use super::leader_hints;
 use crate::api::meter::Meter;
@@ -32,7 +32,7 @@ use crate::api::prelude::*;
 use crate::api::shape::keep_first_parts;
 use crate::metadata::QuotaKey;
 use crate::node::Broker;
-use crate::node::fetch_sessions::{EPOCH_FINAL, EPOCH_INITIAL, Opening, TopicKey};
+use crate::node::fetch_sessions::{EPOCH_FINAL, EPOCH_INITIAL};
 use crate::node::hosted::{Hosted, Partition, Topics};
 use crate::node::signal::Signal;
 use crate::partition::{self, FetchLimits, Fetched, Look, Reader, WaiterId, Wanted};
@@ -90,7 +90,12 @@ impl Api for FetchRequest {
         {
             opening.epoch = EPOCH_FINAL;
         }
-        let opened = match call.broker.fetch_sessions.open(call.broker.clock.instant(), opening) {
+        let opened = match call
+            .broker
+            .partitions
+            .fetch_sessions
+            .open(call.broker.platform.clock.instant(), opening)
+        {
             Ok(opened) => opened,
             Err(code) => return Stage::Ready(answer::failed(code)),
         };
@@ -104,7 +109,7 @@ impl Api for FetchRequest {
         let answering = Answering::new(version, opened);
         let listener = Arc::clone(&call.peer.listener);
         let broker = Arc::clone(call.broker);
-        let sends_away = matches!(reader, Reader::Consumer(_)) && broker.sends_away();
+        let sends_away = matches!(reader, Reader::Consumer(_)) && broker.peers.sends_away();
         let fetching = Fetching {
             broker,
             readable,
@@ -122,56 +127,6 @@ impl Api for FetchRequest {
             meter.charge_topics(QuotaKey::Fetched, answer::sizes(&response));
             response.with_throttle_time_ms(meter.throttle_time())
         })
-    }
-}
-
-fn limits(request: &FetchRequest, reader: Reader, version: i16, broker: &Broker) -> FetchLimits {
-    let bytes_max = bytes(request.max_bytes).min(broker.fetch_bytes_max());
-    let bytes_min = bytes(request.min_bytes).min(bytes_max);
-    let followers_serve = reads_anywhere(reader, version, broker);
-    FetchLimits { bytes_min, bytes_max, reader, followers_serve }
-}
-
-fn bytes(count: i32) -> usize {
-    usize::try_from(count).unwrap_or(0)
-}
-
-fn topic_key(version: i16, name: &str, id: Uuid) -> TopicKey {
-    if version >= 13 { TopicKey::Id(TopicId(id)) } else { TopicKey::Name(name.into()) }
-}
-
-fn opening(request: FetchRequest, version: i16, reader: Reader, principal: Arc<str>) -> Opening {
-    let mut wanted = Vec::new();
-    for topic in request.topics {
-        let name = topic_key(version, &topic.topic, topic.topic_id);
-        wanted.extend(topic.partitions.into_iter().map(|partition| {
-            let wants = Wanted {
-                from: Offset(partition.fetch_offset),
-                bytes_max: bytes(partition.partition_max_bytes),
-                leader_epoch: LeaderEpoch(partition.current_leader_epoch),
-                last_fetched_epoch: LeaderEpoch(partition.last_fetched_epoch),
-                synced: replication::synced(&partition),
-                start: Some(Offset(partition.log_start_offset)).filter(|start| start.get() >= 0),
-                start_on_disk: replication::start_on_disk(&partition),
-            };
-            ((name.clone(), PartitionIndex(partition.partition)), wants)
-        }));
-    }
-    let mut forgotten = Vec::new();
-    for topic in request.forgotten_topics_data {
-        let name = topic_key(version, &topic.topic, topic.topic_id);
-        forgotten.extend(
-            topic.partitions.into_iter().map(|partition| (name.clone(), PartitionIndex(partition))),
-        );
-    }
-    // Fetch sessions exist since version 7. Before it the fields have their defaults, which mean a fetch without a session.
-    Opening {
-        id: request.session_id,
-        epoch: request.session_epoch,
-        wanted,
-        forgotten,
-        principal,
-        is_replica: matches!(reader, Reader::Replica { .. }),
     }
 }
 
@@ -215,14 +170,14 @@ impl Fetching {
             while !attempt.is_enough && self.wait_for_more(&attempt, deadline).await {
                 attempt = self.attempt();
             }
-            attempt.warm_up(&self.broker.workers).await;
+            attempt.warm_up(&self.broker.platform.workers).await;
             self.answer(attempt)
         })
     }
 
     /// Plans a read of every requested partition, in the session's order.
     fn attempt(&mut self) -> Attempt {
-        let topics = self.broker.registry.topics();
+        let topics = self.broker.partitions.registry.topics();
         let mut look = Look::new(self.limits);
         let (wanted, additions) = self.answering.wanted();
         let taken = wanted.into_iter().map(|(key, wanted)| {
@@ -249,9 +204,14 @@ impl Fetching {
             let mut partition = hosted?.lock()?;
             if let Reader::Replica { id, broker_epoch } = fetch.reader
                 && partition.following().is_none()
-                && partition.heard_of(id, broker_epoch, wanted, self.broker.clock.instant())?
+                && partition.heard_of(
+                    id,
+                    broker_epoch,
+                    wanted,
+                    self.broker.platform.clock.instant(),
+                )?
             {
-                self.broker.candidates.note(hosted?);
+                self.broker.replication.candidates.note(hosted?);
             }
             if self.sends_away && partition.has_others_in_sync() {
                 return Err(ErrorCode::NotLeaderOrFollower);
@@ -301,7 +261,8 @@ impl Fetching {
         partition: &Partition,
         fetch: &partition::Fetch,
     ) -> Result<Fetched<AnyDisk>, ErrorCode> {
-        let (sent, now) = (&self.broker.throttles.sent, self.broker.clock.instant());
+        let (sent, now) =
+            (&self.broker.replication.throttles.sent, self.broker.platform.clock.instant());
         let rate = self.broker.config().replication.leader_replication_throttled_rate as f64;
         if !sent.wait(rate, now).is_zero() {
             let wanted = Wanted { bytes_max: 0, ..fetch.wanted };
@@ -350,7 +311,7 @@ impl Fetching {
                     records.hosted.metrics.bytes_out.add(records.bytes.len() as u64);
                 }
                 Err(_) => {
-                    let topics = self.broker.registry.topics();
+                    let topics = self.broker.partitions.registry.topics();
                     let Some(topic) = topics.topic(key.0.as_ref()) else { continue };
                     topic.metrics.fetch_requests.increment();
                     topic.metrics.failed_fetch_requests.increment();

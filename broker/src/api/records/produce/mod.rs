@@ -1,12 +1,13 @@
 //! Produce (key 0): appends record batches to partitions.
 //!
 //! First the records of all partitions are validated, outside any lock ([`records`]). Then those of each partition are
-//! appended under its lock. With `acks=all` the response waits until all partitions have acknowledged them ([`owed`]).
+//! appended under its lock. With `acks=all` the response waits until all partitions have acknowledged them ([`pending_acks`]).
 //!
 //! Incoming records are copied only once, into the log's memory map.
 
-pub(in crate::api) mod owed;
+pub(in crate::api) mod pending_acks;
 mod records;
+mod response;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,21 +17,20 @@ use bytes::Bytes;
 use protocol::Acks;
 use protocol::ids::{PartitionIndex, ProducerId, TopicId, TopicName};
 use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
-use protocol::messages::produce_response::{
-    BatchIndexAndErrorMessage, PartitionProduceResponse, TopicProduceResponse,
-};
+use protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use protocol::messages::{ProduceRequest, ProduceResponse, TopicName as WireTopicName};
 use storage::log::Appended;
 use storage::producer::Origin;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use self::owed::Owed;
+use self::pending_acks::PendingAcks;
 use self::records::{Records, Refused, UNPACKED_HERE_MAX};
+use self::response::{refusal, without_response};
 use super::leader_hints;
 use crate::api::meter::Meter;
 use crate::api::prelude::*;
-use crate::machine::Moment;
+use crate::machine::MarkerCursor;
 use crate::metadata::QuotaKey;
 use crate::node::Broker;
 use crate::node::hosted::{Hosted, HostedTopic, Partition};
@@ -109,7 +109,7 @@ fn produce(
         listener: Arc::clone(&call.peer.listener),
         version: call.version(),
         acks,
-        silence: (acks == Some(Acks::All)).then(|| call.broker.silence()),
+        silence: (acks == Some(Acks::All)).then(|| call.broker.peers.silence()),
         timeout: Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0)),
         transaction: request.transactional_id.as_ref().map(|id| TransactionalId::new(id)),
     };
@@ -138,7 +138,12 @@ fn produce(
         if topics.iter().all(AcceptedTopic::is_read) {
             return producing.append(topics);
         }
-        let _permit = broker.unpacking.acquire().await.expect("the semaphore is never closed");
+        let _permit = broker
+            .partitions
+            .decompressions
+            .acquire()
+            .await
+            .expect("the semaphore is never closed");
         let appended = broker.blocking(move |_| producing.append(topics)).await;
         appended.expect("an append does not panic")
     }))
@@ -175,7 +180,7 @@ struct Accepted {
     records: Records,
     /// The moment at which the coordinator was asked whether the transaction includes this
     /// partition, as it may have ended since. Or the error, if it does not.
-    verified_at: Option<Result<Moment, ErrorCode>>,
+    verified_at: Option<Result<MarkerCursor, ErrorCode>>,
 }
 
 impl AcceptedTopic {
@@ -199,7 +204,7 @@ impl Producing {
     fn accept_topic(&self, topic: TopicProduceData, unpacked_left: &mut usize) -> AcceptedTopic {
         let TopicProduceData { name, topic_id: id, partition_data, .. } = topic;
         let reference = if self.version >= 13 { By::Id(TopicId(id)) } else { By::Name(&name) };
-        let hosted = self.broker.registry.topics().topic(reference).cloned();
+        let hosted = self.broker.partitions.registry.topics().topic(reference).cloned();
         let partitions = partition_data.into_iter().map(|data| {
             if let Some(topic) = &hosted {
                 topic.metrics.produce_requests.increment();
@@ -270,13 +275,13 @@ impl Producing {
     /// Appends the accepted records, and returns the response for all partitions.
     fn append(self, topics: Vec<AcceptedTopic>) -> Stage<ProduceResponse> {
         let partitions = topics.iter().map(|topic| topic.partitions.len()).sum();
-        let mut owed = Owed::by(partitions);
+        let mut owed = PendingAcks::by(partitions);
         let topics = topics.into_iter().enumerate();
         let responses = topics.map(|(place, topic)| self.append_topic(place, topic, &mut owed));
         let mut response = ProduceResponse::default().with_responses(responses.collect());
         let Self { broker, listener, version, timeout, .. } = self;
         match self.acks {
-            Some(Acks::None) => unheard(&response),
+            Some(Acks::None) => without_response(&response),
             _ if owed.is_empty() => {
                 leader_hints::in_produce(&broker, &listener, version, &mut response);
                 Stage::Ready(response)
@@ -296,7 +301,7 @@ impl Producing {
         &self,
         topic_place: usize,
         topic: AcceptedTopic,
-        owed: &mut Owed,
+        owed: &mut PendingAcks,
     ) -> TopicProduceResponse {
         let AcceptedTopic { name, id, hosted, partitions } = topic;
         let partitions = partitions.into_iter().enumerate().map(|(place, (index, accepted))| {
@@ -315,7 +320,7 @@ impl Producing {
                     if let Some(topic) = &hosted {
                         topic.metrics.failed_produce_requests.increment();
                     }
-                    self.refusal(index, refused)
+                    refusal(self.version, index, refused)
                 }
             }
         });
@@ -330,7 +335,7 @@ impl Producing {
         &self,
         Accepted { hosted, records, verified_at }: Accepted,
         min_insync_replicas: i32,
-        owed: &mut Owed,
+        owed: &mut PendingAcks,
         place: (usize, usize),
     ) -> Result<Appended, Refused> {
         let broker = &self.broker;
@@ -345,7 +350,7 @@ impl Producing {
         let is_open = verified_at.map_or(Ok(()), |verified_at| {
             self.check_open(&partition, verified_at?, batch.header().producer_id)
         });
-        if let Err(code) = is_open.and_then(|()| broker.check_room(hosted.log_dir)) {
+        if let Err(code) = is_open.and_then(|()| broker.partitions.check_space(hosted.log_dir)) {
             if code.is_retriable() {
                 partition.put_off(&[batch], now);
             }
@@ -357,7 +362,7 @@ impl Producing {
         let Produced { appended, awaited, wants_sync } = produced.map_err(|error| match error {
             ProduceError::NotEnoughReplicas => ErrorCode::NotEnoughReplicas,
             ProduceError::Append(error) => {
-                let code = broker.append_failed(&hosted, &error);
+                let code = broker.partitions.append_failed(&hosted, &error);
                 if code == ErrorCode::MessageTooLarge {
                     hosted.metrics.bytes_rejected.add(bytes);
                 }
@@ -368,10 +373,10 @@ impl Producing {
         hosted.metrics.records_in.add(records);
         match awaited {
             Some(awaited) => {
-                broker.flush_queue.ask(&hosted);
+                broker.partitions.flush_queue.ask(&hosted);
                 owed.push(hosted, awaited, place);
             }
-            None if wants_sync => broker.flush_queue.note(&hosted),
+            None if wants_sync => broker.partitions.flush_queue.note(&hosted),
             None => {}
         }
         Ok(appended)
@@ -381,7 +386,7 @@ impl Producing {
     fn check_open(
         &self,
         partition: &Partition,
-        since: Moment,
+        since: MarkerCursor,
         producer: ProducerId,
     ) -> Result<(), ErrorCode> {
         // Producers that add partitions implicitly have a new epoch for each transaction, which fences late records.
@@ -391,37 +396,5 @@ impl Producing {
             true => Err(ErrorCode::NotEnoughReplicas),
             false => Ok(()),
         }
-    }
-
-    fn refusal(&self, index: i32, refused: Refused) -> PartitionProduceResponse {
-        // Errors for single records exist since version 8 (KIP-467).
-        let records = refused.records.into_iter().filter(|_| self.version >= 8).map(|record| {
-            BatchIndexAndErrorMessage::default()
-                .with_batch_index(record.batch_index)
-                .with_batch_index_error_message(
-                    (self.version >= 9).then(|| StrBytes::from_string(record.message)),
-                )
-        });
-        PartitionProduceResponse::default()
-            .with_index(index)
-            .with_error_code(refused.code.code())
-            .with_base_offset(-1)
-            .with_log_append_time_ms(-1)
-            .with_log_start_offset(-1)
-            .with_record_errors(records.collect())
-            .with_error_message(refused.message.map(StrBytes::from_string))
-    }
-}
-
-/// Closes the connection if an append failed: the client expects no response, but then looks for the leader again.
-fn unheard(response: &ProduceResponse) -> Stage<ProduceResponse> {
-    let codes = response
-        .responses
-        .iter()
-        .flat_map(|topic| &topic.partition_responses)
-        .map(|one| one.error_code);
-    match codes.filter_map(ErrorCode::from_code).find(|code| !code.is_none()) {
-        Some(code) => Stage::Close(format!("a produce request with acks=0 failed: {code}")),
-        None => Stage::Nothing,
     }
 }

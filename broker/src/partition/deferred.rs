@@ -37,9 +37,9 @@ const FAILED_MAX_MS: i64 = 10 * 1000;
 
 /// See the module documentation.
 #[derive(Debug, Default)]
-pub(super) struct Gaps {
+pub(super) struct DeferredBatches {
     /// The first batch of each producer that was not appended.
-    missing: BTreeMap<Producer, Gap>,
+    missing: BTreeMap<Producer, DeferredBatch>,
     /// The first batch of each producer that is in the log and was reported as failed.
     failed: BTreeMap<Producer, Failed>,
     takeover: Takeover,
@@ -62,12 +62,12 @@ enum Takeover {
 
 /// A batch that was not appended.
 #[derive(Clone, Copy, Debug)]
-struct Gap {
+struct DeferredBatch {
     first: Sequence,
     since: TimestampMs,
 }
 
-impl Gap {
+impl DeferredBatch {
     fn is_recent(&self, now: TimestampMs) -> bool {
         now.get().saturating_sub(self.since.get()) < UNKNOWN_MAX_MS
     }
@@ -84,7 +84,7 @@ struct Failed {
     code: ErrorCode,
 }
 
-impl Gaps {
+impl DeferredBatches {
     /// Notes that batches starting with `first` were rejected with a retriable error.
     pub(super) fn note(&mut self, first: Option<First>, known: &Producers, now: TimestampMs) {
         let Some((producer, sequence)) = first else { return };
@@ -92,7 +92,7 @@ impl Gaps {
         if sequence != Sequence::NONE && sequence <= last {
             return self.fail(producer, sequence, last, ErrorCode::NotEnoughReplicas, now);
         }
-        self.note_one(producer, Gap { first: sequence, since: now }, last);
+        self.note_one(producer, DeferredBatch { first: sequence, since: now }, last);
     }
 
     fn fail(
@@ -114,7 +114,7 @@ impl Gaps {
     }
 
     /// Adds a gap. Drops an earlier one that ends before `last`, because another leader has filled it.
-    fn note_one(&mut self, producer: Producer, refused: Gap, last: Sequence) {
+    fn note_one(&mut self, producer: Producer, refused: DeferredBatch, last: Sequence) {
         if self.missing.get(&producer).is_some_and(|missing| missing.first <= last) {
             self.missing.remove(&producer);
         }
@@ -245,9 +245,9 @@ mod tests {
 
     #[test]
     fn a_rejected_batch_explains_only_the_gap_that_it_left() {
-        let gap = |first| Gap { first: Sequence(first), since: TimestampMs(0) };
+        let gap = |first| DeferredBatch { first: Sequence(first), since: TimestampMs(0) };
         let missing = BTreeMap::from([(PRODUCER, gap(5))]);
-        let mut gaps = Gaps { missing, ..Gaps::default() };
+        let mut gaps = DeferredBatches { missing, ..DeferredBatches::default() };
         let rejected = |id, last, found| Rejected::OutOfOrder {
             producer_id: ProducerId(id),
             producer_epoch: ProducerEpoch(0),
@@ -268,10 +268,10 @@ mod tests {
     /// Producers that never came back filled the maps for good.
     #[test]
     fn abandoned_entries_make_room_for_new_producers() {
-        let mut gaps = Gaps::default();
+        let mut gaps = DeferredBatches::default();
         let mut note = |id, now| {
             let (producer, since) = ((ProducerId(id), ProducerEpoch(0)), TimestampMs(now));
-            gaps.note_one(producer, Gap { first: Sequence(0), since }, Sequence::NONE);
+            gaps.note_one(producer, DeferredBatch { first: Sequence(0), since }, Sequence::NONE);
             gaps.fail(producer, Sequence(0), Sequence(0), ErrorCode::NotEnoughReplicas, since);
             [gaps.missing.contains_key(&producer), gaps.failed.contains_key(&producer)]
         };

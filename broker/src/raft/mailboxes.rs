@@ -13,14 +13,14 @@ use storage::dir::DirectoryId;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::timeout;
 
-use super::message::Letter;
+use super::message::RelayedMessage;
 
 /// The time for which a fetch waits if there is no letter. The member repeats it at once.
 const WAIT: Duration = Duration::from_secs(10);
 
 /// The waiting letters and pending answers of all members. Clones share their state.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Letters(Arc<Mutex<BTreeMap<DirectoryId, Arc<Mailbox>>>>);
+pub(super) struct Mailboxes(Arc<Mutex<BTreeMap<DirectoryId, Arc<Mailbox>>>>);
 
 /// The letters of one member.
 #[derive(Debug, Default)]
@@ -40,7 +40,7 @@ struct State {
 
 type ReplyTo = oneshot::Sender<Vec<u8>>;
 
-impl Letters {
+impl Mailboxes {
     fn of(&self, member: DirectoryId) -> Arc<Mailbox> {
         Arc::clone(self.0.lock().entry(member).or_default())
     }
@@ -65,10 +65,10 @@ impl Letters {
     pub(super) async fn fetch(
         &self,
         member: DirectoryId,
-        answered: Option<Letter>,
-    ) -> Option<Letter> {
+        answered: Option<RelayedMessage>,
+    ) -> Option<RelayedMessage> {
         let mailbox = self.of(member);
-        if let Some(Letter { number, bytes }) = answered {
+        if let Some(RelayedMessage { number, bytes }) = answered {
             let reply_to = mailbox.state.lock().fetched.remove(&number);
             // The sender may have given up.
             let _ = reply_to.map(|reply_to| reply_to.send(bytes));
@@ -86,7 +86,7 @@ impl Letters {
 }
 
 impl Mailbox {
-    fn next(&self) -> Option<Letter> {
+    fn next(&self) -> Option<RelayedMessage> {
         let mut state = self.state.lock();
         state.fetched.retain(|_, reply_to| !reply_to.is_closed());
         loop {
@@ -95,7 +95,7 @@ impl Mailbox {
                 state.last += 1;
                 let number = state.last;
                 state.fetched.insert(number, reply_to);
-                return Some(Letter { number, bytes });
+                return Some(RelayedMessage { number, bytes });
             }
         }
     }
@@ -113,12 +113,12 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_letter_waits_until_it_is_fetched_and_its_answer_comes_back() {
-        let letters = Letters::default();
+        let letters = Mailboxes::default();
         assert_eq!(letters.fetch(me(), None).await, None);
         let member = async {
             let letter = letters.fetch(me(), None).await.expect("there is one");
             assert_eq!(letter.bytes, b"are you there?");
-            letters.fetch(me(), Some(Letter { bytes: b"yes".to_vec(), ..letter })).await
+            letters.fetch(me(), Some(RelayedMessage { bytes: b"yes".to_vec(), ..letter })).await
         };
         let sent = letters.send(me(), b"are you there?".to_vec());
         let (sent, next) = join(sent, member).await;
@@ -128,7 +128,7 @@ mod tests {
     /// A broker without the controller role needed ten seconds to restart, because the controller waited for its previous process.
     #[tokio::test(start_paused = true)]
     async fn a_letter_fails_at_once_if_the_member_restarts_after_fetching_it() {
-        let letters = Letters::default();
+        let letters = Mailboxes::default();
         let member = async {
             letters.fetch(me(), None).await.expect("there is one");
             letters.restarted(me());
@@ -139,7 +139,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn an_abandoned_letter_is_not_delivered() {
-        let letters = Letters::default();
+        let letters = Mailboxes::default();
         let late = timeout(Duration::from_secs(1), letters.send(me(), b"late".to_vec())).await;
         assert!(late.is_err());
         assert_eq!(letters.fetch(me(), None).await, None);

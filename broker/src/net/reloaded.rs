@@ -21,7 +21,7 @@ type Stamp = (SystemTime, u64);
 pub(super) type Made<T> = Result<(T, Option<Expiry>), TlsError>;
 
 /// The current value. Connections with an earlier one keep it.
-pub(super) struct Renewed<T> {
+pub(super) struct Reloaded<T> {
     files: Vec<PathBuf>,
     make: Box<dyn Fn() -> Made<T> + Send + Sync>,
     current: Mutex<Current<T>>,
@@ -34,7 +34,7 @@ struct Current<T> {
     looked_at: Instant,
 }
 
-impl<T: Clone> Renewed<T> {
+impl<T: Clone> Reloaded<T> {
     pub(super) fn new(
         files: Vec<PathBuf>,
         make: impl Fn() -> Made<T> + Send + Sync + 'static,
@@ -98,7 +98,7 @@ mod tests {
         let write = |text: &str| fs::write(&path, text).expect("it is written");
         write("one");
         let read = path.clone();
-        let renewed = Renewed::new(vec![path.clone()], move || {
+        let renewed = Reloaded::new(vec![path.clone()], move || {
             let text = fs::read_to_string(&read).expect("it is read");
             if text.is_empty() { Err(TlsError::Nameless) } else { Ok((text, None)) }
         });

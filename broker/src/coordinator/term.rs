@@ -30,7 +30,7 @@ use tracing::{error, info, warn};
 
 use super::host::{Failed, Host};
 use super::load::{LoadError, Loader};
-use super::resident::Resident;
+use super::machine::PartitionMachine;
 use crate::machine::{Instant, Now};
 use crate::partition::{AppendError, Partition, Waiter};
 
@@ -39,7 +39,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 /// The coordinator of one partition, for as long as this broker leads it in one epoch.
 #[derive(Debug)]
-pub struct Seat<M: Resident> {
+pub struct CoordinatorTerm<M: PartitionMachine> {
     partition: TopicPartition,
     /// The epoch of the leadership. Another leadership has its own coordinator.
     epoch: LeaderEpoch,
@@ -50,7 +50,7 @@ pub struct Seat<M: Resident> {
 }
 
 #[derive(Debug)]
-enum Stage<M: Resident> {
+enum Stage<M: PartitionMachine> {
     /// The partition will be loaded at this time.
     Resting(Instant),
     /// Loading started at this time.
@@ -60,7 +60,7 @@ enum Stage<M: Resident> {
 }
 
 #[derive(Debug)]
-struct Active<M: Resident> {
+struct Active<M: PartitionMachine> {
     host: Host<M>,
     /// The end of what was loaded, until it is acknowledged: before that, no request is answered.
     unsettled: Option<Offset>,
@@ -69,15 +69,15 @@ struct Active<M: Resident> {
 /// The next step of the caller.
 #[derive(Debug)]
 pub enum Next<M> {
-    /// Run this loader, and pass it to [`Seat::loaded`].
+    /// Run this loader, and pass it to [`CoordinatorTerm::loaded`].
     Load(Box<Loader<M>>),
-    /// Call again when the partition has acknowledged [`Seat::waits_for`], or at this time.
+    /// Call again when the partition has acknowledged [`CoordinatorTerm::waits_for`], or at this time.
     Wait(Option<Instant>),
     /// Drop the seat.
     End,
 }
 
-impl<M: Resident> Seat<M> {
+impl<M: PartitionMachine> CoordinatorTerm<M> {
     /// Creates the coordinator of `partition`, which this broker now leads in `epoch`.
     pub fn new(partition: TopicPartition, epoch: LeaderEpoch, config: M::Config) -> Self {
         let stage = Stage::Resting(Instant::default());

@@ -7,7 +7,7 @@ use crate::config::Logins;
 
 /// See the module.
 #[derive(Debug)]
-pub struct Door {
+pub struct ListenerAuth {
     /// The enabled mechanisms, and the users from the configuration.
     pub logins: Logins,
     /// The issuer of accepted OAuth tokens, if OAUTHBEARER is enabled.

@@ -18,21 +18,21 @@ use crate::partition::Awaited;
 const LOOK: Duration = Duration::from_secs(1);
 
 /// The partitions that have not acknowledged yet, and the signal that they share.
-pub(in crate::api) struct Owed {
+pub(in crate::api) struct PendingAcks {
     signal: Arc<Signal>,
     /// The number of wakes that the signal waits for.
     expected: usize,
-    debts: Vec<Debt>,
+    debts: Vec<PendingAck>,
 }
 
-struct Debt {
+struct PendingAck {
     hosted: Arc<Hosted>,
     awaited: Awaited,
     /// The position of its result in the response: topic, partition.
     place: (usize, usize),
 }
 
-impl Debt {
+impl PendingAck {
     /// Returns the result, or `None` if it is pending. `late` is the error if the replicas are no longer waited for.
     fn outcome(&self, late: Option<ErrorCode>, now: TimestampMs) -> Option<Result<(), ErrorCode>> {
         match self.hosted.lock() {
@@ -42,7 +42,7 @@ impl Debt {
     }
 }
 
-impl Owed {
+impl PendingAcks {
     /// Returns an empty list for at most this many partitions.
     pub(in crate::api) fn by(partitions: usize) -> Self {
         Self { signal: Signal::after(partitions), expected: partitions, debts: Vec::new() }
@@ -64,7 +64,7 @@ impl Owed {
         awaited: Awaited,
         place: (usize, usize),
     ) {
-        self.debts.push(Debt { hosted, awaited, place });
+        self.debts.push(PendingAck { hosted, awaited, place });
     }
 
     /// Waits for all partitions, and writes the errors into the response. Partitions whose replicas are too
@@ -98,7 +98,7 @@ impl Owed {
                     }
                 }
             }
-            let now = broker.clock.wall();
+            let now = broker.platform.clock.wall();
             self.debts.retain(|debt| match debt.outcome(late, now) {
                 Some(outcome) => {
                     note(&mut response, debt, outcome);
@@ -129,10 +129,10 @@ impl Owed {
 /// Returns the error for slow replicas, if they have been waited for long enough.
 fn why_late(broker: &Broker, deadline: Instant) -> Option<ErrorCode> {
     let is_over = (Instant::now() >= deadline).then_some(ErrorCode::RequestTimedOut);
-    if broker.is_cut_off() { Some(ErrorCode::NotLeaderOrFollower) } else { is_over }
+    if broker.peers.is_cut_off() { Some(ErrorCode::NotLeaderOrFollower) } else { is_over }
 }
 
-fn note(response: &mut ProduceResponse, debt: &Debt, outcome: Result<(), ErrorCode>) {
+fn note(response: &mut ProduceResponse, debt: &PendingAck, outcome: Result<(), ErrorCode>) {
     if let Err(code) = outcome {
         debt.hosted.metrics.failed_produce_requests.increment();
         let (topic, partition) = debt.place;

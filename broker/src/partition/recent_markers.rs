@@ -7,19 +7,19 @@ use std::collections::VecDeque;
 
 use protocol::ids::{LeaderEpoch, ProducerId};
 
-use crate::machine::Moment;
+use crate::machine::MarkerCursor;
 
 /// The number of producers remembered. The coordinator answers long before so many more transactions have ended.
 const REMEMBERED_MAX: usize = 1024;
 
 /// See the module documentation.
 #[derive(Debug, Default)]
-pub(super) struct Ended {
+pub(super) struct RecentMarkers {
     count: u64,
     last: VecDeque<ProducerId>,
 }
 
-impl Ended {
+impl RecentMarkers {
     pub(super) fn note(&mut self, producer: ProducerId) {
         self.count += 1;
         if self.last.len() == REMEMBERED_MAX {
@@ -28,12 +28,12 @@ impl Ended {
         self.last.push_back(producer);
     }
 
-    pub(super) fn now(&self, epoch: LeaderEpoch) -> Moment {
-        Moment { epoch, markers: self.count }
+    pub(super) fn now(&self, epoch: LeaderEpoch) -> MarkerCursor {
+        MarkerCursor { epoch, markers: self.count }
     }
 
     /// Returns whether a transaction of this producer may have ended since then.
-    pub(super) fn may_have_since(&self, since: Moment, producer: ProducerId) -> bool {
+    pub(super) fn may_have_since(&self, since: MarkerCursor, producer: ProducerId) -> bool {
         let newer = usize::try_from(self.count - since.markers).unwrap_or(usize::MAX);
         newer > self.last.len() || self.last.iter().rev().take(newer).any(|one| *one == producer)
     }
@@ -45,7 +45,7 @@ mod tests {
 
     #[test]
     fn only_producers_whose_transaction_may_have_ended_must_verify_again() {
-        let mut ended = Ended::default();
+        let mut ended = RecentMarkers::default();
         ended.note(ProducerId(1));
         let since = ended.now(LeaderEpoch(0));
         assert!(!ended.may_have_since(since, ProducerId(1)));

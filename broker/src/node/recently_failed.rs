@@ -24,9 +24,9 @@ pub(crate) const SUSPICION: Duration = Duration::from_secs(1);
 const LISTED: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Default)]
-pub(crate) struct Suspects(Mutex<BTreeMap<NodeId, Instant>>);
+pub(crate) struct RecentlyFailed(Mutex<BTreeMap<NodeId, Instant>>);
 
-impl Suspects {
+impl RecentlyFailed {
     /// Suspects a broker, because the connection to it has ended or the metadata says that it is gone.
     pub(crate) fn lost(&self, broker: NodeId, now: Instant) {
         self.0.lock().insert(broker, now);
@@ -74,7 +74,8 @@ mod tests {
 
     #[test]
     fn a_broker_is_suspected_for_a_second_and_listed_for_ten_unless_it_answers() {
-        let (suspects, at) = (Suspects::default(), |millis| Instant(Duration::from_millis(millis)));
+        let (suspects, at) =
+            (RecentlyFailed::default(), |millis| Instant(Duration::from_millis(millis)));
         suspects.lost(NodeId(1), at(0));
         suspects.lost(NodeId(2), at(500));
         assert_eq!(suspects.now(at(999)), [NodeId(1), NodeId(2)]);

@@ -28,7 +28,7 @@ const ME: NodeId = NodeId(1);
 struct Driver {
     disk: MemDisk,
     partition: Partition<MemDisk, Nobody>,
-    coordinator: Seat<Coordinator>,
+    coordinator: CoordinatorTerm<Coordinator>,
     now: Now,
     tickets: u64,
 }
@@ -54,7 +54,7 @@ impl Driver {
             crate::partition::Leadership::alone(ME, LeaderEpoch(0)),
             crate::machine::Instant::default(),
         );
-        let coordinator = Seat::new(id, LeaderEpoch(0), GroupConfig::default());
+        let coordinator = CoordinatorTerm::new(id, LeaderEpoch(0), GroupConfig::default());
         let now = Now {
             instant: crate::machine::Instant::default(),
             wall: TimestampMs(1_700_000_000_000),
@@ -103,7 +103,7 @@ impl Driver {
             crate::machine::Instant::default(),
         );
         let partition = self.partition.id().clone();
-        self.coordinator = Seat::new(partition, epoch, GroupConfig::default());
+        self.coordinator = CoordinatorTerm::new(partition, epoch, GroupConfig::default());
     }
 }
 

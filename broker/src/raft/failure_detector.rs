@@ -11,7 +11,7 @@ use protocol::ids::NodeId;
 use tokio::time::sleep;
 use tracing::{debug, info};
 
-use super::desk::Desk;
+use super::inbox::ControllerInbox;
 use super::network::Transport;
 use super::quorum::QuorumInfo;
 use super::receiver::Part;
@@ -36,16 +36,16 @@ const TURN: Duration = Duration::from_millis(100);
 
 /// See the module documentation. Clones share their state.
 #[derive(Clone)]
-pub(super) struct Watchman {
+pub(super) struct FailureDetector {
     pub(super) node: NodeId,
-    pub(super) desk: Desk,
+    pub(super) desk: ControllerInbox,
     pub(super) images: watch::Receiver<Arc<Image>>,
     pub(super) quorum: watch::Receiver<QuorumInfo>,
     pub(super) transport: Arc<dyn Transport>,
     pub(super) part: Arc<dyn Part>,
 }
 
-impl Watchman {
+impl FailureDetector {
     /// Handles the end of a connection from this node.
     pub(super) async fn line_ended(&self, node: NodeId) {
         let leader = self.quorum.borrow().leader;

@@ -15,7 +15,7 @@ pub(super) type ReplyTo = oneshot::Sender<Result<Reply, SubmitError>>;
 
 /// See the module documentation. Clones share their state.
 #[derive(Clone, Debug)]
-pub(super) struct Desk {
+pub(super) struct ControllerInbox {
     pub(super) clock: Clock,
     pub(super) submissions: mpsc::Sender<Submission<ReplyTo>>,
     /// Heartbeats have their own queue, so that they never wait behind requests that wait for the log.
@@ -24,7 +24,7 @@ pub(super) struct Desk {
     pub(super) applied: Arc<AtomicU64>,
 }
 
-impl Desk {
+impl ControllerInbox {
     /// Submits a request to this node's controller, which may not be the active one. The reply comes after its changes are in the image.
     pub(super) async fn ask(&self, request: Request, wait: Duration) -> Result<Reply, SubmitError> {
         let way = match request {

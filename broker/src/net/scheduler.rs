@@ -43,7 +43,7 @@ impl From<&Origin> for Tenant {
 
 /// The lanes, which all connections share.
 #[derive(Debug)]
-pub(crate) struct Lanes(Mutex<State>);
+pub(crate) struct FairScheduler(Mutex<State>);
 
 #[derive(Debug)]
 struct State {
@@ -54,7 +54,7 @@ struct State {
     last: Option<Tenant>,
 }
 
-impl Lanes {
+impl FairScheduler {
     /// Returns lanes that serve this many connections at once.
     pub(crate) fn new(served_max: usize) -> Arc<Self> {
         let (waiting, last) = (BTreeMap::new(), None);
@@ -117,7 +117,7 @@ impl State {
 
 /// A connection in the lanes. Its events wake it through this.
 struct Member {
-    lanes: Arc<Lanes>,
+    lanes: Arc<FairScheduler>,
     origin: Origin,
     standing: Standing,
     /// The connection's task, which is woken when its turn comes.
@@ -191,13 +191,13 @@ impl Standing {
 
 /// The place of a connection in the lanes.
 #[derive(Debug)]
-pub(crate) struct Lane {
+pub(crate) struct TenantQueue {
     member: Arc<Member>,
     waker: Waker,
 }
 
-impl Lane {
-    pub(crate) fn new(lanes: &Arc<Lanes>, origin: Origin) -> Self {
+impl TenantQueue {
+    pub(crate) fn new(lanes: &Arc<FairScheduler>, origin: Origin) -> Self {
         let (standing, task) = (Standing(AtomicU8::new(RESTING)), AtomicWaker::new());
         let member = Arc::new(Member { lanes: Arc::clone(lanes), origin, standing, task });
         Self { waker: Arc::clone(&member).into(), member }
@@ -226,7 +226,7 @@ impl Lane {
     }
 }
 
-impl Drop for Lane {
+impl Drop for TenantQueue {
     fn drop(&mut self) {
         let before = self.member.standing.0.swap(GONE, Ordering::AcqRel);
         if [SERVED, RECALLED].contains(&before) {
@@ -256,18 +256,18 @@ mod tests {
         }
     }
 
-    fn lane(lanes: &Arc<Lanes>, user: &str) -> Lane {
+    fn lane(lanes: &Arc<FairScheduler>, user: &str) -> TenantQueue {
         let user = Arc::new(OnceLock::from(Arc::from(user)));
         let address = Ipv4Addr::LOCALHOST.into();
-        Lane::new(lanes, Origin { address, user, certified: Shown::default() })
+        TenantQueue::new(lanes, Origin { address, user, certified: Shown::default() })
     }
 
-    struct Crowd(Vec<(Lane, Arc<Task>)>);
+    struct Crowd(Vec<(TenantQueue, Arc<Task>)>);
 
     impl Crowd {
         /// Returns connections that all have something to do, in this order.
         fn new(served_max: usize, users: &[&str]) -> Self {
-            let lanes = Lanes::new(served_max);
+            let lanes = FairScheduler::new(served_max);
             let mut crowd =
                 Self(users.iter().map(|user| (lane(&lanes, user), Arc::default())).collect());
             // Each is polled once before it has something to do, like a real task.
@@ -366,7 +366,7 @@ mod tests {
     /// No event may be lost between threads.
     #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
     async fn every_event_is_handled() {
-        let lanes = Lanes::new(2);
+        let lanes = FairScheduler::new(2);
         let tasks = (0..8).map(|number| {
             let lane = lane(&lanes, ["ada", "bob"][number % 2]);
             let (events, mut received) = tokio::sync::mpsc::unbounded_channel();

@@ -24,7 +24,7 @@ use crate::partition::Silence;
 const TURNS: u128 = 4;
 
 #[derive(Debug, Default)]
-pub(crate) struct Contact(Mutex<Heard>);
+pub(crate) struct IsolationDetector(Mutex<Heard>);
 
 #[derive(Debug, Default)]
 struct Heard {
@@ -36,7 +36,7 @@ struct Heard {
     alone_at: Instant,
 }
 
-impl Contact {
+impl IsolationDetector {
     /// Records whether the heartbeat sent at this time was answered.
     pub(crate) fn tried(&self, sent: Instant, is_answered: bool) {
         let unanswered_since = &mut self.0.lock().unanswered_since;
@@ -100,7 +100,7 @@ mod tests {
 
     #[test]
     fn a_broker_is_cut_off_when_controllers_and_replicas_were_silent_for_a_session() {
-        let contact = Contact::default();
+        let contact = IsolationDetector::default();
         let is_lost = |now| contact.lost_for(at(now), SESSION).is_some();
         assert!(!is_lost(100), "a single broker sends no heartbeats");
         contact.tried(at(100), false);
@@ -117,7 +117,7 @@ mod tests {
 
     #[test]
     fn a_broker_is_not_cut_off_while_all_others_refuse_connections() {
-        let contact = Contact::default();
+        let contact = IsolationDetector::default();
         contact.tried(at(0), false);
         contact.note_alone(at(60));
         assert!(contact.lost_for(at(68), SESSION).is_none());
@@ -126,7 +126,7 @@ mod tests {
 
     #[test]
     fn clients_are_sent_away_for_one_session_timeout_and_then_served_for_three() {
-        let contact = Contact::default();
+        let contact = IsolationDetector::default();
         contact.tried(at(0), false);
         let turns = [8, 9, 17, 18, 44, 45, 54].map(|now| contact.sends_away(at(now), SESSION));
         assert_eq!(turns, [false, true, true, false, false, true, false]);
@@ -134,7 +134,7 @@ mod tests {
 
     #[test]
     fn replicas_that_have_stopped_fetching_are_silent() {
-        let contact = Contact::default();
+        let contact = IsolationDetector::default();
         contact.fetched(NodeId(2), at(10));
         contact.fetched(NodeId(3), at(11));
         contact.tried(at(11), false);

@@ -46,27 +46,27 @@ impl Intake {
 
 /// All log dirs, in the order of the configuration.
 #[derive(Debug)]
-pub(crate) struct Rooms {
-    rooms: Vec<Room>,
+pub(crate) struct DiskSpace {
+    rooms: Vec<LogDir>,
 }
 
 #[derive(Debug)]
-struct Room {
+struct LogDir {
     path: PathBuf,
     enough: AtomicBool,
     /// The start of a write to [`PULSE_FILE`] that has not ended yet.
     unanswered: Mutex<Option<Instant>>,
 }
 
-impl Room {
+impl LogDir {
     fn answers(&self, now: Instant, patience: Duration) -> bool {
         self.unanswered.lock().is_none_or(|since| now < since.after(patience))
     }
 }
 
-impl Rooms {
+impl DiskSpace {
     pub(crate) fn new(log_dirs: &[PathBuf]) -> Self {
-        let room = |path: &PathBuf| Room {
+        let room = |path: &PathBuf| LogDir {
             path: path.clone(),
             enough: AtomicBool::new(true),
             unanswered: Mutex::default(),
@@ -87,7 +87,7 @@ impl Rooms {
     /// Returns whether any log dir accepts records: it has free space, and its disk responds.
     pub(crate) fn take_records(&self, now: Instant, patience: Duration) -> bool {
         let takes_them =
-            |room: &Room| room.enough.load(Ordering::Relaxed) && room.answers(now, patience);
+            |room: &LogDir| room.enough.load(Ordering::Relaxed) && room.answers(now, patience);
         self.rooms.iter().any(takes_them)
     }
 
@@ -110,7 +110,7 @@ impl Rooms {
     }
 
     /// Returns whether a log dir has free space for records.
-    pub(crate) fn has_room(&self, log_dir: usize) -> bool {
+    pub(crate) fn has_space(&self, log_dir: usize) -> bool {
         self.rooms.get(log_dir).is_some_and(|room| room.enough.load(Ordering::Relaxed))
     }
 

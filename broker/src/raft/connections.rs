@@ -41,21 +41,21 @@ const REFUSAL_WAIT_MAX: Duration = Duration::from_millis(500);
 
 /// See the module documentation. Clones share the connections.
 #[derive(Clone)]
-pub struct Lines {
+pub struct ControllerConnections {
     connector: Arc<dyn Connector>,
     options: ConnectionOptions,
-    open: Arc<Mutex<BTreeMap<(Address, Lane), Line>>>,
+    open: Arc<Mutex<BTreeMap<(Address, Lane), OpenConnection>>>,
 }
 
 /// An open line.
 #[derive(Debug)]
-struct Line {
+struct OpenConnection {
     connection: Connection,
     /// The time of the first abandoned message since the last response.
     silent_since: Option<Instant>,
 }
 
-impl Lines {
+impl ControllerConnections {
     /// Creates the lines without any open connection.
     pub fn new(connector: Arc<dyn Connector>) -> Self {
         let options =
@@ -92,7 +92,7 @@ impl Lines {
         let stream = stream.map_err(|error| refused(format!("{address}: {error}")))?;
         let connection = Connection::raw(stream, address.clone(), self.options.clone());
         // A concurrent call may have connected first. Its connection is replaced here, and closes after its message.
-        let opened = Line { connection: connection.clone(), silent_since: None };
+        let opened = OpenConnection { connection: connection.clone(), silent_since: None };
         self.open.lock().insert(line.clone(), opened);
         Ok(connection)
     }
@@ -100,7 +100,7 @@ impl Lines {
 
 /// A message without a response yet. Dropping it counts as silence of the line.
 struct Awaited<'a> {
-    lines: &'a Lines,
+    lines: &'a ControllerConnections,
     line: &'a (Address, Lane),
     is_answered: bool,
 }
@@ -117,7 +117,7 @@ impl Drop for Awaited<'_> {
     }
 }
 
-impl Transport for Lines {
+impl Transport for ControllerConnections {
     fn call(
         &self,
         to: &Arc<[Endpoint]>,
@@ -153,8 +153,10 @@ impl Transport for Lines {
     }
 }
 
-impl fmt::Debug for Lines {
+impl fmt::Debug for ControllerConnections {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Lines").field("open", &self.open.lock().keys()).finish_non_exhaustive()
+        f.debug_struct("ControllerConnections")
+            .field("open", &self.open.lock().keys())
+            .finish_non_exhaustive()
     }
 }

@@ -12,11 +12,11 @@ use protocol::ids::TopicName;
 
 use crate::group;
 use crate::machine::fields::Encoded;
-use crate::machine::{Machine, Moment, Producer, Setting, Ticket};
+use crate::machine::{Machine, MarkerCursor, Producer, Setting, Ticket};
 use crate::txn;
 
 /// The interface that a host needs, in addition to [`Machine`].
-pub trait Resident:
+pub trait PartitionMachine:
     Machine<Input: Clone + Send, Output: Debug + Send> + Debug + Send + Sized
 {
     /// The configuration of the machine.
@@ -69,7 +69,7 @@ pub trait Resident:
     }
 
     /// Returns the transaction of an input, and when it was known to be open. The input is refused if it may have ended since.
-    fn verified(_: &Self::Input) -> Option<(Producer, Moment)> {
+    fn verified(_: &Self::Input) -> Option<(Producer, MarkerCursor)> {
         None
     }
 
@@ -94,7 +94,7 @@ pub trait Resident:
     }
 }
 
-impl Resident for group::Coordinator {
+impl PartitionMachine for group::Coordinator {
     type Config = group::GroupConfig;
 
     const NAME: &'static str = "group coordinator";
@@ -143,7 +143,7 @@ impl Resident for group::Coordinator {
         self.topics()
     }
 
-    fn verified(input: &group::Input) -> Option<(Producer, Moment)> {
+    fn verified(input: &group::Input) -> Option<(Producer, MarkerCursor)> {
         match input {
             group::Input::Request(_, group::Request::StageOffsets(staged)) => {
                 Some((staged.producer, staged.verified_at?))
@@ -182,7 +182,7 @@ impl Resident for group::Coordinator {
     }
 }
 
-impl Resident for txn::Coordinator {
+impl PartitionMachine for txn::Coordinator {
     type Config = txn::TransactionConfig;
 
     const NAME: &'static str = "transaction coordinator";

@@ -1,0 +1,73 @@
+//! Converts a fetch request to its limits and to the partitions that it wants.
+
+use std::sync::Arc;
+
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId};
+use protocol::messages::FetchRequest;
+use protocol::replication;
+use uuid::Uuid;
+
+use super::reader::reads_anywhere;
+use crate::node::Broker;
+use crate::node::fetch_sessions::{Opening, TopicKey};
+use crate::partition::{FetchLimits, Reader, Wanted};
+
+pub(super) fn limits(
+    request: &FetchRequest,
+    reader: Reader,
+    version: i16,
+    broker: &Broker,
+) -> FetchLimits {
+    let bytes_max = bytes(request.max_bytes).min(broker.fetch_bytes_max());
+    let bytes_min = bytes(request.min_bytes).min(bytes_max);
+    let followers_serve = reads_anywhere(reader, version, broker);
+    FetchLimits { bytes_min, bytes_max, reader, followers_serve }
+}
+
+fn bytes(count: i32) -> usize {
+    usize::try_from(count).unwrap_or(0)
+}
+
+fn topic_key(version: i16, name: &str, id: Uuid) -> TopicKey {
+    if version >= 13 { TopicKey::Id(TopicId(id)) } else { TopicKey::Name(name.into()) }
+}
+
+pub(super) fn opening(
+    request: FetchRequest,
+    version: i16,
+    reader: Reader,
+    principal: Arc<str>,
+) -> Opening {
+    let mut wanted = Vec::new();
+    for topic in request.topics {
+        let name = topic_key(version, &topic.topic, topic.topic_id);
+        wanted.extend(topic.partitions.into_iter().map(|partition| {
+            let wants = Wanted {
+                from: Offset(partition.fetch_offset),
+                bytes_max: bytes(partition.partition_max_bytes),
+                leader_epoch: LeaderEpoch(partition.current_leader_epoch),
+                last_fetched_epoch: LeaderEpoch(partition.last_fetched_epoch),
+                synced: replication::synced(&partition),
+                start: Some(Offset(partition.log_start_offset)).filter(|start| start.get() >= 0),
+                start_on_disk: replication::start_on_disk(&partition),
+            };
+            ((name.clone(), PartitionIndex(partition.partition)), wants)
+        }));
+    }
+    let mut forgotten = Vec::new();
+    for topic in request.forgotten_topics_data {
+        let name = topic_key(version, &topic.topic, topic.topic_id);
+        forgotten.extend(
+            topic.partitions.into_iter().map(|partition| (name.clone(), PartitionIndex(partition))),
+        );
+    }
+    // Fetch sessions exist since version 7. Before it the fields have their defaults, which mean a fetch without a session.
+    Opening {
+        id: request.session_id,
+        epoch: request.session_epoch,
+        wanted,
+        forgotten,
+        principal,
+        is_replica: matches!(reader, Reader::Replica { .. }),
+    }
+}

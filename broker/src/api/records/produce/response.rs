@@ -1,0 +1,41 @@
+//! Reports the failures of a produce request.
+
+use protocol::messages::ProduceResponse;
+use protocol::messages::produce_response::{BatchIndexAndErrorMessage, PartitionProduceResponse};
+use protocol::{ErrorCode, StrBytes};
+
+use super::records::Refused;
+use crate::api::call::Stage;
+
+/// Returns the result for a partition whose records are refused.
+pub(super) fn refusal(version: i16, index: i32, refused: Refused) -> PartitionProduceResponse {
+    // Errors for single records exist since version 8 (KIP-467).
+    let records = refused.records.into_iter().filter(|_| version >= 8).map(|record| {
+        BatchIndexAndErrorMessage::default()
+            .with_batch_index(record.batch_index)
+            .with_batch_index_error_message(
+                (version >= 9).then(|| StrBytes::from_string(record.message)),
+            )
+    });
+    PartitionProduceResponse::default()
+        .with_index(index)
+        .with_error_code(refused.code.code())
+        .with_base_offset(-1)
+        .with_log_append_time_ms(-1)
+        .with_log_start_offset(-1)
+        .with_record_errors(records.collect())
+        .with_error_message(refused.message.map(StrBytes::from_string))
+}
+
+/// Closes the connection if an append failed: the client expects no response, but then looks for the leader again.
+pub(super) fn without_response(response: &ProduceResponse) -> Stage<ProduceResponse> {
+    let codes = response
+        .responses
+        .iter()
+        .flat_map(|topic| &topic.partition_responses)
+        .map(|one| one.error_code);
+    match codes.filter_map(ErrorCode::from_code).find(|code| !code.is_none()) {
+        Some(code) => Stage::Close(format!("a produce request with acks=0 failed: {code}")),
+        None => Stage::Nothing,
+    }
+}

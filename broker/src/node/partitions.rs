@@ -1,0 +1,163 @@
+//! The partitions that this broker hosts, and the log dirs that contain them.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use parking_lot::Mutex;
+use protocol::ErrorCode;
+use protocol::ids::TopicPartition;
+use storage::log::Lost;
+use tokio::sync::Semaphore;
+
+use super::disk_space::{DiskSpace, Intake};
+use super::fetch_sessions::Sessions;
+use super::flush_queue::FlushQueue;
+use super::hosted::{Hosted, Registry};
+use super::logs::Logs;
+use super::removals::Removals;
+use super::wake_queue::WakeQueue;
+use crate::config::Settings;
+use crate::partition::AppendError;
+use crate::platform::{Clock, Platform, watch};
+use crate::telemetry::Metrics;
+
+/// See the module documentation.
+#[derive(Debug)]
+pub(crate) struct Partitions {
+    pub(crate) registry: Registry,
+    /// Incremented with every change of the registry, so that tasks can wait for a topic.
+    pub(crate) registry_changed: watch::Sender<u64>,
+    /// True while partitions may still be opened, created and given up. Locked during such a change, so that a stop comes before
+    /// or after it.
+    pub(crate) may_change: Mutex<bool>,
+    pub(crate) logs: Logs,
+    pub(crate) disk_space: DiskSpace,
+    pub(crate) flush_queue: Arc<FlushQueue>,
+    /// The files of deleted segments.
+    pub(crate) removals: Removals,
+    pub(crate) fetch_sessions: Sessions,
+    /// Held by a request whose records take long to decompress. Half of the processors stay free for other requests.
+    pub(crate) decompressions: Semaphore,
+    clock: Clock,
+    settings: Arc<ArcSwap<Settings>>,
+    metrics: Arc<Metrics>,
+}
+
+impl Partitions {
+    /// Creates the part with an empty registry.
+    pub(crate) fn new(
+        platform: &Platform,
+        settings: &Arc<ArcSwap<Settings>>,
+        metrics: &Arc<Metrics>,
+        logs: Logs,
+        wakes: Arc<WakeQueue>,
+    ) -> Self {
+        let config = Arc::clone(settings.load().broker());
+        let (log_dirs, slots) =
+            (&config.cluster.log_dirs, config.network.max_incremental_fetch_session_cache_slots);
+        let processors = std::thread::available_parallelism().map_or(1, usize::from);
+        Self {
+            registry: Registry::default(),
+            registry_changed: watch::Sender::new(0),
+            may_change: Mutex::new(true),
+            logs,
+            disk_space: DiskSpace::new(log_dirs),
+            flush_queue: Arc::new(FlushQueue::new(log_dirs.len(), wakes)),
+            removals: Removals::default(),
+            fetch_sessions: Sessions::new(slots, platform.chance.fork()),
+            decompressions: Semaphore::new(processors.div_ceil(2)),
+            clock: platform.clock,
+            settings: Arc::clone(settings),
+            metrics: Arc::clone(metrics),
+        }
+    }
+
+    /// Returns how many bytes must stay free in a log dir.
+    pub(crate) fn free_bytes_min(&self) -> u64 {
+        self.settings.load().broker().log.storage_min_free_bytes as u64
+    }
+
+    /// Returns whether any log dir accepts records.
+    pub(crate) fn takes_records(&self) -> bool {
+        self.disk_space.take_records(self.clock.instant(), self.patience())
+    }
+
+    /// Returns whether the disk of a log dir responds.
+    pub(crate) fn answers(&self, log_dir: usize) -> bool {
+        self.disk_space.answers(log_dir, self.clock.instant(), self.patience())
+    }
+
+    /// Refuses an append to a log dir with little free space: the rest is reserved for offsets, metadata and deletions.
+    pub(crate) fn check_space(&self, log_dir: usize) -> Result<(), ErrorCode> {
+        if self.disk_space.has_space(log_dir) {
+            return Ok(());
+        }
+        self.metrics.totals.disk_full_refusals.increment();
+        Err(ErrorCode::KafkaStorageError)
+    }
+
+    /// Returns the error for a failed append. If the disk has failed, its log dir goes offline.
+    pub(crate) fn append_failed(&self, hosted: &Hosted, error: &AppendError) -> ErrorCode {
+        if error.is_disk_failure() {
+            self.fail_log_dir(hosted.log_dir, "append", &io::Error::other(error.to_string()));
+        }
+        error.code()
+    }
+
+    /// Takes a failed log dir offline. Nothing is written to it until the broker is restarted.
+    pub(crate) fn fail_log_dir(&self, log_dir: usize, doing: &str, error: &io::Error) {
+        let dir = self.logs.dir(log_dir);
+        if !dir.health().fail(doing, error) {
+            return;
+        }
+        tracing::error!(
+            log_dir = %dir.path().display(), doing, %error,
+            "the log dir has failed and is offline until the broker is restarted; a failed sync is not retried, since a \
+             second one may report success for lost data. Check the disk, then restart"
+        );
+        for hosted in self.registry.partitions() {
+            if hosted.log_dir == log_dir
+                && let Ok(mut partition) = hosted.lock()
+            {
+                partition.go_offline(ErrorCode::KafkaStorageError);
+            }
+        }
+    }
+
+    /// Returns whether a replica may be copied. The last free space of a log dir is reserved for offsets, metadata and deletions.
+    pub(crate) fn may_copy(&self, hosted: &Hosted) -> bool {
+        self.disk_space.has_space(hosted.log_dir) || hosted.id.topic.is_internal()
+    }
+
+    /// Returns which records each log dir accepts, in the order of the configuration. A dir that is full or hangs is only
+    /// closed while another one accepts records: a broker without any tells the controller so, and keeps its place in the ISR.
+    pub(crate) fn intakes(&self) -> Vec<Intake> {
+        let takes_records = self.takes_records();
+        let intake = |number| match number {
+            _ if self.logs.dir(number).health().failure().is_some() => Intake::Nothing,
+            _ if !takes_records => Intake::All,
+            _ if !self.answers(number) => Intake::Nothing,
+            _ if !self.disk_space.has_space(number) => Intake::Internal,
+            _ => Intake::All,
+        };
+        (0..self.disk_space.len()).map(intake).collect()
+    }
+
+    /// Returns the records that were missing on disk when their partition was opened, sorted by partition.
+    pub(crate) fn lost_records(&self) -> Vec<(TopicPartition, Lost)> {
+        let lost = |hosted: Arc<Hosted>| {
+            let lost = hosted.lock().ok()?.log().lost()?;
+            Some((hosted.id.clone(), lost))
+        };
+        let mut all: Vec<_> = self.registry.partitions().into_iter().filter_map(lost).collect();
+        all.sort_unstable_by(|(first, _), (second, _)| first.cmp(second));
+        all
+    }
+
+    /// Returns how long a disk may be silent: as long as a broker.
+    fn patience(&self) -> Duration {
+        self.settings.load().broker().node.broker_session_timeout
+    }
+}

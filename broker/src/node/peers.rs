@@ -1,0 +1,182 @@
+//! The other nodes: the connections to them, and the detection of failures.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use client::Address;
+use client::connection::{Connection, ConnectionOptions};
+use client::platform::Connector;
+use parking_lot::Mutex;
+use protocol::ids::NodeId;
+use protocol::{ErrorCode, StrBytes};
+use tokio::time::timeout;
+
+use super::clock_check::ClockCheck;
+use super::isolation::IsolationDetector;
+use super::recently_failed::RecentlyFailed;
+use crate::config::{BrokerConfig, Settings};
+use crate::partition::Silence;
+use crate::platform::{Clock, Platform};
+use crate::raft::RaftHost;
+
+/// The maximum time for connecting to another broker. After a second or two the kernel retries at
+/// ever longer intervals, and would notice late that a network is up again.
+const CONNECT_WAIT_MAX: Duration = Duration::from_secs(2);
+
+/// The maximum time that a port may take to refuse a connection.
+const REFUSAL_WAIT_MAX: Duration = Duration::from_millis(500);
+
+/// The grace period for a replica or a controller, in addition to the time until its next message.
+const SILENCE_MIN: Duration = Duration::from_secs(1);
+
+/// See the module documentation.
+#[derive(Debug)]
+pub(crate) struct Peers {
+    /// The brokers that may just have died.
+    pub(crate) recently_failed: RecentlyFailed,
+    /// Detects whether this broker is cut off from the others.
+    pub(crate) isolation: IsolationDetector,
+    /// Compares this node's clock with those of the others.
+    pub(crate) clock_check: Arc<ClockCheck>,
+    /// One connection for each broker and API that was used lately. Responses leave in order, and the response to adding partitions
+    /// to a transaction may wait until markers are written. On the same connection, the markers would wait for themselves.
+    connections: Mutex<BTreeMap<(NodeId, i16), Arc<Connection>>>,
+    node_id: NodeId,
+    clock: Clock,
+    connector: Arc<dyn Connector>,
+    settings: Arc<ArcSwap<Settings>>,
+    controller: Arc<RaftHost>,
+}
+
+impl Peers {
+    pub(crate) fn new(
+        platform: &Platform,
+        settings: &Arc<ArcSwap<Settings>>,
+        controller: &Arc<RaftHost>,
+    ) -> Self {
+        Self {
+            recently_failed: RecentlyFailed::default(),
+            isolation: IsolationDetector::default(),
+            clock_check: Arc::default(),
+            connections: Mutex::default(),
+            node_id: settings.load().broker().cluster.node_id,
+            clock: platform.clock,
+            connector: Arc::clone(&platform.connector),
+            settings: Arc::clone(settings),
+            controller: Arc::clone(controller),
+        }
+    }
+
+    /// Returns whether this broker is cut off, so that others probably lead its partitions by now.
+    pub(crate) fn is_cut_off(&self) -> bool {
+        self.isolation.lost_for(self.clock.instant(), self.session()).is_some()
+    }
+
+    /// Returns whether the controllers have been silent for a session.
+    pub(crate) fn is_unanswered(&self) -> bool {
+        self.isolation.is_unanswered(self.clock.instant(), self.session())
+    }
+
+    /// Returns the nodes that cannot help to acknowledge records now.
+    pub(crate) fn silence(&self) -> Silence {
+        let config = self.config();
+        let session = config.node.broker_session_timeout;
+        // A follower always has a fetch pending, which is answered after `replica.fetch.wait.max.ms`
+        // at the latest. On a slow network the session is longer, and so is this time.
+        let fetches = 2 * config.replication.replica_fetch_wait_max + SILENCE_MIN;
+        let patience = fetches.max(session / 3);
+        self.isolation.silence(self.clock.instant(), patience, session)
+    }
+
+    /// Returns whether clients should be referred to the other brokers.
+    pub(crate) fn sends_away(&self) -> bool {
+        self.isolation.sends_away(self.clock.instant(), self.session())
+    }
+
+    /// Opens a connection to another broker, for one of this broker's own tasks. Returns `None` if the metadata has no endpoint for it.
+    pub(crate) async fn connect(
+        &self,
+        to: NodeId,
+        task: &str,
+    ) -> Option<Result<Connection, client::Error>> {
+        let (config, image) = (self.config(), self.controller.image());
+        let other = image.brokers().get(to);
+        let endpoint = other.and_then(|one| one.endpoint(config.cluster.inter_broker.as_str()))?;
+        let address = Address::new(&*endpoint.host, endpoint.port);
+        let options = ConnectionOptions {
+            client_id: StrBytes::from_string(format!("broker-{}-{task}", self.node_id)),
+            connect_timeout: CONNECT_WAIT_MAX,
+            request_timeout: config.replication.replica_socket_timeout,
+            login: config.cluster.own_login().cloned(),
+            ..ConnectionOptions::default()
+        };
+        Some(Connection::connect(&*self.connector, &address, &options).await)
+    }
+
+    /// Sends a request to another broker, or to this one, over a connection that is shared by all requests of the same API.
+    pub(crate) async fn ask<R: client::connection::Call>(
+        &self,
+        peer: NodeId,
+        request: &R,
+        version: i16,
+    ) -> Result<R::Response, ErrorCode> {
+        let key = (peer, R::KEY as i16);
+        let known = self.connections.lock().get(&key).filter(|known| !known.is_spent()).cloned();
+        let connection = match known {
+            Some(known) => known,
+            None => {
+                let made = self.connect(peer, "colleague").await;
+                let made = made.and_then(Result::ok).ok_or(ErrorCode::BrokerNotAvailable)?;
+                let made = Arc::new(made);
+                self.connections.lock().insert(key, Arc::clone(&made));
+                made
+            }
+        };
+        let answer = async { connection.send(request, version, Duration::ZERO).await?.await };
+        // A broker that dies silently never responds, and others take over its partitions long before the request times out.
+        let answer = tokio::select! {
+            biased;
+            answer = answer => answer.map_err(|error| error.to_string()),
+            () = self.gone(peer) => Err("the broker is fenced or removed".to_owned()),
+        };
+        answer.map_err(|error| {
+            tracing::debug!(broker = %peer, error, "no response from another broker");
+            self.connections.lock().remove(&key);
+            ErrorCode::BrokerNotAvailable
+        })
+    }
+
+    /// Returns whether the processes of all other brokers have ended: their ports refuse connections. A silent machine may only be unreachable.
+    pub(crate) async fn is_last_alive(&self) -> bool {
+        let (config, image) = (self.config(), self.controller.image());
+        for other in image.brokers().iter().filter(|other| other.id != self.node_id) {
+            let listener = config.cluster.inter_broker.as_str();
+            let Some(endpoint) = other.endpoint(listener) else { return false };
+            let address = Address::new(&*endpoint.host, endpoint.port);
+            let answer = timeout(REFUSAL_WAIT_MAX, self.connector.connect(&address)).await;
+            let is_refusal = |error: io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
+            if !answer.is_ok_and(|connected| connected.err().is_some_and(is_refusal)) {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Returns when a broker is fenced or removed, according to the metadata.
+    async fn gone(&self, peer: NodeId) {
+        let mut images = self.controller.subscribe();
+        drop(images.wait_for(|image| !image.brokers().is_active(peer)).await);
+    }
+
+    fn config(&self) -> Arc<BrokerConfig> {
+        Arc::clone(self.settings.load().broker())
+    }
+
+    /// Returns how long a broker may be silent.
+    fn session(&self) -> Duration {
+        self.config().node.broker_session_timeout
+    }
+}

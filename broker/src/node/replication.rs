@@ -1,0 +1,41 @@
+//! The state of replication that request handlers and the tasks in [`replication`](crate::replication) share.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use protocol::ids::NodeId;
+
+use super::candidates::Candidates;
+use super::following::Following;
+use super::throttle::Throttles;
+use crate::metadata::{Image, Partition};
+
+/// See the module documentation.
+#[derive(Debug, Default)]
+pub(crate) struct Replication {
+    /// The partitions that are copied from other brokers.
+    pub(crate) following: Following,
+    /// The partitions whose ISR may have to grow.
+    pub(crate) candidates: Candidates,
+    /// Throttles replication while partitions are reassigned.
+    pub(crate) throttles: Throttles,
+    /// True once all replicas on this broker have been in sync since its start.
+    caught_up: AtomicBool,
+}
+
+impl Replication {
+    /// Returns how many replicas on this broker are not in sync after its start, or 0 once they all
+    /// were. A rolling restart must wait for that, or two replicas of a partition are offline at once.
+    pub(crate) fn copies_behind(&self, image: &Image, me: NodeId) -> usize {
+        if self.caught_up.load(Ordering::Relaxed) {
+            return 0;
+        }
+        let partitions = image.topics().iter().flat_map(|topic| &topic.partitions);
+        let is_behind = |partition: &&Arc<Partition>| {
+            partition.replicas.contains(&me) && !partition.isr.contains(&me)
+        };
+        let behind = partitions.filter(is_behind).count();
+        self.caught_up.store(behind == 0 && image.brokers().is_active(me), Ordering::Relaxed);
+        behind
+    }
+}
