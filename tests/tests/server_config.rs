@@ -196,3 +196,30 @@ fn keys_are_listed_by_pattern() {
     let all = json(&sapwood(&["server", "config", "list", "-o", "json"]));
     assert!(all.as_array().expect("a list").len() > 300);
 }
+
+#[test]
+fn a_loopback_address_is_refused_if_nodes_on_other_hosts_need_it() {
+    const BOTH: &str = "listeners=PLAINTEXT://:9092,LOCAL://:9094,CONTROLLER://:9093";
+    const BROKER: &str = "listeners=PLAINTEXT://:9092\nprocess.roles=broker";
+    for (node, quorum, advertised, is_refused) in [
+        (BOTH, "voters=1@a:9093,2@b:9093", "PLAINTEXT://localhost:9092", true),
+        (BOTH, "voters=1@a:9093,2@b:9093", "PLAINTEXT://[::1]:9092", true),
+        (BOTH, "bootstrap.servers=a:9093,b:9093", "PLAINTEXT://127.0.1.1:9092", true),
+        (BOTH, "bootstrap.servers=a:1,b:1", "PLAINTEXT://a:9092,CONTROLLER://localhost:9093", true),
+        (BROKER, "voters=2@b:9093", "PLAINTEXT://localhost:9092", true),
+        (BOTH, "voters=1@a:9093,2@b:9093", "PLAINTEXT://a:9092,LOCAL://localhost:9094", false),
+        (BOTH, "voters=1@a:9093", "PLAINTEXT://localhost:9092", false),
+        (BOTH, "voters=1@a:9093,2@a:9193", "PLAINTEXT://localhost:9092", false),
+        (BOTH, "voters=1@127.0.0.1:9093,2@127.0.0.2:9093", "PLAINTEXT://localhost:9092", false),
+        (BROKER, "voters=2@localhost:9093", "PLAINTEXT://localhost:9092", false),
+    ] {
+        let text = format!(
+            "node.id=1\n{node}\ncontroller.quorum.{quorum}\nadvertised.listeners={advertised}\n\
+             controller.listener.names=CONTROLLER\n\
+             listener.security.protocol.map=PLAINTEXT:PLAINTEXT,LOCAL:PLAINTEXT,CONTROLLER:PLAINTEXT\n"
+        );
+        let said = File::with(&text).check(&[]);
+        let outcome = (said.code, said.err.contains("cannot reach a loopback address"));
+        assert_eq!(outcome, (Some(if is_refused { 2 } else { 0 }), is_refused), "{text}{said:?}");
+    }
+}

@@ -1,5 +1,9 @@
 //! The typed configuration of a broker.
 
+use std::collections::BTreeSet;
+
+use client::platform::is_loopback;
+
 use super::cluster::Cluster;
 use super::layers::Layers;
 use super::listeners::ListenerName;
@@ -116,9 +120,35 @@ impl BrokerConfig {
         }
     }
 
+    /// Rejects a loopback address that nodes on other machines would have to connect to. Listeners that only clients use may have one,
+    /// as with the published port of a container.
+    fn check_loopback(&self, reader: &mut Reader<'_>) {
+        let cluster = &self.cluster;
+        let hosts: BTreeSet<&str> = cluster.controllers().map(|at| at.host.as_str()).collect();
+        // If a controller names a single host, that may be its own.
+        let is_spread = hosts.len() > 1 || !self.node.process_roles.controller;
+        if !is_spread || hosts.iter().all(|host| is_loopback(host)) {
+            return;
+        }
+        for listener in &cluster.listeners {
+            // With `controller.quorum.voters`, the addresses of the controllers come from there.
+            let is_for_nodes = listener.name == cluster.inter_broker
+                || (listener.for_controllers && cluster.voters.is_empty());
+            let advertised = listener.advertised.as_ref().filter(|_| is_for_nodes);
+            if let Some(address) = advertised.filter(|address| is_loopback(&address.host)) {
+                reader.note(Problem::error(
+                    format!("advertised.listeners={}://{address}", listener.name),
+                    "the quorum names other hosts, and nodes there cannot reach a loopback address",
+                    "Advertise a name that all nodes can reach. Local clients can have a listener of their own",
+                ));
+            }
+        }
+    }
+
     /// Checks rules that involve keys of different chapters.
     fn check_together(&self, reader: &mut Reader<'_>) {
         self.check_authorizer(reader);
+        self.check_loopback(reader);
         let queued = self.network.queued_max_request_bytes;
         let largest = self.network.socket_request_max_bytes;
         if queued < largest {

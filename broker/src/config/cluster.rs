@@ -70,6 +70,12 @@ impl Cluster {
         self.of_brokers()?.logins.as_ref()?.own.as_ref()
     }
 
+    /// Returns the addresses of the controllers that the configuration names.
+    pub fn controllers(&self) -> impl Iterator<Item = &HostPort> {
+        let bootstrap = self.bootstrap.iter().filter(|_| self.voters.is_empty());
+        self.voters.iter().map(|voter| &voter.address).chain(bootstrap)
+    }
+
     fn of_brokers(&self) -> Option<&Listener> {
         self.listeners.iter().find(|listener| listener.name == self.inter_broker)
     }

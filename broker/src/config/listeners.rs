@@ -6,7 +6,6 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::net::IpAddr;
 
 use super::value::{Kind, Value, choice, members};
 
@@ -68,11 +67,6 @@ impl HostPort {
             None => Ok(Self { host: host.into(), port }),
         }
     }
-}
-
-/// Returns whether a host name or address always refers to this machine.
-pub fn is_loopback(host: &str) -> bool {
-    host.eq_ignore_ascii_case("localhost") || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
 }
 
 impl fmt::Display for HostPort {

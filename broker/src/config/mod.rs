@@ -47,7 +47,7 @@ pub use cluster::{Cluster, Listener};
 pub use layers::{Layers, Origin, Overrides, Setting};
 pub use listeners::{
     Endpoint, Endpoints, GraphiteAddress, HostPort, HttpListener, ListenerName, ProtocolMap,
-    SecurityProtocol, is_loopback,
+    SecurityProtocol,
 };
 pub use load::{Entry, Loaded, Report, Sources, data_directory, load};
 #[cfg(any(test, feature = "gssapi"))]

@@ -1,7 +1,9 @@
 //! The TLS settings of listeners. Keys for a single listener take precedence over those for all.
 
+use client::platform::is_loopback;
+
 use super::cluster::Listener;
-use super::listeners::{ListenerName, SecurityProtocol, is_loopback};
+use super::listeners::{ListenerName, SecurityProtocol};
 use super::problem::Problem;
 use super::reader::Reader;
 use super::rows::{ClientAuth, Controller, Network, Tls};

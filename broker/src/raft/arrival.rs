@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use client::platform::is_loopback;
 use futures::future::{join, join_all};
 use protocol::ids::NodeId;
 use storage::dir::DirectoryId;
@@ -25,7 +26,6 @@ use super::message::{Answer, Fetch, Introduction, Joining, Message, QuorumRole, 
 use super::network::Lane;
 use super::start::StartError;
 use super::types::Member;
-use crate::config::is_loopback;
 use crate::metadata::Endpoint;
 
 /// The timeout for another controller's introduction.

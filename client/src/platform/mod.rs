@@ -7,12 +7,14 @@
 mod chance;
 mod clock;
 mod connector;
+mod loopback;
 #[cfg(test)]
 pub(crate) mod network;
 
 pub use chance::Chance;
 pub use clock::Clock;
 pub use connector::{Connector, Stream, Tcp};
+pub use loopback::is_loopback;
 
 use std::sync::Arc;
 
