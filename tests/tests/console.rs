@@ -1,13 +1,14 @@
 //! The broker's web pages in a real browser: headless Chromium from Debian.
 
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Write};
+use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
 use client::admin::NewTopic;
 use client::producer::{Producer, Record};
 use sapwood_tests::peers::browser_script;
-use sapwood_tests::process::{Said, Sapwood, free_port, target_dir};
+use sapwood_tests::process::{Said, Sapwood, free_port, http, target_dir};
 use sapwood_tests::visitor::Visitor;
 
 /// A record that a page must escape.
@@ -89,14 +90,39 @@ async fn a_foreign_host_name_that_resolves_to_the_loopback_address_is_rejected()
     let get = |host: &str, path: &str| {
         let url = format!("http://{}{path}", shown.http);
         let host = format!("Host: {host}");
-        Said::by(Command::new("curl").args(["-s", "-i", "-H", &host, &url])).expect("curl runs").out
+        Said::by(Command::new("curl").args(["-s", "-i", "-H", host.trim_end(), &url]))
+            .expect("curl runs")
+            .out
     };
     assert!(get("localhost", "/topics/logs").starts_with("HTTP/1.1 200"));
     let refused = get("rebound.example", "/topics/logs");
     assert!(refused.starts_with("HTTP/1.1 421") && !refused.contains("GET /"), "{refused}");
-    // Metrics may be scraped under any host name.
-    assert!(get("rebound.example", "/metrics").starts_with("HTTP/1.1 200"));
+    for path in ["/metrics", "/healthz", "/readyz", "/startupz", "/style.css", "/unknown"] {
+        assert!(get("rebound.example:9644", path).starts_with("HTTP/1.1 421"), "{path}");
+    }
+    // For an empty value, curl sends no header.
+    for host in ["localhost:9644", "[::1]:9644", "127.0.0.1", ""] {
+        assert!(get(host, "/metrics").starts_with("HTTP/1.1 200"), "{host}");
+    }
     let policy =
         "content-security-policy: default-src 'none'; style-src 'self'; script-src 'self';";
     assert!(get("localhost", "/").contains(policy));
+}
+
+/// Probes waited in the backlog until the silent connections had timed out. A connection that is open at the end shows that they did not.
+#[test]
+fn silent_connections_do_not_delay_health_checks() {
+    let address = SocketAddr::from(([127, 0, 0, 1], free_port()));
+    let broker = Sapwood::start_with(|properties| {
+        properties.set("http.listener", &address.to_string());
+    });
+    let _broker = broker.expect("a broker");
+    let connect = |_| TcpStream::connect(address).expect("a connection");
+    let mut silent: Vec<TcpStream> = (0..200).map(connect).collect();
+    assert_eq!(http::get(address, "/healthz").expect("a response").status, 200);
+
+    let survivor = &mut silent[100];
+    survivor.write_all(b"GET /healthz HTTP/1.0\r\n\r\n").expect("the request is sent");
+    let response = std::io::read_to_string(survivor).expect("a response");
+    assert!(response.starts_with("HTTP/1.0 200"), "{response}");
 }

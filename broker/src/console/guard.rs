@@ -1,7 +1,7 @@
-//! Access control for the HTTP port, if access control lists are enabled.
+//! Access control for the HTTP port.
 //!
-//! Clients use basic authentication (RFC 7617). Their user needs `DESCRIBE` on `CLUSTER`, and `READ` on a topic to see its
-//! records. Health checks need no login, because supervisors have no credentials, and reveal nothing.
+//! If access control lists are enabled, clients use basic authentication (RFC 7617). Their user needs `DESCRIBE` on `CLUSTER`, and
+//! `READ` on a topic to see its records. Health checks need no login, because supervisors have no credentials.
 
 use std::net::SocketAddr;
 
@@ -11,6 +11,8 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use client::address::Address;
+use client::platform::is_loopback;
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 use super::Console;
@@ -18,6 +20,24 @@ use crate::auth::is_password;
 use crate::node::Broker;
 use crate::node::audit::{ANONYMOUS, Client, Interface};
 use crate::node::rights::Rights;
+
+/// Prevents DNS rebinding. A loopback port is only for this machine, but a foreign page could point its own host name to it,
+/// and the browser would allow access. Browsers always send that name in the `Host` header; simple probes may omit the header.
+pub(super) async fn own_name_only(
+    State(console): State<Console>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let is_foreign = |host: &HeaderValue| {
+        let address = host.to_str().ok().and_then(|host| host.parse::<Address>().ok());
+        !address.is_some_and(|address| is_loopback(&address.host))
+    };
+    if console.is_local && request.headers().get(header::HOST).is_some_and(is_foreign) {
+        let text = "this port only serves requests for localhost or a loopback address\n";
+        return (StatusCode::MISDIRECTED_REQUEST, text).into_response();
+    }
+    next.run(request).await
+}
 
 /// Rejects requests whose user may not see the page.
 pub(super) async fn known_only(

@@ -124,11 +124,12 @@ impl Console {
     fn router(self) -> Router {
         Router::new()
             .route("/metrics", get(metrics::page))
-            .merge(pages::router(&self))
+            .merge(pages::router())
             .layer(middleware::from_fn_with_state(self.clone(), guard::known_only))
             .route("/healthz", get(health::live))
             .route("/readyz", get(health::ready))
             .route("/startupz", get(health::started))
+            .layer(middleware::from_fn_with_state(self.clone(), guard::own_name_only))
             .with_state(self)
     }
 }

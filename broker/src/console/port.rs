@@ -1,7 +1,8 @@
 //! Binds and serves the HTTP port.
 
+use std::collections::BTreeMap;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,7 +13,6 @@ use hyper_util::service::TowerToHyperService;
 use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinHandle;
 use tracing::{debug, warn};
 
@@ -22,7 +22,7 @@ use crate::config::{HostPort, HttpListener};
 use crate::net::tls::Certified;
 use crate::platform::watch;
 
-/// The maximum number of connections. Further ones wait in the backlog; there are few users and scrapers.
+/// The maximum number of connections. A further one replaces an old one, so that health checks never wait in the backlog.
 const CONNECTIONS_MAX: usize = 128;
 
 /// The time within which a client must send the head of its request.
@@ -93,24 +93,26 @@ pub(super) async fn ended(mut stopping: watch::Receiver<bool>) {
 }
 
 async fn accept(socket: TcpListener, tls: Option<Arc<Certified>>, console: Console) {
-    let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    let mut open = Vec::new();
     let stopped = console.stopping.clone();
     let router = console.router();
     loop {
-        let place =
-            Arc::clone(&places).acquire_owned().await.expect("the semaphore is never closed");
         match socket.accept().await {
             Ok((stream, from)) => {
-                // If this fails, a client that does not read keeps its permit.
+                // If this fails, a client that does not read keeps its connection.
                 let _ = SockRef::from(&stream).set_tcp_user_timeout(Some(UNREAD_WAIT));
                 let service = TowerToHyperService::new(router.clone().layer(Extension(from)));
-                match &tls {
-                    None => tokio::spawn(serve(stream, service, stopped.clone(), place)),
+                make_room(&mut open);
+                let task = match &tls {
+                    None => tokio::spawn(serve(stream, service, stopped.clone())),
                     Some(tls) => {
                         let stream = tls.secure(stream, Shown::default());
-                        tokio::spawn(serve(stream, service, stopped.clone(), place))
+                        tokio::spawn(serve(stream, service, stopped.clone()))
                     }
                 };
+                open.push((from.ip(), task));
+                // Aborted tasks close their sockets when they run.
+                tokio::task::yield_now().await;
             }
             Err(error) => {
                 warn!(%error, "cannot accept a connection on http.listener");
@@ -120,11 +122,24 @@ async fn accept(socket: TcpListener, tls: Option<Arc<Certified>>, console: Conso
     }
 }
 
+/// Closes a connection if the limit is reached: the oldest one of the address that has the most. `open` is ordered by age.
+fn make_room(open: &mut Vec<(IpAddr, JoinHandle<()>)>) {
+    open.retain(|(_, task)| !task.is_finished());
+    if open.len() < CONNECTIONS_MAX {
+        return;
+    }
+    let mut counts = BTreeMap::<IpAddr, usize>::new();
+    open.iter().for_each(|(address, _)| *counts.entry(*address).or_default() += 1);
+    let most = counts.values().max();
+    if let Some(oldest) = open.iter().position(|(address, _)| counts.get(address) == most) {
+        open.remove(oldest).1.abort();
+    }
+}
+
 async fn serve(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     service: TowerToHyperService<axum::Router>,
     stopped: watch::Receiver<bool>,
-    place: OwnedSemaphorePermit,
 ) {
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
@@ -136,5 +151,4 @@ async fn serve(
         },
         () = ended(stopped) => {}
     }
-    drop(place);
 }

@@ -16,9 +16,8 @@ mod topics;
 mod transactions;
 
 use axum::Router;
-use axum::extract::{Request, State};
 use axum::http::{HeaderValue, StatusCode, header};
-use axum::middleware::{self, Next};
+use axum::middleware;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use maud::{DOCTYPE, Markup, html};
@@ -30,7 +29,7 @@ const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; i
                       base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 
 /// Returns the routes of all pages.
-pub(super) fn router(console: &Console) -> Router<Console> {
+pub(super) fn router() -> Router<Console> {
     Router::new()
         .route("/", get(overview::page))
         .route("/topics", get(topics::page))
@@ -44,7 +43,6 @@ pub(super) fn router(console: &Console) -> Router<Console> {
         .route("/tail.js", get(files::script))
         .route("/icon.svg", get(files::icon))
         .layer(middleware::map_response(guarded))
-        .layer(middleware::from_fn_with_state(console.clone(), own_name_only))
 }
 
 async fn guarded(mut response: Response) -> Response {
@@ -54,29 +52,6 @@ async fn guarded(mut response: Response) -> Response {
     headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
     headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
     response
-}
-
-/// Prevents DNS rebinding. A loopback port is only for this machine, but a foreign page could point its own host name to it,
-/// and the browser would allow access. Browsers still send that name in the `Host` header.
-async fn own_name_only(State(console): State<Console>, request: Request, next: Next) -> Response {
-    let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
-    if console.is_local && !host.is_some_and(names_this_machine) {
-        let said = "this console is only served to this machine, as localhost or by its loopback address\n";
-        return (StatusCode::MISDIRECTED_REQUEST, said).into_response();
-    }
-    next.run(request).await
-}
-
-fn names_this_machine(host: &str) -> bool {
-    let name = match host.rsplit_once(':') {
-        Some((name, port)) if port.bytes().all(|digit| digit.is_ascii_digit()) => name,
-        _ => host,
-    };
-    let bare = name.trim_start_matches('[').trim_end_matches(']');
-    let is_loopback = bare.parse::<std::net::IpAddr>().is_ok_and(|address| address.is_loopback());
-    is_loopback
-        || name.eq_ignore_ascii_case("localhost")
-        || name.to_ascii_lowercase().ends_with(".localhost")
 }
 
 /// Wraps `content` in the page layout. `here` is the path of the active menu entry.
@@ -151,29 +126,6 @@ fn in_path(name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn only_names_of_this_machine_are_accepted() {
-        for host in [
-            "localhost",
-            "localhost:9644",
-            "127.0.0.1:9644",
-            "[::1]:9644",
-            "a.localhost",
-            "127.8.8.8",
-        ] {
-            assert!(names_this_machine(host), "{host}");
-        }
-        for host in [
-            "evil.example",
-            "evil.example:9644",
-            "10.0.0.1:9644",
-            "",
-            "localhost.evil.example:9644",
-        ] {
-            assert!(!names_this_machine(host), "{host}");
-        }
-    }
 
     #[test]
     fn a_name_is_escaped_as_a_single_path_segment() {
