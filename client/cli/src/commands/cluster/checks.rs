@@ -194,7 +194,8 @@ fn controllers_left(quorum: &Quorum, id: NodeId) -> Check {
     }
 }
 
-fn shortened(mut named: Vec<String>) -> Vec<String> {
+/// Replaces all but the first names by their count.
+pub(crate) fn shortened(mut named: Vec<String>) -> Vec<String> {
     let more = named.len().saturating_sub(NAMED_MAX);
     named.truncate(NAMED_MAX);
     if more > 0 {

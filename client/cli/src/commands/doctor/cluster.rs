@@ -1,13 +1,13 @@
 //! Checks the advertised addresses of the brokers and the health of the cluster.
 
-use client::address::Address;
 use client::admin::Admin;
 use client::cluster::{Broker, Cluster, Lane, Wanted};
 use client::error::{Error, Kind};
+use client::platform::is_loopback;
 use protocol::messages::ApiKey;
 
 use super::finding::Finding;
-use super::{clocks, disks, transactions};
+use super::{clocks, disks, replication, transactions};
 use crate::commands::cluster::checks;
 
 /// The APIs that producers and consumers need.
@@ -46,6 +46,8 @@ pub(super) async fn all(cluster: Cluster) -> Vec<Finding> {
         })),
         Err(error) => findings.push(failed("health", &error)),
     }
+    // The checks above report why metadata is unavailable, and a user may lack the right to read the settings of topics.
+    findings.extend(replication::all(&admin).await.unwrap_or_default());
     findings.extend(disks::all(&admin).await);
     findings.extend(clocks::all(&admin).await);
     findings.push(transactions::hanging(&admin).await);
@@ -71,7 +73,8 @@ async fn advertised(cluster: &Cluster, broker: &Broker) -> Finding {
         return Finding::wrong(check, detail, Some("use a broker of Kafka 2.1 or newer".into()));
     }
     let bootstrap = cluster.options().bootstrap.iter();
-    if is_loopback(&broker.address) && bootstrap.clone().all(|given| !is_loopback(given)) {
+    if is_loopback(&broker.address.host) && bootstrap.clone().all(|given| !is_loopback(&given.host))
+    {
         return Finding::doubtful(
             check,
             "it advertises a loopback address, which clients on other machines cannot reach",
@@ -79,9 +82,4 @@ async fn advertised(cluster: &Cluster, broker: &Broker) -> Finding {
         );
     }
     Finding::fine(check, "answers at its advertised address")
-}
-
-fn is_loopback(address: &Address) -> bool {
-    let ip = address.host.parse::<std::net::IpAddr>();
-    address.host == "localhost" || ip.is_ok_and(|ip| ip.is_loopback())
 }

@@ -1,7 +1,7 @@
 //! `sapwood doctor`: checks everything that a working cluster depends on, and reports problems.
 //!
 //! The checks go from near to far: this machine's limits and disk, the host names and ports of the given brokers, their
-//! protocol, their advertised addresses, the health of the cluster, its clocks, and the space on its disks.
+//! protocol, their advertised addresses, the health of the cluster, its replication, its clocks, and the space on its disks.
 
 mod clocks;
 mod cluster;
@@ -9,6 +9,7 @@ mod disks;
 mod finding;
 mod machine;
 mod network;
+mod replication;
 mod transactions;
 
 use std::io::Write;
