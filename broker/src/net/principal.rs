@@ -1,6 +1,7 @@
 //! The principals of clients that authenticate with a certificate.
 //!
-//! It is the subject of the certificate (RFC 4514: `CN=ada,O=ours`), or the result of `ssl.principal.mapping.rules` (KIP-371):
+//! A principal is the subject of the certificate, such as `CN=ada,O=ours`. Access control lists compare it as text, so it is written
+//! exactly as Java's `X500Principal` writes it (RFC 2253). `ssl.principal.mapping.rules` can then change it (KIP-371):
 //!
 //! ```text
 //! RULE:^CN=(.*?),.*$/$1/L,DEFAULT      pattern / replacement / L or U for lower or upper case; DEFAULT keeps the name
@@ -8,9 +9,28 @@
 
 use std::sync::Arc;
 
-use regex::Regex;
+use regex::{Captures, Regex};
 use x509_cert::Certificate;
-use x509_cert::der::Decode;
+use x509_cert::attr::AttributeTypeAndValue;
+use x509_cert::der::asn1::Any;
+use x509_cert::der::{Decode, Encode, Tag, Tagged};
+use x509_cert::name::{Name, RelativeDistinguishedName};
+
+/// The attribute types that RFC 2253 has keywords for. All others are written as numbers, with their values in hexadecimal.
+const KEYWORDS: [(&str, &str); 9] = [
+    ("2.5.4.3", "CN"),
+    ("2.5.4.6", "C"),
+    ("2.5.4.7", "L"),
+    ("2.5.4.8", "ST"),
+    ("2.5.4.9", "STREET"),
+    ("2.5.4.10", "O"),
+    ("2.5.4.11", "OU"),
+    ("0.9.2342.19200300.100.1.1", "UID"),
+    ("0.9.2342.19200300.100.1.25", "DC"),
+];
+
+/// Matches the first rule of a list, with the comma after it. A rule may be empty, and a pattern may contain commas.
+const RULE: &str = r"^\s*(?:(DEFAULT)|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?))?\s*(?:,|$)";
 
 /// The rules for names. The first rule that matches a whole name applies. If none does, the name is unchanged.
 #[derive(Debug, Default)]
@@ -32,13 +52,20 @@ enum Case {
 impl Rules {
     /// Parses the rules, or returns an error message.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
-        let (mut rules, mut rest) = (Vec::new(), text.trim());
+        let syntax = Regex::new(RULE).expect("a valid pattern");
+        let (mut rules, mut rest) = (Vec::new(), text);
         while !rest.is_empty() {
-            // A pattern may contain commas: a rule ends where the next one begins.
-            let ends = [",RULE:", ",DEFAULT"].iter().filter_map(|next| rest.find(next)).min();
-            let (rule, others) = rest.split_at(ends.unwrap_or(rest.len()));
-            rules.push(Rule::parse(rule)?);
-            rest = others.strip_prefix(',').unwrap_or_default();
+            let rule = syntax.captures(rest).ok_or_else(|| {
+                format!(
+                    "invalid rule at {rest:?}: must be DEFAULT or RULE:pattern/replacement/, with an optional L or U"
+                )
+            })?;
+            if rule.get(1).is_some() {
+                rules.push(Rule::Default);
+            } else if rule.get(2).is_some() {
+                rules.push(Rule::replace(&rule[2], &rule[3], &rule[4])?);
+            }
+            rest = &rest[rule[0].len()..];
         }
         Ok(Self(rules))
     }
@@ -50,34 +77,20 @@ impl Rules {
     /// Returns the principal of a certificate, or `None` if it cannot be read.
     pub(crate) fn principal(&self, certificate: &[u8]) -> Option<Arc<str>> {
         let certificate = Certificate::from_der(certificate).ok()?;
-        let name = certificate.tbs_certificate().subject().to_string();
+        let name = distinguished_name(certificate.tbs_certificate().subject());
         Some(format!("User:{}", self.name(&name)).into())
     }
 }
 
 impl Rule {
-    fn parse(text: &str) -> Result<Self, String> {
-        if text.trim() == "DEFAULT" {
-            return Ok(Self::Default);
-        }
-        let wrong = || {
-            format!(
-                "invalid rule {text:?}: must be DEFAULT or RULE:pattern/replacement/, with an optional L or U"
-            )
-        };
-        let parts = text.trim().strip_prefix("RULE:").ok_or_else(wrong)?;
-        let [pattern, with, letters] = &split(parts)[..] else { return Err(wrong()) };
-        let letters = match letters.as_str() {
-            "" => Case::Kept,
+    fn replace(pattern: &str, with: &str, letters: &str) -> Result<Self, String> {
+        let letters = match letters {
             "L" => Case::Small,
             "U" => Case::Capital,
-            _ => return Err(wrong()),
+            _ => Case::Kept,
         };
         let pattern = client::pattern::whole(pattern).map_err(|error| error.to_string())?;
-        // In Java, the number of a group ends at its first digit.
-        let digit = Regex::new(r"\$(\d)").expect("a valid pattern");
-        let with = digit.replace_all(with, "$${${1}}").into_owned();
-        Ok(Self::Replace { pattern, with, letters })
+        Ok(Self::Replace { with: replacement(with, pattern.captures_len()), pattern, letters })
     }
 
     fn apply(&self, name: &str) -> Option<String> {
@@ -93,21 +106,68 @@ impl Rule {
     }
 }
 
-/// Splits the text at slashes that do not follow a backslash.
-fn split(text: &str) -> Vec<String> {
-    let mut parts = vec![String::new()];
-    let mut letters = text.chars().peekable();
-    while let Some(letter) = letters.next() {
-        match letter {
-            '/' => parts.push(String::new()),
-            '\\' if letters.peek() == Some(&'/') => {}
-            _ => parts.last_mut().expect("there is one").push(letter),
+/// Translates a replacement from Java's syntax. There, a backslash quotes the next character, and the number after `$` has as many
+/// digits as still name one of the `groups`. Kafka takes a reference to a missing group literally.
+fn replacement(java: &str, groups: usize) -> String {
+    let special = Regex::new(r"\\(.)|\$([0-9]+)").expect("a valid pattern");
+    let translate = |found: &Captures<'_>| {
+        let Some(digits) = found.get(2).map(|digits| digits.as_str()) else {
+            return found[1].replace('$', "$$");
+        };
+        let is_group = |end: &usize| digits[..*end].parse().is_ok_and(|n: usize| n < groups);
+        match (1..=digits.len()).rfind(is_group) {
+            Some(end) => format!("${{{}}}{}", &digits[..end], &digits[end..]),
+            None => format!("$${digits}"),
         }
-        if letter == '\\' && letters.peek() == Some(&'/') {
-            parts.last_mut().expect("there is one").extend(letters.next());
-        }
+    };
+    special.replace_all(java, translate).into_owned()
+}
+
+fn distinguished_name(name: &Name) -> String {
+    let part =
+        |part: &RelativeDistinguishedName| part.iter().map(attribute).collect::<Vec<_>>().join("+");
+    let mut parts: Vec<String> = name.iter_rdn().map(part).collect();
+    parts.reverse();
+    parts.join(",")
+}
+
+fn attribute(AttributeTypeAndValue { oid, value }: &AttributeTypeAndValue) -> String {
+    let oid = oid.to_string();
+    let keyword = KEYWORDS.iter().find(|(known, _)| *known == oid).map(|(_, keyword)| *keyword);
+    if let Some((keyword, text)) = keyword.zip(text(value)) {
+        return format!("{keyword}={}", escaped(&text));
     }
-    parts
+    let der = value.to_der().expect("a decoded value can be encoded");
+    let hex: String = der.iter().map(|byte| format!("{byte:02x}")).collect();
+    format!("{}=#{hex}", keyword.unwrap_or(&oid))
+}
+
+/// Decodes a value, if Java regards its type as text.
+fn text(value: &Any) -> Option<String> {
+    let bytes = value.value();
+    Some(match value.tag() {
+        Tag::Utf8String => String::from_utf8_lossy(bytes).into_owned(),
+        Tag::PrintableString | Tag::TeletexString | Tag::Ia5String | Tag::GeneralString => {
+            bytes.iter().copied().map(char::from).collect()
+        }
+        Tag::BmpString => {
+            let units = bytes.as_chunks().0.iter().copied().map(u16::from_be_bytes);
+            String::from_utf16_lossy(&units.collect::<Vec<_>>())
+        }
+        _ => return None,
+    })
+}
+
+fn escaped(text: &str) -> String {
+    const BLANKS: [char; 2] = [' ', '\r'];
+    let inner =
+        text.len() - text.trim_start_matches(BLANKS).len()..text.trim_end_matches(BLANKS).len();
+    let escape = |(at, letter): (usize, char)| match letter {
+        '\0' => r"\00".to_owned(),
+        _ if ",=+<>#;\"\\".contains(letter) || !inner.contains(&at) => format!("\\{letter}"),
+        _ => letter.to_string(),
+    };
+    text.char_indices().map(escape).collect()
 }
 
 #[cfg(test)]
@@ -133,8 +193,37 @@ mod tests {
         }
         assert_eq!(Rules::parse("").expect("an empty list").name("CN=a"), "CN=a");
         assert_eq!(Rules::parse(r"RULE:CN=(.)\/(.)/$2x/").expect("right").name("CN=a/b"), "bx");
-        for wrong in ["RULE:a", "RULE:a/b/x", "RULE:(/b/", "a"] {
+        for wrong in ["RULE:a", "RULE:a/b/x", "RULE:(/b/", "a", "DEFAULT DEFAULT"] {
             assert!(Rules::parse(wrong).is_err(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn rules_have_kafkas_syntax() {
+        for (rules, expected) in [
+            (" RULE:x/y/ ,\n  RULE:CN=(.*),O=.*/$1/U , DEFAULT ", "ADA"),
+            (",,RULE:CN=(.*),O=.*/$1/,", "ada"),
+            ("RULE:CN=(.*),(?:O=x|,DEFAULT|,RULE:)/$1/", "ada"),
+            (r"RULE:CN=(.*),.*/\$1\/$12$4/", "$1/ada2$4"),
+        ] {
+            assert_eq!(Rules::parse(rules).expect(rules).name("CN=ada,O=x"), expected, "{rules}");
+        }
+    }
+
+    /// The expected names are the output of `new X500Principal(name).getName()` in Java 25.
+    #[test]
+    fn subjects_are_written_as_in_java() {
+        for (name, expected) in [
+            ("CN=a,OU=b,O=c,L=d,ST=e,C=DE", "CN=a,OU=b,O=c,L=d,ST=e,C=DE"),
+            ("UID=a,STREET=b,DC=c", "UID=a,STREET=b,DC=c"),
+            ("EMAIL=a@b,SERIALNUMBER=7", "1.2.840.113549.1.9.1=#1603614062,2.5.4.5=#130137"),
+            ("2.5.4.12=#0c0161,CN=a+OU=b", "2.5.4.12=#0c0161,CN=a+OU=b"),
+            ("CN=#0c0a613d232c2b3c3e3b225c", r#"CN=a\=\#\,\+\<\>\;\"\\"#),
+            ("CN=#0c08202061092000200d", "CN=\\ \\ a\t \\00\\ \\\r"),
+            ("CN=#0c02c3a4,O=#1e0200e4,L=#1401e4", "CN=ä,O=ä,L=ä"),
+            ("CN=#120137", "CN=#120137"),
+        ] {
+            assert_eq!(distinguished_name(&name.parse().expect(name)), expected);
         }
     }
 }
