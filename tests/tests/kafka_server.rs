@@ -138,3 +138,53 @@ fn three_formatted_nodes_form_the_listed_quorum() {
     let added = quorum(&["--command-config", &files[2], "add-controller"]);
     assert!(added.starts_with("Added controller 3 with directory id 07R5"), "{added}");
 }
+
+/// Runs `kafka-storage.sh format` for a single node, with more options.
+fn format(properties: &Properties, options: &str) -> Output {
+    let file = properties.write().expect("the settings").display().to_string();
+    let mut words = vec!["format", "-s", "-t", "4L6g3nShT-eMCtK--X86sw", "-c", &file];
+    words.extend(options.split(' '));
+    script("kafka-storage.sh", properties.dir(), &words)
+}
+
+#[test]
+fn a_cluster_has_the_feature_levels_that_it_was_formatted_with() {
+    for (options, expected) in [
+        ("-r 4.3 -f group.version=0 -f transaction.version=1", ["0", "4.3-IV0", "1"]),
+        ("-f metadata.version=31 -f kraft.version=1", ["1", "4.4-IV0", "2"]),
+    ] {
+        let dir = TempDir::new().expect("a directory");
+        let properties = Properties::alone(dir.path());
+        let formatted = format(&properties, options);
+        assert!(formatted.status.success(), "{formatted:?}");
+        let broker = Sapwood::start_from(properties).expect("a broker");
+        let words = ["--bootstrap-server", &broker.address().to_string(), "describe"];
+        let described = out(&script("kafka-features.sh", dir.path(), &words));
+        let levels = ["group", "metadata", "transaction"].map(|name| {
+            let line = described.lines().find(|line| line.contains(&format!("{name}.version")))?;
+            line.split_once("FinalizedVersionLevel:")?.1.split_whitespace().next()
+        });
+        assert_eq!(levels, expected.map(Some), "{described}");
+    }
+}
+
+#[test]
+fn feature_levels_that_cannot_be_used_are_refused_before_anything_is_formatted() {
+    let dir = TempDir::new().expect("a directory");
+    let properties = Properties::alone(dir.path());
+    for (options, error) in [
+        ("-f nonsense=7 -f group.version=1", "Unsupported feature: nonsense"),
+        ("-f group.version", "Invalid feature format"),
+        ("-f group.version=7", "level 7 is not supported"),
+        ("-f share.version=1", "level 1 is not supported"),
+        ("-f metadata.version=34", "4.5-IV0 is not supported"),
+        ("-r 3.9", "3.9-IV0 is not supported: use 4.3-IV0 to 4.4-IV2"),
+        ("-r 4.3 -f metadata.version=30", "to avoid ambiguity"),
+        ("-r 4.3 -S SCRAM-SHA-256=[name=ada,password=hers]", "SCRAM is only supported in"),
+    ] {
+        let refused = format(&properties, options);
+        let is_explained = String::from_utf8_lossy(&refused.stderr).contains(error);
+        assert!(refused.status.code() == Some(1) && is_explained, "{options}: {refused:?}");
+        assert!(!properties.log_dir().exists(), "{options}");
+    }
+}

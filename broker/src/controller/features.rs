@@ -78,8 +78,12 @@ impl Controller {
                 let cluster_id = wanted.unwrap_or(fresh_cluster_id);
                 draft.add(ClusterRecord { cluster_id: cluster_id.clone() });
                 for feature in &self.options.features {
-                    let level = *feature.levels.end();
-                    draft.add(FeatureRecord { name: (&*feature.name).into(), level });
+                    let mut chosen = self.options.first_levels.iter();
+                    let chosen = chosen.find(|(name, _)| *name == feature.name);
+                    let level = chosen.map_or(*feature.levels.end(), |(_, level)| *level);
+                    if level > 0 {
+                        draft.add(FeatureRecord { name: (&*feature.name).into(), level });
+                    }
                 }
                 Ok(cluster_id)
             }

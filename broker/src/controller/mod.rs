@@ -111,6 +111,8 @@ pub struct Options {
     pub balance_interval: Option<Duration>,
     /// The features that every node of the cluster supports, with their levels.
     pub features: Vec<KnownFeature>,
+    /// The levels of features if this controller creates the cluster. Other features begin at their highest level.
+    pub first_levels: Vec<(String, i16)>,
 }
 
 impl Default for Options {
@@ -127,6 +129,7 @@ impl Default for Options {
             session_timeout: Duration::from_millis(9_000),
             balance_interval: None,
             features: KNOWN_FEATURES.to_vec(),
+            first_levels: Vec::new(),
         }
     }
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use storage::dir::{ClusterId, DirectoryId, LogDir, OpenError, Owner, refuse_foreign};
 use storage::disk::{AnyDisk, Disk, OsDisk, read_file, write_file};
 
-use super::first_users::FirstUsers;
+use super::bootstrap::BootstrapMetadata;
 use crate::config::{BrokerConfig, InitialControllers};
 use crate::node::logs::{Logs, LogsError};
 use crate::platform::Platform;
@@ -19,8 +19,8 @@ pub(super) struct MetadataDir {
     pub(super) has_log: bool,
     /// The first controllers, if the dir was formatted with them and has no log yet.
     pub(super) initial: Option<InitialControllers>,
-    /// The first users of the cluster, if this node founds it.
-    pub(super) first_users: FirstUsers,
+    /// The first users and feature levels of the cluster, if this node founds it.
+    pub(super) bootstrap: BootstrapMetadata,
     /// `None` if it is one of the log dirs.
     own: Option<LogDir<AnyDisk>>,
 }
@@ -51,9 +51,12 @@ impl MetadataDir {
         };
         let has_log = has_log(&path);
         let initial = if has_log { None } else { initial_controllers(disk, &path)? };
-        let first_users =
-            if has_log { FirstUsers::default() } else { FirstUsers::read(disk, &path)? };
-        Ok(Self { has_log, initial, first_users, path, own })
+        let bootstrap = if has_log {
+            BootstrapMetadata::default()
+        } else {
+            BootstrapMetadata::read(disk, &path)?
+        };
+        Ok(Self { has_log, initial, bootstrap, path, own })
     }
 
     /// Returns the dir's id, which identifies this node among the controllers.

@@ -4,6 +4,7 @@
 //! that the metadata assigns to it ([`reconciler`]), and opens the listeners. The result is a [`crate::node::Broker`].
 
 mod arrival;
+mod bootstrap;
 mod config_rules;
 mod configured;
 mod created;
@@ -11,7 +12,6 @@ mod demo;
 mod dev;
 mod dev_cluster;
 mod error;
-mod first_users;
 mod found;
 mod heartbeats;
 mod leaderships;
@@ -29,9 +29,9 @@ pub mod start;
 mod supervisor;
 mod watched;
 
+pub(crate) use bootstrap::BootstrapMetadata;
 pub use dev::DevOptions;
 pub use error::StartError;
-pub(crate) use first_users::FirstUsers;
 pub use listeners::StreamListener;
 pub(crate) use metadata_dir::set_initial_controllers;
 pub use node::{Node, OpenedNode};

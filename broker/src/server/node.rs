@@ -96,8 +96,8 @@ impl OpenedNode {
         let Self { platform, settings, mut metadata, mut logs, controller, metrics, joined } = self;
         let config = Arc::clone(settings.load().broker());
         arrive(&controller, &config, metadata.initial.as_ref()).await?;
-        let (cluster_id, users) = (logs.cluster_id().map(Arc::from), &mut metadata.first_users);
-        controller.join_cluster(cluster_id, std::mem::take(users).0, &platform.chance).await?;
+        let (cluster_id, users) = (logs.cluster_id().map(Arc::from), &mut metadata.bootstrap.users);
+        controller.join_cluster(cluster_id, std::mem::take(users), &platform.chance).await?;
         let image = controller.image();
         let cluster_id = image.cluster_id().expect("a started controller belongs to a cluster");
         metadata.join(&mut logs, cluster_id)?;
@@ -318,6 +318,7 @@ async fn open_controller(
             .replication
             .auto_leader_rebalance_enable
             .then_some(config.replication.leader_imbalance_check_interval),
+        first_levels: metadata.bootstrap.levels.clone(),
         ..controller::Options::default()
     };
     let deps = Deps {

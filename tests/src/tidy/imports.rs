@@ -137,7 +137,7 @@ const MODULES: &[(&str, &[&str])] = &[
             "telemetry",
         ],
     ),
-    ("commands", &["server", "config"]),
+    ("commands", &["server", "metadata", "config"]),
 ];
 
 /// Libraries that may be used in a few places only, and these places.

@@ -127,13 +127,17 @@ fn a_cluster_has_the_users_that_it_was_formatted_with() {
         let mut format = sapwood_command().expect("the binary");
         format.arg0("kafka-storage.sh").args(["format", "--standalone", "-c", &file]);
         format.args(["-t", "AAAAAAAAAAAAAAAAAAAAAQ"]);
+        format.args(["--add-scram", "SCRAM-SHA-256=[name=ada,password=replaced]"]);
         format.args(["--add-scram", "SCRAM-SHA-256=[name=ada,password=hers]"]);
+        format.args(["--add-scram", "SCRAM-SHA-512=[name=bob,password=his]"]);
         let said = Said::by(&mut format).expect("sapwood runs");
         assert_eq!(said.code, Some(0), "{said:?}");
     });
     let mut broker = broker.expect("a broker");
     let ada = login(&address, "SCRAM-SHA-256", "ada", "hers");
-    assert_eq!(with(&ada, &["topic", "list"]).code, Some(0));
+    for user in [&ada, &login(&address, "SCRAM-SHA-512", "bob", "his")] {
+        assert_eq!(with(user, &["topic", "list"]).code, Some(0), "{user:?}");
+    }
     let open = broker.address().to_string();
     let deleted = Said::by_sapwood(&["-b", &open, "user", "delete", "ada", "-y"]);
     assert_eq!(deleted.expect("sapwood runs").code, Some(0));

@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::releases::{FEATURES, Release, terse};
 use crate::config::{BrokerConfig, InitialControllers};
-use crate::server::{FirstUsers, set_initial_controllers};
+use crate::server::{BootstrapMetadata, set_initial_controllers};
 
 const FILE_NAME: &str = "meta.properties";
 
@@ -29,8 +29,8 @@ pub(super) struct Wanted {
     pub(super) skips_formatted: bool,
     /// The first controllers, if they are to be set here.
     pub(super) initial: Option<InitialControllers>,
-    /// The users that the cluster has from the beginning.
-    pub(super) users: FirstUsers,
+    /// The users and feature levels that the cluster begins with.
+    pub(super) bootstrap: BootstrapMetadata,
     pub(super) release: Release,
 }
 
@@ -167,7 +167,7 @@ pub(super) fn format(
         let initial = wanted.initial.as_ref().filter(|_| is_metadata);
         make(dir, node_id, &cluster_id, initial)?;
         if is_metadata {
-            wanted.users.write(dir).map_err(|error| runtime(error.to_string()))?;
+            wanted.bootstrap.write(dir).map_err(|error| runtime(error.to_string()))?;
         }
     }
     Ok(())

@@ -4,6 +4,7 @@
 //! use it, it writes the `meta.properties` of each dir, like the broker, with the given cluster id.
 
 mod dirs;
+mod levels;
 mod options;
 mod releases;
 
@@ -16,7 +17,7 @@ use protocol::ids::TopicId;
 use uuid::Uuid;
 
 use crate::config::{BrokerConfig, InitialControllers, Sources, load};
-use crate::server::FirstUsers;
+use crate::server::BootstrapMetadata;
 use options::PARSER;
 
 /// `kafka-storage.sh`.
@@ -89,12 +90,6 @@ fn info(parsed: &Parsed, screen: &mut Screen) -> Result<u8, Thrown> {
 
 fn format(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {
     let config = configuration(parsed)?;
-    let name = parsed.text(&options::RELEASE_VERSION).unwrap_or_else(|| releases::LATEST.into());
-    let users = FirstUsers::parse(&parsed.texts(&options::ADD_SCRAM)).map_err(|text| {
-        releases::terse(format!(
-            "Failed to parse scram argument {text:?}: use SCRAM-SHA-256=[name=ada,password=hers] or SCRAM-SHA-512, optionally with iterations=4096, or with salt and saltedpassword in base64 instead of the password"
-        ))
-    })?;
     let initial = match parsed.text(&options::INITIAL_CONTROLLERS) {
         _ if parsed.has(&options::STANDALONE) => Some(InitialControllers::Standalone),
         _ if parsed.has(&options::NO_INITIAL_CONTROLLERS) => Some(InitialControllers::Others),
@@ -107,12 +102,19 @@ fn format(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {
             "Because controller.quorum.voters is not set on this controller, you must specify one of the following: --standalone, --initial-controllers, or --no-initial-controllers.".into(),
         ));
     }
-    let release = releases::release(&name, true)?;
+    let (name, users) = (parsed.text(&options::RELEASE_VERSION), parsed.texts(&options::ADD_SCRAM));
+    let release = levels::chosen(name.as_deref(), &parsed.texts(&options::FEATURE))?;
+    let levels = levels::lowered(release, !users.is_empty())?;
+    let bootstrap = BootstrapMetadata::new(&users, levels).map_err(|text| {
+        releases::terse(format!(
+            "Failed to parse scram argument {text:?}: use SCRAM-SHA-256=[name=ada,password=hers] or SCRAM-SHA-512, optionally with iterations=4096, or with salt and saltedpassword in base64 instead of the password"
+        ))
+    })?;
     let wanted = dirs::Wanted {
         cluster_id: parsed.text(&options::CLUSTER_ID).unwrap_or_default(),
         skips_formatted: parsed.has(&options::IGNORE_FORMATTED),
         initial,
-        users,
+        bootstrap,
         release,
     };
     dirs::format(&config, &wanted, screen)

@@ -10,7 +10,8 @@ pub(super) const ADD_SCRAM: Arg = Arg::value(
     &["--add-scram", "-S"],
     "ADD_SCRAM",
     "A SCRAM_CREDENTIAL to add to the __cluster_metadata log e.g.\n'SCRAM-SHA-256=[name=alice,password=alice-secret]'\n'SCRAM-SHA-512=[name=alice,iterations=8192,salt=\"N3E=\",saltedpassword=\"YCE=\"]'",
-);
+)
+.repeated();
 pub(super) const IGNORE_FORMATTED: Arg = Arg::flag(
     &["--ignore-formatted", "-g"],
     "When this option is passed, the format command will skip over already formatted directories rather than failing.",
@@ -20,11 +21,12 @@ pub(super) const RELEASE_VERSION: Arg = Arg::value(
     "RELEASE_VERSION",
     "The release version to use for the initial feature settings. The minimum is 3.3-IV3; the default is 4.4-IV2. Note: formatted directories are not forward-compatible — the broker version must be greater than or equal to the kafka-storage tool that formatted the directory, regardless of this setting.",
 );
-const FEATURE: Arg = Arg::value(
+pub(super) const FEATURE: Arg = Arg::value(
     &["--feature", "-f"],
     "FEATURE",
     "The setting to use for a specific feature, in feature=level format. For example: `kraft.version=1`.",
-);
+)
+.repeated();
 pub(super) const STANDALONE: Arg = Arg::flag(
     &["--standalone", "-s"],
     "Used to initialize a controller as a single-node dynamic quorum. When setting this flag, the controller.quorum.voters config must not be set, and controller.quorum.bootstrap.servers is set instead.",
@@ -51,6 +53,7 @@ pub(super) const FEATURES: Arg = Arg::value(
     "FEATURE",
     "The features and their versions to look up dependencies for, in feature=version format. For example: `metadata.version=5`.",
 )
+.repeated()
 .required();
 
 pub(super) const INFO: &str = "info";

@@ -1,6 +1,4 @@
 //! Kafka's releases: their metadata versions, and the features that each one introduced.
-//!
-//! Our own metadata has different versions. These are only for the output of Kafka's tool.
 
 use cli::kafka_scripts::Thrown;
 
@@ -56,18 +54,26 @@ const RELEASES: &[Release] = &[
 /// The highest level of each of [`FEATURES`].
 const HIGHEST: [i16; 6] = [1, 2, 1, 1, 2, 1];
 
-/// Returns the release with this name. A log dir cannot be formatted with a release after [`LATEST`].
+/// Returns the release with this name: `4.0`, `4.0.1` and `4.0-IV3` are equivalent. A log dir cannot be formatted with a release after [`LATEST`].
 pub(super) fn release(name: &str, for_format: bool) -> Result<Release, Thrown> {
     let known = || {
         let latest = RELEASES.iter().position(|(name, ..)| *name == LATEST);
         let count = latest.filter(|_| for_format).map_or(RELEASES.len(), |latest| latest + 1);
         RELEASES.iter().take(count)
     };
-    known().find(|(known, ..)| *known == name).copied().ok_or_else(|| {
+    let short = name.splitn(3, '.').take(2).collect::<Vec<_>>().join(".");
+    let is_it = |(known, ..): &&Release| *known == short || known.split('-').next() == Some(&short);
+    known().rfind(is_it).copied().ok_or_else(|| {
         let names: Vec<&str> = known().map(|(name, ..)| *name).collect();
         let names = names.join(", ");
         terse(format!("Unknown metadata.version '{name}'. Supported metadata.version are: {names}"))
     })
+}
+
+/// Returns the release with this level of `metadata.version`.
+pub(super) fn at_level(level: i16) -> Result<Release, Thrown> {
+    let known = RELEASES.iter().find(|(_, known, _)| *known == level);
+    known.copied().ok_or_else(|| terse(format!("Unknown metadata.version {level}")))
 }
 
 /// Returns an error that the tool prints without its class.
@@ -83,19 +89,22 @@ pub(super) fn mapping(name: &str) -> Result<Vec<String>, Thrown> {
     Ok(std::iter::once(first).chain(others).collect())
 }
 
-/// Returns the output of `feature-dependencies` for one `feature=level`.
-pub(super) fn dependencies(text: &str) -> Result<Vec<String>, Thrown> {
+/// Parses `feature=level`.
+pub(super) fn name_and_level(text: &str) -> Result<(&str, i16), Thrown> {
     let wrong = || {
         terse(format!(
             "Invalid feature format: {text}. Expected format: 'feature=version' (e.g. 'group.version=1')"
         ))
     };
     let (name, level) = text.split_once('=').ok_or_else(wrong)?;
-    let level: i16 = level.parse().map_err(|_| wrong())?;
+    Ok((name.trim(), level.trim().parse().map_err(|_| wrong())?))
+}
+
+/// Returns the output of `feature-dependencies` for one `feature=level`.
+pub(super) fn dependencies(text: &str) -> Result<Vec<String>, Thrown> {
+    let (name, level) = name_and_level(text)?;
     if name == "metadata.version" {
-        let known = RELEASES.iter().find(|(_, known, _)| *known == level);
-        let (release, ..) =
-            known.ok_or_else(|| terse(format!("Unknown metadata.version {level}")))?;
+        let (release, ..) = at_level(level)?;
         return Ok(vec![format!("metadata.version={level} ({release}) has no dependencies.")]);
     }
     let number = FEATURES.iter().position(|known| *known == name);

@@ -1,5 +1,5 @@
-//! The users that a new cluster has from the beginning, if its metadata dir was formatted with them:
-//! `kafka-storage.sh format --add-scram 'SCRAM-SHA-256=[name=ada,password=hers]'` (KIP-900).
+//! The users and feature levels that a new cluster begins with, if its metadata dir was formatted with them:
+//! `kafka-storage.sh format --add-scram 'SCRAM-SHA-256=[name=ada,password=hers]' --feature group.version=0` (KIP-900, KIP-1022).
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,40 +20,47 @@ use crate::metadata::codec::{Field, Reader};
 /// The file in the metadata dir that stores them until the first start.
 const FILE_NAME: &str = "sapwood-first-users";
 
-/// The version of that file's format.
-const VERSION: u8 = 0;
+/// The version of that file's format. Version 0 has no feature levels.
+const VERSION: u8 = 1;
 
 /// The default number of iterations for salting a password.
 const ITERATIONS: u32 = 4_096;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct FirstUsers(pub(super) Vec<UserChange>);
+pub(crate) struct BootstrapMetadata {
+    pub(super) users: Vec<UserChange>,
+    /// The features that begin below their highest level.
+    pub(super) levels: Vec<(String, i16)>,
+}
 
-impl FirstUsers {
+impl BootstrapMetadata {
     /// Parses the users, one per text. The error is the first invalid text.
-    pub(crate) fn parse(texts: &[String]) -> Result<Self, String> {
+    pub(crate) fn new(texts: &[String], levels: Vec<(String, i16)>) -> Result<Self, String> {
         let mut users: BTreeMap<String, UserChange> = BTreeMap::new();
         for text in texts {
             let (name, hash, credential) = one(text).ok_or_else(|| text.clone())?;
             let change = UserChange { user: name.as_str().into(), credentials: Vec::new() };
             let user = users.entry(name).or_insert(change);
+            // As in Kafka, the last password for a mechanism wins.
+            user.credentials.retain(|(other, _)| *other != hash);
             user.credentials.push((hash, Some(credential)));
         }
-        Ok(Self(users.into_values().collect()))
+        Ok(Self { users: users.into_values().collect(), levels })
     }
 
-    /// Stores the users in a metadata dir that has no log yet.
+    /// Stores them in a metadata dir that has no log yet.
     pub(crate) fn write(&self, dir: &Path) -> io::Result<()> {
-        if self.0.is_empty() {
+        if self.users.is_empty() && self.levels.is_empty() {
             return Ok(());
         }
         let mut bytes = vec![VERSION];
-        self.0.put(&mut bytes);
+        self.users.put(&mut bytes);
+        self.levels.put(&mut bytes);
         write_file(&OsDisk, &dir.join(FILE_NAME), &bytes)?;
         OsDisk.sync_dir(dir)
     }
 
-    /// Reads the users that are stored in a metadata dir.
+    /// Reads them from a metadata dir.
     pub(super) fn read(disk: &AnyDisk, dir: &Path) -> Result<Self, OpenError> {
         let doing = "read sapwood-first-users";
         let failed = |error| OpenError::Io { path: dir.into(), doing, error };
@@ -63,8 +70,11 @@ impl FirstUsers {
             Err(error) => return Err(failed(error)),
         };
         let garbled = || failed(io::Error::new(io::ErrorKind::InvalidData, "it is damaged"));
-        let users = bytes.strip_prefix(&[VERSION]).ok_or_else(garbled)?;
-        Vec::take(&mut Reader::new(users)).map(Self).map_err(|_| garbled())
+        let [version @ 0..=VERSION, fields @ ..] = bytes.as_slice() else { return Err(garbled()) };
+        let mut fields = Reader::new(fields);
+        let users = Vec::take(&mut fields).map_err(|_| garbled())?;
+        let levels = if *version == 0 { Ok(Vec::new()) } else { Vec::take(&mut fields) };
+        Ok(Self { users, levels: levels.map_err(|_| garbled())? })
     }
 }
 
@@ -108,11 +118,14 @@ mod tests {
             "SCRAM-SHA-512=[name=ada,iterations=8192,salt=\"c2FsdA==\",password=hers]",
             "SCRAM-SHA-512=[name=bob,salt=c2FsdA==,saltedpassword=AAAA]",
         ];
-        let users = FirstUsers::parse(&texts.map(str::to_owned)).expect("they can be read");
-        let counts: Vec<usize> = users.0.iter().map(|user| user.credentials.len()).collect();
+        let users = BootstrapMetadata::new(&texts.map(str::to_owned), Vec::new())
+            .expect("they can be read");
+        let counts: Vec<usize> = users.users.iter().map(|user| user.credentials.len()).collect();
         assert_eq!(counts, [2, 1]);
         let bad =
             ["", "MD5=[name=a,password=b]", "SCRAM-SHA-256=[name=a]", "SCRAM-SHA-256=[password=a]"];
-        assert!(bad.iter().all(|bad| FirstUsers::parse(&[(*bad).to_owned()]).is_err()));
+        assert!(
+            bad.iter().all(|bad| BootstrapMetadata::new(&[(*bad).to_owned()], Vec::new()).is_err())
+        );
     }
 }

@@ -1,0 +1,74 @@
+//! The feature levels that `format` gives a new cluster: `--release-version` and `--feature`.
+
+use cli::kafka_scripts::Thrown;
+
+use super::releases::{self, FEATURES, LATEST, Release, terse};
+use crate::metadata::{KNOWN_FEATURES, METADATA_VERSION, MetadataVersion};
+
+/// Features of Kafka that cannot be switched here, and the levels that describe the behavior. Both kinds of quorum work at all times.
+const FIXED: [(&str, &[i16]); 4] = [
+    ("kraft.version", &[0, 1]),
+    ("eligible.leader.replicas.version", &[1]),
+    ("share.version", &[0]),
+    ("streams.version", &[0]),
+];
+
+/// Returns the release with this name, with its levels changed by each `feature=level`.
+pub(super) fn chosen(name: Option<&str>, features: &[String]) -> Result<Release, Thrown> {
+    let features: Vec<(&str, i16)> =
+        features.iter().map(|text| releases::name_and_level(text)).collect::<Result<_, _>>()?;
+    let metadata = features.iter().rfind(|(name, _)| *name == METADATA_VERSION);
+    let mut release = match (name, metadata) {
+        (Some(_), Some(_)) => {
+            let message =
+                "Use --release-version instead of --feature metadata.version=X to avoid ambiguity.";
+            return Err(terse(message.into()));
+        }
+        (None, Some((_, level))) => releases::at_level(*level)?,
+        (name, None) => releases::release(name.unwrap_or(LATEST), true)?,
+    };
+    if !is_supported(METADATA_VERSION, release.1) {
+        let (name, (oldest, ..)) = (release.0, releases::at_level(MetadataVersion::FIRST.level())?);
+        return Err(terse(format!(
+            "metadata.version {name} is not supported: use {oldest} to {LATEST}, or leave the option out."
+        )));
+    }
+    for (name, level) in features.into_iter().filter(|(name, _)| *name != METADATA_VERSION) {
+        let Some(number) = FEATURES.iter().position(|known| *known == name) else {
+            let mut known = FEATURES;
+            known.sort_unstable();
+            let known = known.join(", ");
+            return Err(terse(format!(
+                "Unsupported feature: {name}. Supported features are: {known}"
+            )));
+        };
+        if !is_supported(name, level) {
+            return Err(terse(format!(
+                "Feature level {level} is not supported for feature {name}"
+            )));
+        }
+        release.2[number] = level;
+    }
+    Ok(release)
+}
+
+fn is_supported(name: &str, level: i16) -> bool {
+    KNOWN_FEATURES.iter().any(|known| known.name == name && known.levels.contains(&level))
+        || FIXED.iter().any(|(fixed, levels)| *fixed == name && levels.contains(&level))
+}
+
+/// Returns the features that a cluster of this release has below their highest level.
+pub(super) fn lowered(release: Release, has_users: bool) -> Result<Vec<(String, i16)>, Thrown> {
+    let (_, metadata, levels) = release;
+    if has_users && metadata < MetadataVersion::SECURITY.level() {
+        let (first, ..) = releases::at_level(MetadataVersion::SECURITY.level())?;
+        return Err(terse(format!(
+            "SCRAM is only supported in metadata.version {first} or later."
+        )));
+    }
+    let all = FEATURES.into_iter().zip(levels).chain([(METADATA_VERSION, metadata)]);
+    let is_lowered = |(name, level): &(&str, i16)| {
+        KNOWN_FEATURES.iter().any(|known| known.name == *name && level < known.levels.end())
+    };
+    Ok(all.filter(is_lowered).map(|(name, level)| (name.to_owned(), level)).collect())
+}
