@@ -241,7 +241,9 @@ impl Error {
                     "set advertised.listeners on broker {node} to an address that clients can reach"
                 ));
             }
-            Self::Disconnected { .. } => "check the broker's log; it may have stopped",
+            Self::Disconnected { .. } => {
+                "check the broker's log; it may have stopped, or its listener may require TLS"
+            }
             Self::TimedOut { .. } => {
                 "is the broker overloaded, or does a firewall drop packets? Use --timeout to wait \
                  longer"

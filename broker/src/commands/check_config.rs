@@ -10,7 +10,8 @@ use cli::output::{Cell, Column, Listing, OutputArgs, OutputFormat, Page, counted
 
 use super::config::class;
 use crate::config::catalogue::{self, Owner};
-use crate::config::{ConfigError, Entry, Problem, Report, Severity, Sources, load};
+use crate::config::{ConfigError, Entry, Problem, Report, Severity, Sources};
+use crate::server::load_checked;
 
 /// The arguments of `sapwood server check-config`.
 #[derive(Clone, Debug, clap::Args)]
@@ -84,7 +85,7 @@ impl CheckConfig {
     fn report(&self) -> Report {
         let overrides = self.overrides.clone();
         match Sources::of_process(self.file.as_deref(), overrides, self.lenient) {
-            Ok(sources) => load(&sources).report,
+            Ok(sources) => load_checked(&sources).report,
             Err(ConfigError { problems }) => Report { entries: Vec::new(), problems },
         }
     }

@@ -114,6 +114,11 @@ pub struct Loaded {
 }
 
 impl Loaded {
+    /// Returns the configuration. Invalid values are replaced by their defaults.
+    pub fn config(&self) -> &BrokerConfig {
+        &self.config
+    }
+
     /// Returns the settings and the report, or all errors if the broker cannot start.
     pub fn into_settings(self) -> Result<(Settings, Report), ConfigError> {
         if self.report.is_startable() {

@@ -83,9 +83,17 @@ impl Certified {
         stream: S,
         shown: Shown,
     ) -> Secured<S> {
-        let greeting = Box::new(self.acceptor.get().accept(Ahead::of(stream)));
+        let greeting = Box::new(self.acceptor.get().accept(Ahead::accepted(stream)));
         Secured { state: State::Greeting(greeting), names: Arc::clone(&self.names), shown }
     }
+}
+
+/// Checks that a listener can use these settings, and returns its certificate.
+pub(crate) fn check(settings: &Tls) -> Result<CertificateDer<'static>, TlsError> {
+    Rules::parse(&settings.ssl_principal_mapping_rules).map_err(TlsError::Names)?;
+    acceptor(settings)?;
+    let chain = identity(settings)?.map(|identity| identity.chain);
+    chain.into_iter().flatten().next().ok_or(TlsError::Nameless)
 }
 
 fn files(settings: &Tls) -> Vec<PathBuf> {
@@ -224,7 +232,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Secured<S> {
             self.state = State::Failed;
             let greeted = greeted?;
             let certificate = greeted.get_ref().1.peer_certificates().and_then(<[_]>::first);
-            if let Some(principal) = certificate.and_then(|one| self.names.principal(one)) {
+            if let Some(certificate) = certificate {
+                // The client must not become anonymous, or the rules that deny it access would not apply.
+                let principal = self.names.principal(certificate).ok_or_else(|| {
+                    let error = rustls::Error::from(rustls::CertificateError::BadEncoding);
+                    io::Error::new(io::ErrorKind::InvalidData, error)
+                })?;
                 self.shown.get_or_init(|| principal);
             }
             self.state = State::Open(Box::new(greeted));

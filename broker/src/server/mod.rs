@@ -5,6 +5,7 @@
 
 mod arrival;
 mod bootstrap;
+mod certificates;
 mod config_rules;
 mod configured;
 mod created;
@@ -30,6 +31,7 @@ mod supervisor;
 mod watched;
 
 pub(crate) use bootstrap::BootstrapMetadata;
+pub(crate) use certificates::load_checked;
 pub use dev::DevOptions;
 pub use error::StartError;
 pub use listeners::StreamListener;

@@ -94,7 +94,7 @@ pub(super) async fn register(
 }
 
 /// Returns the name of this machine, for listeners that do not say how they are reached.
-fn host_name() -> String {
+pub(super) fn host_name() -> String {
     let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     let name = name.trim();
     if name.is_empty() { "localhost".to_owned() } else { name.to_owned() }

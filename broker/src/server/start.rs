@@ -13,6 +13,7 @@ use cli::terminal::note;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
+use super::certificates::load_checked;
 use super::demo::Demo;
 use super::dev::{DevOptions, EphemeralDir, banner};
 use super::dev_cluster;
@@ -20,7 +21,7 @@ use super::error::StartError;
 use super::logging::{self, LogFormat};
 use super::running::Running;
 use super::supervisor;
-use crate::config::{Settings, Severity, Sources, load};
+use crate::config::{Settings, Severity, Sources};
 
 /// The arguments of `sapwood dev`.
 pub type DevArguments = DevOptions;
@@ -56,7 +57,7 @@ pub struct StartArguments {
 
 impl StartArguments {
     /// Returns the settings that take precedence over the file: those of the short flags, then those of `--override`.
-    fn settings(&self) -> Vec<String> {
+    pub(crate) fn settings(&self) -> Vec<String> {
         let plaintext = |key: &str, at: &String| format!("{key}=PLAINTEXT://{at}");
         let short = [
             self.node_id.map(|id| format!("node.id={id}")),
@@ -222,7 +223,7 @@ async fn run_until_asked<T>(
 }
 
 fn configure(sources: &Sources) -> Result<Settings, ExitCode> {
-    match load(sources).into_settings() {
+    match load_checked(sources).into_settings() {
         Ok((settings, report)) => {
             for problem in &report.problems {
                 match problem.severity {

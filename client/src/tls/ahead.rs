@@ -5,6 +5,7 @@ use std::pin::{Pin, pin};
 use std::task::{Context, Poll, ready};
 
 use bytes::{Buf, BytesMut};
+use rustls::{ContentType, InvalidMessage};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 
 /// The buffer size. The buffer is freed when it is empty, so that idle connections need no memory.
@@ -15,12 +16,20 @@ const AHEAD: usize = 64 << 10;
 pub struct Ahead<S> {
     stream: S,
     read: BytesMut,
+    /// True if the next byte must begin a TLS handshake.
+    expects_hello: bool,
 }
 
 impl<S> Ahead<S> {
     /// Adds a read buffer to a stream.
     pub fn of(stream: S) -> Self {
-        Self { stream, read: BytesMut::new() }
+        Self { stream, read: BytesMut::new(), expects_hello: false }
+    }
+
+    /// Adds a read buffer to a server's stream. If the client sends plain text, the first read fails, so that rustls sends no alert.
+    /// Kafka's Java client would take the alert for the length of a response of 352 MB, and run out of memory.
+    pub fn accepted(stream: S) -> Self {
+        Self { expects_hello: true, ..Self::of(stream) }
     }
 }
 
@@ -30,10 +39,15 @@ impl<S: AsyncRead + Unpin> AsyncRead for Ahead<S> {
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let Self { stream, read } = self.get_mut();
+        let Self { stream, read, expects_hello } = self.get_mut();
         if read.is_empty() {
             let mut fresh = BytesMut::with_capacity(AHEAD);
             ready!(pin!(stream.read_buf(&mut fresh)).poll(cx))?;
+            let is_plain = |first: &u8| ContentType::from(*first) != ContentType::Handshake;
+            if std::mem::take(expects_hello) && fresh.first().is_some_and(is_plain) {
+                let error = rustls::Error::from(InvalidMessage::InvalidContentType);
+                return Poll::Ready(Err(io::Error::new(io::ErrorKind::InvalidData, error)));
+            }
             *read = fresh;
         }
         let part = read.len().min(buffer.remaining());

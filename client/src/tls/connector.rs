@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::ParsedCertificate;
 use rustls::{
     AlertDescription, CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore,
     SignatureScheme,
@@ -18,7 +19,7 @@ use rustls::{
 use tokio_rustls::TlsConnector;
 
 use super::records::Records;
-use super::{Ahead, Identity, ends};
+use super::{Ahead, Identity, Unreadable, ends};
 use crate::address::Address;
 use crate::platform::{Connector, Stream};
 
@@ -116,12 +117,34 @@ impl Connector for Tls {
 
 /// Explains a TLS error to users. Returns `None` if the error has nothing to do with TLS.
 pub fn why(error: &io::Error) -> Option<String> {
+    error.get_ref()?.downcast_ref().map(explained)
+}
+
+/// Checks that a client that connects to `host` finds this name in the certificate. The error explains why it does not.
+pub fn check_host(certificate: &CertificateDer<'_>, host: &str) -> Result<(), String> {
+    let host = ServerName::try_from(host).map_err(|error| error.to_string())?;
+    ParsedCertificate::try_from(certificate)
+        .and_then(|certificate| verify_server_name(&certificate, &host))
+        .map_err(|error| explained(&error))
+}
+
+fn explained(error: &Error) -> String {
     use CertificateError as Bad;
-    let error = error.get_ref()?.downcast_ref::<Error>()?;
-    Some(match error {
+    match error {
         Error::InvalidMessage(_) => "it does not speak TLS".into(),
         Error::InvalidCertificate(Bad::UnknownIssuer) => {
             "its certificate is not signed by a trusted authority".into()
+        }
+        Error::InvalidCertificate(Bad::NotValidForNameContext { presented, .. })
+            if presented.is_empty() =>
+        {
+            "its certificate has no subjectAltName, and a host name in the CN does not count".into()
+        }
+        // rustls has no variant for this error, and does not export its type.
+        Error::InvalidCertificate(Bad::Other(cause))
+            if cause.to_string().contains("UnsupportedCertVersion") =>
+        {
+            Unreadable::OldCertificate.to_string()
         }
         Error::InvalidCertificate(Bad::NotValidForName | Bad::NotValidForNameContext { .. }) => {
             "its certificate is for another host".into()
@@ -137,7 +160,7 @@ pub fn why(error: &io::Error) -> Option<String> {
             "the peer does not trust the certificate that it received".into()
         }
         other => other.to_string(),
-    })
+    }
 }
 
 /// Verifies everything except the host name (`ssl.endpoint.identification.algorithm` is empty).

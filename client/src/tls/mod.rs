@@ -11,7 +11,7 @@ mod records;
 mod store;
 
 pub use ahead::Ahead;
-pub use connector::{Tls, TlsOptions, why};
+pub use connector::{Tls, TlsOptions, check_host, why};
 pub use expiry::ends;
 pub use records::poll_read_record;
 pub use store::{BadStore, Identity, Passwords, Store, Unreadable};

@@ -5,10 +5,18 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use pkcs8::EncryptedPrivateKeyInfoRef;
+use pkcs8::der::{AnyRef, Decode};
+use pkcs8::{EncryptedPrivateKeyInfoRef, ObjectIdentifier};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use super::Unreadable;
+
+/// Common algorithms for keys that are not supported, with the names that OpenSSL has for them.
+const OLD_CIPHERS: [(ObjectIdentifier, &str); 3] = [
+    (ObjectIdentifier::new_unwrap("1.2.840.113549.1.12.1.3"), "PBE-SHA1-3DES"),
+    (ObjectIdentifier::new_unwrap("1.2.840.113549.1.5.3"), "PBE-MD5-DES"),
+    (ObjectIdentifier::new_unwrap("1.2.840.113549.3.7"), "DES-EDE3-CBC"),
+];
 
 /// Returns the certificates in a text.
 pub(super) fn certificates(text: &str) -> Result<Vec<CertificateDer<'static>>, Unreadable> {
@@ -27,17 +35,25 @@ pub(super) fn private_key(
             "PRIVATE KEY" => PrivateKeyDer::Pkcs8(content.into()),
             "RSA PRIVATE KEY" => PrivateKeyDer::Pkcs1(content.into()),
             "EC PRIVATE KEY" => PrivateKeyDer::Sec1(content.into()),
-            "ENCRYPTED PRIVATE KEY" => {
-                let sealed = EncryptedPrivateKeyInfoRef::try_from(content.as_slice())
-                    .map_err(|_| Unreadable::Damaged(label.to_lowercase()))?;
-                let password = password.ok_or(Unreadable::Locked)?;
-                let open = sealed.decrypt(password).map_err(|_| Unreadable::WrongPassword)?;
-                PrivateKeyDer::Pkcs8(open.as_bytes().to_vec().into())
-            }
+            "ENCRYPTED PRIVATE KEY" => decrypt(&content, password)?,
             _ => continue,
         }));
     }
     Ok(None)
+}
+
+/// Decrypts a PKCS#8 key. Only PBES2 with AES is supported.
+fn decrypt(der: &[u8], password: Option<&str>) -> Result<PrivateKeyDer<'static>, Unreadable> {
+    AnyRef::from_der(der).map_err(|_| Unreadable::Damaged("encrypted private key".into()))?;
+    let encrypted = EncryptedPrivateKeyInfoRef::try_from(der).ok();
+    let Some(encrypted) = encrypted.filter(|key| key.encryption_algorithm.pbes2().is_some()) else {
+        let occurs = |oid: &[u8]| der.windows(oid.len()).any(|bytes| bytes == oid);
+        let known = OLD_CIPHERS.iter().find(|(oid, _)| occurs(oid.as_bytes()));
+        return Err(Unreadable::Cipher(known.map_or("an unknown algorithm", |(_, name)| name)));
+    };
+    let key = encrypted.decrypt(password.ok_or(Unreadable::Locked)?);
+    let key = key.map_err(|_| Unreadable::WrongPassword)?;
+    Ok(PrivateKeyDer::Pkcs8(key.as_bytes().to_vec().into()))
 }
 
 /// The content between `BEGIN` and `END`.
@@ -54,6 +70,9 @@ fn sections(text: &str) -> Result<Vec<Section<'_>>, Unreadable> {
         let damaged = || Unreadable::Damaged(label.to_lowercase());
         let (body, after) =
             begun.split_once(&format!("-----END {label}-----")).ok_or_else(damaged)?;
+        if body.contains("DEK-Info:") {
+            return Err(Unreadable::Cipher("OpenSSL's traditional scheme (DEK-Info)"));
+        }
         let body: String = body.chars().filter(|c| !c.is_whitespace()).collect();
         found.push(Section { label, content: STANDARD.decode(body).map_err(|_| damaged())? });
         rest = after;

@@ -7,6 +7,8 @@ use std::{fmt, fs};
 
 use p12_keystore::{KeyStore, Pkcs12Archive, Pkcs12ImportPolicy};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use x509_cert::der::Decode;
+use x509_cert::{Certificate, Version};
 
 use super::{jks, pem};
 
@@ -41,6 +43,16 @@ pub enum Unreadable {
     /// The password is wrong.
     #[error("the password is wrong")]
     WrongPassword,
+    /// The key is encrypted with this algorithm, which is not supported.
+    #[error(
+        "its key is encrypted with {0}, which is not supported; convert it: openssl pkcs8 -topk8 -v2 aes256 -in OLD -out NEW"
+    )]
+    Cipher(&'static str),
+    /// The certificate is older than X.509 version 3, which rustls requires.
+    #[error(
+        "its certificate is not X.509 version 3; sign it again with an extension, such as subjectAltName (openssl x509 -req -extfile FILE)"
+    )]
+    OldCertificate,
 }
 
 /// The identity of a process: its certificate chain and private key.
@@ -138,8 +150,11 @@ impl Store {
             Format::Pkcs12 => self.chain(passwords).map_err(|why| self.refused(why))?,
         };
         let key = key.ok_or_else(|| self.refused(Unreadable::NoKey))?;
-        if chain.is_empty() {
-            return Err(self.refused(Unreadable::NoCertificate));
+        let own = chain.first().ok_or_else(|| self.refused(Unreadable::NoCertificate))?;
+        if Certificate::from_der(own)
+            .is_ok_and(|own| own.tbs_certificate().version() != Version::V3)
+        {
+            return Err(self.refused(Unreadable::OldCertificate));
         }
         Ok(Identity { chain, key })
     }

@@ -2,6 +2,7 @@
 
 mod acls;
 mod audit;
+mod certificates;
 mod controllers;
 mod doctor;
 mod limits;
