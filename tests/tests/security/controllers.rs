@@ -2,11 +2,11 @@
 
 use std::fs;
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::net::TcpStream;
 use std::path::Path;
 
 use sapwood_tests::authority::{Authority, text};
-use sapwood_tests::process::{Cluster, Properties, Said, Sapwood, free_port, wait};
+use sapwood_tests::process::{Cluster, Sapwood, wait};
 
 use super::LIMIT;
 use super::rights::AUTHORIZER;
@@ -68,43 +68,4 @@ fn a_certificate_of_the_same_authority_does_not_make_a_node() {
     });
     intruder.restart_alone().expect("the process starts");
     await_denial(&cluster.brokers[0].properties().dir().join("audit.log"), "User:CN=eve");
-}
-
-#[test]
-fn the_nodes_of_a_cluster_that_was_secured_with_one_command_authorize_each_other() {
-    const HOSTS: [&str; 3] = ["127.0.0.2", "127.0.0.3", "127.0.0.4"];
-    let dir = tempfile::tempdir().expect("a directory");
-    let (folder, port) = (dir.path().join("safe"), free_port());
-    let (made, digits) = (text(&folder), port.to_string());
-    let mut command = vec!["server", "secure", &made, "--port", &digits];
-    command.extend(HOSTS.iter().flat_map(|host| ["--host", host]));
-    assert_eq!(Said::by_sapwood(&command).expect("sapwood runs").code, Some(0));
-
-    let start = |host: &str| {
-        let open = std::iter::repeat_with(free_port).find(|open| *open != port + 1);
-        let address = SocketAddr::new(host.parse().expect("an address"), open.expect("a port"));
-        let home = dir.path().join(host);
-        fs::create_dir(&home).expect("a directory");
-        let mut properties = Properties::at(address, 0, &home);
-        let lines = fs::read_to_string(folder.join(format!("{host}.properties")));
-        // The nodes share a machine, and the test needs an open listener to see that they serve.
-        let lines = lines.expect("the new file").replace("://:", &format!("://{host}:"));
-        for (key, value) in lines.lines().filter_map(|line| line.split_once('=')) {
-            let open = match key {
-                "listeners" | "advertised.listeners" => format!("PLAINTEXT://{address},"),
-                "listener.security.protocol.map" => "PLAINTEXT:PLAINTEXT,".into(),
-                _ => String::new(),
-            };
-            properties.set(key, &(open + value));
-        }
-        properties.set("controller.quorum.bootstrap.servers", "");
-        Sapwood::start_from(properties).expect("a broker")
-    };
-    std::thread::scope(|scope| {
-        let starting = HOSTS.map(|host| scope.spawn(move || start(host)));
-        let _brokers = starting.map(|thread| thread.join().expect("the broker serves"));
-        let admin = text(&folder.join("admin.properties"));
-        let said = Said::by_sapwood(&["--command-config", &admin, "topic", "create", "logs"]);
-        assert_eq!(said.expect("sapwood runs").code, Some(0));
-    });
 }

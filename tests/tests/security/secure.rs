@@ -1,37 +1,137 @@
-//! A broker that was secured with a single command.
+//! Brokers that were secured with a single command.
 
 use std::fs;
+use std::net::SocketAddr;
+use std::os::unix::fs::{MetadataExt, chown};
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::Command;
 
+use sapwood_tests::authority::text;
 use sapwood_tests::peers::apache;
-use sapwood_tests::process::{Said, Sapwood, free_port, ran};
+use sapwood_tests::process::{Properties, Said, Sapwood, binary, free_port, ran, wait};
 
 use super::{LIMIT, librdkafka};
+
+/// Runs `sapwood` with these words, and returns its output. It must succeed.
+fn sapwood(words: &str) -> String {
+    let said = Said::by_sapwood(&words.split(' ').collect::<Vec<_>>()).expect("sapwood runs");
+    assert_eq!(said.code, Some(0), "{words}: {said:?}");
+    said.out
+}
+
+/// Starts the node of a host with its generated file. The host is a loopback address of its own.
+fn start(folder: &Path, host: &str, port: u16) -> Sapwood {
+    let open = std::iter::repeat_with(free_port).find(|open| *open != port + 1);
+    let address = SocketAddr::new(host.parse().expect("an address"), open.expect("a port"));
+    let home = folder.with_file_name(host);
+    fs::create_dir(&home).expect("a directory");
+    let mut properties = Properties::at(address, 0, &home);
+    let lines = fs::read_to_string(folder.join(format!("{host}.properties")));
+    // The nodes share a machine, and the test needs an open listener to see that they serve.
+    let lines = lines.expect("the new file").replace("://:", &format!("://{host}:"));
+    for (key, value) in lines.lines().filter_map(|line| line.split_once('=')) {
+        let open = match key {
+            "listeners" | "advertised.listeners" => format!("PLAINTEXT://{address},"),
+            "listener.security.protocol.map" => "PLAINTEXT:PLAINTEXT,".into(),
+            _ => String::new(),
+        };
+        properties.set(key, &(open + value));
+    }
+    properties.set("controller.quorum.bootstrap.servers", "");
+    Sapwood::start_from(properties).expect("a broker")
+}
+
+/// Adds a broker to a running cluster with the commands that `server secure` prints.
+fn add_broker(folder: &Path, host: &str, port: u16) -> Sapwood {
+    let printed = sapwood(&format!("server secure {} --host {host}", text(folder)));
+    let allow = printed.lines().find(|line| line.contains("acl create"));
+    sapwood(allow.and_then(|line| line.strip_prefix("  sapwood ")).expect("a command"));
+    start(folder, host, port)
+}
+
+#[test]
+fn three_hosts_replicate_their_topics_and_a_fourth_can_join() {
+    const HOSTS: [&str; 3] = ["127.0.0.2", "127.0.0.3", "127.0.0.4"];
+    let dir = tempfile::tempdir().expect("a directory");
+    let (folder, port) = (&dir.path().join("safe"), free_port());
+    sapwood(&format!(
+        "server secure {} --port {port} --host {}",
+        text(folder),
+        HOSTS.join(" --host ")
+    ));
+    std::thread::scope(|scope| {
+        let starting = HOSTS.map(|host| scope.spawn(move || start(folder, host, port)));
+        let _brokers = starting.map(|thread| thread.join().expect("the broker serves"));
+        let admin = format!("--command-config {}/admin.properties", text(folder));
+        sapwood(&format!("{admin} topic create logs"));
+        let topics = sapwood(&format!("{admin} topic list -o csv"));
+        assert!(topics.contains("logs,3,3"), "{topics}");
+        let settings = sapwood(&format!("{admin} topic config list logs -o csv"));
+        assert!(settings.contains("min.insync.replicas,2"), "{settings}");
+
+        let doctor = || {
+            let admin = text(&folder.join("admin.properties"));
+            Said::by_sapwood(&["--command-config", &admin, "doctor", "-o", "csv"])
+                .expect("output")
+                .out
+        };
+        assert!(doctor().contains("replication,ok"), "{}", doctor());
+        sapwood(&format!("{admin} topic create single -r 1"));
+        sapwood(&format!("{admin} topic create strict -r 2"));
+        let warnings = ["lost with its disk: single", "while one broker is down: strict"];
+        let warned = wait::until("the warnings", LIMIT, || {
+            let findings = doctor();
+            warnings.iter().all(|warning| findings.contains(warning)).then_some(())
+        });
+        assert!(warned.is_ok(), "{}", doctor());
+
+        let _fourth = add_broker(folder, "127.0.0.5", port);
+        sapwood(&format!("{admin} topic create wide -r 4"));
+    });
+}
+
+#[test]
+fn a_single_host_can_be_joined_by_another() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let (folder, port) = (&dir.path().join("safe"), free_port());
+    sapwood(&format!("server secure {} --port {port} --host 127.0.0.6", text(folder)));
+    let _nodes = [start(folder, "127.0.0.6", port), add_broker(folder, "127.0.0.7", port)];
+    sapwood(&format!("--command-config {}/admin.properties topic create wide -r 2", text(folder)));
+}
+
+/// The service runs as another user than the command.
+#[test]
+fn the_group_of_the_service_can_read_the_files_of_a_broker_but_no_other_secrets() {
+    const SERVICE: u32 = 10_001;
+    let dir = tempfile::tempdir().expect("a directory");
+    if chown(dir.path(), Some(SERVICE), None).is_err() {
+        eprintln!("SKIPPED the files of the service: it needs root");
+        return;
+    }
+    let (folder, program) = (dir.path().join("safe"), dir.path().join("sapwood"));
+    sapwood(&format!("server secure {} --group {SERVICE}", text(&folder)));
+    ran("cp", Command::new("cp").arg(binary().expect("the binary")).arg(&program), LIMIT)
+        .expect("a copy");
+    let mut check = Command::new(program);
+    check.env_clear().uid(SERVICE).gid(SERVICE).args(["server", "check-config", "--strict"]);
+    let said = Said::by(check.arg(folder.join("localhost.properties"))).expect("sapwood runs");
+    assert_eq!(said.code, Some(0), "{said:?}");
+    let mode = |name: &str| fs::metadata(folder.join(name)).expect(name).mode() & 0o777;
+    let names = ["localhost.pem", "localhost.properties", "ca.key", "admin.properties"];
+    assert_eq!(names.map(mode), [0o640, 0o640, 0o600, 0o600]);
+}
 
 #[test]
 fn one_command_creates_all_files_for_a_secure_broker_and_its_clients() {
     let dir = tempfile::tempdir().expect("a directory");
     let (folder, port) = (dir.path().join("safe"), free_port());
-    let (made, port) = (folder.display().to_string(), port.to_string());
-    let command = ["server", "secure", &made, "--port", &port];
-    let said = Said::by_sapwood(&command).expect("sapwood runs");
-    assert_eq!(said.code, Some(0), "{said:?}");
-    let again = Said::by_sapwood(&command).expect("sapwood runs");
+    let made = text(&folder);
+    sapwood(&format!("server secure {made} --port {port} --host 127.0.0.8"));
+    let again = Said::by_sapwood(&["server", "secure", &made]).expect("sapwood runs");
     assert!(again.err.contains("choose another folder"), "existing files must be kept: {again:?}");
 
-    let lines = fs::read_to_string(folder.join("localhost.properties")).expect("the new file");
-    // Add these listeners to the one that the test uses to check that the broker serves.
-    let broker = Sapwood::start_with(|properties| {
-        for (key, value) in lines.lines().filter_map(|line| line.split_once('=')) {
-            let joined = match key {
-                "listeners" | "advertised.listeners" | "listener.security.protocol.map" => {
-                    format!("{},{value}", properties.get(key))
-                }
-                _ => value.to_owned(),
-            };
-            properties.set(key, &joined);
-        }
-    });
-    let _broker = broker.expect("a broker");
+    let _broker = start(&folder, "127.0.0.8", port);
     let admin = folder.join("admin.properties").display().to_string();
     let operator = |command: &[&str]| {
         let said = Said::by_sapwood(&[&["--command-config", &admin], command].concat());
@@ -41,7 +141,7 @@ fn one_command_creates_all_files_for_a_secure_broker_and_its_clients() {
     operator(&["user", "create", "ada", "--password", "hers"]);
     let rights = ["--producer", "--consumer", "--topic", "logs", "--group", "*"];
     operator(&[&["acl", "create", "--allow", "ada"], &rights[..]].concat());
-    let address = format!("localhost:{port}");
+    let address = format!("127.0.0.8:{port}");
     let settings = [
         format!("bootstrap.servers={address}"),
         "security.protocol=SASL_SSL".into(),

@@ -18,11 +18,14 @@ pub(super) struct Authority {
 }
 
 impl Authority {
-    pub(super) fn new() -> Result<Self, Error> {
+    /// Creates an authority with a new key, or with the key of an earlier one as PEM. The name is always the same, so the earlier
+    /// certificate also verifies what this authority signs.
+    pub(super) fn new(key: Option<&str>) -> Result<Self, Error> {
         let mut params = params("sapwood authority", &[])?;
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
+        let key =
+            key.map_or_else(|| KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256), KeyPair::from_pem)?;
         let certificate = params.self_signed(&key)?.pem();
         Ok(Self { certificate, issuer: Issuer::new(params, key) })
     }

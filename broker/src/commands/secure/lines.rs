@@ -3,10 +3,14 @@
 use std::fmt::Write;
 use std::path::Path;
 
+use client::address::Address;
+use client::properties::Properties;
+
 /// The parameters of the configuration.
 pub(super) struct Secured<'a> {
     pub(super) dir: &'a Path,
-    pub(super) hosts: &'a [String],
+    /// The hosts that found the cluster. They are its controllers, with node ids from 1.
+    pub(super) hosts: Vec<String>,
     pub(super) port: u16,
     /// The administrator's password.
     pub(super) admin: String,
@@ -15,55 +19,82 @@ pub(super) struct Secured<'a> {
 }
 
 const MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
+const JAAS: &str = "listener.name.sasl_ssl.plain.sasl.jaas.config";
 
-impl Secured<'_> {
-    /// Returns `server.properties` for the broker on this host.
-    pub(super) fn broker(&self, host: &str) -> String {
-        let Self { dir, hosts, port, admin, broker } = self;
-        let (dir, controllers) = (dir.display(), port + 1);
-        let reached = in_url(host);
-        // Without a host, the broker listens on all interfaces of IPv4.
-        let all = if host.contains(':') { "[::]" } else { "" };
-        let node = hosts.iter().position(|one| one == host).unwrap_or(0) + 1;
-        let quorum = match hosts.len() {
-            1 => format!(
-                "listeners=SASL_SSL://{all}:{port}\nlistener.security.protocol.map=SASL_SSL:SASL_SSL\n"
-            ),
-            _ => {
-                let voters: Vec<String> = (1..)
-                    .zip(hosts.iter())
-                    .map(|(id, host)| format!("{id}@{}:{controllers}", in_url(host)))
-                    .collect();
-                format!(
-                    "listeners=SASL_SSL://{all}:{port},CONTROLLER://{all}:{controllers}\n\
-                     listener.security.protocol.map=SASL_SSL:SASL_SSL,CONTROLLER:SSL\n\
-                     controller.listener.names=CONTROLLER\n\
-                     controller.quorum.voters={}\n\
-                     # Only nodes with a certificate of this authority.\n\
-                     listener.name.controller.ssl.client.auth=required\n",
-                    voters.join(",")
-                )
-            }
+impl<'a> Secured<'a> {
+    /// Recovers the parameters from the administrator's settings and those of the brokers.
+    pub(super) fn parse(dir: &'a Path, admin: &Properties, brokers: &[Properties]) -> Option<Self> {
+        let addresses = Address::parse_list(admin.get("bootstrap.servers")?).ok()?;
+        let password = |user: &str| {
+            let before = format!("user_{user}=\"");
+            let (_, rest) = brokers.iter().find_map(|file| file.get(JAAS)?.split_once(&before))?;
+            rest.split('"').next().map(str::to_owned)
         };
+        Some(Self {
+            dir,
+            port: addresses.first()?.port,
+            hosts: addresses.into_iter().map(|address| address.host).collect(),
+            admin: password("admin")?,
+            broker: password("broker")?,
+        })
+    }
+
+    /// Returns `server.properties` for the node on this host.
+    pub(super) fn broker(&self, host: &str, node: usize) -> String {
+        let Self { dir, hosts, port, admin, broker } = self;
+        let (dir, network) = (dir.display(), self.network(host, node));
+        let replicas = hosts.len().min(3);
+        let in_sync = if replicas == 3 { 2 } else { 1 };
         // Controllers know the other nodes by their certificates.
         let nodes: String = hosts.iter().map(|host| format!(";User:CN={host}")).collect();
         format!(
-            "# A broker that requires TLS and a password, and enforces access control lists.\n\
+            "# A broker that requires TLS and a password, and enforces access control lists. Clients connect to port {port}.\n\
              node.id={node}\n\
-             {quorum}\
-             advertised.listeners=SASL_SSL://{reached}:{port}\n\
+             {network}\
+             listener.security.protocol.map=SASL_SSL:SASL_SSL,CONTROLLER:SSL\n\
              inter.broker.listener.name=SASL_SSL\n\
+             controller.listener.names=CONTROLLER\n\
+             \n\
+             default.replication.factor={replicas}\n\
+             min.insync.replicas={in_sync}\n\
              \n\
              ssl.keystore.location={dir}/{host}.pem\n\
              ssl.truststore.location={dir}/ca.pem\n\
+             listener.name.controller.ssl.client.auth=required\n\
              \n\
              sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512\n\
              sasl.mechanism.inter.broker.protocol=PLAIN\n\
-             listener.name.sasl_ssl.plain.sasl.jaas.config={MODULE} username=\"broker\" password=\"{broker}\" user_broker=\"{broker}\" user_admin=\"{admin}\";\n\
+             {JAAS}={MODULE} username=\"broker\" password=\"{broker}\" user_broker=\"{broker}\" user_admin=\"{admin}\";\n\
              \n\
              authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
              super.users=User:admin;User:broker{nodes}\n"
         )
+    }
+
+    /// Returns the lines with the roles and addresses of a node. Nodes that were added later are only brokers.
+    fn network(&self, host: &str, node: usize) -> String {
+        let (port, controllers) = (self.port, self.port + 1);
+        let is_controller = node <= self.hosts.len();
+        let listeners = |host: &str| match is_controller {
+            true => format!("SASL_SSL://{host}:{port},CONTROLLER://{host}:{controllers}"),
+            false => format!("SASL_SSL://{host}:{port}"),
+        };
+        // Without a host, the broker listens on all interfaces of IPv4.
+        let all = if host.contains(':') { "[::]" } else { "" };
+        let roles = if is_controller { "broker,controller" } else { "broker" };
+        let mut lines = format!(
+            "process.roles={roles}\nlisteners={}\nadvertised.listeners={}\n",
+            listeners(all),
+            listeners(&in_url(host))
+        );
+        // A single controller does not need to resolve its own name.
+        if self.hosts.len() > 1 || !is_controller {
+            let voter =
+                |(id, host): (usize, &String)| format!("{id}@{}:{controllers}", in_url(host));
+            let voters: Vec<String> = (1..).zip(&self.hosts).map(voter).collect();
+            lines += &format!("controller.quorum.voters={}\n", voters.join(","));
+        }
+        lines
     }
 
     fn bootstrap(&self) -> String {

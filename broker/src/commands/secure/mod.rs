@@ -1,82 +1,91 @@
 //! `sapwood server secure`: creates everything that a broker needs outside of a private network.
 
 mod authority;
+mod files;
 mod lines;
 
 use std::collections::BTreeSet;
-use std::fs::{self, OpenOptions};
-use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
-use std::path::{Path, PathBuf};
+use std::fs;
+use std::io::{self, Write};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Args;
 use cli::Failure;
 use client::platform::Chance;
+use client::properties::Properties;
 
 use authority::Authority;
+use files::{Files, Readers};
 use lines::Secured;
+
+/// The administrator's settings. If this file exists, the directory already describes a cluster.
+const ADMIN: &str = "admin.properties";
 
 /// Create a certificate authority, a certificate for each broker, a first administrator, and a matching configuration
 ///
 /// Brokers with this configuration require a password and TLS, and authorize clients by access control lists. The
 /// directory contains a file HOST.properties for each broker to start with, admin.properties for the administrator's
-/// tools, and clients.md with settings for clients in other languages. Existing files are never replaced.
+/// tools, and clients.md with settings for clients in other languages. With three or more hosts, topics have three
+/// replicas, of which two must be in sync.
+///
+/// To add a broker later, run the command again with the same directory and the new host. It reuses the authority, the
+/// passwords and the port. Existing files are never replaced.
 #[derive(Debug, Args)]
 pub struct Secure {
     /// The directory, which is created if it does not exist
     dir: PathBuf,
-    /// The host name at which clients reach a broker; may be repeated, once for each broker
-    #[arg(long = "host", value_name = "HOST", default_value = "localhost")]
+    /// The host name at which clients reach a broker; may be repeated, once for each broker [default: localhost]
+    #[arg(long = "host", value_name = "HOST")]
     hosts: Vec<String>,
     /// The port for clients; controllers use the next one
     #[arg(long, value_name = "PORT", default_value_t = 9093, value_parser = clap::value_parser!(u16).range(1..65_535))]
     port: u16,
+    /// The group, by name or number, that may read the files of the brokers [default: sapwood, if it exists and you are root]
+    #[arg(long, value_name = "GROUP")]
+    group: Option<String>,
 }
 
 impl Secure {
     /// Creates the files, and prints what to do with them.
     pub fn run(&self) -> ExitCode {
-        super::run_with_output(|out| self.make(out))
+        super::run_with_output(|out| {
+            let files = Files::open(&self.dir, self.group.as_deref())?;
+            let mut seen = BTreeSet::new();
+            let hosts = self.hosts.iter().filter(|host| seen.insert(*host)).cloned().collect();
+            match files.dir.join(ADMIN).exists() {
+                false => self.found(&files, hosts, out),
+                true => extend(&files, hosts, out),
+            }
+        })
     }
 
-    fn make(&self, out: &mut dyn Write) -> Result<(), Failure> {
-        fs::create_dir_all(&self.dir)
-            .map_err(|error| Failure::other(&format!("create {}", self.dir.display()), &error))?;
-        let dir = fs::canonicalize(&self.dir)
-            .map_err(|error| Failure::other(&format!("find {}", self.dir.display()), &error))?;
-        let authority = Authority::new()
-            .map_err(|error| Failure::other("create a certificate authority", &error))?;
-        let chance = Chance::system();
-        let mut hosts = self.hosts.clone();
-        let mut seen = BTreeSet::new();
-        hosts.retain(|host| seen.insert(host.clone()));
-        let secured = Secured {
-            dir: &dir,
-            hosts: &hosts,
-            port: self.port,
-            admin: chance.text(),
-            broker: chance.text(),
-        };
-        keep(&dir.join("ca.pem"), &authority.certificate())?;
-        keep(&dir.join("ca.key"), &authority.key())?;
-        for host in &hosts {
-            let signed = authority.sign(host).map_err(|error| {
-                Failure::other(&format!("create a certificate for {host}"), &error)
-            })?;
-            keep(&dir.join(format!("{host}.pem")), &signed)?;
-            keep(&dir.join(format!("{host}.properties")), &secured.broker(host))?;
+    /// Creates the files of a new cluster.
+    fn found(
+        &self,
+        files: &Files,
+        mut hosts: Vec<String>,
+        out: &mut dyn Write,
+    ) -> Result<(), Failure> {
+        if hosts.is_empty() {
+            hosts.push("localhost".into());
         }
-        keep(&dir.join("admin.properties"), &secured.client())?;
-        keep(&dir.join("clients.md"), &secured.clients())?;
-        let (first, dir) = (&hosts[0], dir.display());
-        writeln!(out, "created {dir}. On each broker, with its own file:\n")?;
-        writeln!(out, "  sapwood server start --config {dir}/{first}.properties\n")?;
-        writeln!(out, "and as the administrator:\n")?;
-        writeln!(out, "  sapwood --command-config {dir}/admin.properties user create ada")?;
+        let authority = Authority::new(None)
+            .map_err(|error| Failure::other("create a certificate authority", &error))?;
+        let (chance, dir, port) = (Chance::system(), &files.dir, self.port);
+        let secured = Secured { dir, hosts, port, admin: chance.text(), broker: chance.text() };
+        files.create("ca.pem", &authority.certificate(), Readers::Everybody)?;
+        files.create("ca.key", &authority.key(), Readers::Nobody)?;
+        add_nodes(files, &authority, &secured, (1..).zip(&secured.hosts))?;
+        files.create(ADMIN, &secured.client(), Readers::Nobody)?;
+        files.create("clients.md", &secured.clients(), Readers::Everybody)?;
+
+        explain_start(files, &secured.hosts[0], out)?;
+        let admin = format!("sapwood --command-config {}", dir.join(ADMIN).display());
+        writeln!(out, "Then, as the administrator:\n\n  {admin} user create ada")?;
         writeln!(
             out,
-            "  sapwood --command-config {dir}/admin.properties acl create --allow ada --producer --consumer --topic logs --group '*'\n"
+            "  {admin} acl create --allow ada --producer --consumer --topic logs --group '*'\n"
         )?;
         writeln!(
             out,
@@ -86,11 +95,65 @@ impl Secure {
     }
 }
 
-/// Writes a new file that only its owner can read. Fails if it exists.
-fn keep(path: &Path, text: &str) -> Result<(), Failure> {
-    let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
-    file.and_then(|mut file| file.write_all(text.as_bytes())).map_err(|error| {
-        Failure::other(&format!("write {}", path.display()), &error)
-            .advise("choose another folder, or remove the existing files")
-    })
+/// Creates the files of further brokers for the cluster that the directory describes.
+fn extend(files: &Files, mut hosts: Vec<String>, out: &mut dyn Write) -> Result<(), Failure> {
+    let dir = &files.dir;
+    hosts.retain(|host| !dir.join(format!("{host}.properties")).exists());
+    let Some(first) = hosts.first() else {
+        return Err(Failure::failed(format!(
+            "{} already has the files of a cluster",
+            dir.display()
+        ))
+        .advise("add a broker with --host NAME, or choose another folder"));
+    };
+    let read = |name: &str| {
+        fs::read_to_string(dir.join(name)).map_err(|error| {
+            Failure::other(&format!("read {}", dir.join(name).display()), &error)
+                .advise("put the file back: it is needed to add a broker")
+        })
+    };
+    let authority = Authority::new(Some(&read("ca.key")?))
+        .map_err(|error| Failure::other("use ca.key", &error))?;
+    let (admin, nodes) = (Properties::parse(read(ADMIN)?.as_bytes()).ok(), files.properties());
+    let secured = admin.and_then(|admin| Secured::parse(dir, &admin, &nodes)).ok_or_else(|| {
+        Failure::failed(format!("cannot find the hosts and passwords in {}", dir.display()))
+            .advise("restore admin.properties and the file of a broker as they were created")
+    })?;
+    let ids = nodes.iter().filter_map(|node| node.get("node.id")?.parse().ok());
+    let last = ids.fold(secured.hosts.len(), usize::max);
+    add_nodes(files, &authority, &secured, (last + 1..).zip(&hosts))?;
+
+    explain_start(files, first, out)?;
+    let allowed: String = hosts.iter().map(|host| format!(" --allow User:CN={host}")).collect();
+    writeln!(out, "A new broker joins once the administrator has allowed it:\n")?;
+    writeln!(
+        out,
+        "  sapwood --command-config {} acl create{allowed} --cluster --operation cluster-action",
+        dir.join(ADMIN).display()
+    )?;
+    Ok(())
+}
+
+/// Creates the certificate and the configuration of each node, given its id and its host.
+fn add_nodes<'a>(
+    files: &Files,
+    authority: &Authority,
+    secured: &Secured<'_>,
+    nodes: impl Iterator<Item = (usize, &'a String)>,
+) -> Result<(), Failure> {
+    for (id, host) in nodes {
+        let failed = |error| Failure::other(&format!("create a certificate for {host}"), &error);
+        let identity = authority.sign(host).map_err(failed)?;
+        files.create(&format!("{host}.pem"), &identity, Readers::Brokers)?;
+        files.create(&format!("{host}.properties"), &secured.broker(host, id), Readers::Brokers)?;
+    }
+    Ok(())
+}
+
+fn explain_start(files: &Files, host: &str, out: &mut dyn Write) -> io::Result<()> {
+    let (dir, file) = (files.dir.display(), format!("{host}.properties"));
+    writeln!(out, "created the files in {dir}. Start each broker with its own file:\n")?;
+    writeln!(out, "  sapwood server start --config {dir}/{file}\n")?;
+    writeln!(out, "or, with the Debian package:\n")?;
+    writeln!(out, "  cp {dir}/{file} /etc/sapwood/server.properties && systemctl restart sapwood\n")
 }

@@ -1,0 +1,86 @@
+//! The directory with the generated files, and their permissions.
+
+use std::fs::{self, OpenOptions, Permissions};
+use std::io::{self, Write};
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt, fchown};
+use std::path::{Path, PathBuf};
+
+use cli::Failure;
+use client::properties::Properties;
+
+/// The group of the packaged service.
+const SERVICE_GROUP: &str = "sapwood";
+
+/// The users that may read a file, besides its owner.
+#[derive(Clone, Copy)]
+pub(super) enum Readers {
+    Nobody,
+    Brokers,
+    Everybody,
+}
+
+pub(super) struct Files {
+    /// The absolute path of the directory.
+    pub(super) dir: PathBuf,
+    /// The group that brokers run with, if they do not run as the owner of the files.
+    group: Option<u32>,
+}
+
+impl Files {
+    /// Opens the directory, or creates it. `group` is a name or a number; for root, the default is the group of the service.
+    pub(super) fn open(dir: &Path, group: Option<&str>) -> Result<Self, Failure> {
+        let unknown = |name| Failure::usage(format!("there is no group {name:?} in /etc/group"));
+        let group = match group {
+            Some(name) => Some(group_id(name).ok_or_else(|| unknown(name))?),
+            None => group_id(SERVICE_GROUP).filter(|_| rustix::process::geteuid().is_root()),
+        };
+        let open = || {
+            if !dir.exists() {
+                fs::create_dir_all(dir)?;
+                // The umask must not keep brokers from their files.
+                fs::set_permissions(dir, Permissions::from_mode(0o755))?;
+            }
+            fs::canonicalize(dir)
+        };
+        let failed = |error| Failure::other(&format!("create {}", dir.display()), &error);
+        Ok(Self { dir: open().map_err(failed)?, group })
+    }
+
+    /// Writes a new file. Fails if it exists.
+    pub(super) fn create(&self, name: &str, text: &str, readers: Readers) -> Result<(), Failure> {
+        let path = self.dir.join(name);
+        let (group, mode) = match (readers, self.group) {
+            (Readers::Everybody, _) => (None, 0o644),
+            (Readers::Brokers, Some(group)) => (Some(group), 0o640),
+            (Readers::Brokers | Readers::Nobody, _) => (None, 0o600),
+        };
+        let create = || -> io::Result<()> {
+            let mut file =
+                OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)?;
+            fchown(&file, None, group)?;
+            file.set_permissions(Permissions::from_mode(mode))?;
+            file.write_all(text.as_bytes())
+        };
+        create().map_err(|error| {
+            Failure::other(&format!("write {}", path.display()), &error)
+                .advise("choose another folder, or remove the existing files")
+        })
+    }
+
+    /// Reads all `.properties` files that can be read.
+    pub(super) fn properties(&self) -> Vec<Properties> {
+        let paths =
+            fs::read_dir(&self.dir).into_iter().flatten().flatten().map(|entry| entry.path());
+        let paths = paths.filter(|path| path.extension().is_some_and(|end| end == "properties"));
+        paths.filter_map(|path| Properties::parse(&fs::read(path).ok()?).ok()).collect()
+    }
+}
+
+/// Looks a group up in `/etc/group`, since a static binary has no name service.
+fn group_id(name: &str) -> Option<u32> {
+    name.parse().ok().or_else(|| {
+        let groups = fs::read_to_string("/etc/group").ok()?;
+        let entry = groups.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))?;
+        entry.split(':').nth(1)?.parse().ok()
+    })
+}
