@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use broker::commands::install_shims::InstallShims;
 use broker::commands::kafka_scripts;
 use broker::commands::log::LogCommand;
-use broker::commands::{CheckConfig, Completion, ConfigCommand, Generate, Manual, Secure};
+use broker::commands::{CheckConfig, Completion, ConfigCommand, Generate, Manual, Probe, Secure};
 use broker::server::start;
 use clap::{CommandFactory, FromArgMatches, Parser};
 use clap_complete::CompleteEnv;
@@ -76,6 +76,7 @@ enum ServerCommand {
     /// Check whether a broker would start with a configuration, and print the resulting values
     CheckConfig(CheckConfig),
     Secure(Secure),
+    Probe(Probe),
     /// Explain and list configuration keys
     #[command(subcommand)]
     Config(ConfigCommand),
@@ -87,6 +88,7 @@ impl ServerCommand {
             Self::Start(arguments) => start::run(&arguments),
             Self::CheckConfig(check) => check.run(),
             Self::Secure(secure) => secure.run(),
+            Self::Probe(probe) => probe.run(),
             Self::Config(config) => config.run(),
         }
     }

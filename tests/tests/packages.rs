@@ -1,8 +1,10 @@
 //! The packages: their contents, and how they behave in a clean root.
 
+use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::packages::{Packages, Packed};
 use sapwood_tests::process::{
-    Child, Said, binary, free_port, ran, sapwood_command, wait_until_serving, workspace,
+    Child, Properties, Said, Sapwood, binary, free_port, ran, sapwood_command, signal, wait,
+    wait_until_serving, workspace,
 };
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -96,6 +98,8 @@ fn the_systemd_unit_is_valid_and_hardened() {
         "NoNewPrivileges=yes",
         "CapabilityBoundingSet=",
         "User=sapwood",
+        "LogsDirectory=sapwood",
+        "Environment=XDG_DATA_HOME=/var/lib",
     ] {
         assert!(text.lines().any(|each| each == line), "{line} is missing in the unit");
     }
@@ -137,4 +141,49 @@ fn the_packaged_configuration_starts_a_broker() {
     let serving = wait_until_serving(address, LIMIT);
     assert!(serving.is_ok(), "{}", broker.last_words());
     assert!(broker.stop(LIMIT).expect("sapwood exits").success());
+}
+
+/// The health check asked for the state of the whole cluster, so that healthy containers were replaced.
+#[test]
+fn the_health_check_of_the_container_only_depends_on_its_own_broker() {
+    let image = fs::read_to_string(workspace().join("packaging/Containerfile")).expect("the file");
+    let check = image.lines().find(|line| line.starts_with("HEALTHCHECK")).expect("a health check");
+    let (_, words) = check.split_once(" CMD ").expect("a command");
+    let words: Vec<String> = serde_json::from_str(words).expect("a list of words");
+    // As in a container, no other broker runs this copy of the binary.
+    let dir = tempfile::tempdir().expect("a directory");
+    let program = dir.path().join("sapwood");
+    ran("cp", Command::new("cp").arg(binary().expect("the binary")).arg(&program), LIMIT)
+        .expect("a copy");
+    let check = || Said::by(Command::new(&program).args(&words[1..])).expect("sapwood runs").code;
+    assert_eq!(check(), Some(1), "no broker is running");
+
+    let authority = Authority::new("ours").expect("an authority");
+    let key_store = authority.sign("broker", &["127.0.0.1"]).expect("a certificate");
+    let port = free_port();
+    for http in [format!(":{port}"), format!("https://127.0.0.1:{port}"), String::new()] {
+        let mut properties = Properties::alone(dir.path());
+        properties.set("http.listener", &http).set("ssl.keystore.location", &text(&key_store)).set(
+            "authorizer.class.name",
+            "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        );
+        let mut broker = Sapwood::of_release(properties, &program).expect("a broker");
+        assert_eq!(check(), Some(0), "http.listener={http}");
+        signal::freeze(broker.pid());
+        assert_eq!(check(), Some(1), "the broker hangs; http.listener={http}");
+        broker.kill();
+    }
+
+    // The other controllers never start.
+    let home = tempfile::tempdir().expect("a directory");
+    let mut properties = Properties::alone(home.path());
+    let own = properties.get("controller.quorum.bootstrap.servers");
+    let voters = format!("1@{own},2@127.0.0.1:{},3@127.0.0.1:{}", free_port(), free_port());
+    properties
+        .set("controller.quorum.bootstrap.servers", "")
+        .set("controller.quorum.voters", &voters)
+        .set("http.listener", &format!("127.0.0.1:{port}"));
+    let _alone = Sapwood::launch(&properties, Command::new(&program)).expect("sapwood starts");
+    wait::until("a healthy broker", LIMIT, || (check() == Some(0)).then_some(()))
+        .expect("it lives");
 }

@@ -6,6 +6,7 @@
 //! - [`kafka_scripts`]: Kafka's scripts of all crates, selected by the name that this process was called with.
 //! - [`install_shims`]: `sapwood install-shims`, which creates links with these names.
 //! - [`CheckConfig`] and [`ConfigCommand`]: `sapwood server check-config` and `sapwood server config explain|list`.
+//! - [`Probe`]: `sapwood server probe`, the health check of a container.
 //! - [`Secure`]: `sapwood server secure`, which creates certificates and the configuration of a broker on a public network.
 //! - [`Generate`]: `sapwood generate`, which writes a dashboard, alert rules and a configuration for Prometheus.
 //! - [`Completion`] and [`Manual`]: `sapwood completion` and `sapwood man`, from the definition of the command line.
@@ -18,6 +19,8 @@ pub mod install_shims;
 pub mod kafka_scripts;
 pub mod log;
 mod man;
+mod probe;
+mod process;
 mod secure;
 
 use std::io::{self, Write};
@@ -30,6 +33,7 @@ pub use completion::Completion;
 pub use config::ConfigCommand;
 pub use generate::Generate;
 pub use man::Manual;
+pub use probe::Probe;
 pub use secure::Secure;
 
 /// Runs a command that prints to standard output, and reports its failure on standard error.

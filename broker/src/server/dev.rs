@@ -41,7 +41,7 @@ pub struct DevOptions {
 
 impl DevOptions {
     /// Returns the settings for a laptop, followed by those of `--override`.
-    pub(super) fn settings(&self, dir: &Path) -> Vec<String> {
+    pub(crate) fn settings(&self, dir: &Path) -> Vec<String> {
         let listener = format!("PLAINTEXT://127.0.0.1:{}", self.port);
         let mut settings = vec![
             format!("listeners={listener}"),

@@ -4,7 +4,7 @@
 //! busybox. Each crate has its own table of scripts; this module combines them.
 
 mod dump_log;
-mod server_start;
+pub(super) mod server_start;
 mod server_stop;
 mod storage_tool;
 

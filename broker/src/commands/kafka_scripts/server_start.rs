@@ -22,13 +22,13 @@ const USAGE: &str =
 
 /// The arguments of the script.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Line {
+pub(crate) struct Line {
     is_daemon: bool,
     name: Option<String>,
     /// The configuration file.
-    pub(super) config: Option<PathBuf>,
+    pub(crate) config: Option<PathBuf>,
     /// The settings that take precedence over the file, as `key=value`.
-    pub(super) overrides: Vec<String>,
+    pub(crate) overrides: Vec<String>,
 }
 
 fn run(words: Vec<String>) -> ExitCode {
@@ -57,7 +57,7 @@ fn run(words: Vec<String>) -> ExitCode {
 }
 
 /// Parses the arguments of the script. An error is the message that the script prints.
-pub(super) fn parse(words: Vec<String>) -> Result<Line, String> {
+pub(crate) fn parse(words: Vec<String>) -> Result<Line, String> {
     let mut line = Line::default();
     let mut words = words.into_iter();
     while let Some(word) = words.next() {

@@ -5,15 +5,13 @@
 //! them, by the settings that they were started with. The role is compared with the whole of `process.roles`, and
 //! ignored if there is a node id, as in Kafka's script. `SIGNAL` in the environment selects another signal than TERM.
 
-mod process;
-
 use std::process::ExitCode;
 
 use cli::kafka_scripts::Script;
 use rustix::process::{Pid, Signal, kill_process};
 
+use crate::commands::process::{Process, brokers};
 use crate::config::load;
-use process::{Process, brokers};
 
 /// `kafka-server-stop.sh`.
 pub(super) const SCRIPT: Script = Script { name: "kafka-server-stop", classes: &[], run };

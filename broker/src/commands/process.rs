@@ -113,10 +113,9 @@ impl Process {
         match self.command().as_slice() {
             ["server", line @ ..] => {
                 let start: StartArguments = parsed(line)?;
-                let node = start.node_id.map(|id| format!("node.id={id}"));
-                Some((start.config, node.into_iter().chain(start.overrides).collect()))
+                Some((start.config.clone(), start.settings()))
             }
-            line => Some((None, parsed::<DevArguments>(line)?.overrides)),
+            line => Some((None, parsed::<DevArguments>(line)?.settings(&self.home))),
         }
     }
 }

@@ -1,0 +1,69 @@
+//! `sapwood server probe`: a liveness check for containers, which have no other program to run one with.
+
+use std::io::{self, Read, Write};
+use std::net::{Shutdown, TcpStream};
+use std::process::ExitCode;
+use std::time::Duration;
+
+use clap::Args;
+use cli::Failure;
+
+use super::process::{Process, brokers};
+use crate::config::{HostPort, load};
+
+/// The time within which a broker must respond. It is less than the timeout of the container's health check.
+const TIMEOUT: Duration = Duration::from_secs(4);
+
+/// Check that the brokers of this user on this machine respond, without credentials
+///
+/// The command finds their processes, and reads their addresses from the same file, variables and flags as they did. The
+/// state of the cluster does not affect the result; `sapwood cluster health` checks that.
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Exit codes: 0 they respond, 1 no broker is running or one does not respond."
+)]
+pub struct Probe {}
+
+impl Probe {
+    /// Runs `sapwood server probe`.
+    pub fn run(&self) -> ExitCode {
+        super::run_with_output(|_| {
+            let mut brokers = brokers().peekable();
+            brokers.peek().ok_or_else(|| Failure::failed("no broker of this user is running"))?;
+            brokers.try_for_each(|(_, broker)| probe(&broker))
+        })
+    }
+}
+
+fn probe(broker: &Process) -> Result<(), Failure> {
+    let unreadable = || Failure::failed("cannot read the configuration of the running broker");
+    let loaded = load(&broker.sources().ok_or_else(unreadable)?);
+    let (http, listeners) =
+        (&loaded.config().telemetry.http_listener, &loaded.config().cluster.listeners);
+    // The HTTP port comes first, because it also responds while logs are recovered.
+    let address = http.address.as_ref().or(listeners.first().map(|listener| &listener.bind));
+    let address = address.ok_or_else(unreadable)?;
+    ask(address, http.address.is_some() && !http.is_secure)
+        .map_err(|error| Failure::other(&format!("get a response from {address}"), &error))
+}
+
+/// Requests `/healthz` from a plain HTTP port. On any other port, it ends its side of the connection and waits for the broker to do
+/// the same. Connecting alone would prove nothing, because the kernel accepts connections for a process that hangs.
+fn ask(address: &HostPort, is_plain_http: bool) -> io::Result<()> {
+    let host = if address.host.is_empty() { "127.0.0.1" } else { &address.host };
+    let mut stream = TcpStream::connect((host, address.port))?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
+    match is_plain_http {
+        true => stream.write_all(b"GET /healthz HTTP/1.0\r\n\r\n")?,
+        false => stream.shutdown(Shutdown::Write)?,
+    }
+    let mut response = Vec::new();
+    stream.read_to_end(&mut response).map_err(|error| match error.kind() {
+        io::ErrorKind::WouldBlock => io::ErrorKind::TimedOut.into(),
+        _ => error,
+    })?;
+    if is_plain_http && !response.starts_with(b"HTTP/1.0 200") {
+        return Err(io::Error::other("/healthz did not return 200"));
+    }
+    Ok(())
+}
