@@ -1,12 +1,14 @@
 //! Programs that ship logs, or that monitor consumers.
 
+use sapwood_tests::examples::page;
 use sapwood_tests::peers::debian::Root;
 use sapwood_tests::peers::{Broker, maven};
-use sapwood_tests::process::{AccessLog, Child, free_port, ran, wait};
+use sapwood_tests::process::{Child, Cluster, Sapwood, free_port, operated, ran, wait};
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
@@ -31,54 +33,71 @@ fn start(root: &Root, dir: &Path, name: &str, config: &str) -> Child {
     Child::start(name, &mut command, &dir.join(format!("{name}.log"))).expect("rsyslogd starts")
 }
 
-fn lines_of(path: &Path) -> Vec<String> {
+fn lines_of(path: &Path) -> BTreeSet<String> {
     fs::read_to_string(path).unwrap_or_default().lines().map(str::to_owned).collect()
 }
 
+/// Returns the two configurations of `docs/clients/rsyslog.md`, for files in `dir` and this broker.
+fn documented(dir: &Path, bootstrap: &str) -> [String; 2] {
+    let examples = page(Path::new("docs/clients/rsyslog.md")).expect("the page");
+    let local = format!("{}/", dir.display());
+    let configs = examples.iter().filter(|example| example.language == "rsyslog").map(|example| {
+        let text = example.text.replace("localhost:9092", bootstrap);
+        let dirs = ["/var/log/apache2/", "/var/spool/rsyslog/", "/var/log/"];
+        dirs.iter().fold(text, |text, dir| text.replace(dir, &local))
+    });
+    configs.collect::<Vec<_>>().try_into().expect("one to write and one to read")
+}
+
+/// Without `action.resumeRetryCount`, rsyslog discarded all lines for 30 seconds after it had failed to reach the brokers.
 #[test]
 #[ignore = "slow tier"]
-fn rsyslog_produces_a_log_file_and_consumes_it_in_a_group() {
-    let broker = Broker::start().expect("a broker");
-    let root = rsyslog();
-    let dir = tempfile::tempdir().expect("a directory");
-    let path = |name: &str| -> PathBuf { dir.path().join(name) };
-    let bootstrap = broker.bootstrap();
-    let log = AccessLog::of(500, 31);
-    let text: String = log.lines().iter().map(|line| format!("{}\n", line.text)).collect();
-    fs::write(path("access.log"), text).expect("write the access log");
-    let input = path("access.log").display().to_string();
-    let output = path("read.log").display().to_string();
-    let shipper = format!(
-        r#"module(load="imfile")
-module(load="omkafka")
-template(name="line" type="string" string="%msg%")
-input(type="imfile" file="{input}" tag="web:" ruleset="ship")
-ruleset(name="ship") {{
-  action(type="omkafka" topic="syslog" broker=["{bootstrap}"] template="line" partitions.number="3" confParam=["compression.codec=snappy", "acks=all"])
-}}
-"#
-    );
-    let reader = format!(
-        r#"module(load="imkafka")
-template(name="line" type="string" string="%rawmsg%\n")
-input(type="imkafka" topic="syslog" broker="{bootstrap}" consumergroup="rsyslog" confParam=["auto.offset.reset=earliest"] ruleset="keep")
-ruleset(name="keep") {{
-  action(type="omfile" file="{output}" template="line")
-}}
-"#
-    );
+fn rsyslog_configured_as_documented_loses_no_line_while_brokers_restart() {
+    let mut cluster = Cluster::start(3).expect("three brokers");
+    // As on the page, rsyslog knows the address of one broker.
+    let bootstrap = cluster.brokers[0].address().to_string();
+    operated(&bootstrap, "topic create apache_logs -p 3").expect("the topic");
+    let (root, dir) = (rsyslog(), tempfile::tempdir().expect("a directory"));
+    let mut input = fs::File::create(dir.path().join("access.log")).expect("the access log");
+    let [shipper, reader] = documented(dir.path(), &bootstrap);
     let ship = start(&root, dir.path(), "ship", &shipper);
     let read = start(&root, dir.path(), "read", &reader);
-    let wanted = log.lines().len();
-    let all = wait::until("all lines", LIMIT, || {
-        (lines_of(&path("read.log")).len() >= wanted).then_some(())
-    });
-    assert!(all.is_ok(), "{}\n{}", ship.last_words(), read.last_words());
-    let (mut sent, mut found): (Vec<String>, Vec<String>) =
-        (log.lines().iter().map(|line| line.text.clone()).collect(), lines_of(&path("read.log")));
-    sent.sort_unstable();
-    found.sort_unstable();
-    assert_eq!(found, sent);
+    let mut sent = BTreeSet::new();
+    // Writes a line every few milliseconds, so that rsyslog is busy when it notices that a broker is gone.
+    let mut write_more = |sent: &mut BTreeSet<String>| {
+        let goal = sent.len() + 500;
+        let written = wait::until("more lines", LIMIT, || {
+            let line = format!("GET /page/{} HTTP/1.1", sent.len());
+            input.write_all(format!("{line}\n").as_bytes()).expect("a line is written");
+            sent.insert(line);
+            (sent.len() == goal).then_some(())
+        });
+        written.expect("the lines are written");
+    };
+    // Lines may arrive twice.
+    let await_all = |sent: &BTreeSet<String>| {
+        let received = || lines_of(&dir.path().join("from-kafka.log"));
+        let arrived = wait::until("all lines", LIMIT, || (received() == *sent).then_some(()));
+        let (missing, logs) =
+            (sent.difference(&received()).count(), [ship.last_words(), read.last_words()]);
+        assert!(arrived.is_ok(), "{missing} lines are missing: {logs:?}");
+    };
+    write_more(&mut sent);
+    await_all(&sent);
+    for broker in &mut cluster.brokers {
+        broker.stop().expect("a clean shutdown");
+        write_more(&mut sent);
+        broker.restart().expect("the broker restarts");
+        write_more(&mut sent);
+        await_all(&sent);
+    }
+    cluster.brokers.iter_mut().for_each(Sapwood::kill);
+    write_more(&mut sent);
+    for broker in &mut cluster.brokers {
+        broker.restart_alone().expect("the broker restarts");
+    }
+    write_more(&mut sent);
+    await_all(&sent);
 }
 
 /// Burrow does not start without a ZooKeeper, although it keeps only the lock of its notifiers there.
