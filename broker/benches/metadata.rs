@@ -12,7 +12,7 @@ use std::time::Duration;
 use broker::controller::{
     self, AnyConfig, BrokerGone, CreateTopics, Heartbeat, NewTopic, RegisterBroker,
 };
-use broker::metadata::{Endpoint, Image, KNOWN_FEATURES, codec};
+use broker::metadata::{Endpoint, Image, KNOWN_FEATURES, framing};
 use broker::platform::{Chance, Clock, Platform};
 use broker::raft::{Deps, Lane, Member, RaftHost, RaftOptions, Transport};
 use futures::FutureExt;
@@ -186,10 +186,10 @@ async fn measure(size: usize) {
     let image = first.image();
     let began = clock.instant();
     let mut snapshot = Vec::new();
-    codec::encode(&image.to_records(), image.features().metadata_version(), &mut snapshot);
+    framing::encode(&image.to_records(), image.features().metadata_version(), &mut snapshot);
     let taken = seconds(began);
     let began = clock.instant();
-    let loaded = Image::default().apply(&codec::decode(&snapshot).expect("it was written here"));
+    let loaded = Image::default().apply(&framing::decode(&snapshot).expect("it was written here"));
     let read = seconds(began);
     assert!(loaded == *image, "the snapshot must rebuild the image");
 

@@ -73,7 +73,7 @@ impl fmt::Display for Address {
     }
 }
 
-/// A text that is not a valid broker address.
+/// A string that is not a valid broker address.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("invalid broker address {0:?}; write HOST:PORT, or several separated by commas")]
 pub struct InvalidAddress(pub String);

@@ -3,7 +3,7 @@
 /// The maximum number of suggestions.
 const SUGGESTIONS_MAX: usize = 3;
 
-/// The likeness, from 0 to 1, of two names of which one contains the other.
+/// The similarity, from 0 to 1, of two names when one contains the other.
 const LIKENESS_OF_PART: f64 = 0.7;
 
 /// Returns the names most similar to `typed`, best first. Returns none if none is similar enough.
@@ -11,7 +11,7 @@ pub fn nearest<'a>(typed: &str, names: impl Iterator<Item = &'a str>) -> Vec<&'a
     as_near_as(0.6, typed, names)
 }
 
-/// Like [`nearest`], with the least likeness that a suggestion must have.
+/// Like [`nearest`], with the minimum similarity that a suggestion must have.
 pub fn as_near_as<'a>(
     least: f64,
     typed: &str,

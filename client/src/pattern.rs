@@ -20,7 +20,7 @@ const DEPTH_MAX: u32 = 50;
 /// The maximum number of classes such as `\pL`. Each is expanded to hundreds of ranges before the compiled size is known.
 const UNICODE_CLASSES_MAX: usize = 16;
 
-/// Compiles an expression that may match anywhere in a text, unless it exceeds a limit.
+/// Compiles an expression that may match anywhere in a string, unless it exceeds a limit.
 pub fn anywhere(pattern: &str) -> Result<Regex, Error> {
     limited(&checked(pattern)?)
 }
@@ -45,7 +45,7 @@ fn limited(pattern: &str) -> Result<Regex, Error> {
     builder.nest_limit(DEPTH_MAX).build()
 }
 
-/// Translates a pattern, and rejects it if the work before the limit on its compiled size applies would be too much.
+/// Translates a pattern, and rejects it if compiling it would take too much work before the size limit takes effect.
 fn checked(pattern: &str) -> Result<String, Error> {
     if pattern.len() > LENGTH_MAX {
         return Err(Error::Syntax(format!("the pattern is longer than {LENGTH_MAX} bytes")));

@@ -175,7 +175,7 @@ impl ResourceType {
 /// The name of the only resource of type `CLUSTER`.
 pub const CLUSTER_NAME: &str = "kafka-cluster";
 
-/// The name, host or principal that matches all.
+/// The name, host or principal that matches everything.
 pub const ANY: &str = "*";
 
 /// The principal that matches every user.

@@ -12,7 +12,7 @@ pub struct ClockSkew {
 }
 
 impl ClockSkew {
-    /// The field's tag in the response. Kafka counts its own from 0.
+    /// The field's tag in the response. Kafka numbers its own tags from 0.
     const TAG: i32 = 10_003;
 
     /// Reads it from the tagged fields of a response.

@@ -114,7 +114,7 @@ wire_enum! {
         Broker = 2,
         /// A dynamic default for all brokers.
         AllBrokers = 3,
-        /// A value from the broker's start: its file, environment or command line.
+        /// A value read at startup from the broker's file, environment or command line.
         Static = 4,
         /// The default value.
         Default = 5,

@@ -19,7 +19,7 @@ pub struct LogEnd {
 }
 
 impl LogEnd {
-    /// The field's tag in a partition of the response. Kafka counts its own from 0.
+    /// The field's tag in a partition of the response. Kafka numbers its own tags from 0.
     const TAG: i32 = 10_002;
 
     /// Reads it from a partition's tagged fields.

@@ -16,7 +16,7 @@ pub struct LostRecords {
 }
 
 impl LostRecords {
-    /// The field's tag in a partition of the response. Kafka counts its own from 0.
+    /// The field's tag in a partition of the response. Kafka numbers its own tags from 0.
     const TAG: i32 = 10_001;
 
     /// Reads them from a partition's tagged fields.

@@ -5,7 +5,8 @@
 //! which its own list of APIs defines.
 //!
 //! The `kafka-protocol` crate has a similar table, but it is for responses and wrong where requests differ. Rows marked
-//! `own` exceed the crate's codec: their bodies are in `message/own`. A test encodes and decodes every version of every row.
+//! `own` include versions that the crate's codec lacks: their bodies are in `message/own`. A test encodes and decodes every version of
+//! every row.
 
 use std::ops::RangeInclusive;
 
@@ -84,7 +85,7 @@ macro_rules! with_apis {
 }
 pub(crate) use with_apis;
 
-/// The first flexible version of an API without flexible versions.
+/// The placeholder for the first flexible version of an API that has none.
 pub(crate) const NEVER: i16 = i16::MAX;
 
 macro_rules! tables {

@@ -5,7 +5,7 @@
 //! writers: a file with unsynced bytes must stay open until it is synced, because a write-back error is reported only to descriptors that
 //! were open when it happened.
 //!
-//! The clock algorithm chooses the files to close: slots stand in a circle, and one that was used gets another round. The budget is soft:
+//! The clock algorithm chooses the files to close: slots form a circle, and a recently used one gets a second chance. The budget is soft:
 //! if all files are in use, another one is opened.
 
 use std::collections::VecDeque;

@@ -66,7 +66,7 @@ impl Map {
     }
 }
 
-/// The smallest page size of all supported machines. With larger pages, [`DiskMap::is_resident`] is merely more careful.
+/// The smallest page size of all supported machines. With larger pages, [`DiskMap::is_resident`] is merely more conservative.
 const PAGE: usize = 4096;
 
 impl DiskMap for Map {
@@ -130,7 +130,7 @@ impl DiskMap for Map {
         }
         let mut pages = vec![0u8; (end - start).div_ceil(PAGE)];
         // SAFETY: start is page-aligned and start..end lies in the window; `pages` has a byte for each page of the range. (If pages are
-        // larger than 4 KiB, it has more, which mincore leaves at zero: not resident, the careful answer.)
+        // larger than 4 KiB, it has more, which mincore leaves at zero: not resident, the conservative answer.)
         let result = unsafe {
             let from = self.window.as_mut_ptr().add(start);
             libc::mincore(from.cast(), end - start, pages.as_mut_ptr())

@@ -273,7 +273,7 @@ fn written() -> Files {
     files
 }
 
-/// Describes in words what a start finds in the log dir.
+/// Describes in words what startup finds in the log dir.
 fn content(disk: &MemDisk, after_a_crash: bool) -> String {
     let dir = LogDir::open(disk, Path::new(DIR), &owner()).expect("its own");
     assert_eq!(dir.last_shutdown(), LastShutdown::Clean { broker_epoch: 14 });

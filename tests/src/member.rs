@@ -1,4 +1,4 @@
-//! A group member: one of our consumers, which reads and commits in its own task and keeps a diary.
+//! A group member: one of our consumers, which reads and commits in its own task and records its history.
 
 use crate::visitor::Visitor;
 use anyhow::Result;

@@ -27,7 +27,7 @@ use crate::process::{Sapwood, binary};
 
 /// Stands for an empty line of output, which would otherwise look like one of the transcript itself.
 const EMPTY: &str = ".";
-/// The time limit for a command, in seconds. One that takes longer hangs.
+/// The time limit for a command, in seconds. One that takes longer counts as hung.
 const LINE_LIMIT_SECONDS: &str = "60";
 
 /// The environment of a transcript: its own broker, and an empty directory as home and working directory.
@@ -109,7 +109,7 @@ impl Stage {
         Ok(())
     }
 
-    /// Replaces text that differs between runs by placeholders. Padding of two or more spaces around it becomes two spaces.
+    /// Replaces text that differs between runs with placeholders. Padding of two or more spaces around it becomes two spaces.
     fn named(&self, line: &str) -> String {
         let mut line = line.to_owned();
         for (pattern, name) in &self.names {

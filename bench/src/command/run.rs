@@ -129,7 +129,7 @@ impl Run {
         run: u64,
         topics: &[NewTopic],
     ) -> Result<Plan, Failure> {
-        // Only a record with a seal tells its end-to-end latency, and a value may be too short for a seal.
+        // End-to-end latency can only be measured for records with a seal, and a value may be too short for a seal.
         let is_sealed = workload.is_read() && workload.message_size >= SEAL_LEN;
         let group = |number| Subscription::Group(format!("sub-{number:03}-{run:016x}"));
         let phases = workload.phases();

@@ -5,13 +5,13 @@
 //!              (pause)                     (resume)                                           (halt writers)
 //! ```
 //!
-//! A backlog that neither grows nor shrinks when it should is given up: the broker is gone, or readers are slower than writers.
+//! A backlog that neither grows nor shrinks when it should is abandoned: the broker is gone, or readers are slower than writers.
 
 use std::time::Duration;
 
 use super::plan::Backlog;
 
-/// The maximum time without progress. Producers take as long to give up on a broker that is gone.
+/// The maximum time without progress. Producers take the same time to give up on a broker that is gone.
 const STILL_MAX: Duration = Duration::from_secs(120);
 
 /// An instruction to readers and writers.

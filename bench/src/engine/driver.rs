@@ -59,7 +59,7 @@ pub(super) struct Driver {
     pub(super) recorder: Arc<Recorder>,
     pub(super) slots: Vec<ProducerSlot>,
     pub(super) pace: Pace,
-    /// The maximum number of records of all drivers together.
+    /// The maximum number of records across all drivers.
     pub(super) count: u64,
     pub(super) end: Option<Duration>,
     pub(super) runtime: Handle,
@@ -211,7 +211,7 @@ impl ProducerSlot {
         Reminder { due, delay, bytes, sequence }.note()
     }
 
-    /// Takes back the last record, which was not accepted.
+    /// Withdraws the last record, which was not accepted.
     fn take_back(&mut self) {
         self.next -= 1;
         self.transactions.iter_mut().for_each(Transactions::leave);

@@ -11,8 +11,8 @@
 //! | reads | the given number of records was read, or the time is over, or nothing has arrived for a while |
 //! | does both | its writing is over, and everything written was read, or nothing has arrived for a while |
 //!
-//! An interrupt ends any run in the same order, with the measurements so far. Work that is left undone when a limit ends a run (records
-//! that were due but not sent, or that were available but not read) counts as an error.
+//! An interrupt ends any run in the same orderly way, with the measurements so far. Work that is left undone when a limit ends a run
+//! (records that were due but not sent, or that were available but not read) counts as an error.
 
 mod backlog;
 mod control;

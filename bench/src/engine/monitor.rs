@@ -42,7 +42,7 @@ pub(super) struct RunMonitor<'a> {
     of_phases: Vec<Total>,
     /// The records written since the start, including the warm-up.
     written: Tally,
-    /// The part of them that was aborted, and is never read.
+    /// The number of those records that were aborted, and are never read.
     aborted: Tally,
     read: Tally,
     /// The time since which nothing has arrived, although readers could have received something.

@@ -23,9 +23,9 @@ use crate::verify::Verifier;
 
 /// The maximum time that a poll waits.
 const POLL: Duration = Duration::from_millis(100);
-/// The same while the consumer has no position yet. The measurement begins with the poll that returns the first records.
+/// The poll timeout while the consumer has no position yet. The measurement begins with the poll that returns the first records.
 const POLL_FOR_A_PLACE: Duration = Duration::from_millis(10);
-/// The pause after an error that will not disappear at once.
+/// The pause after an error that will not clear up immediately.
 const REST: Duration = Duration::from_millis(250);
 
 /// The verifiers of all subscriptions.
@@ -48,7 +48,7 @@ pub(super) struct ReadingLane {
     control: Arc<RunControl>,
     recorder: Arc<Recorder>,
     cluster: ClusterOptions,
-    /// True if only records with this run's seal count. The seal also tells the latency.
+    /// True if only records with this run's seal count. The seal is also used to measure the latency.
     reads_its_own: bool,
     slots: Vec<ConsumerSlot>,
 }

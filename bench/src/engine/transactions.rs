@@ -18,7 +18,7 @@ use super::control::{Recorder, RunControl};
 use super::watch::{Watch, name};
 use crate::verify::NumberSet;
 
-/// One transaction in this many is aborted. The second one is the first of them, so that short runs have one, too.
+/// One transaction in this many is aborted. The first to be aborted is the second transaction, so that short runs have an abort, too.
 const ABORT_EVERY: u64 = 10;
 const FIRST_ABORT: u64 = 1;
 

@@ -45,7 +45,7 @@ pub(super) struct WritingLane {
     /// Its producers, each with the topic to which it writes.
     producers: Vec<(ProducerShare, TopicName)>,
     pace: Pace,
-    /// The maximum number of records of all lanes together.
+    /// The maximum number of records across all lanes.
     count: u64,
     end: Option<Duration>,
 }

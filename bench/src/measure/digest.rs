@@ -17,7 +17,7 @@ pub const QUANTILES: [(&str, f64); 7] = [
 /// Times in milliseconds; all 0 if there were none.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Digest {
-    /// The number of times.
+    /// The number of samples.
     pub count: u64,
     /// The mean.
     pub mean: f64,

@@ -1,4 +1,4 @@
-//! An interval: the measurements in one part of a run; and the total, those of the whole run.
+//! The measurements of one interval of a run, and the total for the whole run.
 
 use std::time::Duration;
 

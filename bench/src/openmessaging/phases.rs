@@ -1,4 +1,4 @@
-//! The phases of a workload file, which are an extension by this tool.
+//! The phases of a workload file, which are an extension specific to this tool.
 //!
 //! ```yaml
 //! phases:

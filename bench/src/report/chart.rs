@@ -23,9 +23,9 @@ pub struct Chart {
     pub across: &'static str,
     /// The horizontal positions of the places.
     pub places: Vec<f64>,
-    /// The names of the places, if they are not simply numbers.
+    /// The labels of the positions on the horizontal axis, if they are not simply numbers.
     pub names: Option<Vec<String>>,
-    /// The lines, in the order of the legend. Each has a value for every place.
+    /// The lines, in the order of the legend. Each has a value for every position.
     pub lines: Vec<Line>,
 }
 
@@ -96,7 +96,7 @@ impl Chart {
         Some(Self { title, unit, across: "seconds", places, names: None, lines })
     }
 
-    /// Returns the curve of quantiles. Equal steps to the right mean ten times fewer slower records.
+    /// Returns the curve of quantiles. Each step to the right adds a nine: 90 %, 99 %, 99.9 %.
     fn of_curves(result: &Stored) -> Option<Self> {
         let curves = [
             ("from due to acknowledged", "aggregatedResponseLatencyQuantiles"),

@@ -1,4 +1,4 @@
-//! A scale: maps numbers to positions on an axis, and chooses the marks next to it.
+//! A scale: maps numbers to positions on an axis, and chooses its ticks.
 
 /// The smallest and the largest number on an axis.
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -7,7 +7,7 @@ use super::scale::{Scale, label};
 
 const WIDTH: f64 = 720.0;
 const HEIGHT: f64 = 260.0;
-/// The margins for marks and legend: left, right, top, bottom.
+/// The margins for the axis labels and the legend: left, right, top, bottom.
 const LEFT: f64 = 58.0;
 const RIGHT: f64 = 12.0;
 const TOP: f64 = 26.0;
@@ -23,12 +23,12 @@ pub(super) const STYLE: &str = "\
 @media (prefers-color-scheme:dark){.c-0{stroke:#6db3ff;fill:#6db3ff}.c-1{stroke:#ffa15c;fill:#ffa15c}.c-2{stroke:#69d39b;fill:#69d39b}.c-3{stroke:#cfa2ee;fill:#cfa2ee}.c-4{stroke:#ff7f9f;fill:#ff7f9f}}\
 @media print{.c-text{opacity:1}}";
 
-/// Escapes a text for markup.
+/// Escapes a string for markup.
 pub(super) fn escaped(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
-/// Returns the drawing. `is_alone` adds what a file of its own needs.
+/// Returns the drawing. `is_alone` adds the namespace and the styles that a standalone file needs.
 pub fn svg(chart: &Chart, is_alone: bool) -> String {
     let points = chart.lines.iter().flat_map(|line| line.points.iter().copied());
     let (up, across) = (Scale::from_zero(points), Scale::exact(chart.places.iter().copied()));
@@ -104,7 +104,7 @@ fn draw_lines(out: &mut String, chart: &Chart, x: &dyn Fn(f64) -> f64, y: &dyn F
     }
 }
 
-/// Returns the positions and the labels of the marks on the horizontal axis.
+/// Returns the positions and the labels of the ticks on the horizontal axis.
 fn marks_across(chart: &Chart, across: Scale) -> Vec<(f64, String)> {
     match &chart.names {
         Some(names) => chart.places.iter().copied().zip(names.iter().cloned()).collect(),

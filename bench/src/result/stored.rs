@@ -41,7 +41,7 @@ impl Stored {
         }
     }
 
-    /// Returns a text at the top level, which is empty if there is none.
+    /// Returns a string at the top level, which is empty if there is none.
     pub fn text(&self, name: &str) -> &str {
         self.all.get(name).and_then(Value::as_str).unwrap_or_default()
     }

@@ -1,4 +1,4 @@
-//! The panel: a picture on a terminal that is redrawn four times a second.
+//! The panel: a live display on a terminal that is redrawn four times a second.
 
 use std::collections::VecDeque;
 use std::fmt::Write;
@@ -11,7 +11,7 @@ use crate::engine::Audience;
 use crate::latency::Latencies;
 use crate::measure::{Interval, Tally, Total};
 
-/// The number of updates that the line of blocks covers.
+/// The number of updates that the sparkline covers.
 const HISTORY: usize = 40;
 const BLOCKS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 const MEGABYTE: f64 = 1024.0 * 1024.0;
@@ -70,7 +70,7 @@ impl Drop for Panel {
     }
 }
 
-/// Returns the records that the line of blocks shows: those written, or those read if none are written.
+/// Returns the records that the sparkline shows: those written, or those read if none are written.
 fn moved(interval: &Interval) -> Tally {
     match interval.stats.written.records {
         0 => interval.stats.read,

@@ -63,7 +63,7 @@ pub struct Verdict {
     pub lost: Option<u64>,
     /// The number of records that were read again.
     pub duplicated: u64,
-    /// The number of records that were read too late.
+    /// The number of records that were read out of order.
     pub reordered: u64,
     /// The number of records that were damaged.
     pub corrupt: u64,

@@ -14,7 +14,7 @@ use protocol::crc32c::crc32c_of_two;
 /// The number of bytes that a seal takes in a value.
 pub const SEAL_LEN: usize = 36;
 const MAGIC: [u8; 4] = *b"SWb1";
-/// The same for a record whose transaction is aborted.
+/// The magic number for a record whose transaction is aborted.
 const MAGIC_ABORTED: [u8; 4] = *b"SWa1";
 const CRC_AT: usize = SEAL_LEN - 4;
 

@@ -1,4 +1,4 @@
-//! Checks that the verifier recognizes gaps, duplicates and reordered records as what they are.
+//! Checks that the verifier correctly identifies gaps, duplicates and reordered records.
 
 use std::time::Duration;
 
@@ -46,7 +46,7 @@ proptest! {
         let verdict = verifier(seen.clone()).verdict();
         prop_assert!(verdict.is_clean());
         prop_assert_eq!(verdict.verified, count);
-        // Partitions may be read one after the other, or in any order among each other.
+        // Partitions may be read one after the other, or interleaved.
         let mut apart = seen;
         apart.sort_by_key(|(index, _, _)| *index);
         prop_assert!(verifier(apart).verdict().is_clean());

@@ -17,7 +17,7 @@ const POOL_BYTES: usize = 4 << 20;
 /// The source of the values.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Content {
-    /// Bytes of which this share is random, between 0 and 1, and the rest is the same letter.
+    /// This fraction of the bytes, from 0 to 1, is random. The rest repeats one letter.
     Made {
         /// The share of random bytes.
         entropy: f64,

@@ -3,11 +3,11 @@
 //! Items that the client may not access are removed from the request, so the handler never sees them, and their error is the same
 //! whether they exist or not. A response that lists resources is reduced to those that the client may see.
 
-use super::call::Api;
-use super::shape::Rejection;
+use protocol::message::RequestBody;
+
 use crate::node::rights::{Denial, Rights};
 
-/// Implements the authorization of an [`Api`].
+/// Implements the authorization of an [`Api`](super::call::Api).
 ///
 /// | declaration | meaning |
 /// |---|---|
@@ -54,35 +54,25 @@ macro_rules! needs {
 pub(super) use needs;
 
 /// The authorization of one request.
-pub(super) struct Gate<'a, A: Api> {
+pub(super) struct Gate<'a, A: RequestBody> {
     pub(super) rights: &'a Rights,
     /// The version of the request.
     pub(super) version: i16,
-    amendments: Amendments<A>,
+    pub(super) amendments: Amendments<A>,
 }
 
 /// The changes that authorization makes to the response of the handler.
-pub(super) struct Amendments<A: Api> {
-    redaction: Option<Redaction<A::Response>>,
+pub(super) struct Amendments<A: RequestBody> {
+    pub(super) redaction: Option<Redaction<A::Response>>,
     /// The denied items, as one request for each reason.
-    denied: Vec<(Denial, A)>,
+    pub(super) denied: Vec<(Denial, A)>,
 }
 
 type Redaction<R> = Box<dyn FnOnce(&mut R) + Send>;
 
-impl<A: Api> Gate<'_, A> {
-    /// Authorizes a request, and removes its denied items.
-    pub(super) fn pass(
-        request: &mut A,
-        version: i16,
-        rights: &Rights,
-    ) -> Result<Amendments<A>, Denial> {
-        let amendments = Amendments { redaction: None, denied: Vec::new() };
-        let mut gate = Gate { rights, version, amendments };
-        if !rights.are_unchecked() {
-            request.authorize(&mut gate)?;
-        }
-        Ok(gate.amendments)
+impl<'a, A: RequestBody + Default + 'static> Gate<'a, A> {
+    pub(super) fn new(rights: &'a Rights, version: i16) -> Self {
+        Self { rights, version, amendments: Amendments { redaction: None, denied: Vec::new() } }
     }
 
     /// Removes the items of a list that fail the `check`. The response reports them with their error.
@@ -118,17 +108,5 @@ impl<A: Api> Gate<'_, A> {
         let earlier =
             self.amendments.redaction.replace(Box::new(move |response| redact(&rights, response)));
         assert!(earlier.is_none(), "a response is redacted once");
-    }
-}
-
-impl<A: Api> Amendments<A> {
-    /// Redacts the response, and adds the denied items.
-    pub(super) fn apply(self, version: i16, response: &mut A::Response) {
-        if let Some(redact) = self.redaction {
-            redact(response);
-        }
-        for (denial, items) in self.denied {
-            items.refuse_items(&Rejection::new(version, denial.code(), &denial), response);
-        }
     }
 }

@@ -1,36 +1,18 @@
 //! The meter of a request: charges it to the client's quotas, and determines how long the client is throttled.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
 
 use protocol::ErrorCode;
 use protocol::ids::TopicId;
 use uuid::Uuid;
 
 use super::call::Call;
+use super::peer::Pause;
 use crate::controller::Refusal;
 use crate::machine::Instant;
 use crate::metadata::{Image, QuotaEntity, QuotaKey};
 use crate::node::Broker;
-use crate::node::client_quotas::Found;
-
-/// The time in milliseconds for which a connection is throttled after its next response.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Pause(Arc<AtomicU64>);
-
-impl Pause {
-    /// Returns the throttle time that is due, and resets it.
-    pub(crate) fn take(&self) -> Option<Duration> {
-        let due = self.0.swap(0, Ordering::Relaxed);
-        (due > 0).then(|| Duration::from_millis(due))
-    }
-
-    fn at_least(&self, pause: Duration) {
-        let millis = u64::try_from(pause.as_millis()).unwrap_or(u64::MAX);
-        self.0.fetch_max(millis, Ordering::Relaxed);
-    }
-}
+use crate::node::client_quotas::AppliedQuota;
 
 #[derive(Clone, Debug)]
 pub(super) struct Meter {
@@ -79,7 +61,7 @@ impl Meter {
         self.charge(key, self.own(key), usize::try_from(took).unwrap_or(usize::MAX));
     }
 
-    fn charge(&self, key: QuotaKey, quota: Option<Found>, used: usize) {
+    fn charge(&self, key: QuotaKey, quota: Option<AppliedQuota>, used: usize) {
         let Some(quota) = quota else { return };
         let now = self.broker.platform.clock.instant();
         self.pause.at_least(self.broker.access.quotas.charge(key, quota, used, now));
@@ -111,7 +93,7 @@ impl Meter {
     }
 
     /// Returns the quota that applies to the client, and the entity whose clients share it.
-    fn own(&self, key: QuotaKey) -> Option<Found> {
+    fn own(&self, key: QuotaKey) -> Option<AppliedQuota> {
         let user = self.principal.strip_prefix("User:").unwrap_or(&self.principal);
         self.image.quotas().find(key, user, &self.client)
     }
@@ -123,6 +105,6 @@ impl Meter {
 
     /// Returns the client's throttle time for the response.
     pub(super) fn throttle_time(&self) -> i32 {
-        i32::try_from(self.pause.0.load(Ordering::Relaxed)).unwrap_or(i32::MAX)
+        i32::try_from(self.pause.millis()).unwrap_or(i32::MAX)
     }
 }

@@ -7,12 +7,12 @@
 //! encode. A test checks every version.
 
 mod access;
+mod broker_handle;
 mod call;
 mod cluster;
 mod configs;
 mod forward;
 mod groups;
-mod joined;
 mod meter;
 mod operations;
 mod pattern;
@@ -29,8 +29,8 @@ mod transactions;
 use self::peer::EndpointType;
 use self::pipeline::Row;
 
+pub(crate) use self::broker_handle::BrokerHandle;
 pub(crate) use self::call::Answer;
-pub(crate) use self::joined::Joined;
 pub(crate) use self::peer::{Origin, Peer};
 pub(crate) use self::pipeline::Dispatcher;
 

@@ -2,20 +2,21 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
-use super::meter::Pause;
-use crate::auth::{ListenerAuth, Login, Shown};
+use crate::auth::{ListenerAuth, Login, PrincipalCell};
 use crate::node::audit::{ANONYMOUS, Client, Interface};
-use crate::telemetry::Present;
+use crate::telemetry::SoftwareGuard;
 
 /// The address and the identity of a client.
 #[derive(Debug)]
 pub(crate) struct Origin {
     pub(crate) address: IpAddr,
     /// The principal that has logged in.
-    pub(crate) user: Shown,
+    pub(crate) user: PrincipalCell,
     /// The principal of the certificate.
-    pub(crate) certified: Shown,
+    pub(crate) certified: PrincipalCell,
 }
 
 /// The type of nodes that a listener provides access to (KIP-919).
@@ -37,6 +38,28 @@ impl EndpointType {
     }
 }
 
+/// The time in milliseconds for which a connection is throttled after its next response.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Pause(Arc<AtomicU64>);
+
+impl Pause {
+    /// Returns the throttle time that is due, and resets it.
+    pub(crate) fn take(&self) -> Option<Duration> {
+        let due = self.0.swap(0, Ordering::Relaxed);
+        (due > 0).then(|| Duration::from_millis(due))
+    }
+
+    /// Returns the throttle time that is due, in milliseconds.
+    pub(super) fn millis(&self) -> u64 {
+        self.0.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn at_least(&self, pause: Duration) {
+        let millis = u64::try_from(pause.as_millis()).unwrap_or(u64::MAX);
+        self.0.fetch_max(millis, Ordering::Relaxed);
+    }
+}
+
 /// The client at the other end of a connection.
 #[derive(Debug)]
 pub(crate) struct Peer {
@@ -47,21 +70,21 @@ pub(crate) struct Peer {
     /// The type of nodes behind that listener.
     pub(crate) endpoint_type: EndpointType,
     /// Counts the connection for its client library, if the client has named it in ApiVersions (KIP-511).
-    pub(crate) software: Option<Present>,
+    pub(crate) software: Option<SoftwareGuard>,
     /// The state of its login.
     pub(crate) login: Login,
     /// The time for which it is throttled.
     pub(crate) pause: Pause,
     /// True if it is a follower, which has no quotas.
-    pub(crate) copies: bool,
+    pub(crate) is_follower: bool,
     /// The principal of its certificate, if it has presented one.
-    shown: Shown,
-    /// The principal that has logged in, for the lanes.
-    user: Shown,
+    certified: PrincipalCell,
+    /// The principal that has logged in, for the fair scheduler.
+    user: PrincipalCell,
 }
 
 impl Peer {
-    pub(crate) fn new(address: SocketAddr, listener: Arc<str>, shown: Shown) -> Self {
+    pub(crate) fn new(address: SocketAddr, listener: Arc<str>, certified: PrincipalCell) -> Self {
         let (endpoint_type, login) = (EndpointType::Brokers, Login::Needless);
         Self {
             address,
@@ -70,9 +93,9 @@ impl Peer {
             software: None,
             login,
             pause: Pause::default(),
-            copies: false,
-            shown,
-            user: Shown::default(),
+            is_follower: false,
+            certified,
+            user: PrincipalCell::default(),
         }
     }
 
@@ -80,7 +103,7 @@ impl Peer {
     pub(crate) fn principal(&self) -> Arc<str> {
         match &self.login {
             Login::Known { session, .. } => Arc::clone(&session.principal),
-            _ => self.shown.get().map_or_else(|| ANONYMOUS.into(), Arc::clone),
+            _ => self.certified.get().map_or_else(|| ANONYMOUS.into(), Arc::clone),
         }
     }
 
@@ -91,7 +114,7 @@ impl Peer {
 
     /// Returns the identity by which it shares turns with others. It is updated when the client logs in.
     pub(crate) fn origin(&self) -> Origin {
-        let (user, certified) = (Arc::clone(&self.user), Arc::clone(&self.shown));
+        let (user, certified) = (Arc::clone(&self.user), Arc::clone(&self.certified));
         Origin { address: self.address.ip(), user, certified }
     }
 
@@ -105,12 +128,12 @@ impl Peer {
 
     /// Returns whether it is authenticated, by a login or a certificate.
     pub(crate) fn is_known(&self) -> bool {
-        self.login.session().is_some() || self.shown.get().is_some()
+        self.login.session().is_some() || self.certified.get().is_some()
     }
 
     /// Returns the peer for a listener that requires a login.
-    pub(crate) fn asked(self, door: Arc<ListenerAuth>) -> Self {
-        Self { login: Login::at(door), ..self }
+    pub(crate) fn requiring_login(self, auth: Arc<ListenerAuth>) -> Self {
+        Self { login: Login::at(auth), ..self }
     }
 
     /// Returns the peer for a controller listener.

@@ -10,7 +10,7 @@ use protocol::messages::ApiVersionsRequest;
 use protocol::{ApiKey, ErrorCode};
 use tracing::warn;
 
-use super::access::Gate;
+use super::access::{Amendments, Gate};
 use super::call::{Answer, Api, Call};
 use super::cluster::api_versions;
 use super::meter::Meter;
@@ -21,7 +21,7 @@ use super::shape::Rejection;
 use crate::machine::Instant;
 use crate::node::Broker;
 use crate::node::audit::Interface;
-use crate::node::rights::Rights;
+use crate::node::rights::{Denial, Rights};
 use crate::platform::{Clock, Workers};
 use crate::telemetry::Metrics;
 
@@ -109,7 +109,7 @@ impl Dispatcher {
         let answer = (row.serve)(call, &mut frame).unwrap_or_else(|error| {
             Answer::Close(format!("cannot decode {:?} version {}: {error}", row.key, head.version))
         });
-        if let Some(meter) = meter.filter(|_| !peer.copies) {
+        if let Some(meter) = meter.filter(|_| !peer.is_follower) {
             meter.charge_time();
         }
         answer
@@ -121,7 +121,7 @@ impl Dispatcher {
             Some(session) => {
                 session.over(&self.broker.image(), self.broker.platform.clock.instant())
             }
-            None => (!peer.login.is_in()).then_some("the client has not authenticated"),
+            None => (!peer.login.is_accepted()).then_some("the client has not authenticated"),
         }
     }
 }
@@ -145,7 +145,7 @@ fn answer<A: Api>(
     let stopwatch = Stopwatch::start(call.broker, A::KEY);
     let admitted = check_limit(&call, A::KEY, items, A::ITEMS_MAX).and_then(|()| {
         request.deduplicate();
-        let authorized = Gate::pass(&mut request, version, &call.rights);
+        let authorized = authorize(&mut request, version, &call.rights);
         authorized.map_err(|denial| Rejection::new(version, denial.code(), &denial))
     });
     let (stage, amendments) = match admitted {
@@ -155,13 +155,36 @@ fn answer<A: Api>(
     Ok(stage.map(move |mut response| {
         workers.aside_if(is_large, || {
             if let Some(amendments) = amendments {
-                amendments.apply(version, &mut response);
+                amend(amendments, version, &mut response);
             }
             stopwatch.stop();
             A::each_error(&response, &mut |code| stopwatch.count_error(code));
             encode::<A>(version, correlation_id, &response)
         })
     }))
+}
+
+/// Authorizes a request, and removes its denied items.
+fn authorize<A: Api>(
+    request: &mut A,
+    version: i16,
+    rights: &Rights,
+) -> Result<Amendments<A>, Denial> {
+    let mut gate = Gate::new(rights, version);
+    if !rights.are_unchecked() {
+        request.authorize(&mut gate)?;
+    }
+    Ok(gate.amendments)
+}
+
+/// Redacts the response, and adds the denied items.
+fn amend<A: Api>(amendments: Amendments<A>, version: i16, response: &mut A::Response) {
+    if let Some(redact) = amendments.redaction {
+        redact(response);
+    }
+    for (denial, items) in amendments.denied {
+        items.refuse_items(&Rejection::new(version, denial.code(), &denial), response);
+    }
 }
 
 fn check_limit(call: &Call<'_>, api: ApiKey, items: usize, most: usize) -> Result<(), Rejection> {

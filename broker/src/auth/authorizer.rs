@@ -26,7 +26,7 @@ pub struct Requester<'a> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Authorizer {
     super_users: BTreeSet<String>,
-    allows_unsaid: bool,
+    allows_without_acl: bool,
 }
 
 impl Authorizer {
@@ -35,25 +35,25 @@ impl Authorizer {
         let is_wanted = !config.authorizer_class_name.is_empty();
         is_wanted.then(|| Self {
             super_users: config.super_users().map(str::to_owned).collect(),
-            allows_unsaid: config.allow_everyone_if_no_acl_found,
+            allows_without_acl: config.allow_everyone_if_no_acl_found,
         })
     }
 
-    /// Returns whether `who` may perform the operation on a resource.
+    /// Returns whether `requester` may perform the operation on a resource.
     pub fn allows(
         &self,
         acls: &Acls,
-        who: Requester<'_>,
+        requester: Requester<'_>,
         operation: Operation,
         (resource, name): (ResourceType, &str),
     ) -> bool {
-        if self.super_users.contains(who.principal) {
+        if self.super_users.contains(requester.principal) {
             return true;
         }
-        let (mut is_said, mut is_allowed) = (false, false);
+        let (mut has_acl, mut is_allowed) = (false, false);
         for entry in acls.about(resource, name) {
-            is_said = true;
-            if !speaks_of(entry, who) {
+            has_acl = true;
+            if !applies_to(entry, requester) {
                 continue;
             }
             match entry.permission {
@@ -62,23 +62,23 @@ impl Authorizer {
                 Permission::Deny => {}
             }
         }
-        is_allowed || (!is_said && self.allows_unsaid)
+        is_allowed || (!has_acl && self.allows_without_acl)
     }
 
-    /// Returns whether `who` may send the messages of a node, with which it can change any metadata. That requires an explicit right: a
+    /// Returns whether `requester` may send the messages of a node, with which it can change any metadata. That requires an explicit right: a
     /// starting node has not loaded the ACLs yet, so `allow.everyone.if.no.acl.found` would let everyone in.
-    pub fn allows_node(&self, acls: &Acls, who: Requester<'_>) -> bool {
+    pub fn allows_node(&self, acls: &Acls, requester: Requester<'_>) -> bool {
         let cluster = (ResourceType::Cluster, CLUSTER_NAME);
         let has_acls = || acls.about(cluster.0, cluster.1).next().is_some();
-        self.super_users.contains(who.principal)
-            || has_acls() && self.allows(acls, who, Operation::ClusterAction, cluster)
+        self.super_users.contains(requester.principal)
+            || has_acls() && self.allows(acls, requester, Operation::ClusterAction, cluster)
     }
 
-    /// Returns whether `who` may do this to at least one possible resource of this type. A deny entry for all resources wins.
+    /// Returns whether `requester` may do this to at least one possible resource of this type. A deny entry for all resources wins.
     pub fn allows_any(
         &self,
         acls: &Acls,
-        who: Requester<'_>,
+        requester: Requester<'_>,
         operation: Operation,
         resource: ResourceType,
     ) -> bool {
@@ -87,18 +87,18 @@ impl Authorizer {
             let allow = |entry: &&AclEntry| {
                 entry.permission == Permission::Allow && allows(entry.operation, operation)
             };
-            entries.iter().filter(allow).any(|entry| speaks_of(entry, who)).then_some(&pattern.name)
+            entries.iter().filter(allow).any(|entry| applies_to(entry, requester)).then_some(&pattern.name)
         });
-        let is_super = self.super_users.contains(who.principal);
+        let is_super = self.super_users.contains(requester.principal);
         is_super
-            || names.any(|name| self.allows(acls, who, operation, (resource, name)))
-            || (self.allows_unsaid && self.allows(acls, who, operation, (resource, ANY)))
+            || names.any(|name| self.allows(acls, requester, operation, (resource, name)))
+            || (self.allows_without_acl && self.allows(acls, requester, operation, (resource, ANY)))
     }
 }
 
-fn speaks_of(entry: &AclEntry, who: Requester<'_>) -> bool {
-    (*entry.principal == *who.principal || *entry.principal == *ANY_USER)
-        && (&*entry.host == ANY || is_within(who.host, &entry.host))
+fn applies_to(entry: &AclEntry, requester: Requester<'_>) -> bool {
+    (*entry.principal == *requester.principal || *entry.principal == *ANY_USER)
+        && (&*entry.host == ANY || is_within(requester.host, &entry.host))
 }
 
 /// Returns whether an address equals or lies in `range` (KIP-1276).
@@ -118,16 +118,16 @@ fn is_within(host: IpAddr, range: &str) -> bool {
     }
 }
 
-fn covers(said: Operation, wanted: Operation) -> bool {
-    said == wanted || said == Operation::All
+fn covers(listed: Operation, wanted: Operation) -> bool {
+    listed == wanted || listed == Operation::All
 }
 
-fn allows(said: Operation, wanted: Operation) -> bool {
+fn allows(listed: Operation, wanted: Operation) -> bool {
     use Operation as O;
-    covers(said, wanted)
+    covers(listed, wanted)
         || match wanted {
-            O::Describe => matches!(said, O::Read | O::Write | O::Delete | O::Alter),
-            O::DescribeConfigs => said == O::AlterConfigs,
+            O::Describe => matches!(listed, O::Read | O::Write | O::Delete | O::Alter),
+            O::DescribeConfigs => listed == O::AlterConfigs,
             _ => false,
         }
 }
@@ -158,12 +158,12 @@ mod tests {
     }
 
     fn strict() -> Authorizer {
-        Authorizer { super_users: BTreeSet::from(["User:root".into()]), allows_unsaid: false }
+        Authorizer { super_users: BTreeSet::from(["User:root".into()]), allows_without_acl: false }
     }
 
     fn may(acls: &Acls, principal: &str, host: &str, operation: Operation, name: &str) -> bool {
-        let who = Requester { principal, host: host.parse().expect("an address") };
-        strict().allows(acls, who, operation, (Topic, name))
+        let requester = Requester { principal, host: host.parse().expect("an address") };
+        strict().allows(acls, requester, operation, (Topic, name))
     }
 
     #[test]
@@ -192,16 +192,16 @@ mod tests {
             ("User:bob", "::1", Alter, "open", true),
             ("User:root", "::1", Alter, "logs-secret", true),
         ];
-        for (who, host, operation, name, expected) in table {
+        for (requester, host, operation, name, expected) in table {
             assert_eq!(
-                may(&acls, who, host, operation, name),
+                may(&acls, requester, host, operation, name),
                 expected,
-                "{who} {operation} {name}"
+                "{requester} {operation} {name}"
             );
         }
         let any = |principal, operation| {
-            let who = Requester { principal, host: "::1".parse().expect("an address") };
-            strict().allows_any(&acls, who, operation, Topic)
+            let requester = Requester { principal, host: "::1".parse().expect("an address") };
+            strict().allows_any(&acls, requester, operation, Topic)
         };
         assert!(any("User:ada", Write) && any("User:bob", Write) && any("User:root", Write));
     }
@@ -209,11 +209,11 @@ mod tests {
     #[test]
     fn a_setting_decides_on_resources_without_acls() {
         let acls = acls(&[("logs", "User:ada", "*", Operation::Read, Permission::Allow)]);
-        let lenient = Authorizer { allows_unsaid: true, ..strict() };
-        let who = Requester { principal: "User:bob", host: "::1".parse().expect("an address") };
-        assert!(lenient.allows(&acls, who, Operation::Write, (Topic, "other")));
-        assert!(!lenient.allows(&acls, who, Operation::Write, (Topic, "logs")));
-        assert!(!strict().allows(&acls, who, Operation::Write, (Topic, "other")));
+        let lenient = Authorizer { allows_without_acl: true, ..strict() };
+        let requester = Requester { principal: "User:bob", host: "::1".parse().expect("an address") };
+        assert!(lenient.allows(&acls, requester, Operation::Write, (Topic, "other")));
+        assert!(!lenient.allows(&acls, requester, Operation::Write, (Topic, "logs")));
+        assert!(!strict().allows(&acls, requester, Operation::Write, (Topic, "other")));
     }
 
     /// The index over prefixed patterns finds the same entries as a full scan.

@@ -5,7 +5,7 @@
 use bytes::Bytes;
 use serde_json::json;
 
-use super::Step;
+use super::step::Step;
 use super::issuer::Issuer;
 use super::session::Credential;
 

@@ -45,7 +45,7 @@ impl TokenIndex {
 }
 
 /// Returns whether `principal` may renew and expire the token.
-pub(crate) fn is_his(token: &DelegationToken, principal: &str) -> bool {
-    let mut his = token.renewers.iter().chain([&token.owner, &token.requester]);
-    his.any(|one| **one == *principal)
+pub(crate) fn is_owner_or_renewer(token: &DelegationToken, principal: &str) -> bool {
+    let mut principals = token.renewers.iter().chain([&token.owner, &token.requester]);
+    principals.any(|one| **one == *principal)
 }

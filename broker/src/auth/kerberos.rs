@@ -16,7 +16,7 @@ use libgssapi::context::{SecurityContext, ServerCtx};
 use libgssapi::error::Error;
 use tracing::info;
 
-use super::Step;
+use super::step::Step;
 use super::session::Credential;
 use crate::config::Kerberos;
 
@@ -49,7 +49,7 @@ impl Exchange {
         let text = |error: Error| error.to_string();
         if self.is_asked {
             let chosen = self.context.unwrap(message).map_err(text)?;
-            return self.let_in(&chosen, kerberos);
+            return self.accept_choice(&chosen, kerberos);
         }
         if !self.context.is_complete()
             && let Some(answer) = self.context.step(message, None).map_err(text)?
@@ -62,7 +62,7 @@ impl Exchange {
     }
 
     /// Checks the client's choice of security layer and its authorization identity, which must be its own.
-    fn let_in(&self, chosen: &[u8], kerberos: &Kerberos) -> Result<Step, String> {
+    fn accept_choice(&self, chosen: &[u8], kerberos: &Kerberos) -> Result<Step, String> {
         let principal = self.context.source_name().map_err(|error| error.to_string())?.to_string();
         let Some((&[layer, _, _, _], wanted)) = chosen.split_first_chunk() else {
             return Err("its last message is truncated".into());

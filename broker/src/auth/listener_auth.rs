@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::Issuer;
+use super::issuer::Issuer;
 use crate::config::Logins;
 
 /// See the module.

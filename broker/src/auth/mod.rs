@@ -17,6 +17,7 @@ mod kerberos;
 mod listener_auth;
 mod scram;
 mod session;
+mod step;
 #[cfg(test)]
 mod tests;
 
@@ -27,20 +28,20 @@ use bytes::Bytes;
 use protocol::ErrorCode;
 use protocol::sasl::Mechanism;
 use protocol::sasl::scram::{Keys, ScramHash};
-use uuid::Uuid;
 
 pub use authorizer::{Authorizer, Requester};
 pub use issuer::Issuer;
 pub use listener_auth::ListenerAuth;
 pub use session::Session;
+pub use step::LoginContext;
 
-use crate::config::{Logins, Secret};
-use crate::machine::Now;
-use crate::metadata::{Image, ScramCredential, Users};
+use crate::config::Logins;
+use crate::metadata::{ScramCredential, Users};
 use session::Credential;
+use step::Step;
 
 /// The principal of a connection, set once it has authenticated.
-pub type Shown = Arc<OnceLock<Arc<str>>>;
+pub type PrincipalCell = Arc<OnceLock<Arc<str>>>;
 
 /// The login state of a connection. See the module.
 #[derive(Debug, Default)]
@@ -51,7 +52,7 @@ pub enum Login {
     /// The client must authenticate, or reauthenticate.
     Awaited {
         /// The authentication settings of the listener.
-        door: Arc<ListenerAuth>,
+        auth: Arc<ListenerAuth>,
         /// The mechanism that the client has chosen, and the state of its exchange.
         chosen: Option<(Framing, Mechanism, Exchange)>,
         /// The previous session, if the client reauthenticates.
@@ -60,7 +61,7 @@ pub enum Login {
     /// The client has authenticated.
     Known {
         /// The authentication settings of the listener.
-        door: Arc<ListenerAuth>,
+        auth: Arc<ListenerAuth>,
         /// The client's session.
         session: Session,
     },
@@ -91,36 +92,14 @@ pub enum Exchange {
     Kerberos(kerberos::Exchange),
 }
 
-/// The context that a login is checked against.
-#[derive(Clone, Copy, Debug)]
-pub struct LoginContext<'a> {
-    /// The metadata image, with the cluster's users and delegation tokens.
-    pub image: &'a Image,
-    /// The key from which the secrets of delegation tokens are derived, if they are enabled.
-    pub token_key: Option<&'a Secret>,
-    /// A value that was never used before, for nonces and salts.
-    pub unique: Uuid,
-    /// The current time.
-    pub now: Now,
-}
-
-/// The result of handling a token.
-#[derive(Debug)]
-enum Step {
-    /// The client must answer this challenge.
-    Challenge(Bytes),
-    /// The client is this user. Holds the credential that proved it, and the last message to the client.
-    Known(Arc<str>, Credential, Bytes),
-}
-
 impl Login {
     /// Creates the login of a new connection to a listener that requires authentication.
-    pub fn at(door: Arc<ListenerAuth>) -> Self {
-        Self::Awaited { door, chosen: None, before: None }
+    pub fn at(auth: Arc<ListenerAuth>) -> Self {
+        Self::Awaited { auth, chosen: None, before: None }
     }
 
     /// Returns whether the connection may send requests.
-    pub fn is_in(&self) -> bool {
+    pub fn is_accepted(&self) -> bool {
         matches!(self, Self::Needless | Self::Known { .. })
     }
 
@@ -140,26 +119,26 @@ impl Login {
     /// Returns the mechanisms that the client may choose from.
     pub fn mechanisms(&self) -> &[Mechanism] {
         match self {
-            Self::Awaited { door, .. } | Self::Known { door, .. } => &door.logins.mechanisms,
+            Self::Awaited { auth, .. } | Self::Known { auth, .. } => &auth.logins.mechanisms,
             _ => &[],
         }
     }
 
     /// Starts a login with this mechanism. A client whose session expires may reauthenticate, with the same mechanism (KIP-368).
     pub fn choose(&mut self, mechanism: &str, framing: Framing) -> Result<(), ErrorCode> {
-        if let Self::Known { door, session } = self
+        if let Self::Known { auth, session } = self
             && session.ends()
         {
-            let (door, before) = (Arc::clone(door), Some(session.clone()));
-            *self = Self::Awaited { door, chosen: None, before };
+            let (auth, before) = (Arc::clone(auth), Some(session.clone()));
+            *self = Self::Awaited { auth, chosen: None, before };
         }
-        let Self::Awaited { door, chosen: chosen @ None, before } = self else {
+        let Self::Awaited { auth, chosen: chosen @ None, before } = self else {
             return Err(ErrorCode::IllegalSaslState);
         };
         let is_legal = |mechanism: &Mechanism| {
             before.as_ref().is_none_or(|before| before.mechanism == *mechanism)
         };
-        let known = door.logins.mechanisms.iter().find(|known| known.name() == mechanism);
+        let known = auth.logins.mechanisms.iter().find(|known| known.name() == mechanism);
         let mechanism = known.copied().filter(is_legal);
         let mechanism = mechanism.ok_or(ErrorCode::UnsupportedSaslMechanism)?;
         let exchange = match mechanism {
@@ -194,24 +173,24 @@ impl Login {
     }
 
     /// Handles a token from the client, and returns the answer. This may hash a password, which takes milliseconds.
-    pub fn take(&mut self, token: &[u8], desk: LoginContext<'_>) -> Result<Bytes, ErrorCode> {
-        let Self::Awaited { door, chosen: Some((_, mechanism, exchange)), before } = self else {
+    pub fn take(&mut self, token: &[u8], context: LoginContext<'_>) -> Result<Bytes, ErrorCode> {
+        let Self::Awaited { auth, chosen: Some((_, mechanism, exchange)), before } = self else {
             return Err(ErrorCode::IllegalSaslState);
         };
         let step = match exchange {
-            Exchange::Plain => plain(&door.logins, desk.image.users(), token),
-            Exchange::Scram(exchange) => exchange.take(token, desk),
-            Exchange::Bearer(exchange) => exchange.take(token, door.issuer.as_deref()),
+            Exchange::Plain => plain(&auth.logins, context.image.users(), token),
+            Exchange::Scram(exchange) => exchange.take(token, context),
+            Exchange::Bearer(exchange) => exchange.take(token, auth.issuer.as_deref()),
             #[cfg(feature = "gssapi")]
-            Exchange::Kerberos(exchange) => exchange.take(token, &door.logins.kerberos),
+            Exchange::Kerberos(exchange) => exchange.take(token, &auth.logins.kerberos),
         };
         match step {
             Some(Step::Challenge(challenge)) => return Ok(challenge),
-            Some(Step::Known(user, voucher, last)) => {
-                let session = Session::new(door, &user, *mechanism, voucher, desk.now);
+            Some(Step::Known(user, basis, last)) => {
+                let session = Session::new(auth, &user, *mechanism, basis, context.now);
                 // A client must reauthenticate as the same principal.
                 if before.as_ref().is_none_or(|before| before.principal == session.principal) {
-                    *self = Self::Known { door: Arc::clone(door), session };
+                    *self = Self::Known { auth: Arc::clone(auth), session };
                     return Ok(last);
                 }
             }
@@ -228,13 +207,13 @@ fn plain(logins: &Logins, users: &Users, token: &[u8]) -> Option<Step> {
     let mut parts = std::str::from_utf8(token).ok()?.split('\0');
     let (wanted, user, password) = (parts.next()?, parts.next()?, parts.next()?);
     let is_whole = parts.next().is_none() && !user.is_empty() && !password.is_empty();
-    let is_himself = wanted.is_empty() || wanted == user;
+    let is_same_user = wanted.is_empty() || wanted == user;
     let is_right = is_password(std::iter::once(logins), users, user, password);
-    let voucher = match logins.password(user) {
+    let basis = match logins.password(user) {
         Some(_) => Credential::Configuration,
         None => Credential::User(user.into()),
     };
-    (is_whole && is_himself && is_right).then(|| Step::Known(user.into(), voucher, Bytes::new()))
+    (is_whole && is_same_user && is_right).then(|| Step::Known(user.into(), basis, Bytes::new()))
 }
 
 /// Returns whether this is the user's password, according to the configuration or the cluster's SCRAM credentials.

@@ -11,7 +11,8 @@ use protocol::ids::TimestampMs;
 use protocol::sasl::scram::{Keys, Message, ScramHash, TOKEN_AUTH, to_base64, unescape};
 
 use super::session::Credential;
-use super::{LoginContext, Step, delegation};
+use super::step::{LoginContext, Step};
+use super::delegation;
 use crate::metadata::{ScramCredential, Users};
 
 /// The iterations reported for unknown users: the number that most clients use for new credentials.
@@ -28,14 +29,14 @@ pub struct Exchange {
 #[derive(Debug)]
 struct Challenged {
     user: Arc<str>,
-    voucher: Credential,
+    basis: Credential,
     credential: Arc<ScramCredential>,
     /// The channel binding that the client's second message must repeat from the first one.
     binding: String,
     /// The client's nonce followed by the broker's.
     nonce: String,
     /// The part of the authentication message that is known so far: the client's first message and the challenge.
-    said: String,
+    auth_message: String,
 }
 
 impl Exchange {
@@ -49,29 +50,29 @@ impl Exchange {
     }
 
     /// Handles a message from the client. Returns `None` if the login fails.
-    pub(super) fn take(&mut self, token: &[u8], desk: LoginContext<'_>) -> Option<Step> {
+    pub(super) fn take(&mut self, token: &[u8], context: LoginContext<'_>) -> Option<Step> {
         let message = Message::parse(token)?;
         match self.challenged.take() {
-            None => self.challenge(message, desk),
+            None => self.challenge(message, context),
             Some(challenged) => challenged.check(message, self.hash),
         }
     }
 
     /// Answers `n,,n=ada,r=…`. Channel binding and other authorization identities are not supported.
-    fn challenge(&mut self, message: Message<'_>, desk: LoginContext<'_>) -> Option<Step> {
+    fn challenge(&mut self, message: Message<'_>, context: LoginContext<'_>) -> Option<Step> {
         let mut parts = message.text().splitn(3, ',');
         let (binding, wanted) = (parts.next()?, parts.next()?);
         let bare = Message::parse(parts.next()?.as_bytes())?;
         let user = unescape(bare.get('n')?);
-        let is_himself =
+        let is_same_user =
             wanted.is_empty() || wanted.strip_prefix("a=").map(unescape) == Some(user.clone());
-        if !["n", "y"].contains(&binding) || !is_himself {
+        if !["n", "y"].contains(&binding) || !is_same_user {
             return None;
         }
         let known = match bare.text().ends_with(TOKEN_AUTH) {
-            true => self.token(&user, desk),
+            true => self.token(&user, context),
             false => {
-                let credential = desk.image.users().credential(&user, self.hash);
+                let credential = context.image.users().credential(&user, self.hash);
                 credential.map(|known| {
                     (
                         user.as_str().into(),
@@ -81,16 +82,16 @@ impl Exchange {
                 })
             }
         };
-        let (user, voucher, credential) = known.unwrap_or_else(|| {
-            let decoy = decoy(self.hash, &user, desk.image.users());
+        let (user, basis, credential) = known.unwrap_or_else(|| {
+            let decoy = decoy(self.hash, &user, context.image.users());
             (user.into(), Credential::Configuration, Arc::new(decoy))
         });
-        let nonce = format!("{}{}", bare.get('r')?, desk.unique.simple());
+        let nonce = format!("{}{}", bare.get('r')?, context.unique.simple());
         let (salt, iterations) = (to_base64(&credential.salt), credential.iterations);
         let challenge = format!("r={nonce},s={salt},i={iterations}");
         let binding = format!("c={}", to_base64(format!("{binding},{wanted},").as_bytes()));
-        let said = format!("{},{challenge}", bare.text());
-        self.challenged = Some(Challenged { user, voucher, credential, binding, nonce, said });
+        let auth_message = format!("{},{challenge}", bare.text());
+        self.challenged = Some(Challenged { user, basis, credential, binding, nonce, auth_message });
         Some(Step::Challenge(challenge.into()))
     }
 
@@ -98,18 +99,18 @@ impl Exchange {
     fn token(
         &self,
         id: &str,
-        desk: LoginContext<'_>,
+        context: LoginContext<'_>,
     ) -> Option<(Arc<str>, Credential, Arc<ScramCredential>)> {
-        let token = desk.image.tokens().get(id)?;
+        let token = context.image.tokens().get(id)?;
         let until = TimestampMs(token.until);
-        let secret = delegation::secret(desk.token_key?, id);
-        let salt = desk.unique.as_bytes().to_vec();
+        let secret = delegation::secret(context.token_key?, id);
+        let salt = context.unique.as_bytes().to_vec();
         let iterations = NonZeroU32::new(ITERATIONS)?;
         let salted = self.hash.salt(&to_base64(&secret), &salt, iterations);
         let keys = Keys::of(self.hash, &salted);
         let owner = token.owner.strip_prefix("User:").unwrap_or(&token.owner);
         let credential = ScramCredential { salt, iterations: ITERATIONS, keys };
-        let holds = until > desk.now.wall;
+        let holds = until > context.now.wall;
         holds
             .then(|| (owner.into(), Credential::Delegation(id.into(), until), Arc::new(credential)))
     }
@@ -124,22 +125,22 @@ impl Challenged {
         if binding != self.binding || !nonce.ends_with(&self.nonce) {
             return None;
         }
-        let said = format!("{},{unproven}", self.said);
+        let auth_message = format!("{},{unproven}", self.auth_message);
         let keys = &self.credential.keys;
-        let is_known = keys.accept(hash, &said, &message.bytes('p')?);
-        let signature = || format!("v={}", to_base64(&keys.signature(hash, &said)));
-        is_known.then(|| Step::Known(self.user.clone(), self.voucher.clone(), signature().into()))
+        let is_known = keys.accept(hash, &auth_message, &message.bytes('p')?);
+        let signature = || format!("v={}", to_base64(&keys.signature(hash, &auth_message)));
+        is_known.then(|| Step::Known(self.user.clone(), self.basis.clone(), signature().into()))
     }
 }
 
 /// Returns the credential reported for an unknown user. It matches no password. It is the same each time, like a real one,
 /// because it is derived from a secret that every broker has: the key of an existing user.
 pub(super) fn decoy(hash: ScramHash, user: &str, users: &Users) -> ScramCredential {
-    let somebody = users.iter().flat_map(|(_, credentials)| credentials.values()).next();
-    let secret = somebody.map_or(&[][..], |credential| &credential.keys.server);
-    let made = hash.salt(user, secret, NonZeroU32::MIN);
+    let any_credential = users.iter().flat_map(|(_, credentials)| credentials.values()).next();
+    let secret = any_credential.map_or(&[][..], |credential| &credential.keys.server);
+    let derived = hash.salt(user, secret, NonZeroU32::MIN);
     // Salts created by `sapwood user` are text.
-    let salt = URL_SAFE_NO_PAD.encode(&made[..18]).into_bytes();
-    let keys = Keys { stored: made.clone(), server: made };
+    let salt = URL_SAFE_NO_PAD.encode(&derived[..18]).into_bytes();
+    let keys = Keys { stored: derived.clone(), server: derived };
     ScramCredential { salt, iterations: ITERATIONS, keys }
 }

@@ -16,7 +16,7 @@ pub struct Session {
     /// The principal, such as `User:ada`.
     pub principal: Arc<str>,
     pub(super) mechanism: Mechanism,
-    voucher: Credential,
+    basis: Credential,
     /// The time by which the client must reauthenticate: after `connections.max.reauth.ms`, or when its token expires (KIP-368).
     until: Option<Instant>,
 }
@@ -36,14 +36,14 @@ pub(super) enum Credential {
 
 impl Session {
     pub(super) fn new(
-        door: &ListenerAuth,
+        auth: &ListenerAuth,
         user: &str,
         mechanism: Mechanism,
-        voucher: Credential,
+        basis: Credential,
         now: Now,
     ) -> Self {
-        let lasting = door.logins.lasting.get(&mechanism).copied();
-        let token_lasts = match &voucher {
+        let lasting = auth.logins.lasting.get(&mechanism).copied();
+        let token_lasts = match &basis {
             Credential::Token(until) | Credential::Delegation(_, until) => {
                 let left = until.get().saturating_sub(now.wall.get());
                 Some(Duration::from_millis(u64::try_from(left).unwrap_or(0)))
@@ -52,7 +52,7 @@ impl Session {
         };
         let until = lasting.into_iter().chain(token_lasts).min();
         let principal = format!("User:{user}").into();
-        Self { principal, mechanism, voucher, until: until.map(|left| now.instant.after(left)) }
+        Self { principal, mechanism, basis, until: until.map(|left| now.instant.after(left)) }
     }
 
     /// Returns the time until the session expires, if it does.
@@ -65,7 +65,7 @@ impl Session {
         if self.until.is_some_and(|until| until <= now) {
             return Some("the client has not reauthenticated in time");
         }
-        match &self.voucher {
+        match &self.basis {
             Credential::User(user) if image.users().get(user).is_none() => Some("user was deleted"),
             Credential::Delegation(id, _) if image.tokens().get(id).is_none() => {
                 Some("delegation token has expired")
@@ -81,6 +81,6 @@ impl Session {
 
     /// Returns whether the client used a delegation token. Such a client cannot get another token.
     pub(crate) fn is_by_token(&self) -> bool {
-        matches!(self.voucher, Credential::Delegation(..))
+        matches!(self.basis, Credential::Delegation(..))
     }
 }

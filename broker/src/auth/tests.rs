@@ -5,13 +5,15 @@ use std::time::Duration;
 use protocol::ids::TimestampMs;
 use protocol::sasl::User;
 use protocol::sasl::scram::{Client, Message, to_base64};
+use uuid::Uuid;
 
 use super::*;
 use crate::config::{BrokerConfig, Sources, load};
-use crate::metadata::ScramCredentialRecord;
+use crate::machine::Now;
+use crate::metadata::{Image, ScramCredentialRecord};
 
 /// Returns the settings of a listener on which `ada` has a password.
-fn door() -> Arc<ListenerAuth> {
+fn auth() -> Arc<ListenerAuth> {
     let overrides = [
         "listeners=SASL_PLAINTEXT://:9092",
         "security.inter.broker.protocol=SASL_PLAINTEXT",
@@ -28,11 +30,11 @@ fn door() -> Arc<ListenerAuth> {
 }
 
 fn awaited() -> Login {
-    Login::at(door())
+    Login::at(auth())
 }
 
 /// Returns the context for a login against these users.
-fn desk(image: &Image) -> LoginContext<'_> {
+fn context(image: &Image) -> LoginContext<'_> {
     LoginContext { image, token_key: None, unique: Uuid::nil(), now: Now::default() }
 }
 
@@ -52,26 +54,26 @@ fn plain_accepts_only_the_right_password() {
     for (token, is_right) in table {
         let mut login = awaited();
         assert_eq!(login.choose("PLAIN", Framing::Requests), Ok(()));
-        assert!(!login.is_in());
+        assert!(!login.is_accepted());
         let expected =
             if is_right { Ok(Bytes::new()) } else { Err(ErrorCode::SaslAuthenticationFailed) };
-        assert_eq!(login.take(token, desk(&Image::default())), expected, "{token:?}");
-        assert_eq!(login.is_in(), is_right, "{token:?}");
+        assert_eq!(login.take(token, context(&Image::default())), expected, "{token:?}");
+        assert_eq!(login.is_accepted(), is_right, "{token:?}");
     }
 }
 
 #[test]
 fn login_steps_out_of_order_are_rejected() {
     let (mut login, nobody) = (awaited(), Image::default());
-    assert_eq!(login.take(b"\0ada\0hers", desk(&nobody)), Err(ErrorCode::IllegalSaslState));
+    assert_eq!(login.take(b"\0ada\0hers", context(&nobody)), Err(ErrorCode::IllegalSaslState));
     let other = login.choose("SCRAM-SHA-512", Framing::Requests);
     assert_eq!(other, Err(ErrorCode::UnsupportedSaslMechanism));
     assert_eq!(login.choose("PLAIN", Framing::Bare), Ok(()));
     assert!(login.takes_bare_token());
     assert_eq!(login.choose("PLAIN", Framing::Bare), Err(ErrorCode::IllegalSaslState));
-    assert_eq!(login.take(b"\0ada\0hers", desk(&nobody)), Ok(Bytes::new()));
-    assert_eq!(login.take(b"\0ada\0hers", desk(&nobody)), Err(ErrorCode::IllegalSaslState));
-    assert!(login.is_in() && !login.takes_bare_token());
+    assert_eq!(login.take(b"\0ada\0hers", context(&nobody)), Ok(Bytes::new()));
+    assert_eq!(login.take(b"\0ada\0hers", context(&nobody)), Err(ErrorCode::IllegalSaslState));
+    assert!(login.is_accepted() && !login.takes_bare_token());
     assert_eq!(
         Login::Needless.choose("PLAIN", Framing::Requests),
         Err(ErrorCode::IllegalSaslState)
@@ -94,10 +96,10 @@ fn proves(user: &str, password: &str) -> bool {
     assert_eq!(login.choose("SCRAM-SHA-256", Framing::Requests), Ok(()));
     let user = User { name: user.into(), password: password.into(), is_token: false };
     let mut client = Client::new(ScramHash::Sha256, &user, "nonce".into());
-    let challenge = login.take(client.first().as_bytes(), desk(&users)).expect("a challenge");
+    let challenge = login.take(client.first().as_bytes(), context(&users)).expect("a challenge");
     let proof = client.prove(&challenge).expect("it can be answered");
-    match login.take(proof.as_bytes(), desk(&users)) {
-        Ok(last) => client.check(&last).is_ok() && login.is_in(),
+    match login.take(proof.as_bytes(), context(&users)) {
+        Ok(last) => client.check(&last).is_ok() && login.is_accepted(),
         Err(code) => code != ErrorCode::SaslAuthenticationFailed,
     }
 }
@@ -109,24 +111,24 @@ fn scram_accepts_only_the_right_password() {
     assert!(!proves("adam", "apple"), "an unknown user gets a challenge too");
 }
 
-/// Returns whether `eve` can log in with the right password when her client repeats the nonce as `said_for` returns it.
-fn repeats(said_for: impl Fn(&str) -> String) -> bool {
+/// Returns whether `eve` can log in with the right password when her client repeats the nonce as `nonce_for` returns it.
+fn repeats(nonce_for: impl Fn(&str) -> String) -> bool {
     let (mut login, hash) = (awaited(), ScramHash::Sha256);
     assert_eq!(login.choose("SCRAM-SHA-256", Framing::Requests), Ok(()));
-    let challenge = login.take(b"n,,n=eve,r=mine", desk(&users())).expect("a challenge");
+    let challenge = login.take(b"n,,n=eve,r=mine", context(&users())).expect("a challenge");
     let nonce = Message::parse(&challenge).and_then(|message| message.get('r'));
-    let unproven = format!("c=biws,r={}", said_for(nonce.expect("a nonce")));
+    let unproven = format!("c=biws,r={}", nonce_for(nonce.expect("a nonce")));
     let challenge = std::str::from_utf8(&challenge).expect("it is text");
-    let said = format!("n=eve,r=mine,{challenge},{unproven}");
+    let auth_message = format!("n=eve,r=mine,{challenge},{unproven}");
     let sign = |key: &[u8], text: &str| {
         Keys { stored: Vec::new(), server: key.to_vec() }.signature(hash, text)
     };
     let salted = hash.salt("apple", b"salt", NonZeroU32::new(4_096).expect("it is not 0"));
-    let signature = sign(&Keys::of(hash, &salted).stored, &said);
+    let signature = sign(&Keys::of(hash, &salted).stored, &auth_message);
     let key = sign(&salted, "Client Key");
     let proof: Vec<u8> = key.iter().zip(signature).map(|(one, other)| one ^ other).collect();
     let answer = format!("{unproven},p={}", to_base64(&proof));
-    login.take(answer.as_bytes(), desk(&users())).is_ok()
+    login.take(answer.as_bytes(), context(&users())).is_ok()
 }
 
 /// Regression test: librdkafka 2.0.2 was rejected with the right password.
@@ -145,7 +147,7 @@ fn plain_accepts_the_password_of_a_scram_user() {
     {
         let mut login = awaited();
         assert_eq!(login.choose("PLAIN", Framing::Requests), Ok(()));
-        assert_eq!(login.take(token.as_bytes(), desk(&users())).is_ok(), is_right, "{token:?}");
+        assert_eq!(login.take(token.as_bytes(), context(&users())).is_ok(), is_right, "{token:?}");
     }
 }
 
@@ -156,7 +158,7 @@ fn invalid_scram_messages_are_rejected() {
     {
         let mut login = awaited();
         assert_eq!(login.choose("SCRAM-SHA-256", Framing::Requests), Ok(()));
-        let answer = login.take(token.as_bytes(), desk(&users()));
+        let answer = login.take(token.as_bytes(), context(&users()));
         assert_eq!(answer, Err(ErrorCode::SaslAuthenticationFailed), "{token:?}");
     }
 }
@@ -165,9 +167,9 @@ fn invalid_scram_messages_are_rejected() {
 fn a_session_ends_with_its_token_although_no_maximum_is_configured() {
     let (start, minute) = (Now::default(), Duration::from_secs(60));
     let until = TimestampMs(start.wall.get() + 60_000);
-    let session = |voucher| Session::new(&door(), "ada", Mechanism::Plain, voucher, start);
-    for voucher in [Credential::Token(until), Credential::Delegation("id".into(), until)] {
-        let session = session(voucher);
+    let session = |basis| Session::new(&auth(), "ada", Mechanism::Plain, basis, start);
+    for basis in [Credential::Token(until), Credential::Delegation("id".into(), until)] {
+        let session = session(basis);
         assert_eq!(session.left(start.instant), Some(minute));
         let over = session.over(&Image::default(), start.instant.after(minute));
         assert_eq!(over, Some("the client has not reauthenticated in time"));

@@ -8,7 +8,7 @@ use std::process::ExitCode;
 use cli::Failure;
 use cli::output::{Cell, Column, Listing, OutputArgs, OutputFormat, Page, counted};
 
-use super::config::class;
+use super::config::labels::class;
 use crate::config::catalogue::{self, Owner};
 use crate::config::{ConfigError, Entry, Problem, Report, Severity, Sources};
 use crate::server::load_checked;

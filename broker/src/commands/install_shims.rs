@@ -28,7 +28,7 @@ pub struct InstallShims {
 /// The result for one link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Link {
-    Made,
+    Created,
     Replaced,
     Was,
 }
@@ -51,7 +51,7 @@ impl InstallShims {
         for name in names {
             let path = self.dir.join(format!("{name}.sh"));
             match self.link(&binary, &path) {
-                Ok(link) => writeln!(out, "{}", told(link, &path))?,
+                Ok(link) => writeln!(out, "{}", describe(link, &path))?,
                 // The other links are created all the same.
                 Err(error) => failed = failed.and(Err(self.failure("link", &path, &error))),
             }
@@ -68,7 +68,7 @@ impl InstallShims {
             fs::remove_file(path)?;
         }
         symlink(binary, path)?;
-        Ok(if there { Link::Replaced } else { Link::Made })
+        Ok(if there { Link::Replaced } else { Link::Created })
     }
 
     fn failure(&self, doing: &str, path: &Path, error: &io::Error) -> Failure {
@@ -80,10 +80,10 @@ impl InstallShims {
     }
 }
 
-fn told(link: Link, path: &Path) -> String {
+fn describe(link: Link, path: &Path) -> String {
     let path = path.display();
     match link {
-        Link::Made => format!("created {path}"),
+        Link::Created => format!("created {path}"),
         Link::Replaced => format!("replaced {path}"),
         Link::Was => format!("already exists: {path}"),
     }

@@ -17,23 +17,9 @@ use super::resources::{CLIENT_METRICS_ROWS, GROUP_ROWS};
 use super::row::{Class, Row, Update};
 use super::rows::{Groups, broker_rows};
 use super::suggest;
+use super::target::Target;
 use super::topic::TopicConfig;
 use super::value::{Kind, members};
-
-/// The kind of resource whose configuration is altered.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Target {
-    /// A topic.
-    Topic,
-    /// One broker.
-    Broker,
-    /// The default for all brokers that have no value of their own.
-    EveryBroker,
-    /// A consumer, share or streams group.
-    Group,
-    /// A client metrics subscription.
-    ClientMetrics,
-}
 
 /// The reason why an alteration is rejected. The text is sent to the client.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -119,7 +105,7 @@ fn check_place(target: Target, row: &Row) -> Result<(), AlterError> {
 
 /// Returns whether this is a topic key that Kafka has removed. Tools that create topics still send such keys: they are
 /// accepted, but not stored.
-pub fn is_of_the_past(target: Target, key: &str) -> bool {
+pub fn is_removed_key(target: Target, key: &str) -> bool {
     target == Target::Topic && REMOVED_TOPIC_KEYS.contains(&key)
 }
 
@@ -166,7 +152,7 @@ pub fn apply(
     current: Option<&str>,
     value: Option<&str>,
 ) -> Result<Option<String>, AlterError> {
-    if is_of_the_past(target, key) {
+    if is_removed_key(target, key) {
         return Ok(None);
     }
     let row = row(target, key)?;

@@ -1,7 +1,7 @@
 //! The catalogue: all keys of all resources, with their rows.
 //!
 //! A key can occur twice: `compression.type` is both a broker key and a topic key that overrides it. Removed keys have no
-//! row; [`Past`] says what to write instead.
+//! row; [`RemovedKey`] says what to write instead.
 
 use super::classify::{Known, broker_keys, classify};
 use super::removed;
@@ -41,7 +41,7 @@ pub struct Page {
 
 /// A key that Kafka has removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Past {
+pub struct RemovedKey {
     /// The name.
     pub key: &'static str,
     /// True if a broker does not start with this key.
@@ -89,8 +89,8 @@ fn topic_key(broker_key: &str) -> Option<&'static str> {
 }
 
 /// Returns all removed keys.
-pub fn past() -> impl Iterator<Item = Past> {
-    removed::REMOVED.iter().map(|removed| Past {
+pub fn past() -> impl Iterator<Item = RemovedKey> {
+    removed::REMOVED.iter().map(|removed| RemovedKey {
         key: removed.key,
         is_refused: removed.severity == super::problem::Severity::Error,
         why: removed.why,
@@ -183,9 +183,9 @@ mod tests {
         for page in pages() {
             let doc = page.row.doc;
             for unit in ["milliseconds", "seconds", "minutes", "hours", "bytes a second"] {
-                let said = doc.contains(&format!(" in {unit}"));
+                let names_unit = doc.contains(&format!(" in {unit}"));
                 assert!(
-                    !said || page.unit() == Some(unit),
+                    !names_unit || page.unit() == Some(unit),
                     "the description of {} says {unit}",
                     page.row.key
                 );

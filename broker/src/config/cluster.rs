@@ -9,33 +9,14 @@ use std::path::PathBuf;
 use client::sasl::Login;
 use protocol::ids::NodeId;
 
+use super::listener::Listener;
 use super::listeners::{Endpoint, HostPort, ListenerName, SecurityProtocol};
-use super::logins::{self, Logins};
+use super::logins;
 use super::problem::Problem;
 use super::quorum::Voter;
 use super::reader::Reader;
 use super::rows::{Controller, Log, Network, Node, Tls};
 use super::secured;
-
-/// A listener, with its settings from all four keys.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Listener {
-    /// The name.
-    pub name: ListenerName,
-    /// The security protocol.
-    pub protocol: SecurityProtocol,
-    /// The address to listen on. An empty host means all interfaces, and port 0 a free port.
-    pub bind: HostPort,
-    /// The address that clients or other controllers get; `None` if the listener is not advertised. An empty host stands for
-    /// this machine's name, and port 0 for the port that was bound.
-    pub advertised: Option<HostPort>,
-    /// True if the listener is only for controllers and brokers.
-    pub for_controllers: bool,
-    /// The certificates, if the listener uses TLS.
-    pub tls: Option<Tls>,
-    /// The SASL settings, if the listener requires authentication.
-    pub logins: Option<Logins>,
-}
 
 /// Settings that result from several keys.
 #[derive(Clone, Debug, PartialEq)]
@@ -92,7 +73,9 @@ impl Cluster {
         let listeners = listeners(reader, network, controller);
         let inter_broker = inter_broker(reader, node, network, &listeners);
         let of_brokers = listeners.iter().find(|listener| listener.name == inter_broker);
-        logins::check_own(reader, of_brokers);
+        if let Some(Listener { name, logins: Some(sasl), .. }) = of_brokers {
+            logins::check_own(reader, name, sasl);
+        }
         check_controller_listeners(reader, node, controller, &listeners);
         check_quorum(reader, node, controller, node_id);
         let has_way_in = listeners.iter().any(|listener| listener.for_controllers);

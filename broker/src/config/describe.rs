@@ -5,12 +5,12 @@
 
 use protocol::ConfigSource;
 
-use super::alter::Target;
 use super::layers::{Layers, Overrides};
 use super::resources::{CLIENT_METRICS_ROWS, GROUP_ROWS};
 use super::row::{Row, Update};
 use super::rows::{SECTIONS, broker_rows};
 use super::synonyms::{self, Synonym};
+use super::target::Target;
 use super::topic::{TOPIC_ROWS, TopicConfig};
 use super::value::Kind;
 

@@ -134,7 +134,7 @@ pub fn load(sources: &Sources) -> Loaded {
     let mut problems = Vec::new();
     let mut settings = BTreeMap::new();
     for (key, setting) in written(sources, &mut problems) {
-        if is_obeyed(&key, &setting, sources.lenient, &mut problems) {
+        if is_applied(&key, &setting, sources.lenient, &mut problems) {
             settings.insert(key, setting);
         }
     }
@@ -209,7 +209,7 @@ fn from_file(
 }
 
 /// Returns whether the key has a row and is to be read. Reports problems with it.
-fn is_obeyed(key: &str, setting: &Setting, lenient: bool, problems: &mut Vec<Problem>) -> bool {
+fn is_applied(key: &str, setting: &Setting, lenient: bool, problems: &mut Vec<Problem>) -> bool {
     let place = format!("{key} ({})", setting.origin);
     match classify(key) {
         Known::Broker(row) => return is_taken(row, setting, problems),
@@ -226,7 +226,7 @@ fn is_obeyed(key: &str, setting: &Setting, lenient: bool, problems: &mut Vec<Pro
             Problem::error(place, "remote storage plug-ins are not supported", "Remove it")
                 .as_bad_as(Severity::Info),
         ),
-        Known::Removed(removed) => problems.push(of_the_past(removed, place)),
+        Known::Removed(removed) => problems.push(removed_key_problem(removed, place)),
         Known::Topic(broker_key) => problems.push(of_a_topic(broker_key, place)),
         Known::Elsewhere(whose) => problems.push(Problem::error(
             place,
@@ -291,7 +291,7 @@ fn for_one_listener(row: &Row, place: String) -> Problem {
     }
 }
 
-fn of_the_past(removed: &Removed, place: String) -> Problem {
+fn removed_key_problem(removed: &Removed, place: String) -> Problem {
     Problem::error(place, removed.why, removed.remedy).as_bad_as(removed.severity)
 }
 

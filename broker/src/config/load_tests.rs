@@ -56,7 +56,7 @@ fn refusal(text: &str) -> ConfigError {
     load(&file(text)).into_settings().expect_err("an invalid configuration")
 }
 
-fn said(loaded: &Loaded, severity: Severity) -> Vec<String> {
+fn messages(loaded: &Loaded, severity: Severity) -> Vec<String> {
     let problems = loaded.report.problems.iter();
     problems.filter(|problem| problem.severity == severity).map(ToString::to_string).collect()
 }
@@ -76,8 +76,8 @@ fn an_empty_configuration_is_a_cluster_of_one_in_the_data_directory() {
 #[test]
 fn the_file_that_kafka_ships_is_accepted_unchanged() {
     let loaded = load(&file(KAFKA_SERVER_PROPERTIES));
-    assert_eq!(said(&loaded, Severity::Error), Vec::<String>::new());
-    assert_eq!(said(&loaded, Severity::Warning), Vec::<String>::new());
+    assert_eq!(messages(&loaded, Severity::Error), Vec::<String>::new());
+    assert_eq!(messages(&loaded, Severity::Warning), Vec::<String>::new());
     let (settings, _) = loaded.into_settings().expect("a valid configuration");
     let cluster = &settings.broker().cluster;
     let story: Vec<String> = cluster
@@ -142,7 +142,7 @@ fn an_unknown_key_is_an_error_or_in_lenient_mode_a_warning() {
         "num.partitons (server.properties:1): unknown key. Did you mean num.partitions?"
     );
     let lenient = Sources { lenient: true, ..file("num.partitons=3") };
-    assert_eq!(said(&load(&lenient), Severity::Warning).len(), 1);
+    assert_eq!(messages(&load(&lenient), Severity::Warning).len(), 1);
 }
 
 #[test]
@@ -150,7 +150,7 @@ fn an_unknown_variable_is_only_a_warning_if_it_could_belong_to_another_program()
     let sources = environment(Sources::default(), &[("KAFKA_BROKERS", "a:9092")]);
     let loaded = load(&sources);
     assert!(loaded.report.is_startable());
-    assert_eq!(said(&loaded, Severity::Warning).len(), 1);
+    assert_eq!(messages(&loaded, Severity::Warning).len(), 1);
     let ours = load(&environment(Sources::default(), &[("SAPWOOD_LOG_DIRZ", "a:9092")]));
     assert!(!ours.report.is_startable());
 }
@@ -158,7 +158,7 @@ fn an_unknown_variable_is_only_a_warning_if_it_could_belong_to_another_program()
 #[test]
 fn a_key_without_effect_is_accepted_with_a_note() {
     let loaded = load(&file("num.io.threads=16\nnum.network.threads=3"));
-    let info = said(&loaded, Severity::Info);
+    let info = messages(&loaded, Severity::Info);
     assert_eq!(info.len(), 1, "there is no note for a default value: {info:?}");
     assert!(
         info[0].starts_with("num.io.threads=16 (server.properties:1): no effect: "),
@@ -217,7 +217,7 @@ fn refused_keys_can_be_set_to_their_default() {
 fn removed_keys_are_accepted_with_a_warning() {
     let loaded = load(&file("inter.broker.protocol.version=3.9\nlog.message.format.version=2.8"));
     assert!(loaded.report.is_startable());
-    assert_eq!(said(&loaded, Severity::Warning).len(), 2);
+    assert_eq!(messages(&loaded, Severity::Warning).len(), 2);
 }
 
 #[test]
@@ -271,7 +271,7 @@ fn the_old_name_of_the_node_id_still_works() {
 #[test]
 fn a_duplicate_key_is_a_warning() {
     let loaded = load(&file("num.partitions=1\nnum.partitions=2"));
-    let warning = said(&loaded, Severity::Warning);
+    let warning = messages(&loaded, Severity::Warning);
     assert!(warning[0].contains("first set in server.properties:1"), "{}", warning[0]);
 }
 
@@ -306,6 +306,6 @@ fn only_an_ipv4_and_an_ipv6_listener_can_share_a_port() {
         one_port.replace("9092", "0"),
         one_port.replace("A://", "A://127.0.0.1").replace("B://", "B://[::1]"),
     ] {
-        assert_eq!(said(&load(&file(&good)), Severity::Error), Vec::<String>::new(), "{good}");
+        assert_eq!(messages(&load(&file(&good)), Severity::Error), Vec::<String>::new(), "{good}");
     }
 }

@@ -26,12 +26,12 @@ impl PartialEq for LocalNames {
 #[derive(Clone, Debug)]
 enum Rule {
     Default,
-    Made {
+    Mapping {
         parts: usize,
         text: String,
         fits: Option<Regex>,
         replace: Option<Replace>,
-        letters: Case,
+        case: Case,
     },
 }
 
@@ -45,8 +45,8 @@ struct Replace {
 #[derive(Clone, Copy, Debug)]
 enum Case {
     Kept,
-    Small,
-    Capital,
+    Lower,
+    Upper,
 }
 
 const RULE: &str = r"^RULE:\[(\d+):([^\]]*)\](?:\(([^)]*)\))?(?:s/([^/]*)/([^/]*)/(g)?)?/?(L|U)?$";
@@ -82,14 +82,14 @@ impl Rule {
             let to = part(5).unwrap_or_default().to_owned();
             pattern::anywhere(from).map(|from| Replace { from, to, everywhere: part(6).is_some() })
         });
-        Ok(Self::Made {
+        Ok(Self::Mapping {
             parts: part(1).and_then(|count| count.parse().ok()).unwrap_or_default(),
             text: part(2).unwrap_or_default().to_owned(),
             fits: part(3).map(pattern::whole).transpose().map_err(invalid)?,
             replace: replace.transpose().map_err(invalid)?,
-            letters: match part(7) {
-                Some("L") => Case::Small,
-                Some(_) => Case::Capital,
+            case: match part(7) {
+                Some("L") => Case::Lower,
+                Some(_) => Case::Upper,
                 None => Case::Kept,
             },
         })
@@ -98,28 +98,28 @@ impl Rule {
     /// Applies the rule to a realm, followed by the parts of the name.
     fn apply(&self, principal: &[&str], own_realm: &str) -> Option<String> {
         let (realm, name) = principal.split_first()?;
-        let Self::Made { parts, text, fits, replace, letters } = self else {
+        let Self::Mapping { parts, text, fits, replace, case } = self else {
             return (*realm == own_realm).then(|| name.first().map(|first| (*first).to_owned()))?;
         };
         if name.len() != *parts {
             return None;
         }
         let places = principal.iter().enumerate().rev();
-        let made =
-            places.fold(text.clone(), |made, (at, part)| made.replace(&format!("${at}"), part));
-        if fits.as_ref().is_some_and(|fits| !fits.is_match(&made)) {
+        let mapped =
+            places.fold(text.clone(), |mapped, (at, part)| mapped.replace(&format!("${at}"), part));
+        if fits.as_ref().is_some_and(|fits| !fits.is_match(&mapped)) {
             return None;
         }
-        let made = match replace {
+        let mapped = match replace {
             Some(Replace { from, to, everywhere }) => {
-                from.replacen(&made, usize::from(!everywhere), to.as_str()).into_owned()
+                from.replacen(&mapped, usize::from(!everywhere), to.as_str()).into_owned()
             }
-            None => made,
+            None => mapped,
         };
-        Some(match letters {
-            Case::Kept => made,
-            Case::Small => made.to_lowercase(),
-            Case::Capital => made.to_uppercase(),
+        Some(match case {
+            Case::Kept => mapped,
+            Case::Lower => mapped.to_lowercase(),
+            Case::Upper => mapped.to_uppercase(),
         })
     }
 }

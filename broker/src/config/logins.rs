@@ -7,7 +7,6 @@ use std::time::Duration;
 use client::sasl::{Jaas, Login, Mechanism, Tokens, User};
 use client::url::Url;
 
-use super::cluster::Listener;
 use super::listeners::{ListenerName, SecurityProtocol};
 #[cfg(feature = "gssapi")]
 use super::local_names::LocalNames;
@@ -48,8 +47,8 @@ pub struct Kerberos {
 impl fmt::Debug for Logins {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { mechanisms, users, .. } = self;
-        let mut said = f.debug_struct("Logins");
-        said.field("mechanisms", mechanisms).field("users", &users.keys()).finish_non_exhaustive()
+        let mut debug = f.debug_struct("Logins");
+        debug.field("mechanisms", mechanisms).field("users", &users.keys()).finish_non_exhaustive()
     }
 }
 
@@ -236,12 +235,8 @@ fn tokens(oauth: &Oauth) -> Result<Option<Tokens>, Problem> {
 }
 
 /// Checks that this broker has credentials for other brokers. Without them, it could not replicate anything.
-pub(super) fn check_own(reader: &mut Reader<'_>, of_brokers: Option<&Listener>) {
-    let Some(Listener { name, logins: Some(Logins { own: None, mechanisms, .. }), .. }) =
-        of_brokers
-    else {
-        return;
-    };
+pub(super) fn check_own(reader: &mut Reader<'_>, name: &ListenerName, logins: &Logins) {
+    let Logins { own: None, mechanisms, .. } = logins else { return };
     let Some(mechanism) = mechanisms.first() else { return };
     let (name, mechanism) = (name.as_str().to_ascii_lowercase(), mechanism.name());
     reader.note(

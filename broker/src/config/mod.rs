@@ -17,6 +17,7 @@ pub mod describe;
 pub mod document;
 mod environment;
 mod layers;
+mod listener;
 mod listeners;
 mod load;
 #[cfg(test)]
@@ -37,14 +38,16 @@ mod secured;
 mod settings;
 mod suggest;
 mod synonyms;
+mod target;
 mod throttled;
 mod topic;
 mod value;
 
 pub use broker::BrokerConfig;
 pub use check::Check;
-pub use cluster::{Cluster, Listener};
+pub use cluster::Cluster;
 pub use layers::{Layers, Origin, Overrides, Setting};
+pub use listener::Listener;
 pub use listeners::{
     Endpoint, Endpoints, GraphiteAddress, HostPort, HttpListener, ListenerName, ProtocolMap,
     SecurityProtocol,
@@ -62,6 +65,7 @@ pub use roles::Roles;
 pub use row::{Class, Row, Section, Update};
 pub use rows::{Audit, Authorization, ClientAuth, Oauth, Tls};
 pub use settings::Settings;
+pub use target::Target;
 pub use throttled::ThrottledReplicas;
 pub use topic::{TOPIC_ROWS, TopicConfig, TopicRow, required_in_sync};
 pub use value::{

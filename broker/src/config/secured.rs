@@ -2,7 +2,7 @@
 
 use client::platform::is_loopback;
 
-use super::cluster::Listener;
+use super::listener::Listener;
 use super::listeners::{ListenerName, SecurityProtocol};
 use super::problem::Problem;
 use super::reader::Reader;

@@ -12,7 +12,8 @@ use tokio::net::TcpStream;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 use tracing::{info, warn};
 
-use super::{Console, metrics};
+use super::state::Console;
+use super::metrics;
 use crate::config::HostPort;
 
 /// The time limit for connecting, and for writing a round.
@@ -117,13 +118,13 @@ fn push_path(series: &str, path: &mut String) {
     let (name, labels) = series.split_once('{').unwrap_or((series, ""));
     path.push_str(name);
     let mut in_value = false;
-    let mut letters = labels.chars();
+    let mut chars = labels.chars();
     let mut is_first = true;
-    while let Some(letter) = letters.next() {
-        match letter {
+    while let Some(character) = chars.next() {
+        match character {
             '"' => in_value = !in_value,
             '\\' if in_value => {
-                letters.next();
+                chars.next();
                 path.push('_');
             }
             '=' if !in_value => path.push('.'),
@@ -133,14 +134,14 @@ fn push_path(series: &str, path: &mut String) {
                     path.push('.');
                     is_first = false;
                 }
-                path.push(if is_plain(letter) { letter } else { '_' });
+                path.push(if is_plain(character) { character } else { '_' });
             }
         }
     }
 }
 
-fn is_plain(letter: char) -> bool {
-    letter.is_ascii_alphanumeric() || matches!(letter, '_' | '-' | '+')
+fn is_plain(character: char) -> bool {
+    character.is_ascii_alphanumeric() || matches!(character, '_' | '-' | '+')
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use client::address::Address;
 use client::platform::is_loopback;
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 
-use super::Console;
+use super::state::Console;
 use crate::auth::is_password;
 use crate::node::Broker;
 use crate::node::audit::{ANONYMOUS, Client, Interface};
@@ -49,8 +49,8 @@ pub(super) async fn known_only(
     let broker = console.broker().filter(|broker| broker.access.authorizer.is_some());
     let may_see = broker.is_none_or(|broker| {
         let path = request.uri().path();
-        let said = request.headers().get(header::AUTHORIZATION);
-        said.and_then(user).is_some_and(|(user, password)| {
+        let credentials = request.headers().get(header::AUTHORIZATION);
+        credentials.and_then(user).is_some_and(|(user, password)| {
             // Checking a password hashes it, which takes a millisecond.
             broker.platform.workers.aside_if(true, || may_see(broker, from, &user, &password, path))
         })
@@ -67,10 +67,10 @@ pub(super) async fn known_only(
 }
 
 /// Parses the user and password from a `Basic …` header.
-fn user(said: &HeaderValue) -> Option<(String, String)> {
-    let said = STANDARD.decode(said.to_str().ok()?.strip_prefix("Basic ")?).ok()?;
-    let said = String::from_utf8(said).ok()?;
-    said.split_once(':').map(|(user, password)| (user.to_owned(), password.to_owned()))
+fn user(credentials: &HeaderValue) -> Option<(String, String)> {
+    let credentials = STANDARD.decode(credentials.to_str().ok()?.strip_prefix("Basic ")?).ok()?;
+    let credentials = String::from_utf8(credentials).ok()?;
+    credentials.split_once(':').map(|(user, password)| (user.to_owned(), password.to_owned()))
 }
 
 fn may_see(broker: &Broker, from: SocketAddr, user: &str, password: &str, path: &str) -> bool {

@@ -16,7 +16,7 @@ use jiff::SignedDuration;
 use serde::Serialize;
 use storage::log::Lost;
 
-use super::Console;
+use super::state::Console;
 use super::transactions::obstacles;
 use crate::node::Broker;
 
@@ -27,7 +27,7 @@ struct Check {
     ok: bool,
     /// True if an operator should know about it even though the broker is healthy.
     #[serde(skip)]
-    is_news: bool,
+    is_notable: bool,
     detail: String,
 }
 
@@ -40,7 +40,7 @@ struct Health {
 
 impl Check {
     fn new(name: &'static str, ok: bool, detail: impl Into<String>) -> Self {
-        Self { name, ok, is_news: false, detail: detail.into() }
+        Self { name, ok, is_notable: false, detail: detail.into() }
     }
 }
 
@@ -60,8 +60,8 @@ impl Health {
 
     /// Returns the status as text for people, with a line for each check that needs attention.
     fn text(&self) -> String {
-        let told = self.checks.iter().filter(|check| !check.ok || check.is_news);
-        let lines = told.map(|check| format!("{}: {}\n", check.name, check.detail));
+        let notable = self.checks.iter().filter(|check| !check.ok || check.is_notable);
+        let lines = notable.map(|check| format!("{}: {}\n", check.name, check.detail));
         std::iter::once(format!("{}\n", self.status)).chain(lines).collect()
     }
 
@@ -108,7 +108,7 @@ fn opened(console: &Console) -> Check {
 }
 
 fn not_stopping(console: &Console) -> Check {
-    let ok = console.state() != super::State::Stopping;
+    let ok = console.state() != super::state::State::Stopping;
     let detail = if ok { "not stopping" } else { "the broker is stopping" };
     Check::new("stop", ok, detail)
 }
@@ -145,7 +145,7 @@ fn log_dirs(broker: &Broker) -> Check {
         true => "no log dir has failed".to_owned(),
         false => format!("failed and offline until a restart: {}", failed.join(", ")),
     };
-    Check { is_news: !failed.is_empty(), ..Check::new("log-dirs", ok, detail) }
+    Check { is_notable: !failed.is_empty(), ..Check::new("log-dirs", ok, detail) }
 }
 
 /// Always passes: a wrong clock only stops retention, and clients are served.
@@ -158,7 +158,7 @@ fn clock(broker: &Broker) -> Check {
             SignedDuration::from_secs(skew.ahead_ms() / 1000).abs()
         ),
     };
-    Check { is_news: wrong.is_some(), ..Check::new("clock", true, detail) }
+    Check { is_notable: wrong.is_some(), ..Check::new("clock", true, detail) }
 }
 
 /// Always passes, but reports hanging transactions, because consumers that wait for one do not get an error.
@@ -175,7 +175,7 @@ fn transactions(broker: &Broker) -> Check {
         "hanging transaction in {} from offset {}{others}: see `sapwood txn find-hanging`",
         first.partition, first.offset
     );
-    Check { is_news: true, ..Check::new("transactions", true, detail) }
+    Check { is_notable: true, ..Check::new("transactions", true, detail) }
 }
 
 /// Always passes, but reports records that were missing at start. Waiting does not bring them back, and the others are served.
@@ -191,5 +191,5 @@ fn records(broker: &Broker) -> Check {
     let detail = format!(
         "offsets {from} to {up_to} of {partition} were on disk and are missing{others}: see the broker's log"
     );
-    Check { is_news: true, ..Check::new("records", true, detail) }
+    Check { is_notable: true, ..Check::new("records", true, detail) }
 }

@@ -6,7 +6,9 @@ use axum::response::{IntoResponse, Response};
 use tokio::task::JoinError;
 
 use super::derived::Threads;
-use super::{Console, groups, observe, transactions};
+use super::state::Console;
+use super::{groups, observe, transactions};
+use crate::telemetry::rows::DROPPED_SERIES;
 use crate::telemetry::{Compat, Page};
 
 /// Handles `/metrics`.
@@ -15,8 +17,8 @@ pub(super) async fn page(State(console): State<Console>) -> Response {
     match text(&console, &compat).await {
         Ok(text) => ([(header::CONTENT_TYPE, Page::CONTENT_TYPE)], text).into_response(),
         Err(error) => {
-            let said = format!("cannot render the metrics: {error}\n");
-            (StatusCode::INTERNAL_SERVER_ERROR, said).into_response()
+            let message = format!("cannot render the metrics: {error}\n");
+            (StatusCode::INTERNAL_SERVER_ERROR, message).into_response()
         }
     }
 }
@@ -26,7 +28,7 @@ pub(super) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
     let Some(broker) = console.broker() else {
         let mut page = Page::new(compat);
         observe::process(console.state(), &mut page);
-        return Ok(page.finish());
+        return Ok(page.finish(&DROPPED_SERIES));
     };
     let groups = groups::survey(broker).await;
     let transactions = transactions::coordinated(broker).await;

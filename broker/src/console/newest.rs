@@ -25,7 +25,7 @@ const SHOWN_BYTES: usize = 64;
 
 /// A record, formatted for people.
 #[derive(Clone, Debug, Serialize)]
-pub(super) struct Shown {
+pub(super) struct DisplayRecord {
     pub(super) partition: i32,
     pub(super) offset: i64,
     pub(super) timestamp: i64,
@@ -71,7 +71,7 @@ impl fmt::Display for Positions {
 }
 
 /// Returns the newest records before `ends`, newest first. Reads from disk.
-pub(super) fn newest(topic: &HostedTopic, ends: &Positions, count: usize) -> Vec<Shown> {
+pub(super) fn newest(topic: &HostedTopic, ends: &Positions, count: usize) -> Vec<DisplayRecord> {
     let mut all = Vec::new();
     for hosted in topic.partitions.iter().flatten() {
         let Some(end) = ends.0.get(&hosted.id.partition) else { continue };
@@ -94,7 +94,7 @@ pub(super) fn since(
     topic: &TopicName,
     positions: &mut Positions,
     count: usize,
-) -> (Vec<Shown>, i64) {
+) -> (Vec<DisplayRecord>, i64) {
     let topics = broker.partitions.registry.topics();
     let Some(topic) = topics.by_name(topic) else { return (Vec::new(), 0) };
     let (mut all, mut passed_over) = (Vec::new(), 0);
@@ -123,7 +123,7 @@ fn bounds(hosted: &Hosted) -> Option<(Offset, Offset)> {
     Some((offsets.start, offsets.last_stable))
 }
 
-fn newest_of(hosted: &Hosted, end: Offset, count: usize) -> io::Result<Vec<Shown>> {
+fn newest_of(hosted: &Hosted, end: Offset, count: usize) -> io::Result<Vec<DisplayRecord>> {
     let Some((start, _)) = bounds(hosted) else { return Ok(Vec::new()) };
     let mut back = count as i64;
     loop {
@@ -139,7 +139,7 @@ fn newest_of(hosted: &Hosted, end: Offset, count: usize) -> io::Result<Vec<Shown
 
 /// Returns the records from `from` on, as far as two reads reach, and the offset after them. A read stops at the end of a
 /// segment, and the newest records may be in a segment of their own.
-fn read(hosted: &Hosted, from: Offset, end: Offset) -> io::Result<(Vec<Shown>, Offset)> {
+fn read(hosted: &Hosted, from: Offset, end: Offset) -> io::Result<(Vec<DisplayRecord>, Offset)> {
     let (mut records, next) = read_once(hosted, from, end)?;
     if next >= end {
         return Ok((records, next));
@@ -149,7 +149,7 @@ fn read(hosted: &Hosted, from: Offset, end: Offset) -> io::Result<(Vec<Shown>, O
     Ok((records, next))
 }
 
-fn read_once(hosted: &Hosted, from: Offset, end: Offset) -> io::Result<(Vec<Shown>, Offset)> {
+fn read_once(hosted: &Hosted, from: Offset, end: Offset) -> io::Result<(Vec<DisplayRecord>, Offset)> {
     let wanted = Wanted {
         from,
         bytes_max: READ_BYTES,
@@ -188,8 +188,8 @@ fn read_once(hosted: &Hosted, from: Offset, end: Offset) -> io::Result<(Vec<Show
     Ok((shown, next))
 }
 
-fn as_text(partition: i32, record: &Record) -> Shown {
-    Shown {
+fn as_text(partition: i32, record: &Record) -> DisplayRecord {
+    DisplayRecord {
         partition,
         offset: record.offset.get(),
         timestamp: record.timestamp.get(),
@@ -207,12 +207,12 @@ fn as_text(partition: i32, record: &Record) -> Shown {
 }
 
 /// Formats a record of a coordinator's topic, decoded to JSON.
-fn as_json(topic: CoordinatorTopic, partition: i32, record: &Record) -> Shown {
+fn as_json(topic: CoordinatorTopic, partition: i32, record: &Record) -> DisplayRecord {
     let shown = as_text(partition, record);
     let key = record.key.as_deref().unwrap_or_default();
     let Ok(decoded) = topic.decode(key, record.value.as_deref()) else { return shown };
     let decoded = decoded.with_consumer_protocol();
-    Shown {
+    DisplayRecord {
         key: Some(decoded.key.to_string()),
         value: decoded.value.map(|(_, fields)| fields.to_string()),
         ..shown

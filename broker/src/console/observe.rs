@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use protocol::ids::NodeId;
 
-use super::State;
+use super::state::State;
 use super::groups::Group;
 use super::transactions::{Coordinated, obstacles};
 use crate::config::required_in_sync;

@@ -16,8 +16,8 @@ use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 use tracing::{debug, warn};
 
-use super::Console;
-use crate::auth::Shown;
+use super::state::Console;
+use crate::auth::PrincipalCell;
 use crate::config::{HostPort, HttpListener};
 use crate::net::tls::Certified;
 use crate::platform::watch;
@@ -106,7 +106,7 @@ async fn accept(socket: TcpListener, tls: Option<Arc<Certified>>, console: Conso
                 let task = match &tls {
                     None => tokio::spawn(serve(stream, service, stopped.clone())),
                     Some(tls) => {
-                        let stream = tls.secure(stream, Shown::default());
+                        let stream = tls.secure(stream, PrincipalCell::default());
                         tokio::spawn(serve(stream, service, stopped.clone()))
                     }
                 };

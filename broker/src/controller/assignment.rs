@@ -1,40 +1,12 @@
 //! Manual assignment: the request chooses the brokers of each partition.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use protocol::ErrorCode;
-use protocol::ids::{NodeId, PartitionIndex};
+use protocol::ids::NodeId;
 
-use super::{NewTopic, Refusal, leaders};
+use super::Refusal;
 use crate::metadata::Brokers;
-
-/// Returns the replicas of each partition of a new topic, from 0 on, as the request assigns them.
-pub(super) fn of_new_topic(
-    topic: &NewTopic,
-    brokers: &Brokers,
-) -> Result<Vec<Vec<NodeId>>, Refusal> {
-    if topic.partitions != -1 {
-        return Err(both("number of partitions"));
-    }
-    if topic.replication_factor != -1 {
-        return Err(both("replication factor"));
-    }
-    let mut by_partition = BTreeMap::new();
-    for (partition, replicas) in &topic.assignments {
-        if by_partition.insert(*partition, replicas.clone()).is_some() {
-            return Err(illegal(format!("partition {partition} is assigned more than once")));
-        }
-    }
-    if !by_partition.keys().copied().eq((0..by_partition.len() as i32).map(PartitionIndex)) {
-        return Err(illegal(
-            "the assigned partitions must be numbered consecutively from 0".into(),
-        ));
-    }
-    let assignments: Vec<_> = by_partition.into_values().collect();
-    let copies = assignments.first().map_or(0, Vec::len);
-    check(&assignments, copies, brokers)?;
-    Ok(assignments)
-}
 
 /// Checks the assignments of partitions that must have `copies` replicas each.
 pub(super) fn check(
@@ -67,7 +39,7 @@ fn check_one(replicas: &[NodeId], copies: usize, brokers: &Brokers) -> Result<()
         );
         return Err(illegal(message));
     }
-    if !replicas.iter().any(|id| leaders::may_lead(brokers, *id)) {
+    if !replicas.iter().any(|id| brokers.may_lead(*id)) {
         return Err(illegal(
             "a partition is assigned only to brokers that are fenced or shutting down".into(),
         ));
@@ -75,11 +47,6 @@ fn check_one(replicas: &[NodeId], copies: usize, brokers: &Brokers) -> Result<()
     Ok(())
 }
 
-fn both(what: &str) -> Refusal {
-    let message = format!("with a manual assignment, the {what} must be -1");
-    Refusal::new(ErrorCode::InvalidRequest, message)
-}
-
-fn illegal(message: String) -> Refusal {
+pub(super) fn illegal(message: String) -> Refusal {
     Refusal::new(ErrorCode::InvalidReplicaAssignment, message)
 }

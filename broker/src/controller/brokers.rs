@@ -18,8 +18,8 @@ use protocol::ids::NodeId;
 use uuid::Uuid;
 
 use super::draft::Draft;
-use super::leaders::{Happened, settle};
-use super::reassignments::finish;
+use super::leaders::{ClusterEvent, settle};
+use super::completion::finish;
 use super::{Controller, Refusal};
 use crate::machine::Now;
 use crate::metadata::codec::structs;
@@ -121,9 +121,9 @@ impl Controller {
             fenced: request.fenced,
         });
         match before {
-            Some(before) if is_emptied(&before, &log_dirs) => settle(Happened::Emptied(id), draft),
+            Some(before) if is_emptied(&before, &log_dirs) => settle(ClusterEvent::Emptied(id), draft),
             // A broker that was unregistered may have lost its page cache too.
-            _ => settle(Happened::Restarted(id), draft),
+            _ => settle(ClusterEvent::Restarted(id), draft),
         }
         Ok(epoch)
     }
@@ -173,7 +173,7 @@ impl Controller {
             return Err(Refusal::new(ErrorCode::BrokerIdNotRegistered, message));
         }
         draft.add(RemoveBrokerRecord { id });
-        settle(Happened::Standing(id), draft);
+        settle(ClusterEvent::Standing(id), draft);
         self.sessions.forget(id);
         Ok(())
     }
@@ -230,7 +230,7 @@ impl Controller {
     }
 
     /// Fences a broker whose process has ended. The epoch check protects a process that has registered since.
-    pub(super) fn fence_the_gone(
+    pub(super) fn fence_dead_broker(
         &mut self,
         request: BrokerGone,
         draft: &mut Draft,
@@ -242,7 +242,7 @@ impl Controller {
     }
 
     /// Fences the brokers whose session has expired. A single broker sends no heartbeats and is never fenced, as no other could replace it.
-    pub(super) fn fence_the_silent(&mut self, now: Now, draft: &mut Draft) {
+    pub(super) fn fence_expired_brokers(&mut self, now: Now, draft: &mut Draft) {
         let has_others = draft.image().brokers().len() > 1;
         for id in self.sessions.expire(now.instant).into_iter().filter(|_| has_others) {
             let Some(broker) = draft.image().brokers().get(id).cloned() else {
@@ -301,7 +301,7 @@ fn change_standing(broker: &Broker, next: Standing, draft: &mut Draft) {
     let (id, epoch, Standing { fenced, shutting_down, read_only }) =
         (broker.id, broker.epoch, next);
     draft.add(BrokerChangeRecord { id, epoch, fenced, shutting_down, read_only });
-    settle(Happened::Standing(broker.id), draft);
+    settle(ClusterEvent::Standing(broker.id), draft);
 }
 
 fn leads_any(id: NodeId, draft: &Draft) -> bool {

@@ -6,7 +6,7 @@ use protocol::ErrorCode;
 use protocol::ids::{NodeId, PartitionIndex};
 
 use super::draft::Draft;
-use super::leaders::{self, Settled};
+use super::leaders::Settled;
 use super::{Controller, Refusal};
 use crate::machine::Instant;
 use crate::metadata::codec::structs;
@@ -68,7 +68,7 @@ impl Controller {
                 let brokers = draft.image().brokers();
                 match unclean {
                     true => {
-                        elect_unclean(found, &found.replicas, |id| leaders::may_lead(brokers, id))
+                        elect_unclean(found, &found.replicas, |id| brokers.may_lead(id))
                     }
                     false => elect_preferred(found, |id| takes_records(draft, id)),
                 }
@@ -91,7 +91,7 @@ impl Controller {
                     return Err(Refusal::new(ErrorCode::EligibleLeadersNotAvailable, message));
                 }
                 let brokers = draft.image().brokers();
-                elect_unclean(found, &replicas, |id| leaders::may_lead(brokers, id))
+                elect_unclean(found, &replicas, |id| brokers.may_lead(id))
             });
             Election { topic, partition, outcome }
         };

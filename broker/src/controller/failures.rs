@@ -3,7 +3,7 @@
 use protocol::ids::{NodeId, PartitionIndex, TopicId};
 
 use super::draft::Draft;
-use super::leaders::{Happened, settled};
+use super::leaders::{ClusterEvent, settled};
 use super::{Controller, Refusal, brokers};
 use crate::metadata::codec::structs;
 
@@ -43,7 +43,7 @@ impl Controller {
         draft: &mut Draft,
     ) -> Result<(), Refusal> {
         brokers::check_epoch(request.id, request.epoch, draft)?;
-        settle_each(&request.partitions, Happened::Failed(request.id), draft);
+        settle_each(&request.partitions, ClusterEvent::Failed(request.id), draft);
         Ok(())
     }
 
@@ -54,18 +54,18 @@ impl Controller {
         draft: &mut Draft,
     ) -> Result<(), Refusal> {
         brokers::check_epoch(request.id, request.epoch, draft)?;
-        settle_each(&request.partitions, Happened::Emptied(request.id), draft);
+        settle_each(&request.partitions, ClusterEvent::Emptied(request.id), draft);
         Ok(())
     }
 }
 
 /// Applies an event to these partitions only. Deleted ones are skipped.
-fn settle_each(partitions: &[(TopicId, PartitionIndex)], happened: Happened, draft: &mut Draft) {
+fn settle_each(partitions: &[(TopicId, PartitionIndex)], event: ClusterEvent, draft: &mut Draft) {
     let image = draft.image().clone();
     for (topic, index) in partitions {
         let Some(topic) = image.topics().by_id(*topic) else { continue };
         let Some(partition) = topic.partition(*index) else { continue };
-        if let Some(change) = settled(&topic.name, partition, happened, draft) {
+        if let Some(change) = settled(&topic.name, partition, event, draft) {
             draft.add(change.record(topic.id, *index, partition));
         }
     }

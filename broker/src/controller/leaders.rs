@@ -6,7 +6,7 @@
 //!
 //! After any change to the brokers, a partition
 //!
-//! 1. drops a replica from its ISR if that replica has lost records ([`Happened`]), or if it cannot be served while another one can;
+//! 1. drops a replica from its ISR if that replica has lost records ([`ClusterEvent`]), or if it cannot be served while another one can;
 //! 2. keeps its leader if that is alive and in sync. Otherwise the first live replica of the ISR leads, and failing that the first live
 //!    [eligible](super::eligible) one. Brokers whose disks accept no records
 //!    ([`Broker::takes_records`](crate::metadata::Broker::takes_records)) come last;
@@ -18,14 +18,9 @@ use std::sync::Arc;
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::draft::Draft;
+use super::completion;
 use super::eligible::{Next, eligible};
-use super::reassignments;
 use crate::metadata::{Brokers, LeaderChange, Partition, PartitionChangeRecord};
-
-/// Returns whether the broker is registered, not fenced and not stopping.
-pub(super) fn may_lead(brokers: &Brokers, id: NodeId) -> bool {
-    brokers.get(id).is_some_and(|broker| broker.may_lead())
-}
 
 /// Returns those of the brokers whose disks accept records, or all if there are none.
 pub(super) fn writable_first(ids: Vec<NodeId>, brokers: &Brokers) -> Vec<NodeId> {
@@ -38,7 +33,7 @@ pub(super) fn writable_first(ids: Vec<NodeId>, brokers: &Brokers) -> Vec<NodeId>
 
 /// An event that may change leaders. The draft already reflects it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Happened {
+pub(super) enum ClusterEvent {
     /// The broker registered, was fenced or unfenced, or is shutting down.
     Standing(NodeId),
     /// The broker runs in a new process. Records that were not synced may be gone, which matters to topics with `write.caching`.
@@ -51,7 +46,7 @@ pub(super) enum Happened {
     TakenOver,
 }
 
-impl Happened {
+impl ClusterEvent {
     fn broker(self) -> Option<NodeId> {
         match self {
             Self::Standing(id) | Self::Restarted(id) | Self::Emptied(id) | Self::Failed(id) => {
@@ -63,17 +58,17 @@ impl Happened {
 }
 
 /// Updates every partition that the event affects.
-pub(super) fn settle(happened: Happened, draft: &mut Draft) {
+pub(super) fn settle(event: ClusterEvent, draft: &mut Draft) {
     let image = draft.image().clone();
     for topic in image.topics().iter() {
         for (index, partition) in topic.numbered() {
-            let change = settled(&topic.name, partition, happened, draft);
+            let change = settled(&topic.name, partition, event, draft);
             if let Some(change) = change {
                 draft.add(change.record(topic.id, index, partition));
             }
             // A reassignment may have waited for a replica to be alive again.
             if !partition.reassignment.is_none() {
-                reassignments::finish(topic.id, index, draft);
+                completion::finish(topic.id, index, draft);
             }
         }
     }
@@ -115,23 +110,23 @@ impl Settled {
 pub(super) fn settled(
     topic: &TopicName,
     partition: &Partition,
-    happened: Happened,
+    event: ClusterEvent,
     draft: &Draft,
 ) -> Option<Settled> {
-    let concerned = happened.broker();
+    let concerned = event.broker();
     if concerned.is_some_and(|id| !partition.replicas.contains(&id)) {
         return None;
     }
     let brokers = draft.image().brokers();
-    let alive = |id: &NodeId| may_lead(brokers, *id);
+    let alive = |id: &NodeId| brokers.may_lead(*id);
     let first = |those: &[NodeId]| {
         partition.replicas.iter().copied().find(|id| those.contains(id) && alive(id))
     };
-    let mut isr = remaining_isr(topic, partition, happened, draft);
+    let mut isr = remaining_isr(topic, partition, event, draft);
     let able = writable_first(isr.iter().copied().filter(alive).collect(), brokers);
     let kept = partition.leader.filter(|leader| able.contains(leader));
     let mut leader = kept.or_else(|| first(&able));
-    let has_lost = |id: &NodeId| has_lost_acknowledged(*id, happened, topic, draft);
+    let has_lost = |id: &NodeId| has_lost_acknowledged(*id, event, topic, draft);
     if leader.is_none() {
         let eligible: Vec<NodeId> =
             partition.eligible.iter().copied().filter(|id| !has_lost(id)).collect();
@@ -146,7 +141,7 @@ pub(super) fn settled(
             then.iter().copied().filter(|id| !has_lost(id)).collect()
         }
     };
-    let has_restarted = matches!(happened, Happened::Restarted(id) if leader == Some(id));
+    let has_restarted = matches!(event, ClusterEvent::Restarted(id) if leader == Some(id));
     let new_leadership = leader != partition.leader || has_restarted;
     let changed = new_leadership || *isr != *partition.isr || eligible != partition.eligible;
     changed.then(|| Settled { isr: isr.into(), leader, eligible, new_leadership })
@@ -156,29 +151,29 @@ pub(super) fn settled(
 fn remaining_isr(
     topic: &TopicName,
     partition: &Partition,
-    happened: Happened,
+    event: ClusterEvent,
     draft: &Draft,
 ) -> Vec<NodeId> {
-    let is_other = |id: &NodeId| Some(*id) != happened.broker();
+    let is_other = |id: &NodeId| Some(*id) != event.broker();
     let others: Vec<NodeId> = partition.isr.iter().copied().filter(is_other).collect();
-    let alive = |id: &NodeId| may_lead(draft.image().brokers(), *id);
-    let leaves = match happened {
-        Happened::Emptied(_) => true,
-        Happened::Failed(_) => others.iter().any(alive),
-        Happened::Restarted(id) => {
-            !others.is_empty() && has_lost_acknowledged(id, happened, topic, draft)
+    let alive = |id: &NodeId| draft.image().brokers().may_lead(*id);
+    let leaves = match event {
+        ClusterEvent::Emptied(_) => true,
+        ClusterEvent::Failed(_) => others.iter().any(alive),
+        ClusterEvent::Restarted(id) => {
+            !others.is_empty() && has_lost_acknowledged(id, event, topic, draft)
         }
-        Happened::Standing(_) | Happened::TakenOver => false,
+        ClusterEvent::Standing(_) | ClusterEvent::TakenOver => false,
     };
     if leaves { others } else { partition.isr.to_vec() }
 }
 
 /// Returns whether a replica may lack acknowledged records after this event.
-fn has_lost_acknowledged(id: NodeId, happened: Happened, topic: &TopicName, draft: &Draft) -> bool {
-    match happened {
-        Happened::Emptied(emptied) => emptied == id,
+fn has_lost_acknowledged(id: NodeId, event: ClusterEvent, topic: &TopicName, draft: &Draft) -> bool {
+    match event {
+        ClusterEvent::Emptied(emptied) => emptied == id,
         // The whole machine may have lost power, and its page cache with it.
-        Happened::Restarted(restarted) => restarted == id && draft.topic_rules(topic).write_caching,
-        Happened::Standing(_) | Happened::Failed(_) | Happened::TakenOver => false,
+        ClusterEvent::Restarted(restarted) => restarted == id && draft.topic_rules(topic).write_caching,
+        ClusterEvent::Standing(_) | ClusterEvent::Failed(_) | ClusterEvent::TakenOver => false,
     }
 }

@@ -27,6 +27,8 @@ mod active;
 mod assignment;
 mod brokers;
 mod codec;
+mod completion;
+mod config_rules;
 mod configs;
 mod credentials;
 mod draft;
@@ -60,10 +62,8 @@ use crate::metadata::{Image, KNOWN_FEATURES, KnownFeature, Record};
 pub use acls::{CreateAcls, DeleteAcls};
 pub use active::{ActiveController, Answered, LogSpace, Proposal, Submission};
 pub use brokers::{BrokerGone, Heartbeat, HeartbeatReply, RegisterBroker, UnregisterBroker};
-pub use configs::{
-    AlterConfigs, AnyConfig, ConfigChange, ConfigRules, IncrementalAlterConfigs, KeyValue,
-    TopicRules,
-};
+pub use config_rules::{AnyConfig, ConfigChange, ConfigRules, TopicRules};
+pub use configs::{AlterConfigs, IncrementalAlterConfigs, KeyValue};
 pub use credentials::{AlterCredentials, UserChange};
 pub use elections::{ElectLeaders, Election, UncleanElection, UncleanElections};
 pub use failures::{ReplicasFailed, ReplicasLost};
@@ -82,7 +82,7 @@ pub use crate::metadata::TopicRef;
 
 use draft::Draft;
 use duplicates::Duplicates;
-use leaders::{Happened, settle};
+use leaders::{ClusterEvent, settle};
 use sessions::Sessions;
 
 /// The controller's configuration.
@@ -200,14 +200,14 @@ impl Machine for Controller {
     fn handle(&mut self, now: Now, input: Input, out: &mut Out<Self>) {
         let mut draft = Draft::new(&self.image, Arc::clone(&self.rules), self.options.local);
         if self.sessions.begin(now.instant, self.image.brokers()) {
-            settle(Happened::TakenOver, &mut draft);
+            settle(ClusterEvent::TakenOver, &mut draft);
         }
         let answer = match input {
             Input::Request(ticket, request) => {
                 Some(Answer { ticket, reply: self.decide(now, request, &mut draft) })
             }
             Input::Tick => {
-                self.fence_the_silent(now, &mut draft);
+                self.fence_expired_brokers(now, &mut draft);
                 self.balance_leaders(now.instant, &mut draft);
                 self.forget_expired_tokens(now, &mut draft);
                 None

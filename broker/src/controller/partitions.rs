@@ -9,7 +9,7 @@ use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 use super::draft::Draft;
 use super::eligible::{Next, eligible};
 use super::topics;
-use super::{Controller, Duplicates, Refusal, assignment, placement, reassignments};
+use super::{Controller, Duplicates, Refusal, assignment, completion, placement};
 use crate::metadata::codec::structs;
 use crate::metadata::{Partition, PartitionChangeRecord, Topic, TopicRef};
 
@@ -106,7 +106,7 @@ impl Controller {
         draft: &mut Draft,
     ) -> Result<(), Refusal> {
         let topic = topics::find(&TopicRef::Name(request.name.clone()), draft)?.clone();
-        let more = how_many_more(request, &topic)?;
+        let more = additional_partitions(request, &topic)?;
         *total += more;
         self.check_partitions_per_request(*total)?;
         let first = PartitionIndex(topic.partitions.len() as i32);
@@ -140,7 +140,7 @@ impl Controller {
     }
 }
 
-fn how_many_more(request: &MorePartitions, topic: &Topic) -> Result<usize, Refusal> {
+fn additional_partitions(request: &MorePartitions, topic: &Topic) -> Result<usize, Refusal> {
     check_may_grow(&topic.name)?;
     let (has, wanted) = (topic.partitions.len(), request.count);
     let more = usize::try_from(wanted).ok().and_then(|wanted| wanted.checked_sub(has));
@@ -209,7 +209,7 @@ fn alter_one(
     draft.add(record);
     // They have just fetched from the leader.
     change.joining.iter().for_each(|(id, _)| draft.heard_of(*id));
-    reassignments::finish(topic.id, change.partition, draft);
+    completion::finish(topic.id, change.partition, draft);
     Ok(state)
 }
 

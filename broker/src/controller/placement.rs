@@ -69,7 +69,7 @@ impl Row {
                 true => broker.takes_records(),
                 false => broker.may_lead(),
             });
-        Self { alive: racks_in_turn(&alive), others: racks_in_turn(&others) }
+        Self { alive: alternate_racks(&alive), others: alternate_racks(&others) }
     }
 
     /// Returns the replicas of the partition that starts at `start`: live brokers first, then others if there are too few.
@@ -108,7 +108,7 @@ fn deal(row: &[Place], start: usize, count: usize) -> Vec<NodeId> {
 }
 
 /// Orders the brokers so that racks alternate. Brokers without a rack count as one rack.
-fn racks_in_turn(brokers: &[&Broker]) -> Vec<Place> {
+fn alternate_racks(brokers: &[&Broker]) -> Vec<Place> {
     let mut racks: BTreeMap<Option<Arc<str>>, VecDeque<Place>> = BTreeMap::new();
     for broker in brokers {
         let place = Place { id: broker.id, rack: broker.rack.clone() };

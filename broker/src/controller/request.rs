@@ -2,15 +2,8 @@
 
 use std::sync::Arc;
 
-use super::{
-    AllocateProducerIds, AlterConfigs, AlterCredentials, AlterPartition, AlterQuotas,
-    AlterReassignments, Bootstrap, BrokerGone, ChangeToken, CreateAcls, CreatePartitions,
-    CreateTopics, CreatedTopic, DeleteAcls, DeleteTopics, DeletedTopic, ElectLeaders, Election,
-    FoundCluster, Heartbeat, HeartbeatReply, IncrementalAlterConfigs, PartitionState,
-    ProducerIdBlock, Refusal, RegisterBroker, ReplicasFailed, ReplicasLost, UncleanElections,
-    UnregisterBroker, UpdateFeatures,
-};
-use super::{Controller, Draft, eligible, reassignments};
+use super::{AllocateProducerIds, AlterConfigs, AlterCredentials, AlterPartition, AlterQuotas, AlterReassignments, Bootstrap, BrokerGone, ChangeToken, CreateAcls, CreatePartitions, CreateTopics, CreatedTopic, DeleteAcls, DeleteTopics, DeletedTopic, ElectLeaders, Election, FoundCluster, Heartbeat, HeartbeatReply, IncrementalAlterConfigs, PartitionState, ProducerIdBlock, Refusal, RegisterBroker, ReplicasFailed, ReplicasLost, UncleanElections, UnregisterBroker, UpdateFeatures};
+use super::{Controller, Draft, completion, eligible};
 use crate::machine::{Now, requests};
 use crate::metadata::codec::enums;
 use crate::metadata::{AclEntry, ResourcePattern};
@@ -147,7 +140,7 @@ impl Controller {
             Request::AlterReassignments(request) => {
                 Reply::AlterReassignments(self.alter_reassignments(request, draft))
             }
-            Request::BrokerGone(request) => Reply::BrokerGone(self.fence_the_gone(request, draft)),
+            Request::BrokerGone(request) => Reply::BrokerGone(self.fence_dead_broker(request, draft)),
             Request::ReplicasFailed(request) => {
                 Reply::ReplicasFailed(self.replicas_failed(&request, draft))
             }
@@ -175,6 +168,6 @@ impl Controller {
 /// Updates the partitions affected by a change of `min.insync.replicas`, which the request may have made.
 fn reviewed<T>(reply: T, draft: &mut Draft) -> T {
     eligible::review(draft);
-    reassignments::finish_all(draft);
+    completion::finish_all(draft);
     reply
 }

@@ -1,17 +1,16 @@
 //! Topics: creation and deletion.
 
 use std::sync::Arc;
+use std::collections::BTreeMap;
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 
-use super::configs::ConfigChange;
 use super::draft::Draft;
+use super::config_rules::ConfigChange;
 use super::{Controller, Duplicates, KeyValue, Refusal, assignment, leaders, placement};
 use crate::metadata::codec::structs;
-use crate::metadata::{
-    ConfigResource, PartitionRecord, Reassignment, RemoveTopicRecord, Topic, TopicRecord, TopicRef,
-};
+use crate::metadata::{ConfigResource, PartitionRecord, Reassignment, RemoveTopicRecord, Topic, TopicRecord, TopicRef, Brokers};
 
 /// A request to create topics.
 #[derive(Clone, Debug, PartialEq)]
@@ -128,7 +127,7 @@ impl Controller {
     /// Returns the replicas of each partition of a new topic, chosen by the request or by us.
     fn assign(&self, topic: &NewTopic, draft: &Draft) -> Result<Vec<Vec<NodeId>>, Refusal> {
         if !topic.assignments.is_empty() {
-            return assignment::of_new_topic(topic, draft.image().brokers());
+            return manual_assignment(topic, draft.image().brokers());
         }
         let copies = self.copies(topic.replication_factor)?;
         let partitions = self.partitions(topic.partitions)?;
@@ -235,7 +234,7 @@ pub(super) fn new_partition(
     draft: &Draft,
 ) -> Result<PartitionRecord, Refusal> {
     let brokers = draft.image().brokers();
-    let alive = replicas.iter().copied().filter(|id| leaders::may_lead(brokers, *id));
+    let alive = replicas.iter().copied().filter(|id| brokers.may_lead(*id));
     let isr = leaders::writable_first(alive.collect(), brokers);
     let Some(leader) = isr.first().copied() else {
         let message = format!("all brokers of partition {partition} are fenced or shutting down");
@@ -304,4 +303,37 @@ fn colliding<'a>(name: &TopicName, draft: &'a Draft) -> Option<&'a TopicName> {
         prefixes = grown.filter(begins).collect();
     }
     prefixes.iter().find_map(|name| topics.by_name(name)).map(|topic| &topic.name)
+}
+
+/// Returns the replicas of each partition of a new topic, from 0 on, as the request assigns them.
+fn manual_assignment(
+    topic: &NewTopic,
+    brokers: &Brokers,
+) -> Result<Vec<Vec<NodeId>>, Refusal> {
+    if topic.partitions != -1 {
+        return Err(both("number of partitions"));
+    }
+    if topic.replication_factor != -1 {
+        return Err(both("replication factor"));
+    }
+    let mut by_partition = BTreeMap::new();
+    for (partition, replicas) in &topic.assignments {
+        if by_partition.insert(*partition, replicas.clone()).is_some() {
+            return Err(assignment::illegal(format!("partition {partition} is assigned more than once")));
+        }
+    }
+    if !by_partition.keys().copied().eq((0..by_partition.len() as i32).map(PartitionIndex)) {
+        return Err(assignment::illegal(
+            "the assigned partitions must be numbered consecutively from 0".into(),
+        ));
+    }
+    let assignments: Vec<_> = by_partition.into_values().collect();
+    let copies = assignments.first().map_or(0, Vec::len);
+    assignment::check(&assignments, copies, brokers)?;
+    Ok(assignments)
+}
+
+fn both(what: &str) -> Refusal {
+    let message = format!("with a manual assignment, the {what} must be -1");
+    Refusal::new(ErrorCode::InvalidRequest, message)
 }

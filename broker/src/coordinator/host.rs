@@ -15,7 +15,7 @@ use storage::producer::Origin;
 use super::machine::PartitionMachine;
 use super::parked::Parked;
 use crate::machine::fields::Encoded;
-use crate::machine::{Instant, Now, Out, Producer, Release, Setting};
+use crate::machine::{Instant, Now, Producer, Release, Setting, Effects};
 use crate::partition::{AppendError, Partition, Waiter};
 
 /// A machine that was built from its whole partition.
@@ -25,7 +25,7 @@ pub(super) struct Host<M: PartitionMachine> {
     /// The replies that wait for the log.
     parked: Parked<M::Output>,
     /// The outputs that answer no request. They wait for the log without a deadline.
-    letters: Parked<M::Output>,
+    outgoing: Parked<M::Output>,
     /// The maximum time that a reply may wait for the log.
     patience: Duration,
 }
@@ -41,23 +41,23 @@ pub(super) struct Failed<M: PartitionMachine> {
 
 impl<M: PartitionMachine> Host<M> {
     pub(super) fn new(machine: M, patience: Duration) -> Self {
-        Self { machine, parked: Parked::new(), letters: Parked::new(), patience }
+        Self { machine, parked: Parked::new(), outgoing: Parked::new(), patience }
     }
 
     pub(super) fn machine(&self) -> &M {
         &self.machine
     }
 
-    /// Passes an input to the machine, and adds the outputs that may leave now to `said`. After an error, nothing was
+    /// Passes an input to the machine, and adds the outputs that may leave now to `released`. After an error, nothing was
     /// written, but the machine has made a decision that is not in the log: it must be dropped and rebuilt.
     pub(super) fn handle<D: Disk, W: Waiter>(
         &mut self,
         now: Now,
         input: M::Input,
         partition: &mut Partition<D, W>,
-        said: &mut Vec<M::Output>,
+        released: &mut Vec<M::Output>,
     ) -> Result<(), Failed<M>> {
-        let mut out = Out::new();
+        let mut out = Effects::new();
         self.machine.handle(now, input, &mut out);
         let (records, outputs) = out.into_parts();
         if !records.is_empty() {
@@ -85,33 +85,33 @@ impl<M: PartitionMachine> Host<M> {
         let (end, deadline) = (partition.offsets().end, now.instant.after(self.patience));
         for (release, output) in outputs {
             match release {
-                Release::Now => said.push(output),
+                Release::Now => released.push(output),
                 Release::Committed if M::addressee(&output).is_none() => {
-                    self.letters.park(end, deadline, output);
+                    self.outgoing.park(end, deadline, output);
                 }
                 Release::Committed => self.parked.park(end, deadline, output),
             }
         }
-        self.release_up_to(partition.acknowledged(), said);
+        self.release_up_to(partition.acknowledged(), released);
         Ok(())
     }
 
-    /// Adds the outputs to `said` that may leave because the log is acknowledged. Replies that have waited for too long
+    /// Adds the outputs to `released` that may leave because the log is acknowledged. Replies that have waited for too long
     /// are refused: their records are not on disk, and the client retries.
     pub(super) fn release(
         &mut self,
         now: Instant,
         acknowledged: Offset,
-        said: &mut Vec<M::Output>,
+        released: &mut Vec<M::Output>,
     ) {
-        self.release_up_to(acknowledged, said);
+        self.release_up_to(acknowledged, released);
         let error = ErrorCode::CoordinatorNotAvailable;
-        said.extend(self.parked.expire(now).filter_map(|output| M::refused(output, error)));
+        released.extend(self.parked.expire(now).filter_map(|output| M::refused(output, error)));
     }
 
-    fn release_up_to(&mut self, acknowledged: Offset, said: &mut Vec<M::Output>) {
-        said.extend(self.parked.release(acknowledged));
-        said.extend(self.letters.release(acknowledged));
+    fn release_up_to(&mut self, acknowledged: Offset, released: &mut Vec<M::Output>) {
+        released.extend(self.parked.release(acknowledged));
+        released.extend(self.outgoing.release(acknowledged));
     }
 
     /// Drops the machine, and answers all waiting requests with `error`.
@@ -123,7 +123,7 @@ impl<M: PartitionMachine> Host<M> {
 
     /// Returns the offset that must be acknowledged before all parked outputs may leave.
     pub(super) fn waits_for(&self) -> Option<Offset> {
-        self.parked.last_end().max(self.letters.last_end())
+        self.parked.last_end().max(self.outgoing.last_end())
     }
 
     /// Returns the number of generations that its groups have started since it was loaded.

@@ -1,4 +1,4 @@
-//! A resident: a machine whose log is a partition.
+//! The interface of a machine whose log is a partition.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;

@@ -1,4 +1,4 @@
-//! A seat: the coordinator of one partition during one leadership.
+//! A term: the coordinator of one partition during one leadership.
 //!
 //! ```text
 //!            ┌──────────────── after a pause ◄───────────────┐
@@ -73,7 +73,7 @@ pub enum Next<M> {
     Load(Box<Loader<M>>),
     /// Call again when the partition has acknowledged [`CoordinatorTerm::waits_for`], or at this time.
     Wait(Option<Instant>),
-    /// Drop the seat.
+    /// Drop the term.
     End,
 }
 
@@ -84,37 +84,37 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         Self { partition, epoch, config, stage, generations: 0 }
     }
 
-    /// Handles a request or a notification, and adds all outputs that may leave now to `said`. `partition` is `None` if
+    /// Handles a request or a notification, and adds all outputs that may leave now to `released`. `partition` is `None` if
     /// it is gone, or no longer served.
     pub fn handle<D: Disk, W: Waiter>(
         &mut self,
         now: Now,
         input: M::Input,
         partition: Option<&mut Partition<D, W>>,
-        said: &mut Vec<M::Output>,
+        released: &mut Vec<M::Output>,
     ) {
-        let partition = self.led(partition, said);
+        let partition = self.led(partition, released);
         match (self.error_for(&input, partition.as_deref()), partition) {
-            (None, Some(partition)) => self.decide(now, input, partition, said),
+            (None, Some(partition)) => self.decide(now, input, partition, released),
             (error, _) => {
-                said.extend(M::refusal(input, error.unwrap_or(ErrorCode::NotCoordinator)));
+                released.extend(M::refusal(input, error.unwrap_or(ErrorCode::NotCoordinator)));
             }
         }
     }
 
-    /// Does what is due, and returns the next step. Adds all outputs that may leave now to `said`. `is_dated`: `now.wall` can be trusted.
+    /// Does what is due, and returns the next step. Adds all outputs that may leave now to `released`. `is_dated`: `now.wall` can be trusted.
     pub fn next<D: Disk, W: Waiter>(
         &mut self,
         now: Now,
         is_dated: bool,
         partition: Option<&mut Partition<D, W>>,
-        said: &mut Vec<M::Output>,
+        released: &mut Vec<M::Output>,
     ) -> Next<M> {
-        let Some(partition) = self.led(partition, said) else { return Next::End };
+        let Some(partition) = self.led(partition, released) else { return Next::End };
         if let Stage::Active(active) = &mut self.stage {
-            active.host.release(now.instant, partition.acknowledged(), said);
+            active.host.release(now.instant, partition.acknowledged(), released);
             if active.host.tick_at().is_some_and(|at| at <= now.instant) {
-                self.decide(now, M::tick(is_dated), partition, said);
+                self.decide(now, M::tick(is_dated), partition, released);
             }
         }
         match &self.stage {
@@ -165,8 +165,8 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
     }
 
     /// Gives the coordinator up. Clients that wait are told to look for another one.
-    pub fn give_up(&mut self, said: &mut Vec<M::Output>) {
-        self.leave_stage(Stage::Gone, ErrorCode::NotCoordinator, said);
+    pub fn give_up(&mut self, released: &mut Vec<M::Output>) {
+        self.leave_stage(Stage::Gone, ErrorCode::NotCoordinator, released);
     }
 
     /// Returns whether a request would be answered now.
@@ -208,13 +208,13 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
     fn led<'a, D: Disk, W: Waiter>(
         &mut self,
         partition: Option<&'a mut Partition<D, W>>,
-        said: &mut Vec<M::Output>,
+        released: &mut Vec<M::Output>,
     ) -> Option<&'a mut Partition<D, W>> {
         let ours = |partition: &&mut Partition<D, W>| {
             partition.leader().is_ok_and(|leader| leader.epoch() == self.epoch)
         };
         let Some(partition) = partition.filter(ours) else {
-            self.give_up(said);
+            self.give_up(released);
             return None;
         };
         if let Stage::Active(active) = &mut self.stage {
@@ -247,17 +247,17 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         now: Now,
         input: M::Input,
         partition: &mut Partition<D, W>,
-        said: &mut Vec<M::Output>,
+        released: &mut Vec<M::Output>,
     ) {
         let Stage::Active(active) = &mut self.stage else { return };
-        let Err(Failed { error, outputs }) = active.host.handle(now, input, partition, said) else {
+        let Err(Failed { error, outputs }) = active.host.handle(now, input, partition, released) else {
             return;
         };
         if let AppendError::Log(storage::log::AppendError::Producer(rejected)) = &error {
             // The transaction has ended, or is not the open one. Only this request is refused: it has not changed the machine.
             let code = rejected.code();
             let refused = outputs.into_iter().filter_map(|output| M::refused(output, code));
-            return said.extend(refused);
+            return released.extend(refused);
         }
         warn!(partition = %self.partition, %error, "a {} cannot write; reloading it from its log",
             M::NAME);
@@ -267,15 +267,15 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
                 (Stage::Resting(now.instant.after(PAUSE)), ErrorCode::CoordinatorNotAvailable)
             }
         };
-        said.extend(outputs.into_iter().filter_map(|output| M::refused(output, code)));
-        self.leave_stage(next, code, said);
+        released.extend(outputs.into_iter().filter_map(|output| M::refused(output, code)));
+        self.leave_stage(next, code, released);
     }
 
     /// Moves to `next`, and answers all requests that wait for the old machine with `error`.
-    fn leave_stage(&mut self, next: Stage<M>, error: ErrorCode, said: &mut Vec<M::Output>) {
+    fn leave_stage(&mut self, next: Stage<M>, error: ErrorCode, released: &mut Vec<M::Output>) {
         self.generations = self.generations();
         if let Stage::Active(active) = std::mem::replace(&mut self.stage, next) {
-            said.extend(active.host.abandon(error));
+            released.extend(active.host.abandon(error));
         }
     }
 }

@@ -5,19 +5,19 @@
 //! files named after them: `join`, `rebalance`, `sync`, `heartbeat`, `leave`, `session`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 use std::sync::Arc;
 
 use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
 
 use super::context::Context;
+use super::messages::{JoinGroupReply, SyncGroupReply};
 use super::ids::{Generation, GroupId, InstanceId, MemberId};
 use super::input::Reply;
 use super::member::Member;
 use super::members::Members;
-use super::rebalance::InitialDelay;
 use super::records::{GroupMetadata, Record};
-use super::reply::{JoinGroupReply, SyncGroupReply};
 use super::state::GroupState;
 use super::subscription::{self, Subscribed};
 use crate::machine::{Instant, Ticket};
@@ -26,7 +26,7 @@ use crate::machine::{Instant, Ticket};
 #[derive(Clone, Debug)]
 pub(super) struct ClassicGroup {
     pub(super) id: GroupId,
-    /// Changed only by [`ClassicGroup::become_state`].
+    /// Changed only by [`ClassicGroup::transition_to`].
     pub(super) state: GroupState,
     /// When the group entered its state.
     pub(super) since: TimestampMs,
@@ -83,7 +83,7 @@ impl ClassicGroup {
     }
 
     /// Moves to `next`. Panics if the state does not allow it: such a bug would fence or lose members.
-    pub(super) fn become_state(&mut self, next: GroupState, wall: TimestampMs) {
+    pub(super) fn transition_to(&mut self, next: GroupState, wall: TimestampMs) {
         assert!(
             self.state.may_become(next),
             "group {}: {} cannot become {next}",
@@ -100,7 +100,7 @@ impl ClassicGroup {
     }
 
     /// Returns whether all expected members have joined: none is missing, and no member id is pending.
-    pub(super) fn everybody_joined(&self) -> bool {
+    pub(super) fn all_members_joined(&self) -> bool {
         self.members.all_joined() && self.pending.is_empty()
     }
 
@@ -120,8 +120,8 @@ impl ClassicGroup {
             return None;
         }
         let protocol = self.protocol.as_deref();
-        let said: Vec<_> = self.members.iter().map(|member| member.metadata(protocol)).collect();
-        subscription::union(said.iter())
+        let sent: Vec<_> = self.members.iter().map(|member| member.metadata(protocol)).collect();
+        subscription::union(sent.iter())
     }
 
     /// Checks that a request comes from a current member. A static member that was replaced is fenced.
@@ -157,8 +157,8 @@ impl ClassicGroup {
     }
 
     /// Removes a member. Its parked requests are answered UNKNOWN_MEMBER_ID, so a client that is still there starts over.
-    pub(super) fn put_out(&mut self, context: &mut Context<'_>, id: &MemberId) {
-        context.expect_no_more(&self.id, id);
+    pub(super) fn remove_member(&mut self, context: &mut Context<'_>, id: &MemberId) {
+        context.cancel_session_timer(&self.id, id);
         self.pending.remove(id);
         self.unsynced.remove(id);
         let Some(member) = self.members.remove(id) else { return };
@@ -219,4 +219,16 @@ pub(super) fn refuse_join(
 /// Answers a sync with an error.
 pub(super) fn refuse_sync(context: &mut Context<'_>, ticket: Ticket, error: ErrorCode) {
     context.reply_now(ticket, Reply::SyncGroup(SyncGroupReply::refused(error)));
+}
+
+/// The delay in which an empty group waits for more members after its first (KIP-134). Each round in which a member
+/// joins is followed by another, until the longest rebalance timeout is used up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct InitialDelay {
+    /// The length of the current round.
+    pub(super) round: Duration,
+    /// The time that is left for later rounds.
+    pub(super) remaining: Duration,
+    /// True if a member joined in this round, not counting the very first one.
+    pub(super) joined: bool,
 }

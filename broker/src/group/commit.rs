@@ -4,10 +4,9 @@ use protocol::ErrorCode;
 use protocol::ids::{TimestampMs, TopicId};
 
 use super::classic::ClassicGroup;
+use super::messages::{OffsetCommitReply, CommitPartition, CommitTopic, OffsetCommit};
 use super::machine::Coordinator;
 use super::records::{CommittedOffset, Record};
-use super::reply::{CommittedTopic, OffsetCommitReply};
-use super::request::{CommitPartition, CommitTopic, OffsetCommit};
 use super::state::GroupState;
 use crate::machine::fields::TEXT_BYTES_MAX;
 use crate::machine::{Now, Out, Producer};
@@ -21,11 +20,11 @@ impl Coordinator {
         within: Option<Producer>,
         out: &mut Out<Self>,
     ) -> Result<OffsetCommitReply, OffsetCommitReply> {
-        let refused = |error| Err(answer(request, |_| error));
+        let refused = |error| Err(request.reply_with(|_| error));
         if let Err(error) = self.validate_commit(request, within.is_some()) {
             return refused(error);
         }
-        self.committer_is_alive(now, request, out);
+        self.extend_committer_session(now, request, out);
         let limit = self.config.offset_metadata_max;
         let records = self.commit_records(now.wall, request);
         let size: usize = records.iter().map(|record| record.size_max()).sum();
@@ -38,7 +37,7 @@ impl Coordinator {
                 None => record,
             });
         }
-        Ok(answer(request, |partition| match is_too_long(&partition.metadata, limit) {
+        Ok(request.reply_with(|partition| match is_too_long(&partition.metadata, limit) {
             true => ErrorCode::OffsetMetadataTooLarge,
             false => ErrorCode::None,
         }))
@@ -63,10 +62,10 @@ impl Coordinator {
     }
 
     /// Restarts the committer's session, except while the assignment is awaited.
-    fn committer_is_alive(&mut self, now: Now, request: &OffsetCommit, out: &mut Out<Self>) {
+    fn extend_committer_session(&mut self, now: Now, request: &OffsetCommit, out: &mut Out<Self>) {
         self.with_group(now, &request.group, out, |group, context| {
             if matches!(group.state, GroupState::Stable | GroupState::PreparingRebalance) {
-                group.expect_from(context, &request.member_id);
+                group.restart_session(context, &request.member_id);
             }
         });
     }
@@ -131,19 +130,4 @@ fn partitions(topic: &CommitTopic) -> impl Iterator<Item = &CommitPartition> {
 fn is_too_long(metadata: &str, limit: usize) -> bool {
     let is_over = metadata.len() > limit && metadata.encode_utf16().count() > limit;
     is_over || metadata.len() > TEXT_BYTES_MAX
-}
-
-/// Returns a reply with the given error for each partition.
-pub(super) fn answer(
-    request: &OffsetCommit,
-    error: impl Fn(&CommitPartition) -> ErrorCode,
-) -> OffsetCommitReply {
-    let topic = |topic: &CommitTopic| CommittedTopic {
-        name: topic.name.clone(),
-        id: topic.id,
-        partitions: partitions(topic)
-            .map(|partition| (partition.partition, error(partition)))
-            .collect(),
-    };
-    OffsetCommitReply { topics: request.topics.iter().map(topic).collect() }
 }

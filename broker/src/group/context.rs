@@ -5,10 +5,9 @@ use protocol::ids::TimestampMs;
 use super::config::GroupConfig;
 use super::ids::{GroupId, MemberId};
 use super::input::{Output, Reply};
-use super::machine::Coordinator;
 use super::records::Record;
 use super::timers::{Timer, Timers};
-use crate::machine::{Instant, Now, Out, Ticket};
+use crate::machine::{Instant, Now, Ticket, Effects};
 use std::time::Duration;
 
 /// See the module.
@@ -16,7 +15,7 @@ pub(super) struct Context<'a> {
     pub(super) now: Now,
     pub(super) config: &'a GroupConfig,
     pub(super) timers: &'a mut Timers,
-    pub(super) out: &'a mut Out<Coordinator>,
+    pub(super) out: &'a mut Effects<Record, Output>,
     /// The number of generations that were started, in all groups.
     pub(super) generations: &'a mut u64,
 }
@@ -27,7 +26,7 @@ impl Context<'_> {
         self.now.wall
     }
 
-    /// The moment `wait` from now.
+    /// Returns the instant that is `wait` from now.
     pub(super) fn after(&self, wait: Duration) -> Instant {
         self.now.instant.after(wait)
     }
@@ -48,13 +47,13 @@ impl Context<'_> {
     }
 
     /// Restarts a member's session, which ends `wait` from now.
-    pub(super) fn expect_within(&mut self, group: &GroupId, member: &MemberId, wait: Duration) {
+    pub(super) fn set_session_timer(&mut self, group: &GroupId, member: &MemberId, wait: Duration) {
         let deadline = self.after(wait);
         self.timers.set(Timer::Session(group.clone(), member.clone()), deadline);
     }
 
     /// Stops the session timer of a member that is gone.
-    pub(super) fn expect_no_more(&mut self, group: &GroupId, member: &MemberId) {
+    pub(super) fn cancel_session_timer(&mut self, group: &GroupId, member: &MemberId) {
         self.timers.cancel(&Timer::Session(group.clone(), member.clone()));
     }
 }

@@ -32,7 +32,7 @@ impl Coordinator {
     /// does not fit into one batch is left to another sweep, which follows at once.
     pub(super) fn sweep(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
         if let Some(date) = date {
-            self.look_for_deserted(date);
+            self.track_empty_groups(date);
         }
         let mut due = Vec::new();
         for (id, group) in self.stored.groups() {
@@ -57,11 +57,11 @@ impl Coordinator {
     }
 
     /// Updates since when groups of the consumer protocol are empty. A failover starts the time over, which only keeps offsets longer.
-    fn look_for_deserted(&mut self, wall: TimestampMs) {
+    fn track_empty_groups(&mut self, wall: TimestampMs) {
         let is_deserted = |group: &StoredGroup| group.consumer.is_some() && !group.has_consumers();
-        let deserted = self.stored.groups().filter(|(_, group)| is_deserted(group));
-        let since = |id| self.deserted.get(id).copied().unwrap_or(wall);
-        self.deserted = deserted.map(|(id, _)| (id.clone(), since(id))).collect();
+        let empty_since = self.stored.groups().filter(|(_, group)| is_deserted(group));
+        let since = |id| self.empty_since.get(id).copied().unwrap_or(wall);
+        self.empty_since = empty_since.map(|(id, _)| (id.clone(), since(id))).collect();
     }
 
     fn due_in_group(
@@ -72,13 +72,13 @@ impl Coordinator {
         due: &mut Vec<Record>,
     ) {
         let live = self.live.get(id);
-        let deserted = self.deserted.get(id).copied();
+        let empty_since = self.empty_since.get(id).copied();
         // An open transaction may still commit offsets of the group, so none of them expires.
         let is_staged = self.stored.has_staged(id);
         let mut is_empty = !is_staged;
         for (topic, partitions) in &group.offsets {
             for (partition, kept) in partitions {
-                let since = unneeded_since(group, live, deserted, topic, kept);
+                let since = unneeded_since(group, live, empty_since, topic, kept);
                 let since = since.filter(|_| !is_staged);
                 if self.gone_topics.contains(topic)
                     || since
@@ -125,7 +125,7 @@ impl Coordinator {
 fn unneeded_since(
     group: &StoredGroup,
     live: Option<&ClassicGroup>,
-    deserted: Option<TimestampMs>,
+    empty_since: Option<TimestampMs>,
     topic: &TopicName,
     kept: &CommittedOffset,
 ) -> Option<TimestampMs> {
@@ -135,7 +135,7 @@ fn unneeded_since(
         return (is_known && !live.wants(topic)).then_some(kept.committed);
     }
     if let Some(group) = &group.consumer {
-        let since = deserted.map_or(kept.committed, |since| kept.committed.max(since));
+        let since = empty_since.map_or(kept.committed, |since| kept.committed.max(since));
         return (!group.wants(topic)).then_some(since);
     }
     match &group.metadata {

@@ -1,19 +1,14 @@
 //! The inputs of the coordinator, and the outputs that answer them.
+//!
+//! The table of requests is here, with the group and the refusal of each. A request is refused if no coordinator has seen it
+//! ([`Request::refused`]), if the records behind its reply were not stored ([`Reply::refused`]), or if the coordinator is
+//! dropped while the request is parked ([`Coordinator::abandon`](super::Coordinator::abandon)).
 
 use protocol::ErrorCode;
 use protocol::ids::TopicName;
 
 use super::ids::GroupId;
-use super::reply::{
-    ConsumerHeartbeatReply, DeleteGroupReply, DescribedConsumerGroup, DescribedGroup,
-    JoinGroupReply, LeaveGroupReply, ListGroupsReply, OffsetCommitReply, OffsetDeleteReply,
-    OffsetFetchReply, Refused, SyncGroupReply,
-};
-use super::request::{
-    ConsumerHeartbeat, DeleteGroup, DescribeConsumers, DescribeGroup, EndStaged, Heartbeat,
-    JoinGroup, LeaveGroup, ListGroups, OffsetCommit, OffsetDelete, OffsetFetch, StageOffsets,
-    SyncGroup,
-};
+use super::messages::*;
 use crate::machine::{Ticket, requests};
 
 /// An input of the coordinator.
@@ -99,5 +94,201 @@ impl Request {
             Self::DescribeGroup(request) => Some(&request.group),
             Self::EndStaged(_) | Self::ListGroups(_) => None,
         }
+    }
+
+    /// Returns the error response to a request that no coordinator has seen.
+    pub fn refused(self, error: ErrorCode) -> Reply {
+        self.without_effect().refused(error)
+    }
+
+    /// Returns the response that has no data and reports no effect. It contains all names of the request.
+    fn without_effect(self) -> Reply {
+        let error = ErrorCode::None;
+        match self {
+            Self::JoinGroup(request) => {
+                Reply::JoinGroup(JoinGroupReply::refused(error, request.member_id))
+            }
+            Self::SyncGroup(_) => Reply::SyncGroup(SyncGroupReply::refused(error)),
+            Self::Heartbeat(_) => Reply::Heartbeat(error),
+            Self::LeaveGroup(_) => {
+                Reply::LeaveGroup(LeaveGroupReply { error, members: Vec::new() })
+            }
+            Self::ConsumerHeartbeat(_) => Reply::ConsumerHeartbeat(Err(without_message(error))),
+            Self::DescribeConsumers(request) => {
+                Reply::DescribeConsumers(DescribedConsumerGroup::failed(error, request.group))
+            }
+            Self::OffsetCommit(request) => Reply::OffsetCommit(request.reply_with(|_| error)),
+            Self::StageOffsets(request) => {
+                Reply::StageOffsets(request.commit.reply_with(|_| error))
+            }
+            Self::EndStaged(_) => Reply::EndStaged(error),
+            Self::OffsetFetch(request) => {
+                let topics = request.topics.unwrap_or_default().into_iter();
+                let topics = topics.map(|FetchTopic { name, id, partitions }| {
+                    let partitions = partitions.into_iter().map(FetchedPartition::none).collect();
+                    FetchedTopic { name, id, partitions }
+                });
+                let topics = topics.collect();
+                Reply::OffsetFetch(OffsetFetchReply { group: request.group, error, topics })
+            }
+            Self::OffsetDelete(_) => {
+                Reply::OffsetDelete(OffsetDeleteReply { error, topics: Vec::new() })
+            }
+            Self::DeleteGroup(request) => {
+                Reply::DeleteGroup(DeleteGroupReply { group: request.group, error })
+            }
+            Self::DescribeGroup(request) => {
+                Reply::DescribeGroup(DescribedGroup::dead(error, request.group))
+            }
+            Self::ListGroups(_) => Reply::ListGroups(ListGroupsReply { error, groups: Vec::new() }),
+        }
+    }
+}
+
+impl Reply {
+    /// Replaces a successful response with `error`. Clients of all versions then retry, or look up the coordinator again.
+    pub fn refused(self, error: ErrorCode) -> Self {
+        match self {
+            Self::JoinGroup(reply) => {
+                Self::JoinGroup(JoinGroupReply::refused(error, reply.member_id))
+            }
+            // As in Kafka, a member that waits for its assignment joins again if the coordinator is loading.
+            Self::SyncGroup(_) if error == ErrorCode::CoordinatorLoadInProgress => {
+                Self::SyncGroup(SyncGroupReply::refused(ErrorCode::RebalanceInProgress))
+            }
+            Self::SyncGroup(_) => Self::SyncGroup(SyncGroupReply::refused(error)),
+            // No session expires while the coordinator is loading, so the member need not do anything.
+            Self::Heartbeat(_) if error == ErrorCode::CoordinatorLoadInProgress => {
+                Self::Heartbeat(ErrorCode::None)
+            }
+            Self::Heartbeat(_) => Self::Heartbeat(error),
+            Self::LeaveGroup(_) => Self::LeaveGroup(LeaveGroupReply { error, members: Vec::new() }),
+            Self::ConsumerHeartbeat(_) => Self::ConsumerHeartbeat(Err(without_message(error))),
+            Self::DescribeConsumers(reply) => {
+                Self::DescribeConsumers(DescribedConsumerGroup::failed(error, reply.group))
+            }
+            Self::OffsetCommit(reply) => Self::OffsetCommit(reply.refused(error)),
+            Self::StageOffsets(reply) => Self::StageOffsets(reply.refused(error)),
+            Self::EndStaged(_) => Self::EndStaged(error),
+            Self::OffsetFetch(mut reply) => {
+                reply.error = offset_fetch_error(error);
+                let partitions = reply.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
+                partitions.for_each(|kept| *kept = FetchedPartition::none(kept.partition));
+                Self::OffsetFetch(reply)
+            }
+            Self::OffsetDelete(_) => {
+                Self::OffsetDelete(OffsetDeleteReply { error, topics: Vec::new() })
+            }
+            Self::DeleteGroup(reply) => Self::DeleteGroup(DeleteGroupReply { error, ..reply }),
+            Self::DescribeGroup(reply) => {
+                Self::DescribeGroup(DescribedGroup::dead(error, reply.group))
+            }
+            Self::ListGroups(_) => Self::ListGroups(ListGroupsReply { error, groups: Vec::new() }),
+        }
+    }
+}
+
+/// Returns an error without a message, because its name says it all.
+fn without_message(error: ErrorCode) -> Refused {
+    Refused { error, message: String::new() }
+}
+
+/// Replaces COORDINATOR_NOT_AVAILABLE, which consumers before 3.9 cannot handle in the response to an OffsetFetch.
+fn offset_fetch_error(error: ErrorCode) -> ErrorCode {
+    if error == ErrorCode::CoordinatorNotAvailable { ErrorCode::NotCoordinator } else { error }
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
+
+    use super::*;
+    use crate::group::{Generation, MemberId};
+
+    fn refused<A: Ask>(request: A, error: ErrorCode) -> A::Reply {
+        A::reply(request.into().refused(error)).expect("the reply matches the request")
+    }
+
+    fn logs() -> TopicName {
+        TopicName::new("logs").expect("a valid topic name")
+    }
+
+    /// A response without partitions means that nothing is committed, and the consumer starts at the beginning.
+    #[test]
+    fn a_rejected_fetch_or_commit_lists_every_partition() {
+        let partitions: Vec<_> = (0..2).map(PartitionIndex).collect();
+        let topic = FetchTopic { name: logs(), id: TopicId::ZERO, partitions: partitions.clone() };
+        let fetch = OffsetFetch {
+            group: "g".into(),
+            member: None,
+            topics: Some(vec![topic]),
+            require_stable: false,
+        };
+        let reply = refused(fetch, ErrorCode::CoordinatorLoadInProgress);
+        assert_eq!(reply.error, ErrorCode::CoordinatorLoadInProgress);
+        let told = reply.topics.iter().flat_map(|topic| &topic.partitions);
+        let told: Vec<_> = told.map(|kept| (kept.partition, kept.offset)).collect();
+        assert_eq!(told, [(PartitionIndex(0), Offset(-1)), (PartitionIndex(1), Offset(-1))]);
+
+        let position = |partition| CommitPartition {
+            partition,
+            offset: Offset(5),
+            leader_epoch: LeaderEpoch::NONE,
+            metadata: "".into(),
+        };
+        let positions = partitions.into_iter().map(position).collect();
+        let commit = OffsetCommit {
+            group: "g".into(),
+            generation: Generation::NONE,
+            member_id: MemberId::default(),
+            instance_id: None,
+            retention: None,
+            knows_group_id_not_found: true,
+            topics: vec![CommitTopic { name: logs(), id: TopicId::ZERO, partitions: positions }],
+        };
+        let reply = refused(commit, ErrorCode::CoordinatorLoadInProgress);
+        let errors = reply.topics.iter().flat_map(|topic| &topic.partitions);
+        let errors: Vec<_> = errors.map(|(_, error)| *error).collect();
+        assert_eq!(errors, [ErrorCode::CoordinatorLoadInProgress; 2]);
+    }
+
+    /// The offset must not be returned, because the records behind it were not stored.
+    #[test]
+    fn an_offset_that_was_not_stored_is_not_returned_and_all_consumers_retry() {
+        let kept =
+            FetchedPartition { offset: Offset(5), ..FetchedPartition::none(PartitionIndex(0)) };
+        let topic =
+            FetchedTopic { name: logs(), id: TopicId::ZERO, partitions: vec![kept] };
+        let reply =
+            OffsetFetchReply { group: "g".into(), error: ErrorCode::None, topics: vec![topic] };
+        let reply = Reply::OffsetFetch(reply).refused(ErrorCode::CoordinatorNotAvailable);
+        let Reply::OffsetFetch(reply) = reply else { panic!("the reply matches the request") };
+        assert_eq!(reply.error, ErrorCode::NotCoordinator);
+        assert_eq!(reply.topics[0].partitions[0].offset, Offset(-1));
+    }
+
+    /// No session expires while the coordinator is loading, so the members are not disturbed, as in Kafka.
+    #[test]
+    fn while_the_coordinator_loads_heartbeats_succeed_and_syncs_cause_a_rejoin() {
+        let heartbeat = || Heartbeat {
+            group: "g".into(),
+            generation: Generation(1),
+            member_id: "m".into(),
+            instance_id: None,
+        };
+        assert_eq!(refused(heartbeat(), ErrorCode::CoordinatorLoadInProgress), ErrorCode::None);
+        assert_eq!(refused(heartbeat(), ErrorCode::NotCoordinator), ErrorCode::NotCoordinator);
+        let sync = SyncGroup {
+            group: "g".into(),
+            generation: Generation(1),
+            member_id: "m".into(),
+            instance_id: None,
+            protocol_type: None,
+            protocol: None,
+            assignments: Vec::new(),
+            image: Default::default(),
+        };
+        let told = refused(sync, ErrorCode::CoordinatorLoadInProgress).error;
+        assert_eq!(told, ErrorCode::RebalanceInProgress);
     }
 }

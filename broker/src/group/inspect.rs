@@ -5,9 +5,8 @@ use std::sync::Arc;
 use protocol::ErrorCode;
 
 use super::ids::GroupId;
+use super::messages::{DescribedGroup, ListGroupsReply, ListedGroup, ListGroups};
 use super::machine::Coordinator;
-use super::reply::{DescribedGroup, ListGroupsReply, ListedGroup};
-use super::request::ListGroups;
 use super::state::GroupState;
 use super::subscription;
 

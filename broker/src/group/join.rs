@@ -3,12 +3,11 @@
 use protocol::ErrorCode;
 
 use super::classic::{ClassicGroup, refuse_join, refuse_sync};
+use super::messages::{JoinGroupReply, JoinGroup};
 use super::context::Context;
 use super::ids::{InstanceId, MemberId};
 use super::input::Reply;
 use super::member::Member;
-use super::reply::JoinGroupReply;
-use super::request::JoinGroup;
 use super::state::GroupState;
 use crate::machine::Ticket;
 
@@ -16,7 +15,7 @@ impl ClassicGroup {
     /// Answers the join, or parks it until all members have joined.
     pub(super) fn join(&mut self, context: &mut Context<'_>, ticket: Ticket, request: JoinGroup) {
         if !self.has_room_for(&request.member_id, context.config.size_max) {
-            self.turn_away(context, ticket, &request.member_id);
+            self.reject_join(context, ticket, &request.member_id);
         } else if !self.can_follow(&request) {
             refuse_join(context, ticket, ErrorCode::InconsistentGroupProtocol, request.member_id);
         } else if request.member_id.is_empty() {
@@ -48,10 +47,10 @@ impl ClassicGroup {
         }
     }
 
-    fn turn_away(&mut self, context: &mut Context<'_>, ticket: Ticket, id: &MemberId) {
-        self.put_out(context, id);
+    fn reject_join(&mut self, context: &mut Context<'_>, ticket: Ticket, id: &MemberId) {
+        self.remove_member(context, id);
         refuse_join(context, ticket, ErrorCode::GroupMaxSizeReached, MemberId::default());
-        self.complete_joins_if_all_are_here(context);
+        self.try_complete_joins(context);
     }
 
     /// Returns whether the client has the group's protocol type, and a protocol that all members support.
@@ -67,7 +66,7 @@ impl ClassicGroup {
         let Some(instance) = request.instance_id.clone() else {
             let id = MemberId::from(format!("{}-{}", request.client_id, request.unique));
             return if request.requires_known_member_id {
-                self.give_id(context, ticket, id, &request);
+                self.assign_member_id(context, ticket, id, &request);
             } else {
                 self.add_member(context, ticket, &id, request);
             };
@@ -81,7 +80,7 @@ impl ClassicGroup {
 
     /// Gives the client a member id, and waits until it joins with it (KIP-394). A client that times out and starts
     /// over leaves only an id behind, not a member that all others wait for.
-    fn give_id(
+    fn assign_member_id(
         &mut self,
         context: &mut Context<'_>,
         ticket: Ticket,
@@ -89,17 +88,17 @@ impl ClassicGroup {
         request: &JoinGroup,
     ) {
         if self.pending.len() >= context.config.pending_members_max {
-            self.forget_a_pending_id(context);
+            self.evict_pending_id(context);
         }
         self.pending.insert(id.clone(), context.after(request.session_timeout));
-        context.expect_within(&self.id, &id, request.session_timeout);
+        context.set_session_timer(&self.id, &id, request.session_timeout);
         refuse_join(context, ticket, ErrorCode::MemberIdRequired, id);
     }
 
-    fn forget_a_pending_id(&mut self, context: &mut Context<'_>) {
+    fn evict_pending_id(&mut self, context: &mut Context<'_>) {
         let first = self.pending.iter().min_by_key(|(_, until)| **until).map(|(id, _)| id.clone());
         if let Some(id) = first {
-            self.put_out(context, &id);
+            self.remove_member(context, &id);
         }
     }
 
@@ -120,7 +119,7 @@ impl ClassicGroup {
         self.pending.remove(id);
         self.members.add(Member::joining(id.clone(), request));
         self.members.park_join(id, ticket);
-        context.expect_within(&self.id, id, context.config.new_member_join_timeout);
+        context.set_session_timer(&self.id, id, context.config.new_member_join_timeout);
         self.rebalance(context, &why);
     }
 
@@ -185,7 +184,7 @@ impl ClassicGroup {
             request.session_timeout,
             request.rebalance_timeout,
         );
-        self.expect_from(context, new);
+        self.restart_session(context, new);
         match self.state {
             GroupState::Stable if self.members.elect_protocol() == self.protocol => {
                 self.keep_assignment(context, ticket, new, leader_before, skips);
@@ -196,7 +195,7 @@ impl ClassicGroup {
             }
             GroupState::PreparingRebalance | GroupState::Empty | GroupState::Dead => {
                 self.members.park_join(new, ticket);
-                self.complete_joins_if_all_are_here(context);
+                self.try_complete_joins(context);
             }
         }
     }
@@ -226,7 +225,7 @@ impl ClassicGroup {
     ) {
         let record = self.as_record();
         if record.size_max() > context.config.record_bytes_max {
-            self.put_out(context, id);
+            self.remove_member(context, id);
             refuse_join(context, ticket, ErrorCode::UnknownServerError, MemberId::default());
             return self.rebalance(context, "a static member's subscription is too large");
         }
@@ -245,7 +244,7 @@ impl ClassicGroup {
 
     /// Gives a static member its new id. The requests that are parked under the old id are fenced.
     fn rename(&mut self, context: &mut Context<'_>, old: &MemberId, new: &MemberId) {
-        context.expect_no_more(&self.id, old);
+        context.cancel_session_timer(&self.id, old);
         if self.unsynced.remove(old) {
             self.unsynced.insert(new.clone());
         }

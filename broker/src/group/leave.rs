@@ -3,9 +3,8 @@
 use protocol::ErrorCode;
 
 use super::classic::ClassicGroup;
+use super::messages::{LeftMember, LeavingMember};
 use super::context::Context;
-use super::reply::LeftMember;
-use super::request::LeavingMember;
 use super::state::GroupState;
 
 impl ClassicGroup {
@@ -45,7 +44,7 @@ impl ClassicGroup {
         };
         let error = found.as_ref().err().copied().unwrap_or(ErrorCode::None);
         if let Ok(id) = found {
-            self.put_out(context, &id);
+            self.remove_member(context, &id);
         }
         LeftMember { member_id, instance_id, error }
     }

@@ -6,14 +6,13 @@ use protocol::ErrorCode;
 use protocol::ids::{TimestampMs, TopicName};
 
 use super::classic::ClassicGroup;
+use super::messages::{JoinGroupReply, LeaveGroupReply, LeftMember, SyncGroupReply, EndStaged, Heartbeat, JoinGroup, LeaveGroup, StageOffsets, SyncGroup};
 use super::config::GroupConfig;
 use super::consumer::{ConsumerGroup, Seen};
 use super::context::Context;
 use super::ids::{GroupId, MemberId};
 use super::input::{Input, Output, Reply, Request};
 use super::records::Record;
-use super::reply::{JoinGroupReply, LeaveGroupReply, LeftMember, SyncGroupReply};
-use super::request::{EndStaged, Heartbeat, JoinGroup, LeaveGroup, StageOffsets, SyncGroup};
 use super::stored::Stored;
 use super::timers::{Timer, Timers};
 use crate::machine::fields::TEXT_BYTES_MAX;
@@ -33,7 +32,7 @@ pub struct Coordinator {
     /// Soft: the metadata that each group of the consumer protocol has seen last, and its unconfirmed assignments.
     pub(super) seen: BTreeMap<GroupId, Seen>,
     /// Soft: when a sweep first found a group of the consumer protocol empty. The records do not say when its last member left.
-    pub(super) deserted: BTreeMap<GroupId, TimestampMs>,
+    pub(super) empty_since: BTreeMap<GroupId, TimestampMs>,
     /// Soft: true after the first input, which makes the stored groups with members live.
     awake: bool,
     /// Soft: the number of generations that were started since this machine was created.
@@ -87,7 +86,7 @@ impl Coordinator {
             }
             Request::OffsetCommit(request) => {
                 let reply = self.commit(now, &request, None, out);
-                return say(
+                return send_reply(
                     ticket,
                     reply.map(Reply::OffsetCommit).map_err(Reply::OffsetCommit),
                     out,
@@ -95,7 +94,7 @@ impl Coordinator {
             }
             Request::StageOffsets(StageOffsets { producer, commit, .. }) => {
                 let reply = self.commit(now, &commit, Some(producer), out);
-                return say(
+                return send_reply(
                     ticket,
                     reply.map(Reply::StageOffsets).map_err(Reply::StageOffsets),
                     out,
@@ -133,7 +132,7 @@ impl Coordinator {
             timers: Timers::default(),
             gone_topics: BTreeSet::new(),
             seen: BTreeMap::new(),
-            deserted: BTreeMap::new(),
+            empty_since: BTreeMap::new(),
             awake: false,
             generations: 0,
         }
@@ -152,6 +151,20 @@ impl Coordinator {
     /// Returns the tickets of parked joins and syncs; see [`Self::abandon`].
     pub fn parked(&self) -> impl Iterator<Item = Ticket> {
         self.live.values().flat_map(ClassicGroup::parked)
+    }
+
+    /// Drops the coordinator, and answers every parked join and sync with `error`. The host has to refuse the responses
+    /// that it still holds back.
+    pub fn abandon(self, error: ErrorCode) -> Vec<Output> {
+        let members = self.live.values().flat_map(|group| group.members.iter());
+        let refused = members.flat_map(|member| {
+            let join = |id: &MemberId| Reply::JoinGroup(JoinGroupReply::refused(error, id.clone()));
+            let join = member.join.map(|ticket| Output { ticket, reply: join(&member.id) });
+            let sync = || Reply::SyncGroup(SyncGroupReply::refused(error));
+            let sync = member.sync.map(|ticket| Output { ticket, reply: sync() });
+            [join, sync]
+        });
+        refused.flatten().collect()
     }
 
     /// Returns the topics in which any group has an offset, or may get one from a transaction. After a replay, the host
@@ -199,7 +212,7 @@ impl Coordinator {
         self.expect_consumers(now);
         for id in self.live.keys().cloned().collect::<Vec<_>>() {
             self.with_group(now, &id, out, |group, context| {
-                group.members.ids().iter().for_each(|member| group.expect_from(context, member));
+                group.members.ids().iter().for_each(|member| group.restart_session(context, member));
                 if group.members.len() > context.config.size_max {
                     group.prepare_rebalance(context, "the group exceeds its maximum size");
                 }
@@ -240,7 +253,7 @@ impl Coordinator {
             return out.now(Output { ticket, reply });
         }
         let id = request.group.clone();
-        if !self.consumers_give_way(now, &request, out) {
+        if !self.convert_to_classic(now, &request, out) {
             return self.classic_joins(now, ticket, request, out);
         }
         let stored = self.stored.group(&id).and_then(|group| group.metadata.as_ref());
@@ -274,7 +287,7 @@ impl Coordinator {
         let id = request.group.clone();
         if let Some(reply) = self.classic_sync(&request) {
             let reply = if reply.error.is_none() { Ok(reply) } else { Err(reply) };
-            return say(ticket, reply.map(Reply::SyncGroup).map_err(Reply::SyncGroup), out);
+            return send_reply(ticket, reply.map(Reply::SyncGroup).map_err(Reply::SyncGroup), out);
         }
         let act = |group: &mut ClassicGroup, context: &mut Context<'_>| {
             group.sync(context, ticket, request)
@@ -322,37 +335,37 @@ impl Coordinator {
     fn tick(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
         while out.records().is_empty() {
             match self.timers.pop_due(now.instant) {
-                Some(timer) => self.ring(now, date, timer, out),
+                Some(timer) => self.handle_timer(now, date, timer, out),
                 None => return,
             }
         }
     }
 
-    fn ring(&mut self, now: Now, date: Option<TimestampMs>, timer: Timer, out: &mut Out<Self>) {
+    fn handle_timer(&mut self, now: Now, date: Option<TimestampMs>, timer: Timer, out: &mut Out<Self>) {
         match timer {
-            Timer::Session(group, member) => self.session_is_over(now, &group, &member, out),
+            Timer::Session(group, member) => self.handle_session_timeout(now, &group, &member, out),
             Timer::Revoke(group, member) => {
-                self.consumer_is_late(&group, &member, "it did not revoke its partitions", out);
+                self.expire_consumer(&group, &member, "it did not revoke its partitions", out);
             }
             Timer::Join(id) => {
-                self.with_group(now, &id, out, ClassicGroup::join_time_is_over).unwrap_or_default()
+                self.with_group(now, &id, out, ClassicGroup::handle_join_timeout).unwrap_or_default()
             }
             Timer::Sync(id) => {
-                self.with_group(now, &id, out, ClassicGroup::sync_time_is_over).unwrap_or_default()
+                self.with_group(now, &id, out, ClassicGroup::handle_sync_timeout).unwrap_or_default()
             }
             Timer::Sweep => self.sweep(now, date, out),
         }
     }
 
-    fn session_is_over(&mut self, now: Now, id: &GroupId, member: &MemberId, out: &mut Out<Self>) {
-        if !self.consumer_is_late(id, member, "its session expired", out) {
-            self.with_group(now, id, out, |group, context| group.session_is_over(context, member));
+    fn handle_session_timeout(&mut self, now: Now, id: &GroupId, member: &MemberId, out: &mut Out<Self>) {
+        if !self.expire_consumer(id, member, "its session expired", out) {
+            self.with_group(now, id, out, |group, context| group.handle_session_timeout(context, member));
         }
     }
 }
 
 /// Sends a success once its records are committed, and a refusal at once.
-fn say(ticket: Ticket, reply: Result<Reply, Reply>, out: &mut Out<Coordinator>) {
+fn send_reply(ticket: Ticket, reply: Result<Reply, Reply>, out: &mut Out<Coordinator>) {
     match reply {
         Ok(reply) => out.commit_then(Output { ticket, reply }),
         Err(reply) => out.now(Output { ticket, reply }),

@@ -6,9 +6,8 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::ids::{InstanceId, MemberId};
+use super::messages::{DescribedMember, JoinedMember, JoinGroup, Protocol};
 use super::records::MemberMetadata;
-use super::reply::{DescribedMember, JoinedMember};
-use super::request::{JoinGroup, Protocol};
 use crate::machine::Ticket;
 
 #[derive(Clone, Debug)]
@@ -73,7 +72,7 @@ impl Member {
     }
 
     /// Returns whether it is silent because it waits for our response.
-    pub(super) fn is_excused(&self) -> bool {
+    pub(super) fn awaits_response(&self) -> bool {
         !self.is_new && (self.join.is_some() || self.sync.is_some())
     }
 

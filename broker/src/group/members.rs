@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::ids::{InstanceId, MemberId};
+use super::messages::Protocol;
 use super::member::Member;
 use super::protocols::Support;
-use super::request::Protocol;
 use crate::machine::Ticket;
 
 /// The members of a group. Between calls:

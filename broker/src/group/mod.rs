@@ -76,13 +76,11 @@ mod leave;
 mod machine;
 mod member;
 mod members;
+mod messages;
 mod offsets;
 mod protocols;
 mod rebalance;
 pub mod records;
-mod refusal;
-mod reply;
-mod request;
 mod session;
 mod staged;
 mod state;
@@ -97,17 +95,7 @@ pub use config::GroupConfig;
 pub use ids::{Generation, GroupId, InstanceId, MemberId};
 pub use input::{Ask, Input, Output, Reply, Request};
 pub use machine::Coordinator;
+pub use messages::*;
 pub use records::Record;
-pub use reply::{
-    CommittedTopic, ConsumerHeartbeatReply, DeleteGroupReply, DescribedConsumer,
-    DescribedConsumerGroup, DescribedGroup, DescribedMember, FetchedPartition, FetchedTopic,
-    JoinGroupReply, JoinedMember, LeaveGroupReply, LeftMember, ListGroupsReply, ListedGroup,
-    OffsetCommitReply, OffsetDeleteReply, OffsetFetchReply, Refused, SyncGroupReply,
-};
-pub use request::{
-    CommitPartition, CommitTopic, ConsumerHeartbeat, DeleteGroup, DescribeConsumers, DescribeGroup,
-    EndStaged, FetchTopic, Heartbeat, JoinGroup, LeaveGroup, LeavingMember, ListGroups,
-    OffsetCommit, OffsetDelete, OffsetFetch, Protocol, StageOffsets, SyncGroup,
-};
 pub use state::GroupState;
 pub use stored::{Offsets, Stored, StoredGroup};

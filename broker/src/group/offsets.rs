@@ -4,13 +4,10 @@ use protocol::ErrorCode;
 use protocol::ids::TopicId;
 
 use super::consumer::ConsumerGroup;
+use super::messages::{DeleteGroupReply, FetchedPartition, FetchedTopic, OffsetDeleteReply, OffsetFetchReply, FetchTopic, OffsetDelete, OffsetFetch};
 use super::ids::GroupId;
 use super::machine::Coordinator;
 use super::records::{CommittedOffset, Record};
-use super::reply::{
-    DeleteGroupReply, FetchedPartition, FetchedTopic, OffsetDeleteReply, OffsetFetchReply,
-};
-use super::request::{FetchTopic, OffsetDelete, OffsetFetch};
 use super::stored::StoredGroup;
 use crate::machine::Out;
 use protocol::ids::{PartitionIndex, TopicName};
@@ -141,7 +138,7 @@ pub(super) fn forgotten(group: &GroupId, topic: &TopicName, partition: Partition
 }
 
 /// Returns the committed offsets of `group` in these partitions.
-pub(super) fn fetched(topic: FetchTopic, group: Option<&StoredGroup>) -> FetchedTopic {
+fn fetched(topic: FetchTopic, group: Option<&StoredGroup>) -> FetchedTopic {
     let FetchTopic { name, id, partitions } = topic;
     let is_of_this_topic = |kept: &&CommittedOffset| {
         id == TopicId::ZERO || kept.topic_id == TopicId::ZERO || kept.topic_id == id

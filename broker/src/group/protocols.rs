@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::request::Protocol;
+use super::messages::Protocol;
 
 /// The number of members that support each protocol. It is updated as members come and go, so that a join need not check them all.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

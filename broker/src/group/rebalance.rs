@@ -5,31 +5,19 @@ use std::time::Duration;
 
 use protocol::ErrorCode;
 
-use super::classic::{ClassicGroup, refuse_sync};
+use super::classic::{ClassicGroup, refuse_sync, InitialDelay};
+use super::messages::JoinGroupReply;
 use super::context::Context;
 use super::ids::MemberId;
 use super::input::Reply;
-use super::reply::JoinGroupReply;
 use super::state::GroupState;
 use super::timers::Timer;
-
-/// The delay in which an empty group waits for more members after its first (KIP-134). Each round in which a member
-/// joins is followed by another, until the longest rebalance timeout is used up.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct InitialDelay {
-    /// The length of the current round.
-    pub(super) round: Duration,
-    /// The time that is left for later rounds.
-    pub(super) remaining: Duration,
-    /// True if a member joined in this round, not counting the very first one.
-    pub(super) joined: bool,
-}
 
 impl ClassicGroup {
     /// Handles a change of the membership: starts a rebalance, or completes the current one if all have joined.
     pub(super) fn rebalance(&mut self, context: &mut Context<'_>, why: &str) {
         if self.state == GroupState::PreparingRebalance {
-            self.complete_joins_if_all_are_here(context);
+            self.try_complete_joins(context);
         } else {
             self.prepare_rebalance(context, why);
         }
@@ -39,15 +27,15 @@ impl ClassicGroup {
     pub(super) fn prepare_rebalance(&mut self, context: &mut Context<'_>, why: &str) {
         tracing::info!(group = %self.id, generation = %self.generation, from = %self.state, why, "preparing a rebalance");
         if self.state == GroupState::CompletingRebalance {
-            self.call_off_assignment(context);
+            self.cancel_assignment(context);
         }
         self.unsynced.clear();
         context.timers.cancel(&Timer::Sync(self.id.clone()));
         let first = self.state == GroupState::Empty;
-        self.become_state(GroupState::PreparingRebalance, context.wall());
+        self.transition_to(GroupState::PreparingRebalance, context.wall());
         if first {
             self.delay_first_rebalance(context);
-        } else if self.everybody_joined() {
+        } else if self.all_members_joined() {
             self.complete_joins(context);
         } else {
             self.wait_for_joins(context);
@@ -55,12 +43,12 @@ impl ClassicGroup {
     }
 
     /// Cancels the assignment of this generation. Members that wait for it have to join again.
-    fn call_off_assignment(&mut self, context: &mut Context<'_>) {
+    fn cancel_assignment(&mut self, context: &mut Context<'_>) {
         self.members.assign(BTreeMap::new());
         for id in self.members.ids() {
             if let Some(ticket) = self.members.take_sync(&id) {
                 refuse_sync(context, ticket, ErrorCode::RebalanceInProgress);
-                self.expect_from(context, &id);
+                self.restart_session(context, &id);
             }
         }
     }
@@ -86,15 +74,15 @@ impl ClassicGroup {
     }
 
     /// Completes the joins if all members are here. Not during the initial delay, which is for members that we do not know yet.
-    pub(super) fn complete_joins_if_all_are_here(&mut self, context: &mut Context<'_>) {
+    pub(super) fn try_complete_joins(&mut self, context: &mut Context<'_>) {
         let preparing = self.state == GroupState::PreparingRebalance;
-        if preparing && self.initial_delay.is_none() && self.everybody_joined() {
+        if preparing && self.initial_delay.is_none() && self.all_members_joined() {
             self.complete_joins(context);
         }
     }
 
     /// Handles the end of the time to join, or of a round of the initial delay.
-    pub(super) fn join_time_is_over(&mut self, context: &mut Context<'_>) {
+    pub(super) fn handle_join_timeout(&mut self, context: &mut Context<'_>) {
         if self.state != GroupState::PreparingRebalance {
             return;
         }
@@ -123,7 +111,7 @@ impl ClassicGroup {
         };
         let missing: Vec<_> = self.members.ids().into_iter().filter(is_missing).collect();
         for id in &missing {
-            self.put_out(context, id);
+            self.remove_member(context, id);
         }
         if self.members.is_empty() {
             self.become_empty(context);
@@ -139,7 +127,7 @@ impl ClassicGroup {
         self.generation = self.generation.next();
         self.protocol = None;
         self.subscribed = None;
-        self.become_state(GroupState::Empty, context.wall());
+        self.transition_to(GroupState::Empty, context.wall());
         tracing::info!(group = %self.id, generation = %self.generation, "the group is empty");
         context.record(self.as_record());
     }
@@ -151,7 +139,7 @@ impl ClassicGroup {
         let protocol = self.members.elect_protocol();
         self.protocol = Some(protocol.expect("a join without a common protocol is rejected"));
         self.subscribed = self.read_subscriptions();
-        self.become_state(GroupState::CompletingRebalance, context.wall());
+        self.transition_to(GroupState::CompletingRebalance, context.wall());
         tracing::info!(group = %self.id, generation = %self.generation, members = self.members.len(), "all members have joined");
         for id in self.members.ids() {
             if let Some(ticket) = self.members.take_join(&id) {
@@ -159,7 +147,7 @@ impl ClassicGroup {
                 context.reply_when_committed(ticket, Reply::JoinGroup(reply));
             }
             self.members.set_known(&id);
-            self.expect_from(context, &id);
+            self.restart_session(context, &id);
         }
         self.unsynced = self.members.ids().into_iter().collect();
         let deadline = context.after(self.members.rebalance_timeout());
@@ -187,9 +175,9 @@ impl ClassicGroup {
     }
 
     /// Restarts a member's session.
-    pub(super) fn expect_from(&self, context: &mut Context<'_>, id: &MemberId) {
+    pub(super) fn restart_session(&self, context: &mut Context<'_>, id: &MemberId) {
         if let Some(member) = self.members.get(id) {
-            context.expect_within(&self.id, id, member.session_timeout);
+            context.set_session_timer(&self.id, id, member.session_timeout);
         }
     }
 }

@@ -3,9 +3,9 @@
 use protocol::ErrorCode;
 
 use super::classic::ClassicGroup;
+use super::messages::Heartbeat;
 use super::context::Context;
 use super::ids::MemberId;
-use super::request::Heartbeat;
 use super::state::GroupState;
 
 impl ClassicGroup {
@@ -21,7 +21,7 @@ impl ClassicGroup {
         if request.generation != self.generation {
             return ErrorCode::IllegalGeneration;
         }
-        self.expect_from(context, &request.member_id);
+        self.restart_session(context, &request.member_id);
         match self.state {
             GroupState::PreparingRebalance => ErrorCode::RebalanceInProgress,
             // Clients send heartbeats as soon as their join is answered, while the assignment is still awaited.
@@ -31,17 +31,17 @@ impl ClassicGroup {
     }
 
     /// Removes a member, or a pending member id, that has been silent for too long.
-    pub(super) fn session_is_over(&mut self, context: &mut Context<'_>, id: &MemberId) {
+    pub(super) fn handle_session_timeout(&mut self, context: &mut Context<'_>, id: &MemberId) {
         if self.pending.remove(id).is_some() {
-            return self.complete_joins_if_all_are_here(context);
+            return self.try_complete_joins(context);
         }
         // A member with a parked join or sync cannot send heartbeats; the response restarts its session. But a new one has no id for
         // heartbeats yet. It may have joined again under another id, and left a ghost behind (KAFKA-9752).
-        if self.members.get(id).is_none_or(|member| member.is_excused()) {
+        if self.members.get(id).is_none_or(|member| member.awaits_response()) {
             return;
         }
         tracing::info!(group = %self.id, member = %id, "the session of a member expired");
-        self.put_out(context, id);
+        self.remove_member(context, id);
         self.rebalance(context, "the session of a member expired");
     }
 }

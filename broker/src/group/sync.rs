@@ -5,11 +5,10 @@ use std::collections::BTreeMap;
 use protocol::ErrorCode;
 
 use super::classic::{ClassicGroup, refuse_sync};
+use super::messages::{SyncGroupReply, SyncGroup};
 use super::context::Context;
 use super::ids::MemberId;
 use super::input::Reply;
-use super::reply::SyncGroupReply;
-use super::request::SyncGroup;
 use super::state::GroupState;
 use super::timers::Timer;
 use crate::machine::Ticket;
@@ -68,7 +67,7 @@ impl ClassicGroup {
     fn assign(&mut self, context: &mut Context<'_>, shares: Vec<(MemberId, bytes::Bytes)>) {
         let before = self.since;
         self.members.assign(shares.into_iter().collect::<BTreeMap<_, _>>());
-        self.become_state(GroupState::Stable, context.wall());
+        self.transition_to(GroupState::Stable, context.wall());
         let record = self.as_record();
         if record.size_max() > context.config.record_bytes_max {
             self.state = GroupState::CompletingRebalance;
@@ -80,7 +79,7 @@ impl ClassicGroup {
             if let Some(ticket) = self.members.take_sync(&id) {
                 let reply = self.share_of(&id);
                 context.reply_when_committed(ticket, Reply::SyncGroup(reply));
-                self.expect_from(context, &id);
+                self.restart_session(context, &id);
             }
         }
     }
@@ -91,7 +90,7 @@ impl ClassicGroup {
         for id in self.members.ids() {
             if let Some(ticket) = self.members.take_sync(&id) {
                 refuse_sync(context, ticket, ErrorCode::UnknownServerError);
-                self.expect_from(context, &id);
+                self.restart_session(context, &id);
             }
         }
         self.prepare_rebalance(context, "the assignment could not be stored");
@@ -119,14 +118,14 @@ impl ClassicGroup {
 
     /// Removes the members that have not sent a SyncGroup in time, even the leader. Otherwise a member that dies
     /// between its join and its sync would block the group forever (KAFKA-12890).
-    pub(super) fn sync_time_is_over(&mut self, context: &mut Context<'_>) {
+    pub(super) fn handle_sync_timeout(&mut self, context: &mut Context<'_>) {
         let is_awaited = matches!(self.state, GroupState::CompletingRebalance | GroupState::Stable);
         if !is_awaited || self.unsynced.is_empty() {
             return;
         }
         for id in std::mem::take(&mut self.unsynced) {
             tracing::info!(group = %self.id, member = %id, "a member did not sync in time");
-            self.put_out(context, &id);
+            self.remove_member(context, &id);
         }
         self.prepare_rebalance(context, "members did not sync in time");
     }

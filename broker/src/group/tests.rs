@@ -7,7 +7,7 @@ use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId, TopicName};
 
 use super::*;
-use crate::machine::{Instant, Machine, Now, Out, Ticket};
+use crate::machine::{Instant, Machine, Now, Ticket, Effects};
 
 /// A coordinator with a host that commits everything at once.
 struct Host {
@@ -29,7 +29,7 @@ impl Host {
     }
 
     fn hand_in(&mut self, input: Input) -> Vec<Reply> {
-        let mut out = Out::new();
+        let mut out = Effects::new();
         self.coordinator.handle(self.now, input, &mut out);
         let (records, outputs) = out.into_parts();
         for record in records {

@@ -29,7 +29,7 @@ pub(crate) async fn run(broker: Arc<Broker>) {
             Some(skew) => {
                 wrong += 1;
                 if wrong == WRONG_MAX {
-                    tell(skew);
+                    log_skew(skew);
                 }
             }
             None => {
@@ -45,7 +45,7 @@ pub(crate) async fn run(broker: Arc<Broker>) {
     }
 }
 
-fn tell(skew: Skew) {
+fn log_skew(skew: Skew) {
     let time = |at: TimestampMs| {
         Timestamp::from_millisecond(at.get()).map_or_else(|_| at.to_string(), |at| at.to_string())
     };

@@ -145,7 +145,7 @@ async fn blocking(broker: &Arc<Broker>, work: impl FnOnce(&Broker) + Send + 'sta
 /// Runs until the broker is dropped or the task is aborted.
 pub(crate) async fn run(broker: Arc<Broker>) {
     let log_dirs =
-        (0..broker.partitions.disk_space.len()).map(|log_dir| look_after(&broker, log_dir));
+        (0..broker.partitions.disk_space.len()).map(|log_dir| maintain(&broker, log_dir));
     tokio::join!(sync_noted(&broker), join_all(log_dirs));
 }
 
@@ -157,7 +157,7 @@ async fn sync_noted(broker: &Broker) {
     }
 }
 
-async fn look_after(broker: &Arc<Broker>, log_dir: usize) {
+async fn maintain(broker: &Arc<Broker>, log_dir: usize) {
     let retention = broker.config().log.retention_check_interval;
     let mut space = tokio::time::interval(SPACE_CHECK);
     let mut retention =

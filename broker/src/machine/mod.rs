@@ -78,62 +78,50 @@ pub enum Release {
 }
 
 /// The result of handling an input: records to write, and outputs to release.
-pub struct Out<M: Machine + ?Sized> {
-    records: Vec<M::Record>,
-    outputs: Vec<(Release, M::Output)>,
+#[derive(Debug)]
+pub struct Effects<R, O> {
+    records: Vec<R>,
+    outputs: Vec<(Release, O)>,
 }
 
-/// The records of a decision, and its outputs with their release times.
-pub type Said<M> = (Vec<<M as Machine>::Record>, Vec<(Release, <M as Machine>::Output)>);
+/// The effects of one input to the machine `M`.
+pub type Out<M> = Effects<<M as Machine>::Record, <M as Machine>::Output>;
 
-impl<M: Machine + ?Sized> Out<M> {
+impl<R, O> Effects<R, O> {
     /// Creates an empty result.
     pub fn new() -> Self {
         Self { records: Vec::new(), outputs: Vec::new() }
     }
 
     /// Adds a record. The records of one `handle` call are written as one atomic batch, in this order.
-    pub fn record(&mut self, record: M::Record) {
+    pub fn record(&mut self, record: R) {
         self.records.push(record);
     }
 
     /// Adds an output that depends on the log. It is released once everything up to this point is committed.
-    pub fn commit_then(&mut self, output: M::Output) {
+    pub fn commit_then(&mut self, output: O) {
         self.outputs.push((Release::Committed, output));
     }
 
     /// Adds an output that does not depend on the log. It is released at once.
-    pub fn now(&mut self, output: M::Output) {
+    pub fn now(&mut self, output: O) {
         self.outputs.push((Release::Now, output));
     }
 
     /// Returns the records added so far.
-    pub fn records(&self) -> &[M::Record] {
+    pub fn records(&self) -> &[R] {
         &self.records
     }
 
     /// Returns the records and outputs for the host.
-    pub fn into_parts(self) -> Said<M> {
+    pub fn into_parts(self) -> (Vec<R>, Vec<(Release, O)>) {
         (self.records, self.outputs)
     }
 }
 
-impl<M: Machine + ?Sized> Default for Out<M> {
+impl<R, O> Default for Effects<R, O> {
     fn default() -> Self {
         Self::new()
-    }
-}
-
-impl<M: Machine + ?Sized> std::fmt::Debug for Out<M>
-where
-    M::Record: std::fmt::Debug,
-    M::Output: std::fmt::Debug,
-{
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Out")
-            .field("records", &self.records)
-            .field("outputs", &self.outputs)
-            .finish()
     }
 }
 

@@ -20,44 +20,6 @@ use std::sync::Arc;
 use protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, TopicId, TopicName};
 use uuid::Uuid;
 
-use super::feature::MetadataVersion;
-use super::record::Record;
-
-/// Appends `records` to `out`, in the newest layouts that all nodes of the cluster can read.
-pub fn encode(records: &[Record], level: MetadataVersion, out: &mut Vec<u8>) {
-    let mut body = Vec::new();
-    for record in records {
-        body.clear();
-        body.push(record.kind());
-        body.push(record.version(level));
-        record.put_body(&mut body);
-        put_varint(body.len() as u64, out);
-        out.extend_from_slice(&body);
-    }
-}
-
-/// Reads a list of records, up to the end of `bytes`.
-pub fn decode(bytes: &[u8]) -> Result<Vec<Record>, CodecError> {
-    let mut input = Reader::new(bytes);
-    let mut records = Vec::new();
-    while !input.is_empty() {
-        records.push(decode_one(&mut input)?);
-    }
-    Ok(records)
-}
-
-fn decode_one(input: &mut Reader<'_>) -> Result<Record, CodecError> {
-    let length = input.count()?;
-    let mut frame = Reader::new(input.bytes(length)?);
-    let kind = u8::take(&mut frame)?;
-    let version = u8::take(&mut frame)?;
-    let record = Record::take_body(kind, version, &mut frame)?;
-    match frame.left() {
-        0 => Ok(record),
-        left => Err(CodecError::Trailing { kind, left }),
-    }
-}
-
 /// The reason why bytes are not a list of metadata records.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CodecError {
@@ -142,7 +104,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads the count of items that take at least a byte each, so that there cannot be more items than bytes.
-    fn count(&mut self) -> Result<usize, CodecError> {
+    pub(super) fn count(&mut self) -> Result<usize, CodecError> {
         let count = self.varint()?;
         match usize::try_from(count) {
             Ok(fits) if fits <= self.left() => Ok(fits),
@@ -163,7 +125,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-fn put_varint(mut value: u64, out: &mut Vec<u8>) {
+pub(super) fn put_varint(mut value: u64, out: &mut Vec<u8>) {
     while value >= 0x80 {
         out.push(value as u8 | 0x80);
         value >>= 7;

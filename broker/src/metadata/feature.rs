@@ -5,9 +5,10 @@
 //! operator raises the levels. A node that does not support a finalized level does not start.
 
 use std::borrow::Cow;
+use std::sync::Arc;
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use super::Features;
 use super::codec::{CodecError, Field, Reader};
 
 /// Determines which records may be written, and in which layouts. The levels are Kafka's, which clients and tools
@@ -102,7 +103,21 @@ fn known_levels(known: &Option<RangeInclusive<i16>>) -> String {
     }
 }
 
+/// The levels of the cluster's features (KIP-584). A feature at level 0 is absent.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Features(pub(super) BTreeMap<Arc<str>, i16>);
+
 impl Features {
+    /// Returns the level of a feature; 0 if the cluster does not have it.
+    pub fn level(&self, name: &str) -> i16 {
+        self.0.get(name).copied().unwrap_or(0)
+    }
+
+    /// Returns all features of the cluster, sorted by name.
+    pub fn iter(&self) -> impl Iterator<Item = (&Arc<str>, i16)> {
+        self.0.iter().map(|(name, level)| (name, *level))
+    }
+
     /// Returns the level that determines which records may be written, and in which layouts.
     pub fn metadata_version(&self) -> MetadataVersion {
         match self.level(METADATA_VERSION) {

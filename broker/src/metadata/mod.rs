@@ -24,6 +24,7 @@ pub mod codec;
 mod config_resource;
 mod diff;
 mod feature;
+pub mod framing;
 mod image;
 mod map;
 mod quota;
@@ -36,10 +37,10 @@ pub use acl_filter::{AclFilter, PatternFilter};
 pub use config_resource::{ConfigResource, ResourceKind};
 pub use diff::{Diff, TopicDiff};
 pub use feature::{
-    KNOWN_FEATURES, KnownFeature, METADATA_VERSION, MetadataVersion, UnknownFeature,
+    Features, KNOWN_FEATURES, KnownFeature, METADATA_VERSION, MetadataVersion, UnknownFeature,
 };
 pub use image::{
-    Acls, Broker, Brokers, ConfigValues, Configs, Credentials, Entries, Features, Image, Partition,
+    Acls, Broker, Brokers, ConfigValues, Configs, Credentials, Entries, Image, Partition,
     ProducerIds, QuotaValues, Quotas, Tokens, Topic, Topics, Users,
 };
 pub use map::{Change, ChunkedMap};

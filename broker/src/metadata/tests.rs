@@ -19,7 +19,7 @@ fn name(topic: &str) -> TopicName {
 
 fn encoded(records: &[Record]) -> Vec<u8> {
     let mut out = Vec::new();
-    codec::encode(records, MetadataVersion::SECURITY, &mut out);
+    framing::encode(records, MetadataVersion::SECURITY, &mut out);
     out
 }
 
@@ -161,7 +161,7 @@ fn a_reassignment_is_written_at_the_end_of_a_record() {
     };
     let written = encoded(&[record.clone().into()]);
     assert!(hex(&written).ends_with("000000060001000000030100000001"), "{}", hex(&written));
-    assert_eq!(codec::decode(&written), Ok(vec![record.into()]));
+    assert_eq!(framing::decode(&written), Ok(vec![record.into()]));
 }
 
 /// Everything that a release has written must remain readable. From the first release on, lines may be added here, but never changed.
@@ -190,19 +190,19 @@ fn the_encoding_of_every_record_is_stable() {
     let golden = golden.map(|line| line.replace(' ', ""));
     let written = one_of_each().into_iter().map(|record| hex(&encoded(&[record])));
     assert_eq!(written.collect::<Vec<_>>(), golden);
-    assert_eq!(codec::decode(&encoded(&one_of_each())), Ok(one_of_each()));
+    assert_eq!(framing::decode(&encoded(&one_of_each())), Ok(one_of_each()));
 }
 
 #[test]
 fn records_of_a_newer_release_are_rejected_by_name() {
     let unknown_kind = [3, 200, 0, 1];
     assert_eq!(
-        codec::decode(&unknown_kind),
+        framing::decode(&unknown_kind),
         Err(CodecError::UnknownKind { kind: 200, version: 0 })
     );
     let mut newer = encoded(&one_of_each()[2..3]);
     newer[2] = 9;
-    let refused = codec::decode(&newer).expect_err("version 9 is unknown");
+    let refused = framing::decode(&newer).expect_err("version 9 is unknown");
     assert_eq!(refused, CodecError::UnknownVersion { what: "Topic", version: 9, known: 0 });
     assert_eq!(
         refused.to_string(),
@@ -215,7 +215,7 @@ fn a_record_with_trailing_bytes_is_rejected() {
     let mut bytes = encoded(&[ProducerIdsRecord { next: ProducerId(1) }.into()]);
     bytes[0] += 1;
     bytes.push(0);
-    assert_eq!(codec::decode(&bytes), Err(CodecError::Trailing { kind: 12, left: 1 }));
+    assert_eq!(framing::decode(&bytes), Err(CodecError::Trailing { kind: 12, left: 1 }));
 }
 
 #[test]
@@ -223,9 +223,9 @@ fn a_corrupt_count_does_not_allocate_memory() {
     let mut bytes = encoded(&one_of_each()[3..4]);
     // The number of replicas, after length, kind, version, id and partition.
     bytes[23] = 0x7f;
-    assert!(matches!(codec::decode(&bytes), Err(CodecError::Truncated { .. })));
+    assert!(matches!(framing::decode(&bytes), Err(CodecError::Truncated { .. })));
     let length_of_an_exabyte = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f];
-    assert!(matches!(codec::decode(&length_of_an_exabyte), Err(CodecError::Truncated { .. })));
+    assert!(matches!(framing::decode(&length_of_an_exabyte), Err(CodecError::Truncated { .. })));
 }
 
 proptest! {
@@ -235,12 +235,12 @@ proptest! {
         at in any::<prop::sample::Index>(),
         with in any::<u8>(),
     ) {
-        let _ = codec::decode(&bytes);
+        let _ = framing::decode(&bytes);
         let mut mutated = encoded(&one_of_each());
         let at = at.index(mutated.len());
         mutated[at] = with;
-        let _ = codec::decode(&mutated);
-        let _ = codec::decode(&mutated[..at]);
+        let _ = framing::decode(&mutated);
+        let _ = framing::decode(&mutated[..at]);
     }
 }
 

@@ -119,7 +119,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin, R: Requests> Connection<S, R> {
     /// Serves the client until the connection ends, and returns the reason.
     pub(crate) async fn serve(
         mut self,
-        lane: TenantQueue,
+        queue: TenantQueue,
         mut shutdown: watch::Receiver<bool>,
     ) -> Closed {
         let stopping = shutdown.wait_for(|stop| *stop);
@@ -130,13 +130,13 @@ impl<S: AsyncRead + AsyncWrite + Unpin, R: Requests> Connection<S, R> {
             }
             self.poll_drive(cx)
         };
-        lane.begin();
-        let closed = poll_fn(|cx| lane.poll_turn(cx, &mut turn));
+        queue.begin();
+        let closed = poll_fn(|cx| queue.poll_turn(cx, &mut turn));
         let closed = closed.await;
         // With TLS the end must be announced, or the client cannot know that it has read
         // everything. A client that does not read is not waited for.
-        let said = poll_fn(|cx| Poll::Ready(Pin::new(&mut self.stream).poll_shutdown(cx)));
-        let _ = said.await;
+        let closing = poll_fn(|cx| Poll::Ready(Pin::new(&mut self.stream).poll_shutdown(cx)));
+        let _ = closing.await;
         closed
     }
 
@@ -173,7 +173,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin, R: Requests> Connection<S, R> {
                 Poll::Ready(Err(closed)) if self.in_flight.is_empty() && self.outbox.is_empty() => {
                     return Poll::Ready(closed);
                 }
-                // Earlier requests are still owed their responses.
+                // Earlier requests still need their responses.
                 Poll::Ready(Err(closed @ (Closed::Refused(_) | Closed::Frame(_)))) => {
                     self.refusal = Some(closed)
                 }

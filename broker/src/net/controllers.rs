@@ -11,7 +11,7 @@ use protocol::header;
 use protocol::ids::NodeId;
 
 use super::connection::Requests;
-use crate::api::{Answer, Joined, Peer};
+use crate::api::{Answer, BrokerHandle, Peer};
 use crate::auth::{Authorizer, Requester};
 use crate::raft::{RAFT_API, RaftHost};
 
@@ -22,7 +22,7 @@ pub(crate) struct FromControllers {
     authorizer: Option<Arc<Authorizer>>,
     /// The node at the other end, once it has identified itself.
     sender: Option<NodeId>,
-    joined: Joined,
+    broker_handle: BrokerHandle,
     peer: Peer,
 }
 
@@ -30,16 +30,16 @@ impl FromControllers {
     pub(crate) fn new(
         host: Arc<RaftHost>,
         authorizer: Option<Arc<Authorizer>>,
-        joined: Joined,
+        broker_handle: BrokerHandle,
         peer: Peer,
     ) -> Self {
-        Self { host, authorizer, sender: None, joined, peer: peer.of_controllers() }
+        Self { host, authorizer, sender: None, broker_handle, peer: peer.of_controllers() }
     }
 
     fn is_from_node(&self) -> bool {
         self.authorizer.as_ref().is_none_or(|authorizer| {
-            let who = Requester { principal: &self.peer.principal(), host: self.peer.address.ip() };
-            authorizer.allows_node(self.host.image().acls(), who)
+            let requester = Requester { principal: &self.peer.principal(), host: self.peer.address.ip() };
+            authorizer.allows_node(self.host.image().acls(), requester)
         })
     }
 }
@@ -48,7 +48,7 @@ impl Drop for FromControllers {
     fn drop(&mut self) {
         if let Some(sender) = self.sender {
             let host = Arc::clone(&self.host);
-            tokio::spawn(async move { host.line_ended(sender).await });
+            tokio::spawn(async move { host.connection_closed(sender).await });
         }
     }
 }
@@ -58,13 +58,13 @@ impl Requests for FromControllers {
         let mut message = request.clone();
         let head = match header::decode_request_head(&mut message) {
             Ok(head) if head.api_key == RAFT_API => head,
-            Ok(_) => return self.joined.dispatch(&mut self.peer, request),
+            Ok(_) => return self.broker_handle.dispatch(&mut self.peer, request),
             Err(error) => {
                 return Answer::Close(format!("cannot decode the request header: {error}"));
             }
         };
         if !self.is_from_node() {
-            self.joined.audit_denial(&self.peer);
+            self.broker_handle.audit_denial(&self.peer);
             let principal = self.peer.principal();
             return Answer::Close(format!(
                 "{principal} is not authorized for CLUSTER_ACTION on the cluster. If it is a node, add it to super.users"
@@ -98,7 +98,7 @@ mod tests {
         let host = raft::test_stand::alone().await;
         let peer = Peer::new(([127, 0, 0, 1], 1).into(), "CONTROLLER".into(), Arc::default());
         let served =
-            serve_with(FromControllers::new(host, None, Joined::default(), peer), PATIENT, 1);
+            serve_with(FromControllers::new(host, None, BrokerHandle::default(), peer), PATIENT, 1);
         let stream = Stream::new(served.client);
         let address = Address::new("controller", 9093);
         let line = Connection::raw(stream, address, ConnectionOptions::default());

@@ -16,24 +16,24 @@ const SOON: Duration = Duration::from_secs(29 * DAY.as_secs());
 pub(super) struct Expiry {
     /// The time since the Unix epoch.
     pub(super) ends: Duration,
-    told: Option<Instant>,
+    warned_at: Option<Instant>,
 }
 
 impl Expiry {
     /// Returns the expiry of the first certificate in a chain to expire.
     pub(super) fn of(chain: &[CertificateDer<'_>]) -> Option<Self> {
-        Some(Self { ends: ends(chain)?, told: None })
+        Some(Self { ends: ends(chain)?, warned_at: None })
     }
 
     /// Logs a warning once a day if the certificate should be replaced.
-    pub(super) fn tell(&mut self) {
-        if self.told.is_some_and(|at| at.elapsed() < DAY) {
+    pub(super) fn warn_if_due(&mut self) {
+        if self.warned_at.is_some_and(|at| at.elapsed() < DAY) {
             return;
         }
-        let Some(told) = told(self.ends, since_1970()) else { return };
-        self.told = Some(Instant::now());
+        let Some(text) = warning(self.ends, since_1970()) else { return };
+        self.warned_at = Some(Instant::now());
         let ends = Timestamp::UNIX_EPOCH + self.ends;
-        warn!(%ends, "{told}. Replace its file: new connections use the new certificate without a restart");
+        warn!(%ends, "{text}. Replace its file: new connections use the new certificate without a restart");
     }
 }
 
@@ -43,7 +43,7 @@ fn since_1970() -> Duration {
 }
 
 /// Returns the warning for a certificate, or `None` while there is time.
-fn told(not_after: Duration, now: Duration) -> Option<String> {
+fn warning(not_after: Duration, now: Duration) -> Option<String> {
     match not_after.checked_sub(now) {
         None => Some("the certificate has expired, and clients reject it".into()),
         Some(left) if left < DAY => Some("the certificate expires within a day".into()),
@@ -61,7 +61,7 @@ mod tests {
     #[test]
     fn warnings_begin_a_month_before_the_expiry() {
         let at = |days: u64| {
-            told(
+            warning(
                 Duration::from_secs(100 * DAY.as_secs()),
                 Duration::from_secs(days * DAY.as_secs() + 1),
             )

@@ -5,7 +5,7 @@ use std::time::Duration;
 use protocol::frame::FrameLimits;
 
 /// The maximum size of a request from a client that has not authenticated. Kafka's limit is the same (`sasl.server.max.receive.size`).
-const STRANGERS_BYTES_MAX: usize = 512 << 10;
+const UNAUTHENTICATED_BYTES_MAX: usize = 512 << 10;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
@@ -22,7 +22,7 @@ pub(crate) struct Limits {
 
 impl Limits {
     pub(super) fn frames(&self, is_known: bool) -> FrameLimits {
-        let limit = if is_known { usize::MAX } else { STRANGERS_BYTES_MAX };
+        let limit = if is_known { usize::MAX } else { UNAUTHENTICATED_BYTES_MAX };
         FrameLimits { frame_len_max: self.request_bytes_max.min(limit) }
     }
 }

@@ -17,7 +17,7 @@ use super::scheduler::{FairScheduler, TenantQueue};
 use super::tls::Certified;
 use crate::api::Peer;
 use crate::auth::ListenerAuth;
-use crate::auth::Shown;
+use crate::auth::PrincipalCell;
 use crate::platform::watch;
 use crate::telemetry::choices::RefuseReason;
 use crate::telemetry::{Choice, ListenerMetrics};
@@ -26,7 +26,7 @@ use crate::telemetry::{Choice, ListenerMetrics};
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// Creates the handler for the requests of a connection.
-pub(crate) type Answerers = Arc<dyn Fn(Peer) -> Box<dyn Requests + Send> + Send + Sync>;
+pub(crate) type HandlerFactory = Arc<dyn Fn(Peer) -> Box<dyn Requests + Send> + Send + Sync>;
 
 /// Returns how long a new connection from an address waits for its turn, or `None` if it is refused.
 pub(crate) type Turns = Arc<dyn Fn(IpAddr) -> Option<Duration> + Send + Sync>;
@@ -36,10 +36,10 @@ pub(crate) type Turns = Arc<dyn Fn(IpAddr) -> Option<Duration> + Send + Sync>;
 pub(crate) struct Shared {
     /// The listener's name, which determines the broker addresses that its clients are given.
     pub(crate) listener: Arc<str>,
-    pub(crate) answerers: Answerers,
+    pub(crate) handlers: HandlerFactory,
     pub(crate) limits: Limits,
     pub(crate) budget: Arc<MemoryBudget>,
-    pub(crate) lanes: Arc<FairScheduler>,
+    pub(crate) scheduler: Arc<FairScheduler>,
     pub(crate) counts: Arc<ConnectionCounts>,
     pub(crate) turns: Turns,
     pub(crate) metrics: Arc<ListenerMetrics>,
@@ -47,7 +47,7 @@ pub(crate) struct Shared {
     /// The certificates, if the listener uses TLS.
     pub(crate) tls: Option<Arc<Certified>>,
     /// The ways to log in, if the listener requires a login.
-    pub(crate) door: Option<Arc<ListenerAuth>>,
+    pub(crate) auth: Option<Arc<ListenerAuth>>,
 }
 
 /// The socket options of a listener and its connections.
@@ -96,12 +96,12 @@ pub(crate) async fn accept(listener: TcpListener, shared: Shared) {
         match accepted {
             Ok((stream, address)) => match stream.set_nodelay(true) {
                 Ok(()) => match &shared.tls {
-                    None => welcome(stream, address, Shown::default(), &shared, &connections),
+                    None => spawn_connection(stream, address, PrincipalCell::default(), &shared, &connections),
                     Some(tls) => {
-                        let shown = Shown::default();
-                        let stream = tls.secure(stream, Arc::clone(&shown));
+                        let certified = PrincipalCell::default();
+                        let stream = tls.secure(stream, Arc::clone(&certified));
                         tell_end(tls);
-                        welcome(stream, address, shown, &shared, &connections);
+                        spawn_connection(stream, address, certified, &shared, &connections);
                     }
                 },
                 Err(error) => {
@@ -127,10 +127,10 @@ fn is_out_of_descriptors(error: &io::Error) -> bool {
 }
 
 /// Serves a new connection in its own task, if the limits allow it.
-pub(crate) fn welcome<S>(
+pub(crate) fn spawn_connection<S>(
     stream: S,
     address: SocketAddr,
-    shown: Shown,
+    certified: PrincipalCell,
     shared: &Shared,
     connections: &Connections,
 ) where
@@ -146,13 +146,13 @@ pub(crate) fn welcome<S>(
             return;
         }
     };
-    let peer = Peer::new(address, Arc::clone(&shared.listener), shown);
-    let peer = match &shared.door {
+    let peer = Peer::new(address, Arc::clone(&shared.listener), certified);
+    let peer = match &shared.auth {
         None => peer,
-        Some(door) => peer.asked(Arc::clone(door)),
+        Some(auth) => peer.requiring_login(Arc::clone(auth)),
     };
-    let lane = TenantQueue::new(&shared.lanes, peer.origin());
-    let requests = (shared.answerers)(peer);
+    let queue = TenantQueue::new(&shared.scheduler, peer.origin());
+    let requests = (shared.handlers)(peer);
     let metrics = Arc::clone(&shared.metrics);
     let share = Share::new(&shared.budget);
     metrics.connections_accepted.increment();
@@ -165,7 +165,7 @@ pub(crate) fn welcome<S>(
         }
         let connection =
             Connection::new(stream, requests, limits, permit, share, Arc::clone(&metrics));
-        let closed = connection.serve(lane, shutdown).await;
+        let closed = connection.serve(queue, shutdown).await;
         drop(open);
         metrics.connections_closed.of(closed.reason()).increment();
         report(address, &closed);

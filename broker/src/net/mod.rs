@@ -19,3 +19,4 @@ mod reloaded;
 mod requests;
 pub(crate) mod scheduler;
 pub(crate) mod tls;
+pub(crate) mod tls_error;

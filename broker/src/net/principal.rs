@@ -39,14 +39,14 @@ pub(crate) struct Rules(Vec<Rule>);
 #[derive(Debug)]
 enum Rule {
     Default,
-    Replace { pattern: Regex, with: String, letters: Case },
+    Replace { pattern: Regex, with: String, case: Case },
 }
 
 #[derive(Clone, Copy, Debug)]
 enum Case {
     Kept,
-    Small,
-    Capital,
+    Lower,
+    Upper,
 }
 
 impl Rules {
@@ -83,25 +83,25 @@ impl Rules {
 }
 
 impl Rule {
-    fn replace(pattern: &str, with: &str, letters: &str) -> Result<Self, String> {
-        let letters = match letters {
-            "L" => Case::Small,
-            "U" => Case::Capital,
+    fn replace(pattern: &str, with: &str, case: &str) -> Result<Self, String> {
+        let case = match case {
+            "L" => Case::Lower,
+            "U" => Case::Upper,
             _ => Case::Kept,
         };
         let pattern = client::pattern::whole(pattern).map_err(|error| error.to_string())?;
-        Ok(Self::Replace { with: replacement(with, pattern.captures_len()), pattern, letters })
+        Ok(Self::Replace { with: replacement(with, pattern.captures_len()), pattern, case })
     }
 
     fn apply(&self, name: &str) -> Option<String> {
-        let Self::Replace { pattern, with, letters } = self else { return Some(name.to_owned()) };
+        let Self::Replace { pattern, with, case } = self else { return Some(name.to_owned()) };
         let found = pattern.captures(name)?;
-        let mut made = String::new();
-        found.expand(with, &mut made);
-        Some(match letters {
-            Case::Kept => made,
-            Case::Small => made.to_lowercase(),
-            Case::Capital => made.to_uppercase(),
+        let mut mapped = String::new();
+        found.expand(with, &mut mapped);
+        Some(match case {
+            Case::Kept => mapped,
+            Case::Lower => mapped.to_lowercase(),
+            Case::Upper => mapped.to_uppercase(),
         })
     }
 }

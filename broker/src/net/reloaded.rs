@@ -1,4 +1,4 @@
-//! Values that are made from files, above all certificates, and renewed when the files are replaced while the broker runs.
+//! Values that are loaded from files, above all certificates, and reloaded when the files are replaced while the broker runs.
 
 use std::fs;
 use std::path::PathBuf;
@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::expiry::Expiry;
-use super::tls::TlsError;
+use super::tls_error::TlsError;
 
 /// The interval at which the files are checked for changes.
 const LOOK: Duration = Duration::from_secs(1);
@@ -17,13 +17,13 @@ const LOOK: Duration = Duration::from_secs(1);
 /// The modification time and the size of a file, which tell whether it was replaced.
 type Stamp = (SystemTime, u64);
 
-/// The value that was made from the files, and the expiry of the certificate among them, if that is to be logged.
-pub(super) type Made<T> = Result<(T, Option<Expiry>), TlsError>;
+/// The value that was loaded from the files, and the expiry of the certificate among them, if that is to be logged.
+pub(super) type Loaded<T> = Result<(T, Option<Expiry>), TlsError>;
 
 /// The current value. Connections with an earlier one keep it.
 pub(super) struct Reloaded<T> {
     files: Vec<PathBuf>,
-    make: Box<dyn Fn() -> Made<T> + Send + Sync>,
+    make: Box<dyn Fn() -> Loaded<T> + Send + Sync>,
     current: Mutex<Current<T>>,
 }
 
@@ -37,11 +37,11 @@ struct Current<T> {
 impl<T: Clone> Reloaded<T> {
     pub(super) fn new(
         files: Vec<PathBuf>,
-        make: impl Fn() -> Made<T> + Send + Sync + 'static,
+        make: impl Fn() -> Loaded<T> + Send + Sync + 'static,
     ) -> Result<Self, TlsError> {
         let stamps = stamps(&files);
         let (value, mut expiry) = make()?;
-        expiry.iter_mut().for_each(Expiry::tell);
+        expiry.iter_mut().for_each(Expiry::warn_if_due);
         let current = Current { value, expiry, stamps, looked_at: Instant::now() };
         Ok(Self { files, make: Box::new(make), current: Mutex::new(current) })
     }
@@ -61,7 +61,7 @@ impl<T: Clone> Reloaded<T> {
                 current.stamps = stamps;
                 self.renew(&mut current);
             }
-            current.expiry.iter_mut().for_each(Expiry::tell);
+            current.expiry.iter_mut().for_each(Expiry::warn_if_due);
         }
         current.value.clone()
     }
@@ -98,15 +98,15 @@ mod tests {
         let write = |text: &str| fs::write(&path, text).expect("it is written");
         write("one");
         let read = path.clone();
-        let renewed = Reloaded::new(vec![path.clone()], move || {
+        let reloaded = Reloaded::new(vec![path.clone()], move || {
             let text = fs::read_to_string(&read).expect("it is read");
             if text.is_empty() { Err(TlsError::Nameless) } else { Ok((text, None)) }
         });
-        let renewed = renewed.expect("it can be used");
+        let reloaded = reloaded.expect("it can be used");
         for (written, got) in [("another", "another"), ("", "another"), ("a third", "a third")] {
             write(written);
             tokio::time::advance(LOOK).await;
-            assert_eq!(renewed.get(), got);
+            assert_eq!(reloaded.get(), got);
         }
     }
 }

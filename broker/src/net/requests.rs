@@ -43,7 +43,7 @@ impl Requests for (Dispatcher, Peer) {
     }
 
     fn knows_peer(&self) -> bool {
-        self.1.login.is_in()
+        self.1.login.is_accepted()
     }
 
     fn take_pause(&mut self) -> Option<Duration> {

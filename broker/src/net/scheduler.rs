@@ -1,8 +1,8 @@
-//! Lanes: when more connections have work than can be served at once, their tenants take turns.
+//! Fair scheduling: when more connections have work than can be served at once, their tenants take turns.
 //!
 //! The runtime polls tasks in the order in which they were woken, so a tenant with a hundred connections would get a hundred
 //! turns for one turn of its neighbor. To prevent that, an event does not wake the task of its connection. It puts the connection
-//! into the queue of its tenant, which is called a lane. Tasks are woken from the lanes: one of each in turn, a few at a time.
+//! into the queue of its tenant. Tasks are woken from these queues: one from each in turn, a few at a time.
 //!
 //! ```text
 //!            an event                its turn                    its task is polled
@@ -41,7 +41,7 @@ impl From<&Origin> for Tenant {
     }
 }
 
-/// The lanes, which all connections share.
+/// The queues of all tenants. All connections share one scheduler.
 #[derive(Debug)]
 pub(crate) struct FairScheduler(Mutex<State>);
 
@@ -55,7 +55,7 @@ struct State {
 }
 
 impl FairScheduler {
-    /// Returns lanes that serve this many connections at once.
+    /// Returns a scheduler that serves this many connections at once.
     pub(crate) fn new(served_max: usize) -> Arc<Self> {
         let (waiting, last) = (BTreeMap::new(), None);
         Arc::new(Self(Mutex::new(State { free: served_max, waiting, last })))
@@ -67,7 +67,7 @@ impl FairScheduler {
         if state.free == 0 {
             return state.queue(member);
         }
-        if member.standing.begins() {
+        if member.status.begins() {
             state.free -= 1;
             drop(state);
             member.task.wake();
@@ -91,7 +91,7 @@ impl State {
         self.waiting.entry(Tenant::from(&member.origin)).or_default().push_back(member);
     }
 
-    /// Passes a free place on to the next lane with a waiting connection, or keeps it free.
+    /// Passes a free place on to the next tenant with a waiting connection, or keeps it free.
     fn next(&mut self) -> Option<Arc<Member>> {
         loop {
             let after = self.last.take().map_or(Unbounded, Excluded);
@@ -101,25 +101,25 @@ impl State {
                 return None;
             };
             let tenant = tenant.clone();
-            let lane = self.waiting.get_mut(&tenant).expect("just seen");
-            let member = lane.pop_front();
-            if lane.is_empty() {
+            let queue = self.waiting.get_mut(&tenant).expect("just seen");
+            let member = queue.pop_front();
+            if queue.is_empty() {
                 self.waiting.remove(&tenant);
             }
             self.last = Some(tenant);
             // A connection that has ended meanwhile needs no turn.
-            if let Some(member) = member.filter(|member| member.standing.begins()) {
+            if let Some(member) = member.filter(|member| member.status.begins()) {
                 return Some(member);
             }
         }
     }
 }
 
-/// A connection in the lanes. Its events wake it through this.
+/// A connection in the scheduler. Its events wake it through this.
 struct Member {
-    lanes: Arc<FairScheduler>,
+    scheduler: Arc<FairScheduler>,
     origin: Origin,
-    standing: Standing,
+    status: Status,
     /// The connection's task, which is woken when its turn comes.
     task: AtomicWaker,
 }
@@ -132,22 +132,22 @@ impl fmt::Debug for Member {
 
 impl Wake for Member {
     fn wake(self: Arc<Self>) {
-        if self.standing.is_called() {
-            let lanes = Arc::clone(&self.lanes);
-            lanes.enter(self);
+        if self.status.notify() {
+            let scheduler = Arc::clone(&self.scheduler);
+            scheduler.enter(self);
         }
     }
 
     fn wake_by_ref(self: &Arc<Self>) {
-        if self.standing.is_called() {
-            self.lanes.enter(Arc::clone(self));
+        if self.status.notify() {
+            self.scheduler.enter(Arc::clone(self));
         }
     }
 }
 
 /// The state of a connection, as in the diagram of the module.
 #[derive(Debug)]
-struct Standing(AtomicU8);
+struct Status(AtomicU8);
 
 const RESTING: u8 = 0;
 const WAITING: u8 = 1;
@@ -155,13 +155,13 @@ const SERVED: u8 = 2;
 const RECALLED: u8 = 3;
 const GONE: u8 = 4;
 
-impl Standing {
+impl Status {
     fn go(&self, from: u8, to: u8) -> bool {
         self.0.compare_exchange(from, to, Ordering::AcqRel, Ordering::Acquire).is_ok()
     }
 
     /// Records that there is something to do. Returns whether the connection must now wait for its turn.
-    fn is_called(&self) -> bool {
+    fn notify(&self) -> bool {
         loop {
             match self.0.load(Ordering::Acquire) {
                 RESTING if self.go(RESTING, WAITING) => return true,
@@ -189,7 +189,7 @@ impl Standing {
     }
 }
 
-/// The place of a connection in the lanes.
+/// The place of a connection in the scheduler.
 #[derive(Debug)]
 pub(crate) struct TenantQueue {
     member: Arc<Member>,
@@ -197,9 +197,9 @@ pub(crate) struct TenantQueue {
 }
 
 impl TenantQueue {
-    pub(crate) fn new(lanes: &Arc<FairScheduler>, origin: Origin) -> Self {
-        let (standing, task) = (Standing(AtomicU8::new(RESTING)), AtomicWaker::new());
-        let member = Arc::new(Member { lanes: Arc::clone(lanes), origin, standing, task });
+    pub(crate) fn new(scheduler: &Arc<FairScheduler>, origin: Origin) -> Self {
+        let (status, task) = (Status(AtomicU8::new(RESTING)), AtomicWaker::new());
+        let member = Arc::new(Member { scheduler: Arc::clone(scheduler), origin, status, task });
         Self { waker: Arc::clone(&member).into(), member }
     }
 
@@ -208,7 +208,7 @@ impl TenantQueue {
         self.waker.wake_by_ref();
     }
 
-    /// Polls the connection if it is its turn. Events then wake it through the lanes. Must not be
+    /// Polls the connection if it is its turn. Events then wake it through the scheduler. Must not be
     /// called again after it has returned `Ready`.
     pub(crate) fn poll_turn<T>(
         &self,
@@ -216,21 +216,21 @@ impl TenantQueue {
         turn: impl FnOnce(&mut Context<'_>) -> Poll<T>,
     ) -> Poll<T> {
         self.member.task.register(cx.waker());
-        if !self.member.standing.is_served() {
+        if !self.member.status.is_served() {
             return Poll::Pending;
         }
         let done = turn(&mut Context::from_waker(&self.waker));
-        let more = self.member.standing.ends().then(|| Arc::clone(&self.member));
-        self.member.lanes.leave(more);
+        let more = self.member.status.ends().then(|| Arc::clone(&self.member));
+        self.member.scheduler.leave(more);
         done
     }
 }
 
 impl Drop for TenantQueue {
     fn drop(&mut self) {
-        let before = self.member.standing.0.swap(GONE, Ordering::AcqRel);
+        let before = self.member.status.0.swap(GONE, Ordering::AcqRel);
         if [SERVED, RECALLED].contains(&before) {
-            self.member.lanes.leave(None);
+            self.member.scheduler.leave(None);
         }
     }
 }
@@ -244,7 +244,7 @@ mod tests {
     use std::task::ready;
 
     use super::*;
-    use crate::auth::Shown;
+    use crate::auth::PrincipalCell;
 
     /// Counts its wakes.
     #[derive(Default)]
@@ -256,10 +256,10 @@ mod tests {
         }
     }
 
-    fn lane(lanes: &Arc<FairScheduler>, user: &str) -> TenantQueue {
+    fn queue(scheduler: &Arc<FairScheduler>, user: &str) -> TenantQueue {
         let user = Arc::new(OnceLock::from(Arc::from(user)));
         let address = Ipv4Addr::LOCALHOST.into();
-        TenantQueue::new(lanes, Origin { address, user, certified: Shown::default() })
+        TenantQueue::new(scheduler, Origin { address, user, certified: PrincipalCell::default() })
     }
 
     struct Crowd(Vec<(TenantQueue, Arc<Task>)>);
@@ -267,18 +267,18 @@ mod tests {
     impl Crowd {
         /// Returns connections that all have something to do, in this order.
         fn new(served_max: usize, users: &[&str]) -> Self {
-            let lanes = FairScheduler::new(served_max);
+            let scheduler = FairScheduler::new(served_max);
             let mut crowd =
-                Self(users.iter().map(|user| (lane(&lanes, user), Arc::default())).collect());
+                Self(users.iter().map(|user| (queue(&scheduler, user), Arc::default())).collect());
             // Each is polled once before it has something to do, like a real task.
             (0..users.len()).for_each(|number| assert!(!crowd.turn(number, false)));
-            crowd.0.iter().for_each(|(lane, _)| lane.begin());
+            crowd.0.iter().for_each(|(queue, _)| queue.begin());
             crowd
         }
 
         /// Polls a connection, which may have more to do after its turn. Returns whether it had one.
         fn turn(&mut self, number: usize, has_more: bool) -> bool {
-            let (lane, task) = &self.0[number];
+            let (queue, task) = &self.0[number];
             let waker = Arc::clone(task).into();
             let turn = |cx: &mut Context<'_>| {
                 if has_more {
@@ -286,7 +286,7 @@ mod tests {
                 }
                 Poll::Ready(())
             };
-            lane.poll_turn(&mut Context::from_waker(&waker), turn).is_ready()
+            queue.poll_turn(&mut Context::from_waker(&waker), turn).is_ready()
         }
 
         /// Returns the connections that were woken since the last call.
@@ -318,19 +318,19 @@ mod tests {
             users[woken[0]]
         });
         let turns: Vec<_> = turns.collect();
-        // The first connection did not wait in a lane, so its turn does not count for its tenant.
+        // The first connection did not wait in a queue, so its turn does not count for its tenant.
         assert_eq!(turns, ["ada", "ada", "bob", "eve", "ada", "bob", "eve"]);
     }
 
     #[test]
     fn closed_connections_free_their_places() {
         let mut crowd = Crowd::new(1, &["ada", "bob", "eve"]);
-        let lanes = Arc::clone(&crowd.0[0].0.member.lanes);
+        let scheduler = Arc::clone(&crowd.0[0].0.member.scheduler);
         drop(crowd.0.remove(1));
         drop(crowd.0.remove(0));
         assert_eq!(crowd.woken(), [0], "it is Eve's turn: Ada and Bob have left");
         drop(crowd);
-        let state = lanes.0.lock();
+        let state = scheduler.0.lock();
         assert_eq!((state.free, state.waiting.len()), (1, 0));
     }
 
@@ -338,8 +338,8 @@ mod tests {
     fn unauthenticated_clients_are_separated_by_address() {
         let from = |last| Origin {
             address: Ipv4Addr::new(10, 0, 0, last).into(),
-            user: Shown::default(),
-            certified: Shown::default(),
+            user: PrincipalCell::default(),
+            certified: PrincipalCell::default(),
         };
         let tenant = |last| Tenant::from(&from(last));
         assert!(tenant(1) != tenant(2) && tenant(1) == tenant(1));
@@ -350,14 +350,14 @@ mod tests {
 
     #[test]
     fn an_event_during_the_check_of_a_turn_does_not_end_it() {
-        let (standing, is_over) = (Standing(AtomicU8::new(SERVED)), AtomicBool::new(false));
+        let (status, is_over) = (Status(AtomicU8::new(SERVED)), AtomicBool::new(false));
         std::thread::scope(|scope| {
             scope.spawn(|| {
                 while !is_over.load(Ordering::Relaxed) {
-                    standing.is_called();
+                    status.notify();
                 }
             });
-            let is_always_served = (0..1_000_000).all(|_| standing.is_served());
+            let is_always_served = (0..1_000_000).all(|_| status.is_served());
             is_over.store(true, Ordering::Relaxed);
             assert!(is_always_served);
         });
@@ -366,9 +366,9 @@ mod tests {
     /// No event may be lost between threads.
     #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
     async fn every_event_is_handled() {
-        let lanes = FairScheduler::new(2);
+        let scheduler = FairScheduler::new(2);
         let tasks = (0..8).map(|number| {
-            let lane = lane(&lanes, ["ada", "bob"][number % 2]);
+            let queue = queue(&scheduler, ["ada", "bob"][number % 2]);
             let (events, mut received) = tokio::sync::mpsc::unbounded_channel();
             let sender = tokio::spawn(async move {
                 for event in 0..2_000 {
@@ -379,7 +379,7 @@ mod tests {
                 }
             });
             tokio::spawn(async move {
-                lane.begin();
+                queue.begin();
                 let mut seen = 0;
                 let mut turn = |cx: &mut Context<'_>| {
                     while let Some(event) = ready!(received.poll_recv(cx)) {
@@ -388,7 +388,7 @@ mod tests {
                     }
                     Poll::Ready(())
                 };
-                poll_fn(|cx| lane.poll_turn(cx, &mut turn)).await;
+                poll_fn(|cx| queue.poll_turn(cx, &mut turn)).await;
                 sender.await.expect("it ends");
                 seen
             })

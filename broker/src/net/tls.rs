@@ -13,11 +13,11 @@ use std::task::{Context, Poll, ready};
 
 use client::address::Address;
 use client::platform::{Connector, Stream};
-use client::tls::{Ahead, BadStore, Identity, Passwords, Store, TlsOptions, poll_read_record};
+use client::tls::{Ahead, Identity, Passwords, Store, TlsOptions, poll_read_record};
 use futures::future::BoxFuture;
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::CertificateDer;
-use rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
+use rustls::server::WebPkiClientVerifier;
 use rustls::{RootCertStore, ServerConfig, SupportedProtocolVersion, version};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::server::TlsStream;
@@ -25,32 +25,10 @@ use tokio_rustls::{Accept, TlsAcceptor};
 
 use super::expiry::Expiry;
 use super::principal::Rules;
-use super::reloaded::{Made, Reloaded};
-use crate::auth::Shown;
+use super::reloaded::{Loaded, Reloaded};
+use super::tls_error::TlsError;
+use crate::auth::PrincipalCell;
 use crate::config::{ClientAuth, Secret, Tls};
-
-/// The reason why a listener cannot use TLS with its configuration.
-#[derive(Debug, thiserror::Error)]
-pub enum TlsError {
-    /// The listener has no certificate.
-    #[error("no certificate: set ssl.keystore.location")]
-    Nameless,
-    /// A certificate or a key cannot be read.
-    #[error(transparent)]
-    Store(#[from] BadStore),
-    /// There is no authority to verify the certificates of clients.
-    #[error("no trusted authority for client certificates: {0}. Set ssl.truststore.location")]
-    Trust(#[from] VerifierBuilderError),
-    /// None of the configured cipher suites is supported.
-    #[error("none of the cipher suites in ssl.cipher.suites is supported")]
-    Ciphers,
-    /// The rules for principals are invalid.
-    #[error("ssl.principal.mapping.rules: {0}")]
-    Names(String),
-    /// The certificate and the key cannot be used.
-    #[error("cannot use the certificate and the key: {0}")]
-    Unusable(#[from] rustls::Error),
-}
 
 /// The certificate of a listener that uses TLS, and the authorities that it trusts.
 pub(crate) struct Certified {
@@ -77,14 +55,14 @@ impl Certified {
     }
 
     /// Returns the stream with TLS on top. Nothing is sent or read before the first read. If the
-    /// client has a certificate, `shown` has its principal before the first request.
+    /// client has a certificate, `certified` has its principal before the first request.
     pub(crate) fn secure<S: AsyncRead + AsyncWrite + Unpin>(
         &self,
         stream: S,
-        shown: Shown,
+        certified: PrincipalCell,
     ) -> Secured<S> {
         let greeting = Box::new(self.acceptor.get().accept(Ahead::accepted(stream)));
-        Secured { state: State::Greeting(greeting), names: Arc::clone(&self.names), shown }
+        Secured { state: State::Greeting(greeting), names: Arc::clone(&self.names), certified }
     }
 }
 
@@ -101,7 +79,7 @@ fn files(settings: &Tls) -> Vec<PathBuf> {
     files.into_iter().flatten().map(PathBuf::from).collect()
 }
 
-fn acceptor(settings: &Tls) -> Made<TlsAcceptor> {
+fn acceptor(settings: &Tls) -> Loaded<TlsAcceptor> {
     let provider = Arc::new(provider(settings)?);
     let builder = ServerConfig::builder_with_provider(Arc::clone(&provider))
         .with_protocol_versions(&versions(settings))?;
@@ -210,7 +188,7 @@ impl Connector for Outgoing {
 pub(crate) struct Secured<S> {
     state: State<S>,
     names: Arc<Rules>,
-    shown: Shown,
+    certified: PrincipalCell,
 }
 
 enum State<S> {
@@ -238,7 +216,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Secured<S> {
                     let error = rustls::Error::from(rustls::CertificateError::BadEncoding);
                     io::Error::new(io::ErrorKind::InvalidData, error)
                 })?;
-                self.shown.get_or_init(|| principal);
+                self.certified.get_or_init(|| principal);
             }
             self.state = State::Open(Box::new(greeted));
         }

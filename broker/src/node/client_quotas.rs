@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use super::Broker;
 use super::throttle::Throttle;
+use crate::config::BrokerConfig;
 use crate::machine::Instant;
-use crate::metadata::{Quota, QuotaEntity, QuotaKey};
+use crate::metadata::{Image, Quota, QuotaEntity, QuotaKey};
 
 /// The maximum throttle time per response, as in Kafka. The rest counts toward the next one.
 const PAUSE_MAX: Duration = Duration::from_secs(11);
@@ -59,14 +59,14 @@ impl Tracked {
 }
 
 /// The quota that applies to a client, and the entity whose clients share it.
-pub(crate) type Found = (Quota, QuotaEntity);
+pub(crate) type AppliedQuota = (Quota, QuotaEntity);
 
 impl ClientQuotas {
     /// Charges usage to a quota. Returns how long the client is throttled.
     pub(crate) fn charge(
         &self,
         key: QuotaKey,
-        quota: Found,
+        quota: AppliedQuota,
         used: usize,
         now: Instant,
     ) -> Duration {
@@ -82,7 +82,7 @@ impl ClientQuotas {
     /// Admits the creation or deletion of partitions. An error is the time to wait before a retry.
     pub(crate) fn admit_mutations(
         &self,
-        quota: Found,
+        quota: AppliedQuota,
         partitions: usize,
         now: Instant,
     ) -> Result<(), Duration> {
@@ -90,7 +90,7 @@ impl ClientQuotas {
         throttle.admit(partitions, rate, MUTATIONS_AHEAD, now).map(drop)
     }
 
-    fn throttle(&self, key: QuotaKey, quota: Found, now: Instant) -> (Arc<Throttle>, f64) {
+    fn throttle(&self, key: QuotaKey, quota: AppliedQuota, now: Instant) -> (Arc<Throttle>, f64) {
         let (quota, sharing) = quota;
         let mut tracked = self.tracked.lock();
         tracked.sweep(now);
@@ -101,21 +101,24 @@ impl ClientQuotas {
         };
         (Arc::clone(tracked.throttles.entry((key, sharing)).or_default()), rate)
     }
-}
 
-impl Broker {
     /// Returns how long a new connection waits, by `max.connection.creation.rate` and the quota of
     /// its address, or `None` if that is too long.
-    pub(crate) fn turn(&self, from: IpAddr) -> Option<Duration> {
-        let (image, now) = (self.image(), self.platform.clock.instant());
+    pub(crate) fn connection_delay(
+        &self,
+        image: &Image,
+        config: &BrokerConfig,
+        from: IpAddr,
+        now: Instant,
+    ) -> Option<Duration> {
         let address = from.to_canonical().to_string();
         let quota = image.quotas().of_one(QuotaKey::Connections, QuotaEntity::Address, &address);
         let own = quota.map_or(Ok(Duration::ZERO), |quota| {
-            let (throttle, rate) = self.access.quotas.throttle(QuotaKey::Connections, quota, now);
+            let (throttle, rate) = self.throttle(QuotaKey::Connections, quota, now);
             throttle.admit(1, rate, TURN_MAX, now)
         });
-        let rate = f64::from(self.config().network.max_connection_creation_rate.max(1));
-        let all = self.access.quotas.arrivals.admit(1, rate, TURN_MAX, now);
+        let rate = f64::from(config.network.max_connection_creation_rate.max(1));
+        let all = self.arrivals.admit(1, rate, TURN_MAX, now);
         Some(own.ok()?.max(all.ok()?))
     }
 }
@@ -123,7 +126,7 @@ impl Broker {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::metadata::{Image, Named, QuotaClient, QuotaRecord};
+    use crate::metadata::{Named, QuotaClient, QuotaRecord};
 
     #[test]
     fn only_the_client_that_exceeds_its_quota_pauses() {

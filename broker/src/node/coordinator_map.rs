@@ -38,12 +38,12 @@ pub(crate) struct CoordinatorMap<M: PartitionMachine> {
     metrics: Arc<Metrics>,
     /// Has the image that shows which topics exist.
     controller: Arc<RaftHost>,
-    coordinators: RwLock<BTreeMap<PartitionIndex, Arc<Driven<M>>>>,
+    coordinators: RwLock<BTreeMap<PartitionIndex, Arc<RunningCoordinator<M>>>>,
     /// Incremented when a coordinator has become available, or may no longer be.
     changed: watch::Sender<u64>,
     next_ticket: AtomicU64,
     /// Receives the messages that are not replies.
-    letters: mpsc::UnboundedSender<Outgoing<M::Output>>,
+    outbox: mpsc::UnboundedSender<Outgoing<M::Output>>,
 }
 
 /// A message from a coordinator that is not a reply to a request.
@@ -61,27 +61,27 @@ pub(crate) type Outbox<O> = mpsc::UnboundedReceiver<Outgoing<O>>;
 
 /// A coordinator that is driven by a task.
 #[derive(Debug)]
-pub(super) struct Driven<M: PartitionMachine> {
+pub(super) struct RunningCoordinator<M: PartitionMachine> {
     hosted: Arc<Hosted>,
     epoch: LeaderEpoch,
     clock_check: Arc<ClockCheck>,
     flush_queue: Arc<FlushQueue>,
     metrics: Arc<Metrics>,
     state: Mutex<State<M>>,
-    letters: mpsc::UnboundedSender<Outgoing<M::Output>>,
+    outbox: mpsc::UnboundedSender<Outgoing<M::Output>>,
     /// Notified when the partition has acknowledged more, or the coordinator's next step may have changed.
     bell: Notify,
 }
 
 #[derive(Debug)]
 struct State<M: PartitionMachine> {
-    seat: CoordinatorTerm<M>,
-    askers: BTreeMap<Ticket, oneshot::Sender<M::Output>>,
+    term: CoordinatorTerm<M>,
+    reply_senders: BTreeMap<Ticket, oneshot::Sender<M::Output>>,
     /// The offset up to which the partition reports acknowledgements, and the registration for that.
     watched: Option<(Offset, WaiterId)>,
 }
 
-impl<M: PartitionMachine + 'static> Wake for Driven<M> {
+impl<M: PartitionMachine + 'static> Wake for RunningCoordinator<M> {
     fn wake(self: Arc<Self>) {
         self.bell.notify_one();
     }
@@ -100,10 +100,10 @@ pub(crate) struct Services {
 
 impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
     /// Returns an empty set of coordinators, and the receiver of their messages.
-    pub(crate) fn new(surroundings: Services, config: M::Config) -> (Self, Outbox<M::Output>) {
+    pub(crate) fn new(services: Services, config: M::Config) -> (Self, Outbox<M::Output>) {
         let Services { clock, clock_check, workers, flush_queue, controller, metrics } =
-            surroundings;
-        let (letters, received) = mpsc::unbounded_channel();
+            services;
+        let (outbox, received) = mpsc::unbounded_channel();
         let coordinators = Self {
             clock,
             clock_check,
@@ -115,24 +115,24 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
             coordinators: RwLock::default(),
             changed: watch::Sender::new(0),
             next_ticket: AtomicU64::new(1),
-            letters,
+            outbox,
         };
         (coordinators, received)
     }
 
     /// Returns the coordinator of a group or a transactional id, if it is on this broker.
-    pub(super) fn of(&self, id: &str) -> Option<Arc<Driven<M>>> {
+    pub(super) fn of(&self, id: &str) -> Option<Arc<RunningCoordinator<M>>> {
         let (place, _) = self.controller.image().coordinator(M::TOPIC, id)?;
         self.at(place.partition)
     }
 
     /// Returns the coordinator of this partition, if it is on this broker.
-    pub(super) fn at(&self, partition: PartitionIndex) -> Option<Arc<Driven<M>>> {
+    pub(super) fn at(&self, partition: PartitionIndex) -> Option<Arc<RunningCoordinator<M>>> {
         self.coordinators.read().get(&partition).cloned()
     }
 
     /// Returns all coordinators on this broker.
-    pub(super) fn all(&self) -> Vec<Arc<Driven<M>>> {
+    pub(super) fn all(&self) -> Vec<Arc<RunningCoordinator<M>>> {
         self.coordinators.read().values().cloned().collect()
     }
 
@@ -151,7 +151,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
     /// Asks a coordinator. The reply comes once it is safe to send. There is always a reply: if there is no coordinator, it is an error.
     pub(super) fn ask_at(
         &self,
-        coordinator: Option<Arc<Driven<M>>>,
+        coordinator: Option<Arc<RunningCoordinator<M>>>,
         input: impl FnOnce(Ticket) -> M::Input,
     ) -> oneshot::Receiver<M::Output> {
         let ticket = Ticket(self.next_ticket.fetch_add(1, Ordering::Relaxed));
@@ -170,8 +170,8 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
     /// Makes the coordinators forget topics that were deleted from the cluster. These do not include
     /// topics that have only moved to other brokers, but they do include those that had no replica here.
     pub(crate) fn forget_topics(&self, names: Vec<TopicName>) {
-        let news = Some(names).filter(|names| !names.is_empty()).and_then(M::topics_deleted);
-        let Some(input) = news else { return };
+        let deletion = Some(names).filter(|names| !names.is_empty()).and_then(M::topics_deleted);
+        let Some(input) = deletion else { return };
         self.all()
             .iter()
             .for_each(|coordinator| coordinator.handle(self.clock, input.clone(), None));
@@ -180,16 +180,16 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
     /// Starts a coordinator for a partition that this broker now leads. It is loaded in the
     /// background.
     pub(crate) fn load(self: &Arc<Self>, hosted: &Arc<Hosted>, epoch: LeaderEpoch) {
-        let seat = CoordinatorTerm::new(hosted.id.clone(), epoch, self.config.clone());
-        let state = State { seat, askers: BTreeMap::new(), watched: None };
-        let coordinator = Arc::new(Driven {
+        let term = CoordinatorTerm::new(hosted.id.clone(), epoch, self.config.clone());
+        let state = State { term, reply_senders: BTreeMap::new(), watched: None };
+        let coordinator = Arc::new(RunningCoordinator {
             hosted: Arc::clone(hosted),
             epoch,
             clock_check: Arc::clone(&self.clock_check),
             flush_queue: Arc::clone(&self.flush_queue),
             metrics: Arc::clone(&self.metrics),
             state: Mutex::new(state),
-            letters: self.letters.clone(),
+            outbox: self.outbox.clone(),
             bell: Notify::new(),
         });
         let known = self.coordinators.write().insert(hosted.id.partition, Arc::clone(&coordinator));
@@ -215,7 +215,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
     }
 
     /// Does what the coordinator asks for, until it ends.
-    async fn drive(&self, coordinator: &Arc<Driven<M>>) {
+    async fn drive(&self, coordinator: &Arc<RunningCoordinator<M>>) {
         loop {
             match coordinator.next(self.clock) {
                 Next::Load(loader) => self.load_into(coordinator, *loader).await,
@@ -234,12 +234,12 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
                     }
                 }
                 // Any remaining requests were left behind by a panic.
-                Next::End => return coordinator.lock().askers.clear(),
+                Next::End => return coordinator.lock().reply_senders.clear(),
             }
         }
     }
 
-    async fn load_into(&self, coordinator: &Arc<Driven<M>>, loader: Loader<M>) {
+    async fn load_into(&self, coordinator: &Arc<RunningCoordinator<M>>, loader: Loader<M>) {
         let hosted = Arc::clone(&coordinator.hosted);
         let read = self.workers.run(move || read(&hosted, loader)).await;
         let Ok(loaded) = read else {
@@ -250,7 +250,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         let image = self.controller.image();
         let topics = loaded.iter().flat_map(Loader::topics);
         let gone: Vec<_> = topics.filter(|name| image.topic(name).is_none()).cloned().collect();
-        coordinator.lock().seat.loaded(self.clock.now(), loaded);
+        coordinator.lock().term.loaded(self.clock.now(), loaded);
         if let Some(input) = Some(gone).filter(|gone| !gone.is_empty()).and_then(M::topics_deleted)
         {
             coordinator.handle(self.clock, input, None);
@@ -272,7 +272,7 @@ fn read<M: PartitionMachine>(
     }
 }
 
-impl<M: PartitionMachine + 'static> Driven<M> {
+impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
     fn lock(&self) -> MutexGuard<'_, State<M>> {
         // A panic under this lock may leave the machine's state half changed. But then the
         // partition's lock is poisoned too, and the coordinator ends.
@@ -284,13 +284,13 @@ impl<M: PartitionMachine + 'static> Driven<M> {
         self: &Arc<Self>,
         clock: Clock,
         input: M::Input,
-        asker: Option<(Ticket, oneshot::Sender<M::Output>)>,
+        reply_sender: Option<(Ticket, oneshot::Sender<M::Output>)>,
     ) {
         let mut state = self.lock();
-        state.askers.extend(asker);
-        self.with_partition(&mut state, |seat, partition, said| {
+        state.reply_senders.extend(reply_sender);
+        self.with_partition(&mut state, |term, partition, outputs| {
             let now = self.clock_check.correct(clock.now());
-            seat.handle(now, input, partition, said);
+            term.handle(now, input, partition, outputs);
         });
         drop(state);
         self.bell.notify_one();
@@ -298,27 +298,27 @@ impl<M: PartitionMachine + 'static> Driven<M> {
 
     /// Reads from the machine, if it is loaded.
     pub(super) fn look<R>(&self, look: impl FnOnce(&M) -> R) -> Option<R> {
-        self.lock().seat.machine().map(look)
+        self.lock().term.machine().map(look)
     }
 
     fn next(self: &Arc<Self>, clock: Clock) -> Next<M> {
         let is_dated = self.clock_check.is_trusted(clock.now());
-        self.with_partition(&mut self.lock(), |seat, partition, said| {
+        self.with_partition(&mut self.lock(), |term, partition, outputs| {
             let now = self.clock_check.correct(clock.now());
-            seat.next(now, is_dated, partition, said)
+            term.next(now, is_dated, partition, outputs)
         })
     }
 
     fn is_available(&self) -> bool {
         let state = self.lock();
-        self.hosted.lock().is_ok_and(|partition| state.seat.is_available(&partition))
+        self.hosted.lock().is_ok_and(|partition| state.term.is_available(&partition))
     }
 
     fn give_up(&self) {
         let mut state = self.lock();
-        let mut said = Vec::new();
-        state.seat.give_up(&mut said);
-        self.send(&mut state, said);
+        let mut outputs = Vec::new();
+        state.term.give_up(&mut outputs);
+        self.send(&mut state, outputs);
         self.bell.notify_one();
     }
 
@@ -329,11 +329,11 @@ impl<M: PartitionMachine + 'static> Driven<M> {
         state: &mut State<M>,
         act: impl FnOnce(&mut CoordinatorTerm<M>, Option<&mut Partition>, &mut Vec<M::Output>) -> R,
     ) -> R {
-        let mut said = Vec::new();
-        let generations = state.seat.generations();
+        let mut outputs = Vec::new();
+        let generations = state.term.generations();
         let mut partition = self.hosted.lock().ok();
-        let result = act(&mut state.seat, partition.as_deref_mut(), &mut said);
-        if let (Some(end), Some(partition)) = (state.seat.waits_for(), &mut partition) {
+        let result = act(&mut state.term, partition.as_deref_mut(), &mut outputs);
+        if let (Some(end), Some(partition)) = (state.term.waits_for(), &mut partition) {
             // If it was notified for another reason, register again: too few replicas may be in sync now, and others may join.
             let is_watched =
                 |(up_to, parked): (Offset, _)| up_to >= end && partition.has_parked(parked);
@@ -347,20 +347,20 @@ impl<M: PartitionMachine + 'static> Driven<M> {
             self.flush_queue.note(&self.hosted);
         }
         drop(partition);
-        self.metrics.totals.group_rebalances.add(state.seat.generations() - generations);
-        self.send(state, said);
+        self.metrics.totals.group_rebalances.add(state.term.generations() - generations);
+        self.send(state, outputs);
         result
     }
 
     /// Sends replies to the requests that wait for them. A request that has been dropped needs none.
-    fn send(&self, state: &mut State<M>, said: Vec<M::Output>) {
-        for content in said {
+    fn send(&self, state: &mut State<M>, outputs: Vec<M::Output>) {
+        for content in outputs {
             let Some(ticket) = M::addressee(&content) else {
                 let (partition, epoch) = (self.hosted.id.partition, self.epoch);
-                let _ = self.letters.send(Outgoing { partition, epoch, content });
+                let _ = self.outbox.send(Outgoing { partition, epoch, content });
                 continue;
             };
-            if let Some(sender) = state.askers.remove(&ticket) {
+            if let Some(sender) = state.reply_senders.remove(&ticket) {
                 let _ = sender.send(content);
             }
         }
@@ -383,22 +383,22 @@ mod tests {
     use crate::txn::{self, Input, TransactionConfig, TransactionalId};
 
     /// Returns the coordinator of this partition, loaded.
-    fn coordinator(hosted: &Arc<Hosted>, clock: Clock) -> Arc<Driven<txn::Coordinator>> {
+    fn coordinator(hosted: &Arc<Hosted>, clock: Clock) -> Arc<RunningCoordinator<txn::Coordinator>> {
         let (epoch, config) = (LeaderEpoch(0), TransactionConfig::default());
-        let seat = CoordinatorTerm::new(hosted.id.clone(), epoch, config);
-        let coordinator = Arc::new(Driven {
+        let term = CoordinatorTerm::new(hosted.id.clone(), epoch, config);
+        let coordinator = Arc::new(RunningCoordinator {
             hosted: Arc::clone(hosted),
             epoch,
             clock_check: Arc::default(),
             flush_queue: Arc::new(FlushQueue::new(1, Arc::new(WakeQueue::at_once()))),
             metrics: Arc::default(),
-            state: Mutex::new(State { seat, askers: BTreeMap::new(), watched: None }),
-            letters: mpsc::unbounded_channel().0,
+            state: Mutex::new(State { term, reply_senders: BTreeMap::new(), watched: None }),
+            outbox: mpsc::unbounded_channel().0,
             bell: Notify::new(),
         });
         let Next::Load(loader) = coordinator.next(clock) else { panic!("the log must be loaded") };
         let loaded = read(hosted, *loader);
-        coordinator.lock().seat.loaded(clock.now(), loaded);
+        coordinator.lock().term.loaded(clock.now(), loaded);
         coordinator
     }
 
@@ -424,9 +424,9 @@ mod tests {
             expected: None,
             fresh: ProducerId(1),
         };
-        let (asker, mut answer) = oneshot::channel();
+        let (reply_sender, mut answer) = oneshot::channel();
         let input = Input::Request(Ticket(1), begins.into());
-        coordinator.handle(clock, input, Some((Ticket(1), asker)));
+        coordinator.handle(clock, input, Some((Ticket(1), reply_sender)));
         assert!(is_called(), "it may have to wait for another offset");
 
         lead(2, true);

@@ -24,11 +24,11 @@ pub(crate) struct Coordinators {
 }
 
 impl Coordinators {
-    pub(crate) fn new(config: &BrokerConfig, surroundings: Services) -> Self {
-        let controller = Arc::clone(&surroundings.controller);
+    pub(crate) fn new(config: &BrokerConfig, services: Services) -> Self {
+        let controller = Arc::clone(&services.controller);
         // Group coordinators only send replies.
-        let (groups, _) = Groups::new(surroundings.clone(), group_config(config));
-        let (transactions, markers) = Transactions::new(surroundings, transaction_config(config));
+        let (groups, _) = Groups::new(services.clone(), group_config(config));
+        let (transactions, markers) = Transactions::new(services, transaction_config(config));
         Self {
             groups: Arc::new(groups),
             transactions: Arc::new(transactions),

@@ -1,4 +1,4 @@
-//! Room: whether the log dirs have free space for records, and whether their disks respond.
+//! Tracks whether the log dirs have free space for records, and whether their disks respond.
 //!
 //! Below `storage.min.free.bytes` produce requests are refused, with an error that clients retry. The
 //! rest is reserved for offsets, metadata and deletions, which free space again. Produce requests are
@@ -47,7 +47,7 @@ impl Intake {
 /// All log dirs, in the order of the configuration.
 #[derive(Debug)]
 pub(crate) struct DiskSpace {
-    rooms: Vec<LogDir>,
+    dirs: Vec<LogDir>,
 }
 
 #[derive(Debug)]
@@ -66,68 +66,68 @@ impl LogDir {
 
 impl DiskSpace {
     pub(crate) fn new(log_dirs: &[PathBuf]) -> Self {
-        let room = |path: &PathBuf| LogDir {
+        let dir = |path: &PathBuf| LogDir {
             path: path.clone(),
             enough: AtomicBool::new(true),
             unanswered: Mutex::default(),
         };
-        Self { rooms: log_dirs.iter().map(room).collect() }
+        Self { dirs: log_dirs.iter().map(dir).collect() }
     }
 
     /// Returns the number of log dirs.
     pub(crate) fn len(&self) -> usize {
-        self.rooms.len()
+        self.dirs.len()
     }
 
     /// Returns whether the disk of a log dir responds: no write to it has been waiting for longer than `patience`.
     pub(crate) fn answers(&self, log_dir: usize, now: Instant, patience: Duration) -> bool {
-        self.rooms.get(log_dir).is_some_and(|room| room.answers(now, patience))
+        self.dirs.get(log_dir).is_some_and(|dir| dir.answers(now, patience))
     }
 
     /// Returns whether any log dir accepts records: it has free space, and its disk responds.
     pub(crate) fn take_records(&self, now: Instant, patience: Duration) -> bool {
         let takes_them =
-            |room: &LogDir| room.enough.load(Ordering::Relaxed) && room.answers(now, patience);
-        self.rooms.iter().any(takes_them)
+            |dir: &LogDir| dir.enough.load(Ordering::Relaxed) && dir.answers(now, patience);
+        self.dirs.iter().any(takes_them)
     }
 
     /// Records that a check of this log dir's disk begins at `now`.
     pub(crate) fn ask(&self, log_dir: usize, now: Instant) {
-        *self.rooms[log_dir].unanswered.lock() = Some(now);
+        *self.dirs[log_dir].unanswered.lock() = Some(now);
     }
 
     /// Writes to the disk, and waits until it is synced. An error is a response too: the next append will report it.
     pub(crate) fn await_answer(&self, log_dir: usize, disk: &AnyDisk) {
-        let room = &self.rooms[log_dir];
-        let written = disk.open(&room.path.join(PULSE_FILE), OpenMode::Create).and_then(|file| {
+        let dir = &self.dirs[log_dir];
+        let written = disk.open(&dir.path.join(PULSE_FILE), OpenMode::Create).and_then(|file| {
             file.write_at(&[IoSlice::new(b"x")], 0)?;
             file.sync()
         });
         if let Err(error) = written {
-            debug!(log_dir = %room.path.display(), %error, "a test write to the disk failed");
+            debug!(log_dir = %dir.path.display(), %error, "a test write to the disk failed");
         }
-        *room.unanswered.lock() = None;
+        *dir.unanswered.lock() = None;
     }
 
     /// Returns whether a log dir has free space for records.
     pub(crate) fn has_space(&self, log_dir: usize) -> bool {
-        self.rooms.get(log_dir).is_some_and(|room| room.enough.load(Ordering::Relaxed))
+        self.dirs.get(log_dir).is_some_and(|dir| dir.enough.load(Ordering::Relaxed))
     }
 
     /// Checks whether a log dir has `free_bytes_min` left, and logs when space runs low and when
     /// there is enough again. Returns whether it has just run low.
     pub(crate) fn look(&self, log_dir: usize, disk: &AnyDisk, free_bytes_min: u64) -> bool {
-        let room = &self.rooms[log_dir];
-        let Ok(free) = disk.free_bytes(&room.path) else { return false };
-        let had_enough = room.enough.load(Ordering::Relaxed);
+        let dir = &self.dirs[log_dir];
+        let Ok(free) = disk.free_bytes(&dir.path) else { return false };
+        let had_enough = dir.enough.load(Ordering::Relaxed);
         let needed = if had_enough {
             free_bytes_min
         } else {
             free_bytes_min.saturating_add(free_bytes_min / 4)
         };
         let enough = free >= needed;
-        room.enough.store(enough, Ordering::Relaxed);
-        let path = room.path.display();
+        dir.enough.store(enough, Ordering::Relaxed);
+        let path = dir.path.display();
         if had_enough && !enough {
             warn!(
                 log_dir = %path, free_bytes = free, needed = free_bytes_min,
@@ -149,6 +149,6 @@ pub(crate) struct Space {
 
 /// Returns the space in the file system of a log dir.
 pub(crate) fn space(path: &Path) -> io::Result<Space> {
-    let told = rustix::fs::statvfs(path)?;
-    Ok(Space { total: told.f_blocks * told.f_frsize, usable: told.f_bavail * told.f_frsize })
+    let stats = rustix::fs::statvfs(path)?;
+    Ok(Space { total: stats.f_blocks * stats.f_frsize, usable: stats.f_bavail * stats.f_frsize })
 }

@@ -39,11 +39,11 @@ pub(crate) type TopicKey = TopicRef<Arc<str>>;
 /// A partition within a session.
 pub(crate) type Key = (TopicKey, PartitionIndex);
 
-/// The last state of a partition that the client was told. An incremental response repeats it only when it changes.
+/// The last state of a partition that was sent to the client. An incremental response repeats it only when it changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Told {
+pub(crate) struct SentState {
     pub(crate) high_watermark: i64,
-    /// Only followers are told this.
+    /// Only sent to followers.
     pub(crate) all_synced: i64,
     pub(crate) log_start_offset: i64,
     pub(crate) error_code: i16,
@@ -55,7 +55,7 @@ pub(crate) struct Session {
     /// The epoch that the next incremental fetch must have.
     next_epoch: i32,
     used_at: Instant,
-    partitions: IndexMap<Key, (Wanted, Option<Told>)>,
+    partitions: IndexMap<Key, (Wanted, Option<SentState>)>,
     /// The index at which the next fetch starts to read, so that a busy partition cannot starve those after it.
     first: usize,
     /// The number of times that partitions were added after the session was created.
@@ -72,21 +72,21 @@ impl Session {
         ordered.map(|(key, (wanted, _))| (key.clone(), *wanted)).collect()
     }
 
-    /// Records what the client is told of a partition. Returns whether an incremental response must include it.
-    pub(crate) fn tell(&mut self, key: &Key, told: Told, has_records: bool) -> bool {
+    /// Records the state of a partition that the client gets. Returns whether an incremental response must include it.
+    pub(crate) fn record_sent(&mut self, key: &Key, sent_state: SentState, has_records: bool) -> bool {
         let Some((index, _, (wanted, last))) = self.partitions.get_full_mut(key) else {
             return true;
         };
         // A follower that asks for deleted records has missed the new log start offset, and would ask forever.
         // The same goes for a follower whose log starts earlier, which a DeleteRecords request waits for.
         let first = wanted.start.map_or(wanted.from, |start| start.min(wanted.from));
-        let is_behind = first.get() < told.log_start_offset;
-        let news = has_records || told.error_code != 0 || is_behind || *last != Some(told);
-        *last = Some(told);
+        let is_behind = first.get() < sent_state.log_start_offset;
+        let must_send = has_records || sent_state.error_code != 0 || is_behind || *last != Some(sent_state);
+        *last = Some(sent_state);
         if has_records {
             self.first = index + 1;
         }
-        news
+        must_send
     }
 
     /// Returns the number of additions, for [`Session::park`].
@@ -108,9 +108,9 @@ impl Session {
         for (key, wanted) in wanted {
             self.partitions
                 .entry(key)
-                .and_modify(|(known, told)| {
+                .and_modify(|(known, sent_state)| {
                     // A follower ignores responses to a fetch with an earlier leader epoch.
-                    *told = told.take().filter(|_| known.leader_epoch == wanted.leader_epoch);
+                    *sent_state = sent_state.take().filter(|_| known.leader_epoch == wanted.leader_epoch);
                     *known = wanted;
                 })
                 .or_insert((wanted, None));
@@ -143,7 +143,7 @@ pub(crate) enum Opened {
 
 /// The part of a fetch request that concerns its session.
 #[derive(Debug)]
-pub(crate) struct Opening {
+pub(crate) struct SessionRequest {
     pub(crate) id: i32,
     pub(crate) epoch: i32,
     pub(crate) wanted: Vec<(Key, Wanted)>,
@@ -175,8 +175,8 @@ impl Sessions {
     }
 
     /// Finds, creates or ends the session that a fetch names.
-    pub(crate) fn open(&self, now: Instant, opening: Opening) -> Result<Opened, ErrorCode> {
-        let Opening { id, epoch, wanted, forgotten, principal, is_replica } = opening;
+    pub(crate) fn open(&self, now: Instant, opening: SessionRequest) -> Result<Opened, ErrorCode> {
+        let SessionRequest { id, epoch, wanted, forgotten, principal, is_replica } = opening;
         let mut slots = self.slots.lock();
         let own = slots
             .get(&id)
@@ -266,8 +266,8 @@ mod tests {
         ((TopicKey::Name("logs".into()), PartitionIndex(partition)), wanted)
     }
 
-    fn opening(id: i32, epoch: i32, wanted: Vec<(Key, Wanted)>, forgotten: Vec<Key>) -> Opening {
-        Opening { id, epoch, wanted, forgotten, principal: "User:ada".into(), is_replica: false }
+    fn opening(id: i32, epoch: i32, wanted: Vec<(Key, Wanted)>, forgotten: Vec<Key>) -> SessionRequest {
+        SessionRequest { id, epoch, wanted, forgotten, principal: "User:ada".into(), is_replica: false }
     }
 
     fn create(sessions: &Sessions, now: Instant) -> (i32, Arc<Mutex<Session>>) {
@@ -349,21 +349,21 @@ mod tests {
     fn the_next_fetch_starts_after_the_last_partition_read() {
         let sessions = Sessions::new(1, Chance::seeded(1));
         let (_, session) = create(&sessions, Instant::default());
-        let told = Told { high_watermark: 1, all_synced: 1, log_start_offset: 0, error_code: 0 };
+        let sent_state = SentState { high_watermark: 1, all_synced: 1, log_start_offset: 0, error_code: 0 };
         let mut session = session.lock();
-        assert!(session.tell(&wanted(0, 0).0, told, true));
+        assert!(session.record_sent(&wanted(0, 0).0, sent_state, true));
         assert_eq!(session.wanted(), [wanted(1, 7), wanted(0, 5)]);
-        assert!(!session.tell(&wanted(0, 0).0, told, false), "unchanged state is not repeated");
+        assert!(!session.record_sent(&wanted(0, 0).0, sent_state, false), "unchanged state is not repeated");
     }
 
     /// A follower ignores the response to a fetch with an earlier leader epoch. It would keep a stale high watermark.
     #[test]
     fn a_partition_is_repeated_in_a_new_leader_epoch() {
-        let told = Told { high_watermark: 1, all_synced: 1, log_start_offset: 0, error_code: 0 };
+        let sent_state = SentState { high_watermark: 1, all_synced: 1, log_start_offset: 0, error_code: 0 };
         let (key, before) = wanted(0, 5);
         let mut session = Session::new(Instant::default(), vec![(key.clone(), before)]);
-        assert!(session.tell(&key, told, false));
+        assert!(session.record_sent(&key, sent_state, false));
         session.replace([(key.clone(), Wanted { leader_epoch: LeaderEpoch(1), ..before })], &[]);
-        assert!(session.tell(&key, told, false));
+        assert!(session.record_sent(&key, sent_state, false));
     }
 }

@@ -41,7 +41,7 @@ pub(crate) struct Source {
 #[derive(Debug, Default)]
 struct State {
     followed: IndexMap<Key, Arc<Hosted>>,
-    /// The partitions that have news for their leader.
+    /// The partitions that have changes to report to their leader.
     changed: IndexSet<Key>,
     /// The partitions that are no longer copied.
     gone: Vec<Key>,
@@ -49,7 +49,7 @@ struct State {
 
 /// The changes that a fetcher reports to its leader.
 #[derive(Debug, Default)]
-pub(crate) struct News {
+pub(crate) struct FetchChanges {
     pub(crate) changed: Vec<Arc<Hosted>>,
     pub(crate) gone: Vec<Key>,
 }
@@ -155,14 +155,14 @@ impl Source {
     }
 
     /// Takes the changes that are to be reported.
-    pub(crate) fn take_news(&self) -> News {
+    pub(crate) fn take_changes(&self) -> FetchChanges {
         let mut state = self.state.lock();
         let State { followed, changed, gone } = &mut *state;
         let changed = changed.drain(..).filter_map(|key| followed.get(&key).cloned());
-        News { changed: changed.collect(), gone: std::mem::take(gone) }
+        FetchChanges { changed: changed.collect(), gone: std::mem::take(gone) }
     }
 
-    /// Reports everything again, because the leader has forgotten it or was told nothing yet.
+    /// Reports everything again, because the leader has forgotten it or has received nothing yet.
     pub(crate) fn begin_again(&self) {
         let mut state = self.state.lock();
         let State { followed, changed, gone } = &mut *state;
@@ -180,8 +180,8 @@ impl Source {
         self.state.lock().followed.is_empty()
     }
 
-    /// Waits until there is news that should be reported at once.
-    pub(crate) async fn rung(&self) {
+    /// Waits until there is a change that should be reported at once.
+    pub(crate) async fn urgent_change(&self) {
         self.bell.notified().await;
     }
 }

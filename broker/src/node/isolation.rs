@@ -1,7 +1,7 @@
-//! Contact: tracks when other nodes were last heard of, to detect that this broker is cut off from all of them.
+//! Tracks when other nodes were last heard from, to detect that this broker is cut off from all of them.
 //!
 //! The controllers fence a broker that has been silent for a session, and elect other leaders for its partitions. A broker that the
-//! network has cut off is not told. It notices that no controller answers its heartbeats, and that no replica fetches from it. Records
+//! network has cut off is not notified. It notices that no controller answers its heartbeats, and that no replica fetches from it. Records
 //! that it appends then reach no replica, and a client that is connected to no other broker would never learn of the new leaders.
 //!
 //! But if the silent machines are dead, this broker is the only one that can be read. So it alternates: for one session it
@@ -24,10 +24,10 @@ use crate::partition::Silence;
 const TURNS: u128 = 4;
 
 #[derive(Debug, Default)]
-pub(crate) struct IsolationDetector(Mutex<Heard>);
+pub(crate) struct IsolationDetector(Mutex<LastContact>);
 
 #[derive(Debug, Default)]
-struct Heard {
+struct LastContact {
     /// The time of the first heartbeat that no controller has answered; `None` if the last one was answered.
     unanswered_since: Option<Instant>,
     /// The time at which each replica last fetched from this broker.
@@ -67,7 +67,7 @@ impl IsolationDetector {
     }
 
     /// Returns whether clients are to be referred to other brokers now.
-    pub(crate) fn sends_away(&self, now: Instant, session: Duration) -> bool {
+    pub(crate) fn redirects_clients(&self, now: Instant, session: Duration) -> bool {
         let turn = |lost: Duration| lost.as_millis() / session.as_millis().max(1) % TURNS;
         self.lost_for(now, session).is_some_and(|lost| turn(lost) == 0)
     }
@@ -100,48 +100,48 @@ mod tests {
 
     #[test]
     fn a_broker_is_cut_off_when_controllers_and_replicas_were_silent_for_a_session() {
-        let contact = IsolationDetector::default();
-        let is_lost = |now| contact.lost_for(at(now), SESSION).is_some();
+        let detector = IsolationDetector::default();
+        let is_lost = |now| detector.lost_for(at(now), SESSION).is_some();
         assert!(!is_lost(100), "a single broker sends no heartbeats");
-        contact.tried(at(100), false);
-        contact.tried(at(105), false);
+        detector.tried(at(100), false);
+        detector.tried(at(105), false);
         assert!(!is_lost(108) && is_lost(109));
         assert!(
-            !contact.is_unanswered(at(108), SESSION) && contact.is_unanswered(at(109), SESSION)
+            !detector.is_unanswered(at(108), SESSION) && detector.is_unanswered(at(109), SESSION)
         );
-        contact.fetched(NodeId(2), at(104));
+        detector.fetched(NodeId(2), at(104));
         assert!(!is_lost(112) && is_lost(113), "a replica fetched at 104");
-        contact.tried(at(113), true);
+        detector.tried(at(113), true);
         assert!(!is_lost(200));
     }
 
     #[test]
     fn a_broker_is_not_cut_off_while_all_others_refuse_connections() {
-        let contact = IsolationDetector::default();
-        contact.tried(at(0), false);
-        contact.note_alone(at(60));
-        assert!(contact.lost_for(at(68), SESSION).is_none());
-        assert!(contact.lost_for(at(69), SESSION).is_some(), "one of them is back and silent");
+        let detector = IsolationDetector::default();
+        detector.tried(at(0), false);
+        detector.note_alone(at(60));
+        assert!(detector.lost_for(at(68), SESSION).is_none());
+        assert!(detector.lost_for(at(69), SESSION).is_some(), "one of them is back and silent");
     }
 
     #[test]
     fn clients_are_sent_away_for_one_session_timeout_and_then_served_for_three() {
-        let contact = IsolationDetector::default();
-        contact.tried(at(0), false);
-        let turns = [8, 9, 17, 18, 44, 45, 54].map(|now| contact.sends_away(at(now), SESSION));
+        let detector = IsolationDetector::default();
+        detector.tried(at(0), false);
+        let turns = [8, 9, 17, 18, 44, 45, 54].map(|now| detector.redirects_clients(at(now), SESSION));
         assert_eq!(turns, [false, true, true, false, false, true, false]);
     }
 
     #[test]
     fn replicas_that_have_stopped_fetching_are_silent() {
-        let contact = IsolationDetector::default();
-        contact.fetched(NodeId(2), at(10));
-        contact.fetched(NodeId(3), at(11));
-        contact.tried(at(11), false);
-        let silence = contact.silence(at(12), PATIENCE, SESSION);
+        let detector = IsolationDetector::default();
+        detector.fetched(NodeId(2), at(10));
+        detector.fetched(NodeId(3), at(11));
+        detector.tried(at(11), false);
+        let silence = detector.silence(at(12), PATIENCE, SESSION);
         assert_eq!((silence.replicas, silence.controllers), (vec![NodeId(2)], false));
-        let silence = contact.silence(at(13), PATIENCE, SESSION);
+        let silence = detector.silence(at(13), PATIENCE, SESSION);
         assert_eq!((silence.replicas, silence.controllers), (vec![NodeId(2), NodeId(3)], true));
-        assert!(!silence.is_cut_off && contact.silence(at(20), PATIENCE, SESSION).is_cut_off);
+        assert!(!silence.is_cut_off && detector.silence(at(20), PATIENCE, SESSION).is_cut_off);
     }
 }

@@ -14,6 +14,7 @@ pub(crate) mod coordinators;
 mod creation;
 pub(crate) mod descriptors;
 pub(crate) mod disk_space;
+mod enlist;
 pub(crate) mod fetch_sessions;
 pub(crate) mod flush_queue;
 pub(crate) mod following;

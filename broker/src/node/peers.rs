@@ -92,8 +92,8 @@ impl Peers {
     }
 
     /// Returns whether clients should be referred to the other brokers.
-    pub(crate) fn sends_away(&self) -> bool {
-        self.isolation.sends_away(self.clock.instant(), self.session())
+    pub(crate) fn redirects_clients(&self) -> bool {
+        self.isolation.redirects_clients(self.clock.instant(), self.session())
     }
 
     /// Opens a connection to another broker, for one of this broker's own tasks. Returns `None` if the metadata has no endpoint for it.
@@ -128,11 +128,11 @@ impl Peers {
         let connection = match known {
             Some(known) => known,
             None => {
-                let made = self.connect(peer, "colleague").await;
-                let made = made.and_then(Result::ok).ok_or(ErrorCode::BrokerNotAvailable)?;
-                let made = Arc::new(made);
-                self.connections.lock().insert(key, Arc::clone(&made));
-                made
+                let opened = self.connect(peer, "colleague").await;
+                let connection = opened.and_then(Result::ok).ok_or(ErrorCode::BrokerNotAvailable)?;
+                let connection = Arc::new(connection);
+                self.connections.lock().insert(key, Arc::clone(&connection));
+                connection
             }
         };
         let answer = async { connection.send(request, version, Duration::ZERO).await?.await };

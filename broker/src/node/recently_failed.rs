@@ -1,8 +1,8 @@
-//! Suspects: brokers that seem to have just died.
+//! The brokers that seem to have just died.
 //!
 //! A client whose leader dies asks another broker for the new leader within a millisecond, but the controllers need some
 //! ten to elect it. A client that gets the dead leader again only asks once more when its own timer expires: after up to
-//! a second in librdkafka. So a response that would name a suspect waits until there is a successor.
+//! a second in librdkafka. So a response that would name such a broker waits until there is a successor.
 //!
 //! A dead broker also stays in the list of brokers for a while, fenced or not. If it is missing there, librdkafka removes
 //! it while it moves partitions to the new leader, loses track of them, and needs another second to find them again.
@@ -37,7 +37,7 @@ impl RecentlyFailed {
         self.0.lock().remove(&broker);
     }
 
-    /// Updates the suspects, given the brokers that have changed between two images.
+    /// Updates the list, given the brokers that have changed between two images.
     pub(crate) fn follow(&self, changed: &[NodeId], old: &Image, new: &Image, now: Instant) {
         for id in changed.iter().copied() {
             match (old.brokers().is_active(id), new.brokers().is_active(id)) {
@@ -74,15 +74,15 @@ mod tests {
 
     #[test]
     fn a_broker_is_suspected_for_a_second_and_listed_for_ten_unless_it_answers() {
-        let (suspects, at) =
+        let (failed, at) =
             (RecentlyFailed::default(), |millis| Instant(Duration::from_millis(millis)));
-        suspects.lost(NodeId(1), at(0));
-        suspects.lost(NodeId(2), at(500));
-        assert_eq!(suspects.now(at(999)), [NodeId(1), NodeId(2)]);
-        assert_eq!(suspects.now(at(1_000)), [NodeId(2)]);
-        assert_eq!(suspects.listed(at(9_999)), [NodeId(1), NodeId(2)]);
-        suspects.found(NodeId(2));
-        assert_eq!(suspects.listed(at(9_999)), [NodeId(1)]);
-        assert_eq!(suspects.listed(at(10_000)), []);
+        failed.lost(NodeId(1), at(0));
+        failed.lost(NodeId(2), at(500));
+        assert_eq!(failed.now(at(999)), [NodeId(1), NodeId(2)]);
+        assert_eq!(failed.now(at(1_000)), [NodeId(2)]);
+        assert_eq!(failed.listed(at(9_999)), [NodeId(1), NodeId(2)]);
+        failed.found(NodeId(2));
+        assert_eq!(failed.listed(at(9_999)), [NodeId(1)]);
+        assert_eq!(failed.listed(at(10_000)), []);
     }
 }

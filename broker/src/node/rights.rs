@@ -92,8 +92,8 @@ impl Rights {
     /// Checks that the client may be an idempotent producer. Permission to write to any topic is sufficient (KIP-679).
     pub(crate) fn require_idempotent_write(&self) -> Result<(), Denial> {
         let (operation, cluster) = (Operation::IdempotentWrite, ResourceType::Cluster);
-        let may_write = self.authorizer().is_none_or(|(authorizer, image, who)| {
-            authorizer.allows_any(image.acls(), who, Operation::Write, ResourceType::Topic)
+        let may_write = self.authorizer().is_none_or(|(authorizer, image, requester)| {
+            authorizer.allows_any(image.acls(), requester, Operation::Write, ResourceType::Topic)
         });
         self.record(
             operation,
@@ -161,8 +161,8 @@ impl Rights {
     }
 
     fn decide(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
-        self.authorizer().is_none_or(|(authorizer, image, who)| {
-            authorizer.allows(image.acls(), who, operation, (resource, name))
+        self.authorizer().is_none_or(|(authorizer, image, requester)| {
+            authorizer.allows(image.acls(), requester, operation, (resource, name))
         })
     }
 

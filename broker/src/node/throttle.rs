@@ -32,8 +32,8 @@ impl Excess {
 impl Throttle {
     /// Records usage, at a rate in bytes per second.
     pub(crate) fn note(&self, bytes: usize, rate: f64, now: Instant) {
-        let mut owed = self.0.lock();
-        *owed = Excess { bytes: owed.left(rate, now) + bytes as f64, at: now.max(owed.at), rate };
+        let mut excess = self.0.lock();
+        *excess = Excess { bytes: excess.left(rate, now) + bytes as f64, at: now.max(excess.at), rate };
     }
 
     /// Returns how long usage must pause at this rate.
@@ -44,8 +44,8 @@ impl Throttle {
 
     /// Returns whether the rate has made up for all usage, so that a new throttle would behave the same.
     pub(super) fn is_idle(&self, now: Instant) -> bool {
-        let owed = self.0.lock();
-        owed.left(owed.rate, now) <= 0.0
+        let excess = self.0.lock();
+        excess.left(excess.rate, now) <= 0.0
     }
 
     /// Admits usage unless it would have to wait for longer than `most`, and returns how long it

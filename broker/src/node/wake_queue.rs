@@ -24,14 +24,14 @@ pub(crate) struct WakeQueue {
 
 /// The runtime's end of the pipe.
 #[derive(Debug)]
-pub(crate) struct Rings(pipe::Receiver);
+pub(crate) struct WakeReceiver(pipe::Receiver);
 
 impl WakeQueue {
     /// Returns an empty queue. Must be called within the runtime whose tasks it wakes.
-    pub(crate) fn new() -> io::Result<(Self, Rings)> {
+    pub(crate) fn new() -> io::Result<(Self, WakeReceiver)> {
         let (bell, rings) = pipe::pipe()?;
         let bell = Some(bell.into_nonblocking_fd()?);
-        Ok((Self { due: Mutex::default(), bell }, Rings(rings)))
+        Ok((Self { due: Mutex::default(), bell }, WakeReceiver(rings)))
     }
 
     /// Returns a queue for a simulation, whose flushers are tasks on the same thread.
@@ -46,17 +46,17 @@ impl WakeQueue {
         }
         let Some(bell) = &self.bell else { return wakers.into_iter().for_each(Waker::wake) };
         let mut due = self.due.lock().unwrap_or_else(PoisonError::into_inner);
-        let rung = !due.is_empty();
+        let is_notified = !due.is_empty();
         due.extend(wakers);
         drop(due);
-        if !rung {
+        if !is_notified {
             // A full pipe notifies the runtime anyway.
             let _ = rustix::io::write(bell, &[1]);
         }
     }
 
     /// Wakes the tasks that are handed over, until the runtime ends.
-    pub(crate) async fn run(&self, mut rings: Rings) {
+    pub(crate) async fn run(&self, mut rings: WakeReceiver) {
         let mut heard = [0; 64];
         while rings.0.read(&mut heard).await.is_ok() {
             let due = std::mem::take(&mut *self.due.lock().unwrap_or_else(PoisonError::into_inner));

@@ -1,4 +1,4 @@
-//! Gaps: batches that an idempotent producer must send again although they are valid.
+//! Deferred batches: those that an idempotent producer must send again although they are valid.
 //!
 //! Such a producer has several batches in flight. If one is rejected with a retriable error, those after it must be
 //! rejected with a retriable error too, until the producer has sent the first one again:
@@ -146,7 +146,7 @@ impl DeferredBatches {
     }
 
     /// Returns whether the missing batch may still be on its way back from the previous leader.
-    pub(super) fn may_come(&self, rejected: &Rejected, now: TimestampMs) -> bool {
+    pub(super) fn may_still_arrive(&self, rejected: &Rejected, now: TimestampMs) -> bool {
         let Takeover::Since(since) = self.takeover else { return false };
         let is_recent = now.get().saturating_sub(since.get()) < TAKEN_OVER_MAX_MS;
         is_recent && matches!(rejected, Rejected::OutOfOrder { last, found, .. } if found > last)
@@ -247,33 +247,33 @@ mod tests {
     fn a_rejected_batch_explains_only_the_gap_that_it_left() {
         let gap = |first| DeferredBatch { first: Sequence(first), since: TimestampMs(0) };
         let missing = BTreeMap::from([(PRODUCER, gap(5))]);
-        let mut gaps = DeferredBatches { missing, ..DeferredBatches::default() };
+        let mut deferred = DeferredBatches { missing, ..DeferredBatches::default() };
         let rejected = |id, last, found| Rejected::OutOfOrder {
             producer_id: ProducerId(id),
             producer_epoch: ProducerEpoch(0),
             last: Sequence(last),
             found: Sequence(found),
         };
-        assert!(gaps.explains(&rejected(7, 4, 9)));
-        assert!(!gaps.explains(&rejected(7, 6, 9)), "a different batch is missing");
-        assert!(!gaps.explains(&rejected(8, 4, 9)), "another producer");
-        gaps.note_one(PRODUCER, gap(9), Sequence(4));
-        assert!(gaps.explains(&rejected(7, 4, 12)), "the first batch is missing");
-        gaps.note_one(PRODUCER, gap(20), Sequence(19));
-        assert!(gaps.explains(&rejected(7, 19, 25)), "another leader stored the batches before it");
-        gaps.forget(Some(PRODUCER));
-        assert!(!gaps.explains(&rejected(7, 4, 9)));
+        assert!(deferred.explains(&rejected(7, 4, 9)));
+        assert!(!deferred.explains(&rejected(7, 6, 9)), "a different batch is missing");
+        assert!(!deferred.explains(&rejected(8, 4, 9)), "another producer");
+        deferred.note_one(PRODUCER, gap(9), Sequence(4));
+        assert!(deferred.explains(&rejected(7, 4, 12)), "the first batch is missing");
+        deferred.note_one(PRODUCER, gap(20), Sequence(19));
+        assert!(deferred.explains(&rejected(7, 19, 25)), "another leader stored the batches before it");
+        deferred.forget(Some(PRODUCER));
+        assert!(!deferred.explains(&rejected(7, 4, 9)));
     }
 
     /// Producers that never came back filled the maps for good.
     #[test]
     fn abandoned_entries_make_room_for_new_producers() {
-        let mut gaps = DeferredBatches::default();
+        let mut deferred = DeferredBatches::default();
         let mut note = |id, now| {
             let (producer, since) = ((ProducerId(id), ProducerEpoch(0)), TimestampMs(now));
-            gaps.note_one(producer, DeferredBatch { first: Sequence(0), since }, Sequence::NONE);
-            gaps.fail(producer, Sequence(0), Sequence(0), ErrorCode::NotEnoughReplicas, since);
-            [gaps.missing.contains_key(&producer), gaps.failed.contains_key(&producer)]
+            deferred.note_one(producer, DeferredBatch { first: Sequence(0), since }, Sequence::NONE);
+            deferred.fail(producer, Sequence(0), Sequence(0), ErrorCode::NotEnoughReplicas, since);
+            [deferred.missing.contains_key(&producer), deferred.failed.contains_key(&producer)]
         };
         let full = PRODUCERS_MAX as i64;
         assert!((0..full).all(|id| note(id, 0) == [true; 2]));

@@ -28,9 +28,9 @@ pub struct IsrProposal {
     pub is_in_doubt: bool,
 }
 
-/// The fate of a proposal that the controller has rejected.
+/// The status of a proposal that the controller has rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub enum ProposalStatus {
     /// It has no effect and will have none. The leader may propose again.
     Void,
     /// The partition has changed since, perhaps by this very proposal. The leader waits for the metadata.
@@ -109,22 +109,22 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     }
 
     /// Handles the rejection of a proposal. May remove its joining replicas, as the module documentation explains.
-    pub fn proposal_rejected(&mut self, proposal: &mut IsrProposal, code: ErrorCode) -> Fate {
+    pub fn proposal_rejected(&mut self, proposal: &mut IsrProposal, code: ErrorCode) -> ProposalStatus {
         let is_in_doubt = proposal.is_in_doubt;
         match code {
-            ErrorCode::InvalidUpdateVersion | ErrorCode::FencedLeaderEpoch => Fate::Overtaken,
-            ErrorCode::NotController => Fate::Open,
+            ErrorCode::InvalidUpdateVersion | ErrorCode::FencedLeaderEpoch => ProposalStatus::Overtaken,
+            ErrorCode::NotController => ProposalStatus::Open,
             ErrorCode::StaleBrokerEpoch | ErrorCode::OperationNotAttempted if is_in_doubt => {
-                Fate::Open
+                ProposalStatus::Open
             }
             ErrorCode::IneligibleReplica if is_in_doubt => {
                 let joining = std::mem::take(&mut proposal.joining);
                 proposal.in_sync.retain(|id| joining.iter().all(|(other, _)| other != id));
-                Fate::Open
+                ProposalStatus::Open
             }
             _ => {
                 self.drop_proposal(proposal);
-                Fate::Void
+                ProposalStatus::Void
             }
         }
     }

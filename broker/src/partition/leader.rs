@@ -3,8 +3,8 @@
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, NodeId, Offset};
 
-use super::Silence;
-use super::replicas::Replicas;
+use super::replicas::{Replicas, Silence};
+use super::Offsets;
 use crate::config::required_in_sync;
 use crate::machine::Instant;
 
@@ -129,11 +129,11 @@ impl Leader {
 
     /// Returns whether records appended now can be acknowledged to `acks=all` without the silent replicas.
     pub fn can_acknowledge(&self, min_insync_replicas: i32, silence: &Silence) -> bool {
-        let in_sync_soon = self.replicas.in_sync_soon(silence);
+        let responsive_in_sync = self.replicas.responsive_in_sync(silence);
         // Without a controller the silent replicas stay in the ISR, and every member of the ISR must have the records.
-        let can_shrink = !silence.controllers || in_sync_soon == self.replicas.in_sync().len();
+        let can_shrink = !silence.controllers || responsive_in_sync == self.replicas.in_sync().len();
         self.has_enough_in_sync(min_insync_replicas)
-            && in_sync_soon >= required_in_sync(min_insync_replicas, self.settled)
+            && responsive_in_sync >= required_in_sync(min_insync_replicas, self.settled)
             && can_shrink
     }
 
@@ -143,7 +143,7 @@ impl Leader {
     }
 
     /// Returns whether the high watermark stands still until other replicas are in sync.
-    pub fn stands_still(&self) -> bool {
+    pub fn is_high_watermark_stalled(&self) -> bool {
         self.has_eligible
     }
 
@@ -182,6 +182,13 @@ pub(super) fn check_epoch(epoch: LeaderEpoch, claimed: LeaderEpoch) -> Result<()
     } else {
         Err(ErrorCode::UnknownLeaderEpoch)
     }
+}
+
+/// The final state of an ended leadership. Some of its last records may be acknowledged although their producers have no response yet.
+#[derive(Debug)]
+pub(super) struct PastLeadership {
+    pub(super) leader: Leader,
+    pub(super) offsets: Offsets,
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use super::{Isolation, Partition, Waiter};
 
 /// The offset that a ListOffsets request asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Sought {
+pub enum OffsetSpec {
     /// The log start offset.
     Earliest,
     /// The end offset visible at this isolation level.
@@ -47,28 +47,28 @@ pub struct Listed {
 
 impl<D: Disk, W: Waiter> Partition<D, W> {
     /// Looks up an offset. The start and end are known; a timestamp has to be searched for, without the partition's lock.
-    pub fn list_offset(&self, sought: Sought) -> Result<Listing<D>, ErrorCode> {
+    pub fn list_offset(&self, spec: OffsetSpec) -> Result<Listing<D>, ErrorCode> {
         let leader = self.leader()?;
         let (epoch, offsets) = (leader.epoch(), self.offsets());
         // An earlier leader may have shown a higher end offset, and the end must never go back.
-        if sought != Sought::Earliest && offsets.high_watermark < leader.epoch_start() {
+        if spec != OffsetSpec::Earliest && offsets.high_watermark < leader.epoch_start() {
             return Err(ErrorCode::OffsetNotAvailable);
         }
         let end = |offset: Offset| {
             let leader_epoch = self.log.epochs().epoch_at(offset).unwrap_or(epoch);
             Listing::Known(Listed { timestamp: TimestampMs::NONE, offset, leader_epoch })
         };
-        Ok(match sought {
-            Sought::Earliest => end(offsets.start),
-            Sought::Latest(isolation) => {
+        Ok(match spec {
+            OffsetSpec::Earliest => end(offsets.start),
+            OffsetSpec::Latest(isolation) => {
                 let offset = self.visible(isolation);
                 Listing::Known(Listed { timestamp: TimestampMs::NONE, offset, leader_epoch: epoch })
             }
-            Sought::MaxTimestamp(isolation) => Listing::Search {
+            OffsetSpec::MaxTimestamp(isolation) => Listing::Search {
                 search: self.log.max_timestamp_offset(),
                 below: self.visible(isolation),
             },
-            Sought::AtTime(time, isolation) => Listing::Search {
+            OffsetSpec::AtTime(time, isolation) => Listing::Search {
                 search: self.log.offset_for_timestamp(time),
                 below: self.visible(isolation),
             },

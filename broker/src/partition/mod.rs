@@ -33,20 +33,20 @@ use storage::log::{Appended, FlushTask, Flushed, LeaderAppend, Log, TruncateErro
 use storage::producer::Origin;
 
 use self::deferred::DeferredBatches;
-use self::produce::PastLeadership;
+use self::leader::PastLeadership;
 use self::recent_markers::RecentMarkers;
 use crate::machine::{Instant, MarkerCursor, Producer};
 
 pub use deletion::Deletion;
 pub use fetch::{Fetch, FetchLimits, Fetched, Look, Reader, Wanted};
 pub use follower::{Cut, CutError, Following, LeaderOffsets};
-pub use in_sync::{Fate, IsrProposal};
+pub use in_sync::{ProposalStatus, IsrProposal};
 pub use leader::{Leader, Leadership};
-pub use listing::{Listed, Listing, Sought};
+pub use listing::{Listed, Listing, OffsetSpec};
 pub use offsets::Offsets;
-pub use produce::{AllReplicas, Awaited, ProduceError, Produced, Silence};
+pub use produce::{AllReplicas, Awaited, ProduceError, Produced};
 pub use protocol::Isolation;
-pub use replicas::{Progress, Replicas, Standing};
+pub use replicas::{Progress, Replicas, Silence, Standing};
 pub use waiters::{Waiter, WaiterId, Waiters, Watch};
 
 /// The role of this broker for a partition.
@@ -73,8 +73,8 @@ pub struct Partition<D: Disk, W: Waiter> {
     /// The last [`LeaderOffsets::synced`] that this replica was told.
     synced_by_all: Offset,
     waiters: Waiters<W>,
-    gaps: DeferredBatches,
-    ended: RecentMarkers,
+    deferred: DeferredBatches,
+    recent_markers: RecentMarkers,
     past: Option<Box<PastLeadership>>,
 }
 
@@ -125,8 +125,8 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
             synced_by_all: Offset::ZERO,
             log,
             waiters: Waiters::new(),
-            gaps: DeferredBatches::default(),
-            ended: RecentMarkers::default(),
+            deferred: DeferredBatches::default(),
+            recent_markers: RecentMarkers::default(),
             past: None,
         }
     }
@@ -204,7 +204,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
             Role::Leader(leader) if leader.epoch() > given.epoch => return,
             Role::Leader(leader) if leader.epoch() == given.epoch => {
                 leader.change_replicas(given, now);
-                if leader.stands_still() {
+                if leader.is_high_watermark_stalled() {
                     self.waiters.release_all();
                 }
             }
@@ -213,7 +213,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
                 let leader = match before {
                     Role::Leader(leader) => leader.renewed(given, end, now),
                     Role::Follower(_) => {
-                        self.gaps.taken_over();
+                        self.deferred.taken_over();
                         Leader::new(given, end, now)
                     }
                     Role::Offline(_) => Leader::new(given, end, now),
@@ -247,22 +247,22 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     ) -> Result<Appended, AppendError> {
         let epoch = self.leader().map_err(AppendError::NotLeader)?.epoch();
         if matches!(origin, Origin::Markers { .. }) {
-            batches.iter().for_each(|marker| self.ended.note(marker.header().producer_id));
+            batches.iter().for_each(|marker| self.recent_markers.note(marker.header().producer_id));
         }
         let appended = self.log.append_leader(batches, LeaderAppend { epoch, now, origin })?;
         self.settle();
         Ok(appended)
     }
 
-    /// Returns the current moment, for [`Partition::may_have_ended_since`].
-    pub fn moment(&self) -> Result<MarkerCursor, ErrorCode> {
-        Ok(self.ended.now(self.leader()?.epoch()))
+    /// Returns the current cursor, for [`Partition::may_have_ended_since`].
+    pub fn marker_cursor(&self) -> Result<MarkerCursor, ErrorCode> {
+        Ok(self.recent_markers.cursor(self.leader()?.epoch()))
     }
 
     /// Returns whether a transaction that this producer had open at `since` may have ended.
     pub fn may_have_ended_since(&self, since: MarkerCursor, producer: ProducerId) -> bool {
         let same_leader = self.leader().is_ok_and(|leader| leader.epoch() == since.epoch);
-        !same_leader || self.ended.may_have_since(since, producer)
+        !same_leader || self.recent_markers.may_have_ended_since(since, producer)
     }
 
     /// Returns whether this producer has an open transaction here.

@@ -21,26 +21,13 @@
 
 use protocol::ErrorCode;
 use protocol::batch::RecordBatch;
-use protocol::ids::{LeaderEpoch, NodeId, Offset, Sequence, TimestampMs};
+use protocol::ids::{LeaderEpoch, Offset, Sequence, TimestampMs};
 use storage::disk::Disk;
 use storage::log::Appended;
 use storage::producer::Origin;
 
-use super::{AppendError, Leader, Offsets, Partition, Waiter, Watch, deferred};
-use crate::machine::Instant;
-
-/// The nodes that this broker has not heard from lately. Records that depend on them cannot be acknowledged soon.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Silence {
-    /// Brokers that have stopped fetching from this one.
-    pub replicas: Vec<NodeId>,
-    /// True if no controller responds. Silent replicas then stay in the ISR.
-    pub controllers: bool,
-    /// True if all have been silent for so long that other brokers may have taken over this broker's partitions.
-    pub is_cut_off: bool,
-    /// The start of the silence. Replicas heard from later are not silent.
-    pub began: Instant,
-}
+use super::{AppendError, Leader, Offsets, Partition, Waiter, Watch, deferred, Silence};
+use super::leader::PastLeadership;
 
 /// The conditions of `acks=all`.
 #[derive(Debug)]
@@ -77,13 +64,6 @@ pub struct Awaited {
     min_insync_replicas: i32,
 }
 
-/// The final state of an ended leadership. Some of its last records may be acknowledged although their producers have no response yet.
-#[derive(Debug)]
-pub(super) struct PastLeadership {
-    pub(super) leader: Leader,
-    pub(super) offsets: Offsets,
-}
-
 /// The reason why nothing was appended.
 #[derive(Debug, thiserror::Error)]
 pub enum ProduceError {
@@ -105,29 +85,29 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         all: Option<AllReplicas<W>>,
     ) -> Result<Produced, ProduceError> {
         let (first, epoch) = (deferred::first(&batches), self.may_append(all.as_ref()));
-        let epoch = epoch.inspect_err(|_| self.gaps.note(first, self.log.producers(), now))?;
-        self.gaps.hear(now);
+        let epoch = epoch.inspect_err(|_| self.deferred.note(first, self.log.producers(), now))?;
+        self.deferred.hear(now);
         let sequenced = first.filter(|(_, sequence)| *sequence != Sequence::NONE);
-        if self.gaps.follows_failed(sequenced, self.log.producers(), now) {
-            self.gaps.note(first, self.log.producers(), now);
+        if self.deferred.follows_failed(sequenced, self.log.producers(), now) {
+            self.deferred.note(first, self.log.producers(), now);
             return Err(ProduceError::NotEnoughReplicas);
         }
-        if self.gaps.overtakes(first, self.log.producers(), now) {
+        if self.deferred.overtakes(first, self.log.producers(), now) {
             return Err(ProduceError::NotEnoughReplicas);
         }
         let appended = match self.append(batches, now, origin) {
             Err(error @ AppendError::Log(storage::log::AppendError::NoSpace(_))) => {
-                self.gaps.note(first, self.log.producers(), now);
+                self.deferred.note(first, self.log.producers(), now);
                 return Err(error.into());
             }
             Err(AppendError::Log(storage::log::AppendError::Producer(rejected)))
-                if self.gaps.explains(&rejected) || self.gaps.may_come(&rejected, now) =>
+                if self.deferred.explains(&rejected) || self.deferred.may_still_arrive(&rejected, now) =>
             {
                 return Err(ProduceError::NotEnoughReplicas);
             }
             appended => appended?,
         };
-        self.gaps.forget(first.map(|(producer, _)| producer));
+        self.deferred.forget(first.map(|(producer, _)| producer));
         let awaited = all.and_then(|AllReplicas { min_insync_replicas, waiter, .. }| {
             let end = appended.last_offset.next();
             let awaited = Awaited { epoch, end, first: sequenced, min_insync_replicas };
@@ -141,8 +121,8 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     }
 
     /// Notes that these batches were rejected for a temporary reason outside the partition.
-    pub fn put_off(&mut self, batches: &[RecordBatch], now: TimestampMs) {
-        self.gaps.note(deferred::first(batches), self.log.producers(), now);
+    pub fn defer(&mut self, batches: &[RecordBatch], now: TimestampMs) {
+        self.deferred.note(deferred::first(batches), self.log.producers(), now);
     }
 
     /// Returns the leader epoch if records may be appended now.
@@ -178,7 +158,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
             Some(late) => self.late_outcome(awaited, late),
             None => self.outcome(awaited),
         };
-        Some(self.gaps.in_order(awaited.first, outcome?, self.log.producers(), now))
+        Some(self.deferred.in_order(awaited.first, outcome?, self.log.producers(), now))
     }
 
     /// Returns the result for appended records, or `None` if it is still open.

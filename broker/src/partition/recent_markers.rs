@@ -28,12 +28,12 @@ impl RecentMarkers {
         self.last.push_back(producer);
     }
 
-    pub(super) fn now(&self, epoch: LeaderEpoch) -> MarkerCursor {
+    pub(super) fn cursor(&self, epoch: LeaderEpoch) -> MarkerCursor {
         MarkerCursor { epoch, markers: self.count }
     }
 
     /// Returns whether a transaction of this producer may have ended since then.
-    pub(super) fn may_have_since(&self, since: MarkerCursor, producer: ProducerId) -> bool {
+    pub(super) fn may_have_ended_since(&self, since: MarkerCursor, producer: ProducerId) -> bool {
         let newer = usize::try_from(self.count - since.markers).unwrap_or(usize::MAX);
         newer > self.last.len() || self.last.iter().rev().take(newer).any(|one| *one == producer)
     }
@@ -45,14 +45,14 @@ mod tests {
 
     #[test]
     fn only_producers_whose_transaction_may_have_ended_must_verify_again() {
-        let mut ended = RecentMarkers::default();
-        ended.note(ProducerId(1));
-        let since = ended.now(LeaderEpoch(0));
-        assert!(!ended.may_have_since(since, ProducerId(1)));
-        ended.note(ProducerId(2));
-        assert!(ended.may_have_since(since, ProducerId(2)));
-        assert!(!ended.may_have_since(since, ProducerId(1)));
-        (0..REMEMBERED_MAX).for_each(|_| ended.note(ProducerId(3)));
-        assert!(ended.may_have_since(since, ProducerId(1)), "older entries are forgotten");
+        let mut markers = RecentMarkers::default();
+        markers.note(ProducerId(1));
+        let since = markers.cursor(LeaderEpoch(0));
+        assert!(!markers.may_have_ended_since(since, ProducerId(1)));
+        markers.note(ProducerId(2));
+        assert!(markers.may_have_ended_since(since, ProducerId(2)));
+        assert!(!markers.may_have_ended_since(since, ProducerId(1)));
+        (0..REMEMBERED_MAX).for_each(|_| markers.note(ProducerId(3)));
+        assert!(markers.may_have_ended_since(since, ProducerId(1)), "older entries are forgotten");
     }
 }

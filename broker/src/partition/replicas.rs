@@ -15,7 +15,6 @@ use std::time::Duration;
 
 use protocol::ids::{NodeId, Offset};
 
-use super::Silence;
 use crate::machine::Instant;
 
 /// The progress of a follower.
@@ -117,7 +116,7 @@ impl Replicas {
 
     /// Returns the number of replicas that will soon be in sync: those in the current or the proposed ISR, whichever is
     /// smaller, without the silent ones.
-    pub fn in_sync_soon(&self, silence: &Silence) -> usize {
+    pub fn responsive_in_sync(&self, silence: &Silence) -> usize {
         let stays = |id: &&NodeId| !self.is_silent(**id, silence);
         let count = |set: &Vec<NodeId>| set.iter().filter(stays).count();
         let decided = count(&self.in_sync);
@@ -153,7 +152,7 @@ impl Replicas {
             (follower.broker_epoch, follower.mark) = (Some(broker_epoch), None);
         }
         follower.progress = progress;
-        match follower.mark.filter(|(mark, _)| follower.has_safely(*mark)) {
+        match follower.mark.filter(|(mark, _)| follower.has_synced_up_to(*mark)) {
             Some((_, at)) => follower.caught_up = follower.caught_up.max(at),
             None if follower.mark.is_some() => return true,
             None => {}
@@ -218,7 +217,7 @@ impl Replicas {
         standing: &Standing,
         serves: impl Fn(NodeId, Option<i64>) -> bool,
     ) -> Option<Vec<NodeId>> {
-        let complete = self.followers.values_mut().filter(|one| one.has_safely(standing.end));
+        let complete = self.followers.values_mut().filter(|one| one.has_synced_up_to(standing.end));
         complete.for_each(|follower| follower.caught_up = now);
         if self.proposed.is_some() {
             return None;
@@ -275,7 +274,7 @@ impl Replicas {
 
 impl Follower {
     /// Returns whether the follower has everything before `end` on disk.
-    fn has_safely(&self, end: Offset) -> bool {
+    fn has_synced_up_to(&self, end: Offset) -> bool {
         self.progress.end.min(self.progress.synced) >= end
     }
 
@@ -288,6 +287,19 @@ impl Follower {
             && end >= standing.high_watermark.max(standing.epoch_start)
             && synced >= standing.acknowledged.max(standing.epoch_start)
     }
+}
+
+/// The nodes that this broker has not heard from lately. Records that depend on them cannot be acknowledged soon.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Silence {
+    /// Brokers that have stopped fetching from this one.
+    pub replicas: Vec<NodeId>,
+    /// True if no controller responds. Silent replicas then stay in the ISR.
+    pub controllers: bool,
+    /// True if all have been silent for so long that other brokers may have taken over this broker's partitions.
+    pub is_cut_off: bool,
+    /// The start of the silence. Replicas heard from later are not silent.
+    pub began: Instant,
 }
 
 #[cfg(test)]

@@ -199,7 +199,7 @@ fn produce(
 fn records_after_a_batch_rejected_for_lack_of_space_are_not_out_of_order() {
     let mut partition = led(0);
     assert_eq!(produce(&mut partition, 0, 0), Ok(Offset(0)));
-    partition.put_off(&numbered(1), TimestampMs(0));
+    partition.defer(&numbered(1), TimestampMs(0));
     assert_eq!(produce(&mut partition, 2, 0), Err(ErrorCode::NotEnoughReplicas));
     assert_eq!(produce(&mut partition, 1, 0), Ok(Offset(1)));
     assert_eq!(produce(&mut partition, 2, 0), Ok(Offset(2)));
@@ -295,7 +295,7 @@ fn nothing_is_acknowledged_after_a_rejected_duplicate_until_it_is_resent() {
     assert_eq!(produce(&mut partition, 0, 2), Ok(Offset(0)), "with its offset");
     assert_eq!(produce(&mut partition, 1, 3), Ok(Offset(1)));
 
-    partition.put_off(&numbered(1), TimestampMs(4));
+    partition.defer(&numbered(1), TimestampMs(4));
     assert_eq!(produce(&mut partition, 2, 5), Err(ErrorCode::NotEnoughReplicas));
     assert_eq!(produce(&mut partition, 2, 10_004), Ok(Offset(2)), "its producer has timed out");
 }

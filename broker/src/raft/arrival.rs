@@ -21,10 +21,11 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
 use super::cluster_check::belongs_elsewhere;
+use super::start_error::StartError;
+use super::configured::{ASK_AGAIN, NamedController, Arrival, Answers, address};
 use super::host::RaftHost;
 use super::message::{Answer, Fetch, Introduction, Joining, Message, QuorumRole, RelayedMessage};
 use super::network::Lane;
-use super::start::StartError;
 use super::types::Member;
 use crate::metadata::Endpoint;
 
@@ -34,11 +35,8 @@ const ANSWER_WAIT_MAX: Duration = Duration::from_secs(2);
 /// The timeout for joining, in which the active controller sends the whole log.
 const JOIN_WAIT_MAX: Duration = Duration::from_secs(60);
 
-/// The delay before controllers are asked again.
-pub(super) const ASK_AGAIN: Duration = Duration::from_millis(100);
-
 /// The delay before a member repeats a request to the active controller.
-const WISH_AGAIN: Duration = Duration::from_secs(1);
+const JOIN_AGAIN: Duration = Duration::from_secs(1);
 
 /// The interval at which a member checks its membership.
 const LOOK_AGAIN: Duration = Duration::from_secs(5);
@@ -46,31 +44,8 @@ const LOOK_AGAIN: Duration = Duration::from_secs(5);
 /// The number of failed checks after which a member asks to join again.
 const UNHEARD_MAX: usize = 5;
 
-/// The timeout for fetching a letter. Must exceed the time for which the controller waits for one.
+/// The timeout for fetching a relayed message. Must exceed the time for which the controller waits for one.
 const FETCH_WAIT_MAX: Duration = Duration::from_secs(15);
-
-/// A controller in the configuration.
-#[derive(Clone, Debug)]
-pub struct NamedController {
-    /// `node.id`, if the configuration has it (`controller.quorum.voters`).
-    pub id: Option<NodeId>,
-    /// The addresses.
-    pub endpoints: Arc<[Endpoint]>,
-}
-
-/// The settings with which a node joins or creates its cluster.
-#[derive(Clone, Debug)]
-pub struct Arrival {
-    /// The controllers in the configuration.
-    pub controllers: Vec<NamedController>,
-    /// True if it creates a cluster with them if there is none.
-    pub founds: bool,
-    /// The role that it wants in the quorum.
-    pub seat: QuorumRole,
-}
-
-/// The introductions of the controllers in the configuration.
-pub(super) type Answers<'a> = Vec<(&'a NamedController, Result<Introduction, String>)>;
 
 /// The result of a round of introductions.
 #[derive(Debug, PartialEq, Eq)]
@@ -109,7 +84,7 @@ impl RaftHost {
                 Verdict::Found(founders) => {
                     self.part.found(founders).await.map_err(StartError::Failed)?;
                 }
-                Verdict::Join(members) => tell(&mut told, self.ask_in(&me, arrival, members).await),
+                Verdict::Join(members) => tell(&mut told, self.request_join(&me, arrival, members).await),
                 Verdict::Wait(why) => tell(&mut told, why),
                 Verdict::Refuse(why) => return Err(StartError::Voters(why)),
                 Verdict::OtherCluster(why) => return Err(StartError::OtherControllers(why)),
@@ -133,7 +108,7 @@ impl RaftHost {
 
     /// Asks every other controller in the configuration for its introduction.
     pub(super) async fn ask_all<'a>(&self, me: &Introduction, arrival: &'a Arrival) -> Answers<'a> {
-        let ask = |named| async move { (named, self.ask_who(named).await) };
+        let ask = |named| async move { (named, self.request_introduction(named).await) };
         let others = arrival.controllers.iter().filter(|named| named.id != Some(me.node_id));
         join_all(others.map(ask)).await
     }
@@ -149,7 +124,7 @@ impl RaftHost {
             let is_named = arrival.controllers.iter().any(|named| named.id == Some(me.node_id));
             let has_moved = member.endpoints != me.endpoints && !is_named;
             let is_true = !has_moved && member.features == me.features;
-            let is_settled = is_true && (votes || arrival.seat == QuorumRole::Observer);
+            let is_settled = is_true && (votes || arrival.role == QuorumRole::Observer);
             if is_settled && has_joined() && (self.is_leader() || self.part.hears_leader()) {
                 unheard = 0;
                 sleep(LOOK_AGAIN).await;
@@ -159,14 +134,14 @@ impl RaftHost {
             // A node that was removed while it was unreachable is not told: its own log still lists it as a member.
             if !is_settled || unheard > UNHEARD_MAX {
                 let known = self.known_controllers(&arrival.controllers);
-                tell(&mut told, self.ask_in(&me, arrival, known).await);
+                tell(&mut told, self.request_join(&me, arrival, known).await);
             }
-            sleep(WISH_AGAIN).await;
+            sleep(JOIN_AGAIN).await;
         }
     }
 
     /// Asks these controllers, and those that they refer to, to add this node. Returns a message about the result.
-    async fn ask_in(
+    async fn request_join(
         &self,
         me: &Introduction,
         arrival: &Arrival,
@@ -175,7 +150,7 @@ impl RaftHost {
         let named = arrival.controllers.iter().find(|named| named.id == Some(me.node_id));
         let endpoints = named.map_or_else(|| me.endpoints.clone(), |me| me.endpoints.to_vec());
         let member = Member { node_id: me.node_id, endpoints, features: me.features.clone() };
-        let joining = Joining { directory_id: me.directory_id, member, seat: arrival.seat };
+        let joining = Joining { directory_id: me.directory_id, member, role: arrival.role };
         match self.ask_active(&Message::Join(joining), at).await {
             Ok(Answer::Observes(why)) => {
                 format!("this node has joined the quorum as an observer: {why}")
@@ -210,7 +185,7 @@ impl RaftHost {
         Err(refusals.join("; "))
     }
 
-    async fn ask_who(&self, named: &NamedController) -> Result<Introduction, String> {
+    async fn request_introduction(&self, named: &NamedController) -> Result<Introduction, String> {
         let me = self.part.introduction().await?;
         // A single node with an authorizer would refuse its own anonymous connection.
         if named.endpoints.iter().any(|at| is_own(at, &me.endpoints)) {
@@ -249,8 +224,8 @@ impl RaftHost {
         known
     }
 
-    /// Fetches letters from controllers that cannot connect to this node. Runs until the host stops.
-    pub async fn fetch_letters(self: Arc<Self>, arrival: &Arrival) {
+    /// Fetches relayed messages from controllers that cannot connect to this node. Runs until the host stops.
+    pub async fn fetch_relayed_messages(self: Arc<Self>, arrival: &Arrival) {
         let Ok(me) = self.part.introduction().await else { return };
         let mut quorum = self.quorum.clone();
         // Dropping this future aborts the tasks.
@@ -282,7 +257,7 @@ impl RaftHost {
         let mut answered = None;
         loop {
             let fetch = Fetch { directory_id: me, answered: answered.take() };
-            match self.ask_at(&at, Lane::Mailboxes, &Message::Fetch(fetch), FETCH_WAIT_MAX).await {
+            match self.ask_at(&at, Lane::Relay, &Message::Fetch(fetch), FETCH_WAIT_MAX).await {
                 Ok(Answer::Fetched(Some(RelayedMessage { number, bytes }))) => {
                     answered =
                         Some(RelayedMessage { number, bytes: self.part.receive(bytes).await });
@@ -392,10 +367,6 @@ fn founder(who: &Introduction, named: &NamedController) -> Member {
     Member { node_id: who.node_id, endpoints, features: who.features.clone() }
 }
 
-pub(super) fn address(at: &[Endpoint]) -> String {
-    at.first().map_or_else(String::new, |at| format!("{}:{}", at.host, at.port))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -413,7 +384,7 @@ mod tests {
     }
 
     fn arrival(controllers: Vec<NamedController>) -> Arrival {
-        Arrival { controllers, founds: true, seat: QuorumRole::Voter }
+        Arrival { controllers, founds: true, role: QuorumRole::Voter }
     }
 
     fn named(id: i32) -> NamedController {

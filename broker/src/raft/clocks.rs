@@ -4,20 +4,14 @@
 //! own. Messages may be delayed by seconds, so the difference only reveals clocks that are minutes off.
 
 use std::collections::BTreeMap;
-use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use protocol::ids::NodeId;
-use tokio::time::timeout;
 
-use super::host::RaftHost;
-use super::message::{Answer, Message};
-use super::network::Lane;
 use crate::machine::{Instant, Now};
 use crate::metadata::codec::structs;
-use crate::platform::Clock;
 
 /// The time for which a clock reading is used. A running node sends one every few seconds.
 const FRESH: Duration = Duration::from_secs(10);
@@ -69,7 +63,7 @@ impl Clocks {
     }
 
     /// Returns the lead over our clock for all nodes except `asking`. Our clock may have jumped since we heard of them.
-    fn ahead_of_us(&self, now: Now, asking: NodeId) -> Vec<i64> {
+    pub(super) fn ahead_of_us(&self, now: Now, asking: NodeId) -> Vec<i64> {
         let mut heard = self.0.lock();
         heard.retain(|_, (_, at)| now.instant.since(*at) <= FRESH);
         let ahead = |(wall_ms, at): &(i64, Instant)| {
@@ -77,51 +71,6 @@ impl Clocks {
             wall_ms.saturating_add(since).saturating_sub(now.wall.get())
         };
         heard.iter().filter(|(node, _)| **node != asking).map(|(_, one)| ahead(one)).collect()
-    }
-}
-
-impl RaftHost {
-    /// Returns whether the cluster has no other node.
-    pub fn is_alone(&self) -> bool {
-        let quorum = self.quorum();
-        quorum.voters.len() + quorum.observers.len() == 1
-            && self.image().brokers().iter().all(|broker| broker.id == self.node)
-    }
-
-    /// Compares this node's wall clock with those of the other nodes, which the active controller knows.
-    pub async fn compare_clocks(&self, clock: Clock, wait: Duration) -> ClocksCompared {
-        if self.is_alone() {
-            return ClocksCompared::Alone;
-        }
-        let quorum = self.quorum();
-        let Some(leader) = quorum.leading() else { return ClocksCompared::Unanswered };
-        if leader.id == self.node {
-            let ahead = self.clocks.ahead_of_us(clock.now(), self.node);
-            return if ahead.is_empty() {
-                ClocksCompared::Unheard
-            } else {
-                ClocksCompared::Ahead(ahead)
-            };
-        }
-        let asked = clock.now();
-        let reading = ClockReading { node: self.node, wall_ms: asked.wall.get() };
-        let message = Message::CompareClocks(reading).encode(Some(leader.directory_id), self.node);
-        let answer = self.transport.call(&leader.endpoints, Lane::Requests, message);
-        let answer =
-            timeout(wait, answer).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
-        match answer.map(|answer| Answer::decode(&answer)) {
-            Ok(Ok(Answer::ClocksHeard(heard))) => {
-                // The controller is assumed to have read its clock half way between request and response.
-                let half = clock.instant().since(asked.instant).as_millis() / 2;
-                let ours = asked.wall.get().saturating_add(i64::try_from(half).unwrap_or(i64::MAX));
-                let controller = heard.wall_ms.saturating_sub(ours);
-                let others =
-                    heard.ahead_ms.into_iter().map(|ahead| ahead.saturating_add(controller));
-                ClocksCompared::Ahead(others.chain([controller]).collect())
-            }
-            Ok(Ok(Answer::Refused(_))) => ClocksCompared::Unheard,
-            Ok(_) | Err(_) => ClocksCompared::Unanswered,
-        }
     }
 }
 

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::arrival::{ASK_AGAIN, Answers, Arrival, NamedController, address};
+use super::configured::{ASK_AGAIN, NamedController, Arrival, Answers, address};
+use super::start_error::StartError;
 use super::host::RaftHost;
 use super::message::Introduction;
 use super::quorum::{QuorumInfo, ReplicaInfo};
-use super::start::StartError;
 use crate::metadata::Endpoint;
 
 /// The time for which a starting member waits for controllers that are in its configuration but not in its log.
@@ -89,10 +89,10 @@ fn foreign_controller(
     for other in others.iter().filter(|other| other.has_log) {
         let at = address(&other.endpoints);
         let Some(why) = belongs_elsewhere(me, other, &at) else { continue };
-        let has_its_number = |voter: &ReplicaInfo| {
+        let has_same_node_id = |voter: &ReplicaInfo| {
             voter.id == other.node_id && voter.directory_id != me.directory_id
         };
-        let is_replaced = members.voters.iter().any(has_its_number);
+        let is_replaced = members.voters.iter().any(has_same_node_id);
         if !is_replaced || !(votes || reaches_ours) {
             return Some(why);
         }

@@ -8,7 +8,8 @@ use openraft::{ReadPolicy, ServerState};
 use storage::disk::Disk;
 use tokio::time::timeout;
 
-use super::types::{Batch, Raft, Types};
+use super::types::{Batch, Types};
+use super::state_machine::Raft;
 use super::writer::Writer;
 use crate::controller::{LogSpace, Proposal};
 

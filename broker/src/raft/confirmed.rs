@@ -22,39 +22,11 @@ use storage::dir::DirectoryId;
 use storage::disk::{Disk, read_file};
 use tokio::time::Instant;
 
-use super::types::{LogId, Vote};
-use super::writer::Writer;
-use crate::metadata::codec::structs;
-
-/// The file name.
-pub(super) const FILE_NAME: &str = "confirmed";
+use super::writer::{Writer, CONFIRMED_FILE};
+use super::types::Confirmed;
 
 /// The minimum time between two writes of the file.
 const WRITE_INTERVAL: Duration = Duration::from_secs(10);
-
-/// The state of a member's disk. Later states compare greater: votes never go back, and a log only gets shorter when
-/// another leader is followed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Confirmed {
-    /// The term of the latest vote.
-    pub(super) term: u64,
-    /// The candidate that got the vote, or the current leader.
-    pub(super) leader: DirectoryId,
-    /// The number of entries in the log, including purged ones.
-    pub(super) entries: u64,
-}
-
-structs! {
-    Confirmed { term, leader, entries }
-}
-
-impl Confirmed {
-    /// Creates the state from a vote and a last entry.
-    pub(super) fn new(vote: &Vote, last: Option<LogId>) -> Self {
-        let (term, leader) = (vote.leader_id.term, vote.leader_id.node_id);
-        Self { term, leader, entries: last.map_or(0, |last| last.index + 1) }
-    }
-}
 
 /// The last known state of each member.
 #[derive(Debug, Default)]
@@ -67,7 +39,7 @@ pub(super) struct Known {
 impl Known {
     /// Reads the file of an earlier run. Damaged lines are ignored.
     pub(super) fn read<D: Disk>(disk: &D, dir: &Path) -> io::Result<Self> {
-        let text = match read_file(disk, &dir.join(FILE_NAME)) {
+        let text = match read_file(disk, &dir.join(CONFIRMED_FILE)) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
             Err(error) => return Err(error),
@@ -180,7 +152,7 @@ mod tests {
         let (disk, folder) = (MemDisk::new(), Path::new("/"));
         assert!(Known::read(&disk, folder).expect("no file").members.is_empty());
         let text = known.to_text() + "damaged\n";
-        write_file(&disk, &folder.join(FILE_NAME), text.as_bytes()).expect("the disk works");
+        write_file(&disk, &folder.join(CONFIRMED_FILE), text.as_bytes()).expect("the disk works");
         assert_eq!(Known::read(&disk, folder).expect("the file exists").members, expected);
     }
 }

@@ -1,4 +1,4 @@
-//! Lines: long-lived connections to other controllers, one for each lane.
+//! Long-lived connections to other controllers, one for each lane.
 //!
 //! Messages use an API key that Kafka does not have, within Kafka's frames and headers, so that a controller listener
 //! can distinguish them from requests that clients send there by mistake.
@@ -47,7 +47,7 @@ pub struct ControllerConnections {
     open: Arc<Mutex<BTreeMap<(Address, Lane), OpenConnection>>>,
 }
 
-/// An open line.
+/// An open connection.
 #[derive(Debug)]
 struct OpenConnection {
     connection: Connection,
@@ -56,7 +56,7 @@ struct OpenConnection {
 }
 
 impl ControllerConnections {
-    /// Creates the lines without any open connection.
+    /// Creates an empty set of connections.
     pub fn new(connector: Arc<dyn Connector>) -> Self {
         let options =
             ConnectionOptions { connect_timeout: CONNECT_WAIT_MAX, ..ConnectionOptions::default() };
@@ -64,28 +64,28 @@ impl ControllerConnections {
     }
 
     async fn exchange(&self, to: Address, lane: Lane, message: Vec<u8>) -> io::Result<Vec<u8>> {
-        let line = (to, lane);
-        let known = self.open.lock().get(&line).map(|line| line.connection.clone());
+        let key = (to, lane);
+        let known = self.open.lock().get(&key).map(|open| open.connection.clone());
         let connection = match known.filter(|connection| !connection.is_spent()) {
             Some(connection) => connection,
-            None => self.connect(&line).await?,
+            None => self.connect(&key).await?,
         };
-        let mut awaited = Awaited { lines: self, line: &line, is_answered: false };
+        let mut awaited = Awaited { connections: self, key: &key, is_answered: false };
         match connection.exchange(RAFT_API, VERSION, message).await {
             Ok(answer) => {
                 awaited.is_answered = true;
                 Ok(answer.into())
             }
             Err(error) => {
-                self.open.lock().remove(&line);
+                self.open.lock().remove(&key);
                 Err(io::Error::other(error))
             }
         }
     }
 
-    async fn connect(&self, line: &(Address, Lane)) -> io::Result<Connection> {
+    async fn connect(&self, key: &(Address, Lane)) -> io::Result<Connection> {
         let refused = |why: String| io::Error::new(io::ErrorKind::ConnectionRefused, why);
-        let address = &line.0;
+        let address = &key.0;
         let limit = self.options.connect_timeout;
         let stream = timeout(limit, self.connector.connect(address)).await;
         let stream = stream.map_err(|_| refused(format!("connecting to {address} timed out")))?;
@@ -93,26 +93,26 @@ impl ControllerConnections {
         let connection = Connection::raw(stream, address.clone(), self.options.clone());
         // A concurrent call may have connected first. Its connection is replaced here, and closes after its message.
         let opened = OpenConnection { connection: connection.clone(), silent_since: None };
-        self.open.lock().insert(line.clone(), opened);
+        self.open.lock().insert(key.clone(), opened);
         Ok(connection)
     }
 }
 
-/// A message without a response yet. Dropping it counts as silence of the line.
+/// A message without a response yet. Dropping it counts as silence of the connection.
 struct Awaited<'a> {
-    lines: &'a ControllerConnections,
-    line: &'a (Address, Lane),
+    connections: &'a ControllerConnections,
+    key: &'a (Address, Lane),
     is_answered: bool,
 }
 
 impl Drop for Awaited<'_> {
     fn drop(&mut self) {
-        let mut open = self.lines.open.lock();
-        let Some(line) = open.get_mut(self.line) else { return };
+        let mut open = self.connections.open.lock();
+        let Some(entry) = open.get_mut(self.key) else { return };
         if self.is_answered {
-            line.silent_since = None;
-        } else if line.silent_since.get_or_insert_with(Instant::now).elapsed() >= SILENCE_MAX {
-            open.remove(self.line);
+            entry.silent_since = None;
+        } else if entry.silent_since.get_or_insert_with(Instant::now).elapsed() >= SILENCE_MAX {
+            open.remove(self.key);
         }
     }
 }
@@ -124,24 +124,24 @@ impl Transport for ControllerConnections {
         lane: Lane,
         message: Vec<u8>,
     ) -> BoxFuture<'static, io::Result<Vec<u8>>> {
-        let (lines, to) = (self.clone(), Arc::clone(to));
+        let (connections, to) = (self.clone(), Arc::clone(to));
         async move {
             let Some(endpoint) = to.first() else {
                 let why = "the address of this controller is unknown";
                 return Err(io::Error::new(io::ErrorKind::ConnectionRefused, why));
             };
             let address = Address::new(&*endpoint.host, endpoint.port);
-            lines.exchange(address, lane, message).await
+            connections.exchange(address, lane, message).await
         }
         .boxed()
     }
 
     fn is_refused(&self, to: &Arc<[Endpoint]>) -> BoxFuture<'static, bool> {
-        let (lines, to) = (self.clone(), Arc::clone(to));
+        let (connections, to) = (self.clone(), Arc::clone(to));
         async move {
             for endpoint in to.iter() {
                 let address = Address::new(&*endpoint.host, endpoint.port);
-                let answer = timeout(REFUSAL_WAIT_MAX, lines.connector.connect(&address)).await;
+                let answer = timeout(REFUSAL_WAIT_MAX, connections.connector.connect(&address)).await;
                 let refused = |error: io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
                 if !answer.is_ok_and(|connected| connected.err().is_some_and(refused)) {
                     return false;

@@ -1,5 +1,4 @@
 //! The loop that runs the active controller: it commits the proposals of [`ActiveController`], and reports the results to it.
-//!
 //! An active controller exists only while this node leads. It starts from the committed image, and ends with the leadership.
 
 use std::future::{Future, pending};
@@ -47,7 +46,7 @@ const LAST_COMMIT_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// See the module documentation.
 pub(super) struct ControllerLoop<D: Disk> {
-    watchman: FailureDetector,
+    failure_detector: FailureDetector,
     pub(super) parts: Parts<D>,
     deps: Deps,
     node: NodeId,
@@ -94,14 +93,14 @@ impl<D: Disk> ControllerLoop<D> {
         let (closed, has_closed) = watch::channel(None);
         let (quorum, quorum_seen) = watch::channel(QuorumInfo::default());
         let (clock, heard, clocks) = (deps.platform.clock, Heard::default(), Clocks::default());
-        let desk =
+        let inbox =
             ControllerInbox { clock, submissions, heartbeats, applied: parts.state_machine.next() };
         let (takes_part, may_take_part) = watch::channel(false);
         let sources = (&quorum_seen, &heard, &clocks);
-        let part = receiver::part(&parts, options, &deps, &desk, sources, may_take_part.clone());
-        let watchman = FailureDetector {
+        let part = receiver::part(&parts, options, &deps, &inbox, sources, may_take_part.clone());
+        let failure_detector = FailureDetector {
             node: options.node_id,
-            desk: desk.clone(),
+            inbox: inbox.clone(),
             images: parts.state_machine.images(),
             quorum: quorum_seen.clone(),
             transport: Arc::clone(&deps.transport),
@@ -110,11 +109,11 @@ impl<D: Disk> ControllerLoop<D> {
         let host = RaftHost {
             node: options.node_id,
             images: parts.state_machine.images(),
-            desk,
+            inbox,
             transport: Arc::clone(&deps.transport),
             quorum: quorum_seen,
             part,
-            watchman: watchman.clone(),
+            failure_detector: failure_detector.clone(),
             takes_part: may_take_part,
             clocks,
             has_joined: AtomicBool::new(false),
@@ -122,7 +121,7 @@ impl<D: Disk> ControllerLoop<D> {
             closed: has_closed,
         };
         let controller = Self {
-            watchman,
+            failure_detector,
             parts,
             deps,
             node: options.node_id,
@@ -172,7 +171,7 @@ impl<D: Disk> ControllerLoop<D> {
         let mut metrics = self.parts.raft.metrics();
         loop {
             let seen = metrics.borrow_and_update().clone();
-            self.look_at(&seen).await?;
+            self.handle_metrics(&seen).await?;
             self.propose();
             self.answer();
             let wake = self.until_wake();
@@ -183,9 +182,9 @@ impl<D: Disk> ControllerLoop<D> {
                 changed = metrics.changed() => changed.map_err(|_| "Raft has stopped")?,
                 Some(heartbeat) = self.heartbeats.recv() => self.take(heartbeat),
                 outcome = outcome_of(&mut self.committing) => self.conclude(outcome)?,
-                Some(first) = self.submissions.recv(), if self.role.takes_more() => {
+                Some(first) = self.submissions.recv(), if self.role.is_accepting() => {
                     self.take(first);
-                    while self.role.takes_more() && let Ok(next) = self.submissions.try_recv() {
+                    while self.role.is_accepting() && let Ok(next) = self.submissions.try_recv() {
                         self.take(next);
                     }
                 }
@@ -216,7 +215,7 @@ impl<D: Disk> ControllerLoop<D> {
     }
 
     /// Publishes the state of the quorum, and starts or stops the active controller.
-    async fn look_at(&mut self, metrics: &Metrics) -> Result<(), String> {
+    async fn handle_metrics(&mut self, metrics: &Metrics) -> Result<(), String> {
         metrics.running_state.clone().map_err(|fatal| fatal.to_string())?;
         let quorum = QuorumInfo::of(metrics, &self.parts.addresses, &self.quorum.borrow());
         let leader = quorum.leader.filter(|leader| *leader != self.node);
@@ -244,11 +243,11 @@ impl<D: Disk> ControllerLoop<D> {
                 self.committing = Some(Box::pin(confirm(self.parts.raft.clone())));
             }
         }
-        self.keep_log_short(metrics).await
+        self.snapshot_and_purge(metrics).await
     }
 
     /// Triggers a snapshot when one is due, and purges the entries that are in one.
-    async fn keep_log_short(&mut self, metrics: &Metrics) -> Result<(), String> {
+    async fn snapshot_and_purge(&mut self, metrics: &Metrics) -> Result<(), String> {
         let trigger = self.parts.raft.trigger();
         if self.snapshots.is_due(self.parts.state_machine.unsaved_bytes()) {
             trigger.snapshot().await.map_err(|fatal| fatal.to_string())?;
@@ -336,8 +335,8 @@ impl<D: Disk> ControllerLoop<D> {
                 }
                 self.role = Role::Active(*term, Box::new(ActiveController::new(controller)));
                 if self.has_company {
-                    let watchman = self.watchman.clone();
-                    tokio::spawn(async move { watchman.look_at_all().await });
+                    let failure_detector = self.failure_detector.clone();
+                    tokio::spawn(async move { failure_detector.check_all_brokers().await });
                 }
                 self.watch_disk();
             }
@@ -378,7 +377,7 @@ impl Role {
     }
 
     /// Returns whether requests can be accepted now. They have to wait while the leadership begins.
-    fn takes_more(&self) -> bool {
+    fn is_accepting(&self) -> bool {
         match self {
             Self::Standby => true,
             Self::Beginning(_) => false,

@@ -1,4 +1,4 @@
-//! The watchman: detects at once that a process has died.
+//! The failure detector: notices at once that a process has died.
 //!
 //! A process that ends closes its connections and ports. So whenever a connection from another node ends, this node checks whether
 //! the other one's ports are still open. If they refuse connections, there is no need to wait for a timeout: a broker is fenced,
@@ -38,7 +38,7 @@ const TURN: Duration = Duration::from_millis(100);
 #[derive(Clone)]
 pub(super) struct FailureDetector {
     pub(super) node: NodeId,
-    pub(super) desk: ControllerInbox,
+    pub(super) inbox: ControllerInbox,
     pub(super) images: watch::Receiver<Arc<Image>>,
     pub(super) quorum: watch::Receiver<QuorumInfo>,
     pub(super) transport: Arc<dyn Transport>,
@@ -47,30 +47,30 @@ pub(super) struct FailureDetector {
 
 impl FailureDetector {
     /// Handles the end of a connection from this node.
-    pub(super) async fn line_ended(&self, node: NodeId) {
+    pub(super) async fn connection_closed(&self, node: NodeId) {
         let leader = self.quorum.borrow().leader;
         if leader == Some(self.node) {
             let broker = self.images.borrow().brokers().get(node).cloned();
-            self.look_at(broker.into_iter().collect()).await;
+            self.check_brokers(broker.into_iter().collect()).await;
         } else if leader == Some(node) {
             self.succeed(node).await;
         }
     }
 
     /// Checks all brokers after this node has become the active controller: the previous one may not have noticed a dead one.
-    pub(super) async fn look_at_all(&self) {
+    pub(super) async fn check_all_brokers(&self) {
         let brokers = self.images.borrow().brokers().active().cloned().collect();
-        self.look_at(brokers).await;
+        self.check_brokers(brokers).await;
     }
 
-    async fn look_at(&self, brokers: Vec<Arc<Broker>>) {
+    async fn check_brokers(&self, brokers: Vec<Arc<Broker>>) {
         for broker in brokers.into_iter().filter(|one| one.id != self.node && !one.fenced) {
             if !self.has_died(&broker.endpoints.as_slice().into()).await {
                 continue;
             }
             info!(broker = %broker.id, "a broker's process has ended; fencing the broker");
             let gone = BrokerGone { id: broker.id, epoch: broker.epoch };
-            if let Err(error) = self.desk.ask(gone.into(), TELL_MAX).await {
+            if let Err(error) = self.inbox.ask(gone.into(), TELL_MAX).await {
                 debug!(broker = %broker.id, %error, "cannot fence the broker now; it is fenced when its session ends");
             }
         }

@@ -18,9 +18,7 @@ use super::journal::{Contents, Journal, JournalOptions, JournalRecord};
 use super::snapshot::{AppliedState, Snapshots};
 use super::types::{Batch, Entry, LogId, Member, Membership, StoredMembership, Vote, log_id};
 use crate::metadata::tests::{one_of_each, one_of_each_that_stays};
-use crate::metadata::{
-    Endpoint, Image, KnownFeature, METADATA_VERSION, MetadataVersion, Record, codec,
-};
+use crate::metadata::{Endpoint, Image, KnownFeature, METADATA_VERSION, MetadataVersion, Record, framing};
 
 const DIR: &str = "/log";
 
@@ -51,7 +49,7 @@ fn membership() -> Membership {
 
 fn records() -> EntryPayload<Batch, DirectoryId, Member> {
     let mut records = Vec::new();
-    codec::encode(&known_to_the_first(one_of_each()), MetadataVersion::FIRST, &mut records);
+    framing::encode(&known_to_the_first(one_of_each()), MetadataVersion::FIRST, &mut records);
     EntryPayload::Normal(Batch { records: records.into() })
 }
 

@@ -8,12 +8,13 @@ use storage::dir::DirectoryId;
 use storage::disk::Disk;
 
 use super::addresses::Addresses;
-use super::confirmed::{self, Known};
+use super::start_error::StartError;
+use super::writer::CONFIRMED_FILE;
+use super::confirmed::Known;
 use super::journal::{self, Contents, Journal, JournalOptions};
-use super::options::{Deps, RaftOptions};
+use super::options::{Deps, RaftOptions, FOLDER};
 use super::snapshot::{self, AppliedState, Snapshots};
-use super::stale_disk::whom_to_ask;
-use super::start::{FOLDER, StartError};
+use super::stale_disk::peer_addresses;
 use super::types::{Member, Membership};
 use crate::metadata::Endpoint;
 
@@ -57,7 +58,7 @@ impl<D: Disk> Found<D> {
         options: &RaftOptions,
         addresses: &Addresses,
     ) -> Vec<Arc<[Endpoint]>> {
-        whom_to_ask(membership(&self.contents, self.saved.as_ref()), options, addresses)
+        peer_addresses(membership(&self.contents, self.saved.as_ref()), options, addresses)
     }
 
     /// Blocks on the disk.
@@ -67,7 +68,7 @@ impl<D: Disk> Found<D> {
         }
         let (journal, contents) = Journal::open(disk.clone(), dir, options)?;
         let known = Known::read(&disk, dir).map_err(|error| {
-            StartError::Unreadable(format!("{}: {error}", dir.join(confirmed::FILE_NAME).display()))
+            StartError::Unreadable(format!("{}: {error}", dir.join(CONFIRMED_FILE).display()))
         })?;
         let (snapshots, saved) = Snapshots::open(disk, dir)?;
         Ok(Self { journal, contents, snapshots, saved, known })

@@ -8,7 +8,7 @@ use std::time::Duration;
 use protocol::ids::NodeId;
 use tokio::time::timeout;
 
-use super::clocks::Clocks;
+use super::clocks::{Clocks, ClockReading, ClocksCompared};
 use super::failure_detector::FailureDetector;
 use super::inbox::ControllerInbox;
 use super::message::{Answer, Message, Submit, Submitted};
@@ -17,17 +17,17 @@ use super::quorum::{QuorumInfo, ReplicaInfo};
 use super::receiver::Part;
 use crate::controller::{Ask, Reply, Request, SubmitError};
 use crate::metadata::Image;
-use crate::platform::watch;
+use crate::platform::{watch, Clock};
 
 /// Gives access to this node's copy of the cluster metadata, and submits changes to it.
 pub struct RaftHost {
     pub(super) node: NodeId,
     pub(super) images: watch::Receiver<Arc<Image>>,
-    pub(super) desk: ControllerInbox,
+    pub(super) inbox: ControllerInbox,
     pub(super) transport: Arc<dyn Transport>,
     pub(super) quorum: watch::Receiver<QuorumInfo>,
     pub(super) part: Arc<dyn Part>,
-    pub(super) watchman: FailureDetector,
+    pub(super) failure_detector: FailureDetector,
     /// True if this node votes and accepts entries.
     pub(super) takes_part: watch::Receiver<bool>,
     /// The clock readings of the other nodes.
@@ -74,7 +74,7 @@ impl RaftHost {
             let leader = quorum.borrow_and_update().leading().cloned();
             let reply = match leader.filter(|leader| leader.id != self.node) {
                 Some(leader) => self.forward(&leader, request.clone(), wait).await,
-                None => self.desk.ask(request.clone(), wait).await,
+                None => self.inbox.ask(request.clone(), wait).await,
             };
             if !matches!(reply, Err(SubmitError::NotController(_))) {
                 return reply;
@@ -108,7 +108,7 @@ impl RaftHost {
         match answer {
             Ok(Answer::Submitted(Submitted { reply, applied })) => {
                 let mut images = self.images.clone();
-                match images.wait_for(|_| self.desk.applied() >= applied).await {
+                match images.wait_for(|_| self.inbox.applied() >= applied).await {
                     Ok(_) => reply,
                     Err(_) => Err(SubmitError::Stopped),
                 }
@@ -125,7 +125,7 @@ impl RaftHost {
 
     /// Returns the number of log entries that are in the image. It never decreases.
     pub fn applied(&self) -> u64 {
-        self.desk.applied()
+        self.inbox.applied()
     }
 
     /// Returns a stream of committed images. A slow reader skips to the newest.
@@ -144,13 +144,13 @@ impl RaftHost {
     }
 
     /// Handles the end of a connection from another node. If its process has ended too, other nodes take over its roles.
-    pub async fn line_ended(&self, node: NodeId) {
-        self.watchman.line_ended(node).await;
+    pub async fn connection_closed(&self, node: NodeId) {
+        self.failure_detector.connection_closed(node).await;
     }
 
     /// Returns the leader and the voters. Only the leader knows the progress of the members.
     pub fn quorum(&self) -> QuorumInfo {
-        self.quorum.borrow().clone().told_by(self.node)
+        self.quorum.borrow().clone().reported_by(self.node)
     }
 
     /// Returns the quorum as the leader sees it, or as this node does if the leader does not respond soon.
@@ -199,5 +199,50 @@ impl RaftHost {
 impl std::fmt::Debug for RaftHost {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("RaftHost").field("node", &self.node).finish_non_exhaustive()
+    }
+}
+
+impl RaftHost {
+    /// Returns whether the cluster has no other node.
+    pub fn is_alone(&self) -> bool {
+        let quorum = self.quorum();
+        quorum.voters.len() + quorum.observers.len() == 1
+            && self.image().brokers().iter().all(|broker| broker.id == self.node)
+    }
+
+    /// Compares this node's wall clock with those of the other nodes, which the active controller knows.
+    pub async fn compare_clocks(&self, clock: Clock, wait: Duration) -> ClocksCompared {
+        if self.is_alone() {
+            return ClocksCompared::Alone;
+        }
+        let quorum = self.quorum();
+        let Some(leader) = quorum.leading() else { return ClocksCompared::Unanswered };
+        if leader.id == self.node {
+            let ahead = self.clocks.ahead_of_us(clock.now(), self.node);
+            return if ahead.is_empty() {
+                ClocksCompared::Unheard
+            } else {
+                ClocksCompared::Ahead(ahead)
+            };
+        }
+        let asked = clock.now();
+        let reading = ClockReading { node: self.node, wall_ms: asked.wall.get() };
+        let message = Message::CompareClocks(reading).encode(Some(leader.directory_id), self.node);
+        let answer = self.transport.call(&leader.endpoints, Lane::Requests, message);
+        let answer =
+            timeout(wait, answer).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
+        match answer.map(|answer| Answer::decode(&answer)) {
+            Ok(Ok(Answer::ClocksHeard(heard))) => {
+                // The controller is assumed to have read its clock half way between request and response.
+                let half = clock.instant().since(asked.instant).as_millis() / 2;
+                let ours = asked.wall.get().saturating_add(i64::try_from(half).unwrap_or(i64::MAX));
+                let controller = heard.wall_ms.saturating_sub(ours);
+                let others =
+                    heard.ahead_ms.into_iter().map(|ahead| ahead.saturating_add(controller));
+                ClocksCompared::Ahead(others.chain([controller]).collect())
+            }
+            Ok(Ok(Answer::Refused(_))) => ClocksCompared::Unheard,
+            Ok(_) | Err(_) => ClocksCompared::Unanswered,
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! The desk: accepts requests to this node's own controller.
+//! The inbox: accepts requests to this node's own controller.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,4 +1,4 @@
-//! Letters: messages to members that controllers cannot connect to.
+//! Mailboxes: relay messages to members that controllers cannot connect to.
 //!
 //! As in Kafka, a node that is only a broker has no controller listener, and firewalls are configured accordingly: it
 //! connects to the controllers. So messages to it wait here until it fetches them. It sends its answer with the next fetch.
@@ -15,14 +15,14 @@ use tokio::time::timeout;
 
 use super::message::RelayedMessage;
 
-/// The time for which a fetch waits if there is no letter. The member repeats it at once.
+/// The time for which a fetch waits if there is no message. The member repeats it at once.
 const WAIT: Duration = Duration::from_secs(10);
 
-/// The waiting letters and pending answers of all members. Clones share their state.
+/// The waiting messages and pending answers of all members. Clones share their state.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Mailboxes(Arc<Mutex<BTreeMap<DirectoryId, Arc<Mailbox>>>>);
 
-/// The letters of one member.
+/// The messages of one member.
 #[derive(Debug, Default)]
 struct Mailbox {
     state: Mutex<State>,
@@ -32,9 +32,9 @@ struct Mailbox {
 #[derive(Debug, Default)]
 struct State {
     waiting: VecDeque<(Vec<u8>, ReplyTo)>,
-    /// The fetched letters without an answer, by number.
+    /// The fetched messages without an answer, by number.
     fetched: BTreeMap<u64, ReplyTo>,
-    /// The number of the last letter.
+    /// The number of the last message.
     last: u64,
 }
 
@@ -54,14 +54,14 @@ impl Mailboxes {
         answer.await.map_err(|_| io::Error::other("the message was discarded"))
     }
 
-    /// Fails the letters that a member has fetched but not answered, because it has restarted. Their senders then retry at once.
+    /// Fails the messages that a member has fetched but not answered, because it has restarted. Their senders then retry at once.
     pub(super) fn restarted(&self, member: DirectoryId) {
         if let Some(mailbox) = self.0.lock().get(&member) {
             mailbox.state.lock().fetched.clear();
         }
     }
 
-    /// Accepts a member's answer, and returns the next letter, if there is one soon.
+    /// Accepts a member's answer, and returns the next message, if there is one soon.
     pub(super) async fn fetch(
         &self,
         member: DirectoryId,
@@ -75,8 +75,8 @@ impl Mailboxes {
         }
         let next = async {
             loop {
-                if let Some(letter) = mailbox.next() {
-                    return letter;
+                if let Some(relayed) = mailbox.next() {
+                    return relayed;
                 }
                 mailbox.arrived.notified().await;
             }
@@ -112,36 +112,36 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_letter_waits_until_it_is_fetched_and_its_answer_comes_back() {
-        let letters = Mailboxes::default();
-        assert_eq!(letters.fetch(me(), None).await, None);
+    async fn a_message_waits_until_it_is_fetched_and_its_answer_comes_back() {
+        let mailboxes = Mailboxes::default();
+        assert_eq!(mailboxes.fetch(me(), None).await, None);
         let member = async {
-            let letter = letters.fetch(me(), None).await.expect("there is one");
-            assert_eq!(letter.bytes, b"are you there?");
-            letters.fetch(me(), Some(RelayedMessage { bytes: b"yes".to_vec(), ..letter })).await
+            let relayed = mailboxes.fetch(me(), None).await.expect("there is one");
+            assert_eq!(relayed.bytes, b"are you there?");
+            mailboxes.fetch(me(), Some(RelayedMessage { bytes: b"yes".to_vec(), ..relayed })).await
         };
-        let sent = letters.send(me(), b"are you there?".to_vec());
+        let sent = mailboxes.send(me(), b"are you there?".to_vec());
         let (sent, next) = join(sent, member).await;
         assert_eq!((sent.expect("it is answered"), next), (b"yes".to_vec(), None));
     }
 
     /// A broker without the controller role needed ten seconds to restart, because the controller waited for its previous process.
     #[tokio::test(start_paused = true)]
-    async fn a_letter_fails_at_once_if_the_member_restarts_after_fetching_it() {
-        let letters = Mailboxes::default();
+    async fn a_message_fails_at_once_if_the_member_restarts_after_fetching_it() {
+        let mailboxes = Mailboxes::default();
         let member = async {
-            letters.fetch(me(), None).await.expect("there is one");
-            letters.restarted(me());
+            mailboxes.fetch(me(), None).await.expect("there is one");
+            mailboxes.restarted(me());
         };
-        let sent = timeout(Duration::from_millis(1), letters.send(me(), b"entries".to_vec()));
+        let sent = timeout(Duration::from_millis(1), mailboxes.send(me(), b"entries".to_vec()));
         assert!(join(sent, member).await.0.expect("it does not wait").is_err());
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_abandoned_letter_is_not_delivered() {
-        let letters = Mailboxes::default();
-        let late = timeout(Duration::from_secs(1), letters.send(me(), b"late".to_vec())).await;
+    async fn an_abandoned_message_is_not_delivered() {
+        let mailboxes = Mailboxes::default();
+        let late = timeout(Duration::from_secs(1), mailboxes.send(me(), b"late".to_vec())).await;
         assert!(late.is_err());
-        assert_eq!(letters.fetch(me(), None).await, None);
+        assert_eq!(mailboxes.fetch(me(), None).await, None);
     }
 }

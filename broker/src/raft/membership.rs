@@ -16,8 +16,9 @@ use tokio::time::sleep;
 use tracing::{debug, info};
 
 use super::addresses::Addresses;
+use super::state_machine::Raft;
 use super::message::{Answer, Joining, Leaving, QuorumRole};
-use super::types::{Member, Membership, Metrics, Raft};
+use super::types::{Member, Membership, Metrics};
 use crate::machine::Instant;
 use crate::metadata::KnownFeature;
 use crate::platform::Clock;
@@ -26,27 +27,27 @@ use crate::platform::Clock;
 pub(super) const HEARD_WITHIN: Duration = Duration::from_secs(3);
 
 /// The time for which a request for a vote is remembered. Nodes that wait for a vote ask more often.
-const WISH_HOLDS: Duration = Duration::from_secs(10);
+const CANDIDACY_HOLDS: Duration = Duration::from_secs(10);
 
 /// The time after which the active controller completes a pending change of voters by itself.
 const CHANGE_MAX: Duration = Duration::from_secs(3);
 
 /// The nodes that will get a vote when this makes the number of voters odd, and when they last asked.
 #[derive(Debug)]
-pub(super) struct Wishes {
+pub(super) struct VoterCandidates {
     pub(super) clock: Clock,
-    pub(super) wishes: Mutex<BTreeMap<DirectoryId, Instant>>,
+    pub(super) asked_at: Mutex<BTreeMap<DirectoryId, Instant>>,
 }
 
-impl Wishes {
+impl VoterCandidates {
     /// Returns the nodes that get a vote in addition to the current voters, now that this one has asked.
     fn granted(&self, id: DirectoryId, membership: &Membership) -> BTreeSet<DirectoryId> {
         let now = self.clock.instant();
-        let mut wishes = self.wishes.lock();
-        wishes.insert(id, now);
+        let mut candidates = self.asked_at.lock();
+        candidates.insert(id, now);
         let voters: BTreeSet<DirectoryId> = membership.voter_ids().collect();
-        wishes.retain(|id, at| now.since(*at) < WISH_HOLDS && !voters.contains(id));
-        let mut granted: BTreeSet<DirectoryId> = wishes.keys().copied().collect();
+        candidates.retain(|id, at| now.since(*at) < CANDIDACY_HOLDS && !voters.contains(id));
+        let mut granted: BTreeSet<DirectoryId> = candidates.keys().copied().collect();
         if (voters.len() + granted.len()).is_multiple_of(2) {
             granted.pop_last();
         }
@@ -68,19 +69,19 @@ fn led(metrics: &Metrics, addresses: &Addresses) -> Result<Option<Answer>, Strin
 }
 
 /// Adds a node, replacing an earlier member with the same `node.id`, or updates its entry.
-pub(super) async fn take_in<D: Disk>(
+pub(super) async fn add_member<D: Disk>(
     raft: &Raft<D>,
     addresses: &Addresses,
-    wishes: &Wishes,
+    candidates: &VoterCandidates,
     joining: Joining,
 ) -> Result<Answer, String> {
-    let Joining { directory_id: id, mut member, seat } = joining;
+    let Joining { directory_id: id, mut member, role } = joining;
     let metrics = raft.metrics().borrow().clone();
     if let Some(elsewhere) = led(&metrics, addresses)? {
         return Ok(elsewhere);
     }
     let membership = metrics.membership_config.membership();
-    let before = others_with_its_number(&metrics, id, &member)?;
+    let before = others_with_same_node_id(&metrics, id, &member)?;
     let known = membership.get_node(&id);
     // An operator who gives a node a vote specifies its addresses, but not its features.
     if let Some(known) = known.filter(|_| member.features.is_empty()) {
@@ -98,17 +99,17 @@ pub(super) async fn take_in<D: Disk>(
     if known.is_none() {
         info!(%node, directory = %id, "a node joins the quorum");
     }
-    raft.add_learner(id, member, seat != QuorumRole::Observer).await.map_err(text)?;
+    raft.add_learner(id, member, role != QuorumRole::Observer).await.map_err(text)?;
     let (had_votes, had_none): (BTreeSet<_>, BTreeSet<_>) =
         before.into_iter().partition(|old| membership.voter_ids().any(|voter| voter == *old));
     if !had_none.is_empty() {
         change(raft, ChangeMembers::RemoveNodes(had_none)).await?;
     }
-    let new = match seat {
+    let new = match role {
         QuorumRole::Observer => return Ok(Answer::Taken),
         QuorumRole::VoterNow => BTreeSet::from([id]),
         QuorumRole::Voter if !had_votes.is_empty() => BTreeSet::from([id]),
-        QuorumRole::Voter => wishes.granted(id, membership),
+        QuorumRole::Voter => candidates.granted(id, membership),
     };
     if !new.contains(&id) {
         return Ok(Answer::Observes(
@@ -124,7 +125,7 @@ pub(super) async fn take_in<D: Disk>(
 }
 
 /// Returns the other directories with this `node.id`. Fails if one of them is alive, since two nodes then have the same id.
-fn others_with_its_number(
+fn others_with_same_node_id(
     metrics: &Metrics,
     id: DirectoryId,
     member: &Member,
@@ -150,7 +151,7 @@ fn is_alive(metrics: &Metrics, these: &BTreeSet<DirectoryId>) -> bool {
 }
 
 /// Removes a member, or its vote.
-pub(super) async fn let_go<D: Disk>(
+pub(super) async fn remove_member<D: Disk>(
     raft: &Raft<D>,
     addresses: &Addresses,
     leaving: Leaving,

@@ -20,9 +20,8 @@ use protocol::ids::NodeId;
 use storage::dir::DirectoryId;
 
 use super::clocks::{ClockReading, ClocksHeard};
-use super::confirmed::Confirmed;
 use super::quorum::QuorumInfo;
-use super::types::{LogId, Member, SnapshotMeta, Types, Vote};
+use super::types::{LogId, Member, SnapshotMeta, Types, Vote, Confirmed};
 use crate::controller::{Reply, Request, SubmitError};
 use crate::metadata::codec::{CodecError, Field, Reader, enums, structs};
 use crate::metadata::{Endpoint, KnownFeature};
@@ -51,7 +50,7 @@ pub(super) enum Message {
     Join(Joining),
     /// Asks to remove a member. Needs no directory id.
     Leave(Leaving),
-    /// Fetches a letter, for a member that cannot be connected to. Includes the answer to the last one. Needs no directory id.
+    /// Fetches a relayed message, for a member that cannot be connected to. Includes the answer to the last one. Needs no directory id.
     Fetch(Fetch),
     /// Asks the leader for the progress of the quorum's members.
     Describe,
@@ -70,7 +69,7 @@ pub(super) struct Joining {
     pub(super) directory_id: DirectoryId,
     /// Its entry in the membership.
     pub(super) member: Member,
-    pub(super) seat: QuorumRole,
+    pub(super) role: QuorumRole,
 }
 
 /// The role that a node wants in the quorum.
@@ -93,11 +92,11 @@ pub(super) enum Leaving {
     Node(NodeId),
 }
 
-/// A member's request for a letter.
+/// A member's request for a relayed message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Fetch {
     pub(super) directory_id: DirectoryId,
-    /// The answer to the letter with this number.
+    /// The answer to the relayed message with this number.
     pub(super) answered: Option<RelayedMessage>,
 }
 
@@ -184,7 +183,7 @@ pub(super) enum Answer {
     Observes(Arc<str>),
     /// To `Join` and `Leave`: ask the active controller, which is at these addresses.
     Led(Vec<Endpoint>),
-    /// To `Fetch`: a letter, if there is one.
+    /// To `Fetch`: a relayed message, if there is one.
     Fetched(Option<RelayedMessage>),
     /// To the last `Piece`: the snapshot is installed, or this vote is newer than the sender's.
     Installed(Vote),
@@ -257,7 +256,7 @@ structs! {
     Submit { request, wait_ms }
     Submitted { reply, applied }
     Introduction { node_id, directory_id, cluster_id, has_log, endpoints, features }
-    Joining { directory_id, member, seat }
+    Joining { directory_id, member, role }
     Fetch { directory_id, answered }
     RelayedMessage { number, bytes }
     Remembered { by, confirmed }
@@ -266,7 +265,7 @@ structs! {
 
 impl Message {
     /// Returns whether it can be sent without knowing the receiver's directory id.
-    pub(super) const fn is_for_anybody(&self) -> bool {
+    pub(super) const fn needs_no_receiver_id(&self) -> bool {
         matches!(
             self,
             Self::Introduce(_) | Self::Join(_) | Self::Leave(_) | Self::Fetch(_) | Self::Recall(_)
@@ -274,7 +273,7 @@ impl Message {
     }
 
     /// Returns whether it is part of the Raft protocol.
-    pub(super) const fn is_of_raft(&self) -> bool {
+    pub(super) const fn is_raft_protocol(&self) -> bool {
         matches!(
             self,
             Self::Vote(_)
@@ -416,16 +415,16 @@ mod tests {
             endpoints: Vec::new(),
             features: KNOWN_FEATURES.to_vec(),
         };
-        let letter = RelayedMessage { number: 5, bytes: vec![6, 7] };
+        let relayed = RelayedMessage { number: 5, bytes: vec![6, 7] };
         let member = Member { node_id: NodeId(3), endpoints: Vec::new(), features: Vec::new() };
         let messages = [
             Message::Introduce(introduction.clone()),
             Message::Describe,
             Message::CompareClocks(ClockReading { node: NodeId(9), wall_ms: 8 }),
-            Message::Join(Joining { directory_id: dir(3), member, seat: QuorumRole::VoterNow }),
+            Message::Join(Joining { directory_id: dir(3), member, role: QuorumRole::VoterNow }),
             Message::Leave(Leaving::Voter(dir(3))),
             Message::Leave(Leaving::Node(NodeId(3))),
-            Message::Fetch(Fetch { directory_id: dir(3), answered: Some(letter.clone()) }),
+            Message::Fetch(Fetch { directory_id: dir(3), answered: Some(relayed.clone()) }),
             Message::Recall(dir(3)),
             Message::Confirm(Confirmation {
                 member: dir(3),
@@ -458,7 +457,7 @@ mod tests {
             Answer::Introduced(introduction),
             Answer::Observes("they would be two".into()),
             Answer::Led(Vec::new()),
-            Answer::Fetched(Some(letter)),
+            Answer::Fetched(Some(relayed)),
             Answer::Remembers(Remembered {
                 by: NodeId(3),
                 confirmed: Some(Confirmed::new(&vote, Some(last))),

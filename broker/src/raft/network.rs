@@ -22,11 +22,11 @@ use storage::dir::DirectoryId;
 use tokio::time::timeout;
 
 use super::addresses::Addresses;
-use super::confirmed::{Confirmations, Confirmed};
+use super::confirmed::Confirmations;
 use super::mailboxes::Mailboxes;
 use super::message::{Answer, Confirmation, Message, Piece};
 use super::snapshot::{Snapshot, SnapshotBytes};
-use super::types::{LogId, Member, Types, Vote};
+use super::types::{LogId, Member, Types, Vote, Confirmed};
 use super::writer::Writer;
 use crate::metadata::Endpoint;
 use crate::platform::Workers;
@@ -42,8 +42,8 @@ pub enum Lane {
     Bulk,
     /// Requests to the controller, which are answered when they are committed.
     Requests,
-    /// Fetches of letters, which wait until there is one.
-    Mailboxes,
+    /// Fetches of relayed messages, which wait until there is one.
+    Relay,
 }
 
 /// Sends messages to other controllers.
@@ -101,7 +101,7 @@ pub(super) struct Network {
     /// Knows the state of this node's disk.
     pub(super) writer: Writer,
     /// The messages to members without an address.
-    pub(super) letters: Mailboxes,
+    pub(super) mailboxes: Mailboxes,
     pub(super) transport: Arc<dyn Transport>,
     pub(super) workers: Workers,
 }
@@ -140,11 +140,11 @@ impl Peer {
             Message::Piece(_) => Lane::Bulk,
             _ => Lane::Requests,
         };
-        let Network { node, addresses, letters, transport, .. } = &self.network;
+        let Network { node, addresses, mailboxes, transport, .. } = &self.network;
         // The member may have moved since the last message.
         let (endpoints, message) = (addresses.of(self.to), message.encode(Some(self.to), *node));
         let call = match endpoints.is_empty() {
-            true => letters.send(self.to, message).boxed(),
+            true => mailboxes.send(self.to, message).boxed(),
             false => transport.call(&endpoints, lane, message),
         };
         let answer = match timeout(wait, call).await {

@@ -14,8 +14,8 @@ use super::confirmed::Confirmations;
 use super::log_store::LogStore;
 use super::mailboxes::Mailboxes;
 use super::stale_disk::StaleDiskCheck;
-use super::state_machine::StateMachine;
-use super::types::{Member, Raft};
+use super::state_machine::{StateMachine, Raft};
+use super::types::Member;
 use super::writer::Writer;
 use crate::platform::watch;
 
@@ -26,7 +26,7 @@ pub(super) struct Parts<D: Disk> {
     pub(super) log: LogStore,
     pub(super) writer: Writer,
     pub(super) addresses: Addresses,
-    pub(super) letters: Mailboxes,
+    pub(super) mailboxes: Mailboxes,
     pub(super) confirmations: Confirmations,
     pub(super) stale_disk: Arc<StaleDiskCheck>,
     /// The initial voters for an empty log; empty if this node waits to join a cluster.

@@ -11,7 +11,7 @@ use tokio::time::{sleep, timeout};
 use tracing::warn;
 
 use super::commit::hand_over;
-use super::types::Raft;
+use super::state_machine::Raft;
 use super::writer::Writer;
 
 /// Runs while this node leads others in this term. `patience` is the disk's timeout, the same as that of a broker's session.

@@ -81,7 +81,7 @@ impl QuorumInfo {
     }
 
     /// Returns the state to report to others. Omits a leader without a majority: it cannot decide anything, and may have been replaced.
-    pub(super) fn told_by(mut self, node: NodeId) -> Self {
+    pub(super) fn reported_by(mut self, node: NodeId) -> Self {
         if self.leader == Some(node) && !self.is_followed() {
             self.leader = None;
         }

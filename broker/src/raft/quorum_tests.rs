@@ -39,7 +39,7 @@ impl Wires {
         !state.cut_off.contains(&from) && !state.cut_off.contains(&to)
     }
 
-    async fn travel(&self, from: i32, to: i32) {
+    async fn transmit(&self, from: i32, to: i32) {
         let millis = self.0.lock().chance.random_range(0..5);
         sleep(Duration::from_millis(millis)).await;
         if !self.carries(from, to) {
@@ -62,10 +62,10 @@ impl Transport for End {
         let (from, wires) = (self.0, self.1.clone());
         let to = i32::from(to[0].port);
         async move {
-            wires.travel(from, to).await;
+            wires.transmit(from, to).await;
             let host = wires.0.lock().hosts.get(&to).cloned();
             let answer = host.ok_or(io::ErrorKind::ConnectionRefused)?.receive(message).await;
-            wires.travel(to, from).await;
+            wires.transmit(to, from).await;
             Ok(answer)
         }
         .boxed()
@@ -140,16 +140,16 @@ impl Quorum {
     }
 
     /// Adds a new node, which knows one address of the cluster.
-    async fn join(&mut self, id: i32, seat: QuorumRole) {
-        let is_controller = seat != QuorumRole::Observer;
+    async fn join(&mut self, id: i32, role: QuorumRole) {
+        let is_controller = role != QuorumRole::Observer;
         let at = if is_controller { endpoints(id) } else { Vec::new() };
         self.open_with(id, &[], at).await;
         let known = NamedController { id: None, endpoints: endpoints(1).into() };
-        let arrival = Arrival { controllers: vec![known], founds: is_controller, seat };
+        let arrival = Arrival { controllers: vec![known], founds: is_controller, role };
         let (host, arrival) = (self.wires.0.lock().hosts[&id].clone(), Arc::new(arrival));
         if !is_controller {
             let (host, arrival) = (Arc::clone(&host), Arc::clone(&arrival));
-            tokio::spawn(async move { host.fetch_letters(&arrival).await });
+            tokio::spawn(async move { host.fetch_relayed_messages(&arrival).await });
         }
         host.arrive(&arrival).await.expect("it joins the cluster");
         tokio::spawn(async move { host.settle(&arrival).await });

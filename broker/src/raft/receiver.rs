@@ -14,11 +14,12 @@ use storage::dir::DirectoryId;
 use storage::disk::Disk;
 
 use super::addresses::Addresses;
+use super::state_machine::Raft;
 use super::clocks::Clocks;
 use super::confirmed::Confirmations;
 use super::inbox::ControllerInbox;
 use super::mailboxes::Mailboxes;
-use super::membership::{self, HEARD_WITHIN, Wishes};
+use super::membership::{self, HEARD_WITHIN, VoterCandidates};
 use super::message::{
     Answer, Confirmation, Fetch, Introduction, Message, Piece, Remembered, Submit, Submitted,
 };
@@ -26,7 +27,7 @@ use super::options::{Deps, RaftOptions};
 use super::parts::Parts;
 use super::quorum::QuorumInfo;
 use super::snapshot::{Snapshot, SnapshotBytes};
-use super::types::{Member, Raft, Vote};
+use super::types::{Member, Vote};
 use crate::machine::Instant;
 use crate::metadata::{Endpoint, Image, KnownFeature};
 use crate::platform::{Clock, watch};
@@ -61,18 +62,18 @@ struct Receiver<D: Disk> {
     node_id: NodeId,
     me: DirectoryId,
     raft: Raft<D>,
-    desk: ControllerInbox,
+    inbox: ControllerInbox,
     images: watch::Receiver<Arc<Image>>,
     quorum: watch::Receiver<QuorumInfo>,
     /// The snapshot that is being received.
-    coming: Mutex<Option<Coming>>,
+    incoming: Mutex<Option<IncomingSnapshot>>,
     /// The addresses of this node's controller listener.
     endpoints: Vec<Endpoint>,
     /// The features that this release supports.
     features: Vec<KnownFeature>,
     addresses: Addresses,
-    letters: Mailboxes,
-    wishes: Wishes,
+    mailboxes: Mailboxes,
+    candidates: VoterCandidates,
     clock: Clock,
     clocks: Clocks,
     heard: Heard,
@@ -87,7 +88,7 @@ struct Receiver<D: Disk> {
 /// The time at which a leader was last heard from.
 pub(super) type Heard = Arc<Mutex<Option<Instant>>>;
 
-struct Coming {
+struct IncomingSnapshot {
     from: Vote,
     bytes: Vec<u8>,
 }
@@ -97,7 +98,7 @@ pub(super) fn part<D: Disk>(
     parts: &Parts<D>,
     options: &RaftOptions,
     deps: &Deps,
-    desk: &ControllerInbox,
+    inbox: &ControllerInbox,
     (quorum, heard, clocks): (&watch::Receiver<QuorumInfo>, &Heard, &Clocks),
     takes_part: watch::Receiver<bool>,
 ) -> Arc<dyn Part> {
@@ -105,22 +106,22 @@ pub(super) fn part<D: Disk>(
         node_id: options.node_id,
         me: options.directory_id,
         raft: parts.raft.clone(),
-        desk: desk.clone(),
+        inbox: inbox.clone(),
         images: parts.state_machine.images(),
         quorum: quorum.clone(),
         clock: deps.platform.clock,
         clocks: clocks.clone(),
         heard: Arc::clone(heard),
-        coming: Mutex::default(),
+        incoming: Mutex::default(),
         endpoints: options.endpoints.clone(),
         features: deps.controller.features.clone(),
         addresses: parts.addresses.clone(),
-        letters: parts.letters.clone(),
+        mailboxes: parts.mailboxes.clone(),
         confirmations: parts.confirmations.clone(),
         cluster_id: options.cluster_id.clone(),
         visitors: Mutex::default(),
         takes_part,
-        wishes: Wishes { clock: deps.platform.clock, wishes: Mutex::default() },
+        candidates: VoterCandidates { clock: deps.platform.clock, asked_at: Mutex::default() },
     })
 }
 
@@ -132,7 +133,7 @@ impl<D: Disk> Part for Receiver<D> {
                     "this controller has directory.id {}, but the message is for {to}",
                     self.me
                 )),
-                Ok((None, message)) if !message.is_for_anybody() => {
+                Ok((None, message)) if !message.needs_no_receiver_id() => {
                     Err("the message has no receiver".into())
                 }
                 Ok((_, message)) => self.answer(message).await,
@@ -203,7 +204,7 @@ impl<D: Disk> Part for Receiver<D> {
 
 impl<D: Disk> Receiver<D> {
     async fn answer(&self, message: Message) -> Result<Answer, String> {
-        if message.is_of_raft() && !*self.takes_part.borrow() {
+        if message.is_raft_protocol() && !*self.takes_part.borrow() {
             return Err(
                 "this controller is still starting and does not take part in the quorum yet".into(),
             );
@@ -220,11 +221,11 @@ impl<D: Disk> Receiver<D> {
             }
             Message::Piece(piece) => self.take(piece).await?,
             Message::Submit(Submit { request, wait_ms }) => {
-                let reply = self.desk.ask(request, Duration::from_millis(wait_ms)).await;
-                Answer::Submitted(Submitted { reply, applied: self.desk.applied() })
+                let reply = self.inbox.ask(request, Duration::from_millis(wait_ms)).await;
+                Answer::Submitted(Submitted { reply, applied: self.inbox.applied() })
             }
             Message::Describe => {
-                Answer::Described(self.quorum.borrow().clone().told_by(self.node_id))
+                Answer::Described(self.quorum.borrow().clone().reported_by(self.node_id))
             }
             Message::Recall(member) => {
                 let confirmed = self.confirmations.of(member);
@@ -235,7 +236,7 @@ impl<D: Disk> Receiver<D> {
                 Answer::Taken
             }
             Message::Introduce(visitor) => {
-                self.letters.restarted(visitor.directory_id);
+                self.mailboxes.restarted(visitor.directory_id);
                 self.remember(visitor);
                 Answer::Introduced(self.introduction().await?)
             }
@@ -243,11 +244,11 @@ impl<D: Disk> Receiver<D> {
                 Answer::ClocksHeard(self.clocks.hear(self.clock.now(), reading))
             }
             Message::Join(joining) => {
-                membership::take_in(raft, &self.addresses, &self.wishes, joining).await?
+                membership::add_member(raft, &self.addresses, &self.candidates, joining).await?
             }
-            Message::Leave(leaving) => membership::let_go(raft, &self.addresses, leaving).await?,
+            Message::Leave(leaving) => membership::remove_member(raft, &self.addresses, leaving).await?,
             Message::Fetch(Fetch { directory_id, answered }) => {
-                Answer::Fetched(self.letters.fetch(directory_id, answered).await)
+                Answer::Fetched(self.mailboxes.fetch(directory_id, answered).await)
             }
             Message::TransferLeader(request) => {
                 let stands = raft.handle_transfer_leader(request).await.map_err(stopped)?;
@@ -267,21 +268,21 @@ impl<D: Disk> Receiver<D> {
     async fn take(&self, piece: Piece) -> Result<Answer, String> {
         let Piece { vote, meta, at, bytes, is_last } = piece;
         let whole = {
-            let mut coming = self.coming.lock();
+            let mut incoming = self.incoming.lock();
             if at == 0 {
-                *coming = Some(Coming { from: vote, bytes: Vec::new() });
+                *incoming = Some(IncomingSnapshot { from: vote, bytes: Vec::new() });
             }
-            let fits = coming.take().filter(|coming| {
-                coming.from == vote
-                    && coming.bytes.len() as u64 == at
-                    && coming.bytes.len() + bytes.len() <= SNAPSHOT_BYTES_MAX
+            let fits = incoming.take().filter(|incoming| {
+                incoming.from == vote
+                    && incoming.bytes.len() as u64 == at
+                    && incoming.bytes.len() + bytes.len() <= SNAPSHOT_BYTES_MAX
             });
             let Some(mut snapshot) = fits else {
                 return Err("a snapshot chunk arrived without the ones before it".into());
             };
             snapshot.bytes.extend_from_slice(&bytes);
             if !is_last {
-                *coming = Some(snapshot);
+                *incoming = Some(snapshot);
                 return Ok(Answer::Taken);
             }
             snapshot.bytes

@@ -27,8 +27,8 @@ use storage::dir::DirectoryId;
 use storage::disk::{self, Disk, DiskFile, OpenMode};
 
 use super::types::{LeaderId, LogId, Member, SnapshotMeta, StoredMembership};
-use crate::metadata::codec::{self, CodecError, Field, Reader};
-use crate::metadata::{Image, Record};
+use crate::metadata::codec::{CodecError, Field, Reader};
+use crate::metadata::{Image, Record, framing};
 
 const MAGIC: u32 = u32::from_be_bytes(*b"SWMS");
 const VERSION: u8 = 0;
@@ -67,7 +67,7 @@ impl AppliedState {
         self.last_applied.put(&mut checked);
         self.membership.put(&mut checked);
         let level = self.image.features().metadata_version();
-        codec::encode(&self.image.to_records(), level, &mut checked);
+        framing::encode(&self.image.to_records(), level, &mut checked);
         let mut bytes = Vec::with_capacity(checked.len() + 8);
         MAGIC.put(&mut bytes);
         crc32fast::hash(&checked).put(&mut bytes);
@@ -93,7 +93,7 @@ impl AppliedState {
             }
         }
         let (last_applied, membership) = (Field::take(&mut input)?, Field::take(&mut input)?);
-        let records: Vec<Record> = codec::decode(input.bytes(input.left())?)?;
+        let records: Vec<Record> = framing::decode(input.bytes(input.left())?)?;
         Ok(Self { last_applied, membership, image: Image::default().apply(&records) })
     }
 }

@@ -17,13 +17,11 @@ use storage::dir::DirectoryId;
 use tokio::time::{sleep, timeout};
 
 use super::addresses::Addresses;
-use super::confirmed::{Confirmed, FILE_NAME};
 use super::message::{Answer, Message, Remembered};
 use super::network::{Lane, Transport};
-use super::options::{Deps, RaftOptions};
-use super::start::FOLDER;
-use super::types::Membership;
-use super::writer::Writer;
+use super::options::{Deps, RaftOptions, FOLDER};
+use super::types::{Membership, Confirmed};
+use super::writer::{Writer, CONFIRMED_FILE};
 use crate::metadata::Endpoint;
 
 /// The timeout for another controller's response.
@@ -124,13 +122,13 @@ impl StaleDiskCheck {
         Err(format!(
             "this disk is out of date: the metadata log in {dir} has {here}, but node {by} remembers {there}. The disk was probably \
              restored from a copy, so its partitions lack acknowledged records too. Start this node with an empty disk: it copies \
-             everything from the others. If all nodes were restored from copies, delete {FOLDER}/{FILE_NAME} on each node instead"
+             everything from the others. If all nodes were restored from copies, delete {FOLDER}/{CONFIRMED_FILE} on each node instead"
         ))
     }
 }
 
 /// Returns the addresses of the other voters and of the controllers in the configuration.
-pub(super) fn whom_to_ask(
+pub(super) fn peer_addresses(
     membership: Option<&Membership>,
     options: &RaftOptions,
     addresses: &Addresses,

@@ -1,108 +1,37 @@
 //! The start: from a directory to a running host.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use openraft::{Config, SnapshotPolicy};
-use protocol::ids::NodeId;
-use storage::dir::{ClusterId, DirectoryId};
+use storage::dir::ClusterId;
 use storage::disk::Disk;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use super::addresses::Addresses;
+use super::start_error::StartError;
 use super::confirmed::Confirmations;
 use super::controller_loop::{CLOSE_WAIT_MAX, ControllerLoop};
 use super::found::Found;
 use super::host::RaftHost;
-use super::journal::{self, JournalOptions, OpenError};
+use super::journal::{self, JournalOptions};
 use super::log_store::LogStore;
 use super::mailboxes::Mailboxes;
 use super::network::Network;
-use super::options::{Deps, RaftOptions};
+use super::options::{Deps, RaftOptions, FOLDER};
 use super::parts::Parts;
 use super::runtime::seeded;
-use super::snapshot::SnapshotError;
 use super::stale_disk::StaleDiskCheck;
-use super::state_machine::StateMachine;
-use super::types::Raft;
+use super::state_machine::{StateMachine, Raft};
 use super::writer::Writer;
 use crate::controller::{Bootstrap, FoundCluster, SubmitError, UserChange};
-use crate::metadata::UnknownFeature;
 use crate::platform::{Chance, Platform};
-
-/// The directory of the metadata log within its log dir, named as in Kafka.
-pub const FOLDER: &str = "__cluster_metadata-0";
 
 /// Returns whether a log dir contains a metadata log.
 pub fn has_log<D: Disk>(disk: &D, log_dir: &Path) -> bool {
     journal::is_in(disk, &log_dir.join(FOLDER))
-}
-
-/// The reason why the metadata log cannot be started.
-#[derive(Debug, thiserror::Error)]
-pub enum StartError {
-    /// This node is not among the voters.
-    #[error("node {0} is not among the configured voters")]
-    NotAVoter(NodeId),
-    /// The log belongs to another node.
-    #[error(
-        "the metadata log in {dir} was written by {found}, but this is node {node} with directory.id {id}. Restore the original \
-         meta.properties, or correct metadata.log.dir"
-    )]
-    OtherVoter {
-        /// The directory.
-        dir: PathBuf,
-        /// The voters according to the log.
-        found: String,
-        /// This node.
-        node: NodeId,
-        /// The directory id of its metadata log.
-        id: DirectoryId,
-    },
-    /// The controllers in the configuration cannot form a quorum.
-    #[error("the controllers in the configuration are invalid: {0}")]
-    Voters(String),
-    /// The configuration contains controllers of another cluster.
-    #[error(
-        "the controllers in the configuration belong to different clusters (INCONSISTENT_CLUSTER_ID): {0}. If an address is wrong, \
-         correct controller.quorum.voters or controller.quorum.bootstrap.servers. To merge separate clusters, copy the records that you \
-         need, keep the data of one node, and start the others with empty log directories"
-    )]
-    OtherControllers(String),
-    /// The log belongs to another cluster.
-    #[error("the metadata log belongs to cluster {found}, not {wanted}")]
-    OtherCluster {
-        /// The cluster id in the log.
-        found: String,
-        /// The expected cluster id.
-        wanted: String,
-    },
-    /// The cluster uses a feature that this release does not support.
-    #[error(transparent)]
-    UnknownFeature(#[from] UnknownFeature),
-    /// The log or the snapshot is unreadable. Nothing was repaired, because missing metadata would cause the loss of data.
-    #[error("the metadata log cannot be opened: {0}")]
-    Unreadable(String),
-    /// A thread or a runtime could not be started.
-    #[error("the controller's thread cannot be started: {0}")]
-    Thread(std::io::Error),
-    /// Raft failed while it started.
-    #[error("the controller cannot start: {0}")]
-    Failed(String),
-}
-
-impl From<OpenError> for StartError {
-    fn from(error: OpenError) -> Self {
-        Self::Unreadable(error.to_string())
-    }
-}
-
-impl From<SnapshotError> for StartError {
-    fn from(error: SnapshotError) -> Self {
-        Self::Unreadable(error.to_string())
-    }
 }
 
 /// Receives the result of a start.
@@ -210,7 +139,7 @@ pub(super) async fn open<D: Disk>(
 ) -> Result<(RaftHost, ControllerLoop<D>), StartError> {
     options.check()?;
     let found = Found::load(disk, options, &deps).await?;
-    let (addresses, letters) = (Addresses::new(options.addresses.clone()), Mailboxes::default());
+    let (addresses, mailboxes) = (Addresses::new(options.addresses.clone()), Mailboxes::default());
     let controllers = found.controllers(options, &addresses);
     let Found { journal, contents, snapshots, saved, known } = found;
     let (writer, task) = Writer::new(journal, deps.platform.workers.clone());
@@ -226,7 +155,7 @@ pub(super) async fn open<D: Disk>(
         writer: writer.clone(),
         addresses: addresses.clone(),
         confirmations: confirmations.clone(),
-        letters: letters.clone(),
+        mailboxes: mailboxes.clone(),
         transport: Arc::clone(&deps.transport),
         workers: deps.platform.workers.clone(),
     };
@@ -247,7 +176,7 @@ pub(super) async fn open<D: Disk>(
         log,
         writer,
         addresses,
-        letters,
+        mailboxes,
         confirmations,
         stale_disk: Arc::new(stale_disk),
         founders: options.founders.clone(),

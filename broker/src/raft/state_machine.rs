@@ -15,7 +15,7 @@ use super::snapshot::{AppliedState, Snapshot, SnapshotBytes, Snapshots};
 use super::types::{Entry, LogId, SnapshotMeta, StoredMembership, Types};
 use super::writer::Writer;
 use crate::controller;
-use crate::metadata::{Image, codec};
+use crate::metadata::{Image, codec, framing};
 use crate::platform::Workers;
 use crate::platform::watch;
 
@@ -88,7 +88,7 @@ impl<D: Disk> StateMachine<D> {
         match entry.payload {
             EntryPayload::Blank => {}
             EntryPayload::Normal(batch) => {
-                applied.image = applied.image.apply(&codec::decode(&batch.records)?);
+                applied.image = applied.image.apply(&framing::decode(&batch.records)?);
                 self.unsaved.fetch_add(batch.records.len() as u64, Ordering::Relaxed);
             }
             EntryPayload::Membership(membership) => {
@@ -182,6 +182,9 @@ impl<D: Disk> RaftSnapshotBuilder<Types> for StateMachine<D> {
         Ok(newest?.unwrap_or_else(Snapshots::<D>::nothing))
     }
 }
+
+/// A Raft node with this state machine.
+pub(super) type Raft<D> = openraft::Raft<Types, StateMachine<D>>;
 
 #[cfg(test)]
 mod tests {

@@ -7,7 +7,7 @@ use protocol::ids::NodeId;
 use storage::dir::DirectoryId;
 
 use super::runtime::Runtime;
-use super::state_machine::StateMachine;
+use crate::metadata::codec::structs;
 use crate::metadata::{Endpoint, KnownFeature};
 
 openraft::declare_raft_types!(
@@ -32,7 +32,6 @@ pub(super) type StoredMembership = openraft::StoredMembership<LeaderId, Director
 pub(super) type SnapshotMeta = openraft::SnapshotMeta<LeaderId, DirectoryId, Member>;
 
 pub(super) type Metrics = openraft::RaftMetrics<Types>;
-pub(super) type Raft<D> = openraft::Raft<Types, StateMachine<D>>;
 
 /// The content of a Raft entry: metadata records, in the codec of the log.
 #[derive(Clone, PartialEq, Eq)]
@@ -66,4 +65,28 @@ pub struct Member {
 /// Creates a log id.
 pub(super) fn log_id(term: u64, leader: DirectoryId, index: u64) -> LogId {
     LogId { leader_id: LeaderId { term, node_id: leader }, index }
+}
+
+/// The state of a member's disk. Later states compare greater: votes never go back, and a log only gets shorter when
+/// another leader is followed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Confirmed {
+    /// The term of the latest vote.
+    pub(super) term: u64,
+    /// The candidate that got the vote, or the current leader.
+    pub(super) leader: DirectoryId,
+    /// The number of entries in the log, including purged ones.
+    pub(super) entries: u64,
+}
+
+impl Confirmed {
+    /// Creates the state from a vote and a last entry.
+    pub(super) fn new(vote: &Vote, last: Option<LogId>) -> Self {
+        let (term, leader) = (vote.leader_id.term, vote.leader_id.node_id);
+        Self { term, leader, entries: last.map_or(0, |last| last.index + 1) }
+    }
+}
+
+structs! {
+    Confirmed { term, leader, entries }
 }

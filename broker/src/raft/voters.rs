@@ -27,7 +27,7 @@ impl RaftHost {
                 format!("node {node} is already a voter, with directory.id {}", known.directory_id);
             return Err(Refusal::new(ErrorCode::DuplicateVoter, message));
         }
-        let joining = Joining { directory_id: id, member, seat: QuorumRole::VoterNow };
+        let joining = Joining { directory_id: id, member, role: QuorumRole::VoterNow };
         self.ask_leader(Message::Join(joining)).await
     }
 

@@ -12,10 +12,12 @@ use parking_lot::Mutex;
 use storage::disk::Disk;
 use tokio::sync::{mpsc, oneshot};
 
-use super::confirmed::{self, Confirmed};
 use super::journal::{Journal, JournalRecord};
-use super::types::Types;
+use super::types::{Types, Confirmed};
 use crate::platform::Workers;
+
+/// The name of the file with the confirmed states of the members.
+pub(super) const CONFIRMED_FILE: &str = "confirmed";
 
 /// A request to the writer.
 enum Task {
@@ -245,7 +247,7 @@ fn tidy<D: Disk>(mut journal: Journal<D>, purges: bool, confirmed: Option<String
         tracing::warn!(%error, "cannot remove an obsolete part of the metadata log");
     }
     if let Some(text) = confirmed
-        && let Err(error) = journal.replace(confirmed::FILE_NAME, text.as_bytes())
+        && let Err(error) = journal.replace(CONFIRMED_FILE, text.as_bytes())
     {
         tracing::error!(%error, "the disk of the metadata log has failed; it accepts no more writes");
     }

@@ -7,7 +7,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::Error;
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 use protocol::messages::FetchResponse;
 use protocol::messages::fetch_response::PartitionData;
@@ -15,8 +14,8 @@ use protocol::{ErrorCode, replication};
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{debug, info, warn};
 
-use super::connect;
 use super::session::{Length, Session};
+use super::peer::{connect, PeerError};
 use crate::node::Broker;
 use crate::node::following::Source;
 use crate::node::hosted::Hosted;
@@ -36,19 +35,8 @@ const UNDER_WAY_MAX: usize = 100;
 
 /// See the module documentation.
 pub(super) struct Fetcher {
-    pub(super) broker: Arc<Broker>,
-    pub(super) source: Arc<Source>,
-}
-
-/// The reason why a session has ended. The fetcher then starts another one.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum Trouble {
-    #[error("its address is unknown")]
-    Nowhere,
-    #[error(transparent)]
-    Client(#[from] Error),
-    #[error("it responded with {0}")]
-    Refused(ErrorCode),
+    broker: Arc<Broker>,
+    source: Arc<Source>,
 }
 
 impl Fetcher {
@@ -61,7 +49,7 @@ impl Fetcher {
         let mut rest = REST_MIN;
         loop {
             if self.source.is_empty() {
-                self.source.rung().await;
+                self.source.urgent_change().await;
                 continue;
             }
             if !self.has_room_for_any() {
@@ -69,7 +57,7 @@ impl Fetcher {
                 continue;
             }
             let leader = self.source.leader;
-            match self.converse(&mut is_told, &mut rest).await {
+            match self.run_session(&mut is_told, &mut rest).await {
                 Ok(()) => debug!(%leader, "finished copying from a leader"),
                 Err(trouble) if is_told => {
                     debug!(%leader, %trouble, "still cannot copy from a leader")
@@ -95,16 +83,16 @@ impl Fetcher {
     }
 
     /// Copies until no partition is left to follow, or until an error.
-    async fn converse(&self, is_told: &mut bool, rest: &mut Duration) -> Result<(), Trouble> {
+    async fn run_session(&self, is_told: &mut bool, rest: &mut Duration) -> Result<(), PeerError> {
         let connection = connect(&self.broker, self.source.leader, "fetcher").await?;
         self.source.begin_again();
         let mut session = Session::new(connection);
-        let first = session.ask(self, Length::First).await?.await?;
+        let first = session.ask(&self.broker, &self.source, Length::First).await?.await?;
         session.id = first.session_id;
         self.take(&mut session, 0, first).await?;
         (*is_told, *rest) = (false, REST_MIN);
         self.broker.peers.recently_failed.found(self.source.leader);
-        session.ask_long(self).await?;
+        session.ask_long(&self.broker, &self.source).await?;
         while !self.source.is_empty() && !session.is_spent() {
             let again_at = session.next_resumes_at();
             tokio::select! {
@@ -112,11 +100,11 @@ impl Fetcher {
                 (asked, answer) = session.answer() => {
                     self.take(&mut session, asked.number, answer?).await?;
                     if asked.is_long {
-                        session.ask_long(self).await?;
+                        session.ask_long(&self.broker, &self.source).await?;
                     }
                 }
-                () = self.source.rung(), if session.under_way.len() < UNDER_WAY_MAX => {
-                    session.ask_short(self).await?;
+                () = self.source.urgent_change(), if session.under_way.len() < UNDER_WAY_MAX => {
+                    session.ask_short(&self.broker, &self.source).await?;
                 }
                 () = until(again_at) => {
                     let key = session.resume().expect("a paused partition is due");
@@ -125,7 +113,7 @@ impl Fetcher {
                         Some(until) => session.rest(key, until),
                         None => {
                             self.source.note(key);
-                            session.ask_short(self).await?;
+                            session.ask_short(&self.broker, &self.source).await?;
                         }
                     }
                 }
@@ -140,10 +128,10 @@ impl Fetcher {
         session: &mut Session,
         number: i32,
         response: FetchResponse,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), PeerError> {
         match ErrorCode::from_code(response.error_code) {
             Some(ErrorCode::None) => {}
-            code => return Err(Trouble::Refused(code.unwrap_or(ErrorCode::UnknownServerError))),
+            code => return Err(PeerError::Refused(code.unwrap_or(ErrorCode::UnknownServerError))),
         }
         for topic in response.responses {
             for data in topic.partitions {

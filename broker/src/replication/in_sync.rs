@@ -17,7 +17,7 @@ use crate::controller::{AlterPartition, IsrChange, Refusal, SubmitError};
 use crate::metadata::Image;
 use crate::node::Broker;
 use crate::node::hosted::Hosted;
-use crate::partition::{Fate, IsrProposal};
+use crate::partition::{ProposalStatus, IsrProposal};
 
 /// The timeout of a request to the controller.
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(10);
@@ -90,12 +90,12 @@ impl Unsettled {
     }
 
     fn rejected(&mut self, mut one: Proposed, code: ErrorCode) {
-        let fate =
+        let status =
             one.hosted.lock().map(|mut held| held.proposal_rejected(&mut one.proposal, code));
-        match fate {
-            Ok(Fate::Void) => self.refused.push(one.hosted),
-            Ok(Fate::Open) => self.open.push(one),
-            Ok(Fate::Overtaken) | Err(_) => {}
+        match status {
+            Ok(ProposalStatus::Void) => self.refused.push(one.hosted),
+            Ok(ProposalStatus::Open) => self.open.push(one),
+            Ok(ProposalStatus::Overtaken) | Err(_) => {}
         }
     }
 }

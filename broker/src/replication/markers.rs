@@ -47,39 +47,39 @@ struct Delivery {
 }
 
 /// The coordinator's partition and the transactional id.
-type Whose = (PartitionIndex, TransactionalId);
+type DeliveryKey = (PartitionIndex, TransactionalId);
 
 /// Runs until it is aborted, which also aborts its deliveries.
-pub(crate) async fn run(broker: Arc<Broker>, mut letters: Outbox<Output>) {
+pub(crate) async fn run(broker: Arc<Broker>, mut outbox: Outbox<Output>) {
     let mut deliveries = JoinSet::new();
     // The deliveries in progress, each with the one to start next.
-    let mut under_way: BTreeMap<Whose, Option<Delivery>> = BTreeMap::new();
+    let mut under_way: BTreeMap<DeliveryKey, Option<Delivery>> = BTreeMap::new();
     loop {
         let next = tokio::select! {
-            letter = letters.recv() => match letter {
-                Some(letter) => match letter.content {
+            outgoing = outbox.recv() => match outgoing {
+                Some(outgoing) => match outgoing.content {
                     Output::Markers(markers) => {
-                        Some(Delivery { partition: letter.partition, epoch: letter.epoch, markers })
+                        Some(Delivery { partition: outgoing.partition, epoch: outgoing.epoch, markers })
                     }
                     Output::Reply(..) => None,
                 },
                 None => return,
             },
             Some(done) = deliveries.join_next() => {
-                let whose = done.expect("a delivery catches its panics");
-                under_way.remove(&whose).flatten()
+                let key = done.expect("a delivery catches its panics");
+                under_way.remove(&key).flatten()
             }
         };
         let Some(delivery) = next else { continue };
         match under_way.entry((delivery.partition, delivery.markers.id.clone())) {
             Entry::Occupied(mut busy) => drop(busy.insert(Some(delivery))),
             Entry::Vacant(free) => {
-                let (whose, broker) = (free.key().clone(), Arc::clone(&broker));
+                let (key, broker) = (free.key().clone(), Arc::clone(&broker));
                 free.insert(None);
                 drop(deliveries.spawn(async move {
                     // After a panic, the coordinator asks again for what was not delivered.
                     let _ = AssertUnwindSafe(deliver(&broker, delivery)).catch_unwind().await;
-                    whose
+                    key
                 }));
             }
         }

@@ -15,8 +15,7 @@ use storage::disk::AnyDisk;
 use storage::log::{AppendError, MendError, Mending, SealedSegment};
 use tokio::task::JoinError;
 
-use super::connect;
-use super::fetcher::Trouble;
+use super::peer::{PeerError, connect};
 use crate::node::Broker;
 use crate::node::hosted::Hosted;
 
@@ -25,11 +24,11 @@ const PIECE_BYTES: i32 = 1 << 20;
 
 /// The reason why a segment was not mended.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Unmended {
+pub(crate) enum MendFailure {
     #[error("no other replica is in sync")]
     NobodyElse,
     #[error("cannot connect to broker {0}: {1}")]
-    Unreachable(NodeId, Trouble),
+    Unreachable(NodeId, PeerError),
     #[error(transparent)]
     Client(#[from] Error),
     #[error("the other replica responded with {0}")]
@@ -61,10 +60,10 @@ pub(crate) async fn mend(
     hosted: &Arc<Hosted>,
     segment: &SealedSegment<AnyDisk>,
     truncations: u64,
-) -> Result<NodeId, Unmended> {
-    let source = source(broker, hosted).ok_or(Unmended::NobodyElse)?;
+) -> Result<NodeId, MendFailure> {
+    let source = source(broker, hosted).ok_or(MendFailure::NobodyElse)?;
     let connection = connect(broker, source.id, "mender").await;
-    let connection = connection.map_err(|trouble| Unmended::Unreachable(source.id, trouble))?;
+    let connection = connection.map_err(|error| MendFailure::Unreachable(source.id, error))?;
     let begun = segment.clone();
     let mut mending = broker.blocking(move |_| begun.mend()).await?.map_err(MendError::from)?;
     while !mending.is_complete() {
@@ -101,7 +100,7 @@ async fn copy(
     connection: &Connection,
     source: Source,
     mut mending: Mending<AnyDisk>,
-) -> Result<(Mending<AnyDisk>, Result<(), Unmended>), Unmended> {
+) -> Result<(Mending<AnyDisk>, Result<(), MendFailure>), MendFailure> {
     let from = mending.next();
     let request = request(broker, hosted, source, from);
     let response = match connection.call(&request).await {
@@ -112,13 +111,13 @@ async fn copy(
     let data = topics.flat_map(|topic| topic.partitions).next().unwrap_or_default();
     let codes = [response.error_code, data.error_code].map(ErrorCode::from_code);
     if let Some(code) = codes.into_iter().flatten().find(|code| !code.is_none()) {
-        return Ok((mending, Err(Unmended::Refused(code))));
+        return Ok((mending, Err(MendFailure::Refused(code))));
     }
     let records = data.records.unwrap_or_default();
     let add = move |_: &Arc<Broker>| {
-        let added = mending.add(records).map_err(Unmended::from);
+        let added = mending.add(records).map_err(MendFailure::from);
         let is_stuck = added.is_ok() && mending.next() == from;
-        (mending, if is_stuck { Err(Unmended::Nothing(from)) } else { added })
+        (mending, if is_stuck { Err(MendFailure::Nothing(from)) } else { added })
     };
     Ok(broker.blocking(add).await?)
 }
@@ -150,14 +149,14 @@ fn put_in_place(
     hosted: &Hosted,
     mending: Mending<AnyDisk>,
     truncations: u64,
-) -> Result<(), Unmended> {
+) -> Result<(), MendFailure> {
     let swap = mending.finish().map_err(MendError::from)?;
-    let mut partition = hosted.lock().map_err(Unmended::Refused)?;
+    let mut partition = hosted.lock().map_err(MendFailure::Refused)?;
     let is_same = partition.log().truncations() == truncations && partition.is_in_service();
     let removal = if is_same { partition.log_mut().swap_in(&swap)? } else { None };
     let Some(removal) = removal else {
         swap.discard(partition.log().disk()).map_err(MendError::from)?;
-        return Err(Unmended::Changed);
+        return Err(MendFailure::Changed);
     };
     broker.partitions.removals.note(hosted.log_dir, broker.platform.clock.instant(), removal);
     Ok(())

@@ -17,6 +17,7 @@ mod fetcher;
 mod in_sync;
 mod markers;
 mod mend;
+mod peer;
 mod session;
 mod unclean;
 
@@ -25,13 +26,11 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::connection::Connection;
 use futures::FutureExt;
-use protocol::ids::NodeId;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use self::fetcher::{Fetcher, Trouble};
+use self::fetcher::Fetcher;
 pub(crate) use self::mend::mend;
 use crate::node::Broker;
 use crate::node::following::Source;
@@ -45,14 +44,14 @@ pub(crate) async fn run(broker: Arc<Broker>) {
     let mut tasks = JoinSet::new();
     tasks.spawn(in_sync::run(Arc::clone(&broker)));
     tasks.spawn(unclean::run(Arc::clone(&broker)));
-    let letters = broker.coordinators.markers.lock().take();
-    letters.map(|letters| tasks.spawn(markers::run(Arc::clone(&broker), letters)));
+    let outbox = broker.coordinators.markers.lock().take();
+    outbox.map(|outbox| tasks.spawn(markers::run(Arc::clone(&broker), outbox)));
     let mut count = broker.replication.following.subscribe();
     let mut fetched = BTreeSet::new();
     loop {
         let sources = broker.replication.following.sources().into_iter();
         for source in sources.filter(|source| fetched.insert(source.leader)) {
-            tasks.spawn(copy_on(Arc::clone(&broker), source));
+            tasks.spawn(supervise_fetcher(Arc::clone(&broker), source));
         }
         tokio::select! {
             biased;
@@ -66,7 +65,7 @@ pub(crate) async fn run(broker: Arc<Broker>) {
 
 /// Copies from one leader, and restarts after a panic, which is logged. Otherwise a record that makes the fetcher panic
 /// would end every follower, or leave it behind silently.
-async fn copy_on(broker: Arc<Broker>, source: Arc<Source>) {
+async fn supervise_fetcher(broker: Arc<Broker>, source: Arc<Source>) {
     loop {
         let fetcher = Fetcher::new(Arc::clone(&broker), Arc::clone(&source));
         if AssertUnwindSafe(fetcher.run()).catch_unwind().await.is_ok() {
@@ -74,9 +73,4 @@ async fn copy_on(broker: Arc<Broker>, source: Arc<Source>) {
         }
         sleep(PANIC_REST).await;
     }
-}
-
-/// Connects to another broker on behalf of one of this broker's tasks.
-async fn connect(broker: &Broker, to: NodeId, task: &str) -> Result<Connection, Trouble> {
-    Ok(broker.peers.connect(to, task).await.ok_or(Trouble::Nowhere)??)
 }

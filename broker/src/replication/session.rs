@@ -13,9 +13,10 @@ use protocol::messages::{BrokerId, FetchRequest, FetchResponse};
 use protocol::replication;
 use tokio::time::Instant;
 
-use super::fetcher::{Fetcher, Trouble};
+use super::peer::PeerError;
+use crate::node::Broker;
 use crate::node::disk_space::Intake;
-use crate::node::following::{Key, News};
+use crate::node::following::{Key, FetchChanges, Source};
 use crate::node::hosted::Hosted;
 use crate::partition::Wanted;
 
@@ -34,7 +35,7 @@ pub(super) enum Length {
 }
 
 /// A fetch in flight.
-pub(super) struct UnderWay {
+pub(super) struct InFlight {
     /// The session epoch.
     number: i32,
     is_long: bool,
@@ -57,7 +58,7 @@ pub(super) struct Session {
     next: i32,
     pub(super) asked: HashMap<Key, Asked>,
     /// The fetches in flight, in the order of their responses.
-    pub(super) under_way: VecDeque<UnderWay>,
+    pub(super) under_way: VecDeque<InFlight>,
     /// The partitions that are not fetched before some time.
     paused: BTreeSet<(Instant, Key)>,
     /// The same partitions. Their progress is not reported either.
@@ -127,29 +128,29 @@ impl Session {
         Some(key)
     }
 
-    pub(super) async fn ask_long(&mut self, fetcher: &Fetcher) -> Result<(), Trouble> {
+    pub(super) async fn ask_long(&mut self, broker: &Broker, source: &Source) -> Result<(), PeerError> {
         let number = self.next;
-        let answer = Box::pin(self.ask(fetcher, Length::Long).await?);
-        self.under_way.push_back(UnderWay { number, is_long: true, answer });
+        let answer = Box::pin(self.ask(broker, source, Length::Long).await?);
+        self.under_way.push_back(InFlight { number, is_long: true, answer });
         Ok(())
     }
 
-    pub(super) async fn ask_short(&mut self, fetcher: &Fetcher) -> Result<(), Trouble> {
+    pub(super) async fn ask_short(&mut self, broker: &Broker, source: &Source) -> Result<(), PeerError> {
         let number = self.next;
-        let answer = Box::pin(self.ask(fetcher, Length::Short).await?);
-        self.under_way.push_back(UnderWay { number, is_long: false, answer });
+        let answer = Box::pin(self.ask(broker, source, Length::Short).await?);
+        self.under_way.push_back(InFlight { number, is_long: false, answer });
         Ok(())
     }
 
     /// Marks the partitions in log dirs whose intake has changed since the last fetch.
-    fn look_at_log_dirs(&mut self, fetcher: &Fetcher) {
-        let now = fetcher.broker.partitions.intakes();
+    fn check_log_dirs(&mut self, broker: &Broker, source: &Source) {
+        let now = broker.partitions.intakes();
         let before = std::mem::replace(&mut self.intakes, now);
         let changed = self.intakes.iter().enumerate();
         let changed = changed.filter(|(number, intake)| before.get(*number) != Some(*intake));
         let changed: Vec<usize> = changed.map(|(number, _)| number).collect();
         if !changed.is_empty() && !before.is_empty() {
-            fetcher.source.note_dirs(&changed);
+            source.note_dirs(&changed);
         }
     }
 
@@ -166,14 +167,13 @@ impl Session {
     /// Sends a fetch with all changes, and returns the future response.
     pub(super) async fn ask(
         &mut self,
-        fetcher: &Fetcher,
+        broker: &Broker, source: &Source,
         length: Length,
-    ) -> Result<impl Future<Output = Result<FetchResponse, Error>> + Send + use<>, Trouble> {
-        let Fetcher { broker, source } = fetcher;
+    ) -> Result<impl Future<Output = Result<FetchResponse, Error>> + Send + use<>, PeerError> {
         let config = broker.config();
         let limits = &config.replication;
-        self.look_at_log_dirs(fetcher);
-        let News { mut changed, mut gone } = source.take_news();
+        self.check_log_dirs(broker, source);
+        let FetchChanges { mut changed, mut gone } = source.take_changes();
         changed.retain(|hosted| !self.resting.contains(&hosted.key()) && self.is_taken(hosted));
         gone.append(&mut self.forgotten);
         // Some partitions were removed and added again.

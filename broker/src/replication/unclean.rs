@@ -33,7 +33,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
         }
         tokio::time::sleep(SETTLING).await;
         let image = images.borrow_and_update().clone();
-        let leaderless = leaderless(&image).filter(|of| is_mine(&broker, &image, of));
+        let leaderless = leaderless(&image).filter(|of| is_responsible(&broker, &image, of));
         let leaderless: Vec<TopicPartition> = leaderless.collect();
         if leaderless.is_empty() {
             continue;
@@ -57,7 +57,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
 }
 
 /// Returns whether this broker handles a leaderless partition: the topic allows it, and this is its first live replica.
-fn is_mine(broker: &Broker, image: &Image, of: &TopicPartition) -> bool {
+fn is_responsible(broker: &Broker, image: &Image, of: &TopicPartition) -> bool {
     let Some(partition) = image.partition(&of.topic, of.partition) else { return false };
     let first = partition.replicas.iter().find(|id| image.brokers().is_active(**id));
     first == Some(&broker.node_id)

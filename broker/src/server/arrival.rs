@@ -11,7 +11,7 @@ use crate::config::{BrokerConfig, HostPort, InitialControllers, Voter};
 use crate::metadata::{Endpoint, KNOWN_FEATURES};
 use crate::raft::{Arrival, Member, NamedController, QuorumRole, RaftHost};
 
-/// Makes the node a member of the quorum, and keeps asking for the seat that it wants there.
+/// Makes the node a member of the quorum, and keeps asking for the role that it wants there.
 pub(super) async fn arrive(
     controller: &Arc<RaftHost>,
     config: &BrokerConfig,
@@ -25,7 +25,7 @@ pub(super) async fn arrive(
     // Other nodes cannot connect to one that is only a broker, so it fetches its messages. Both tasks end with the host.
     if !config.node.process_roles.controller {
         let (controller, arrival) = (Arc::clone(controller), Arc::clone(&arrival));
-        tokio::spawn(async move { controller.fetch_letters(&arrival).await });
+        tokio::spawn(async move { controller.fetch_relayed_messages(&arrival).await });
     }
     controller.arrive(&arrival).await?;
     let controller = Arc::clone(controller);
@@ -38,9 +38,9 @@ fn arrival(config: &BrokerConfig, initial: Option<&InitialControllers>) -> Arriv
     let BrokerConfig { cluster, controller, node, .. } = config;
     let joins = !cluster.voters.is_empty() || controller.controller_quorum_auto_join_enable;
     let is_controller = node.process_roles.controller;
-    let seat = if is_controller && joins { QuorumRole::Voter } else { QuorumRole::Observer };
+    let role = if is_controller && joins { QuorumRole::Voter } else { QuorumRole::Observer };
     let founds = is_controller && initial != Some(&InitialControllers::Others);
-    Arrival { controllers: named(config), founds, seat }
+    Arrival { controllers: named(config), founds, role }
 }
 
 /// Returns the controllers that the configuration names, with their ids if it has them.
@@ -58,14 +58,14 @@ pub(super) fn named(config: &BrokerConfig) -> Vec<NamedController> {
 /// Returns the controllers with which this node founds a new cluster without asking others. If there are none, it [asks](arrive).
 pub(super) fn founders(
     config: &BrokerConfig,
-    who: &Who,
+    identity: &NodeIdentity,
     initial: Option<&InitialControllers>,
 ) -> BTreeMap<DirectoryId, Member> {
     let cluster = &config.cluster;
     let is_alone = cluster.voters.is_empty() && cluster.bootstrap.is_empty();
-    let (node_id, endpoints) = (cluster.node_id, who.endpoints.clone());
+    let (node_id, endpoints) = (cluster.node_id, identity.endpoints.clone());
     let features = KNOWN_FEATURES.to_vec();
-    let me = || BTreeMap::from([(who.directory_id, Member { node_id, endpoints, features })]);
+    let me = || BTreeMap::from([(identity.directory_id, Member { node_id, endpoints, features })]);
     match initial {
         Some(InitialControllers::Standalone) => me(),
         Some(InitialControllers::Others) => BTreeMap::new(),
@@ -83,7 +83,7 @@ pub(super) fn founders(
 }
 
 /// The identity of this node among the controllers.
-pub(super) struct Who {
+pub(super) struct NodeIdentity {
     pub(super) directory_id: DirectoryId,
     /// The endpoints at which they reach it.
     pub(super) endpoints: Vec<Endpoint>,

@@ -7,7 +7,8 @@ use client::tls::check_host;
 
 use super::registration::host_name;
 use crate::config::{BrokerConfig, Listener, Loaded, Problem, Severity, Sources, load};
-use crate::net::tls::{self, TlsError};
+use crate::net::tls;
+use crate::net::tls_error::TlsError;
 
 /// Loads a configuration. If it is valid, also checks the keys and certificates that it names.
 pub(crate) fn load_checked(sources: &Sources) -> Loaded {

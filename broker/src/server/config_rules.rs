@@ -5,7 +5,8 @@ use std::sync::Arc;
 use arc_swap::ArcSwap;
 
 use crate::config::Settings;
-use crate::config::alter::{self, AlterError, Target};
+use crate::config::Target;
+use crate::config::alter::{self, AlterError};
 use crate::controller::{ConfigChange, ConfigRules, Refusal, TopicRules};
 use crate::metadata::{ConfigResource, ConfigValues, ResourceKind};
 

@@ -131,12 +131,12 @@ mod tests {
     #[test]
     fn the_banner_names_the_broker_only_if_it_is_not_the_default() {
         let options = |line: &[&str]| Line::parse_from([&["x"], line].concat()).options;
-        let said =
+        let banner_for =
             |address: &str, line: &[&str]| banner(address, None, Path::new("/d"), &options(line));
-        assert!(!said("127.0.0.1:9092", &["--demo"]).contains(" -b "));
-        let other = said("127.0.0.1:19092", &["--demo"]);
+        assert!(!banner_for("127.0.0.1:9092", &["--demo"]).contains(" -b "));
+        let other = banner_for("127.0.0.1:19092", &["--demo"]);
         assert!(other.contains("consume apache_logs -o start -b 127.0.0.1:19092"), "{other}");
         assert!(other.contains("consume demo -b 127.0.0.1:19092"), "{other}");
-        assert!(!said("127.0.0.1:9092", &[]).contains("demo"));
+        assert!(!banner_for("127.0.0.1:9092", &[]).contains("demo"));
     }
 }

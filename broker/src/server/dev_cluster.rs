@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 use super::demo::Demo;
 use super::dev::DevOptions;
 use super::logging::{VARIABLE, usual_levels};
-use super::start::StopSignals;
+use super::signals::StopSignals;
 
 /// The distance between a broker's port for clients and its controller port.
 const TO_CONTROLLER_PORT: u16 = 1_000;
@@ -119,7 +119,7 @@ pub(super) async fn run(options: &DevOptions, dir: PathBuf) -> io::Result<()> {
     members.iter_mut().try_for_each(Member::start)?;
     let addresses: Vec<Address> = members.iter().map(Member::address).collect();
     let served = tokio::select! {
-        () = all_there(&addresses) => true,
+        () = await_brokers(&addresses) => true,
         ended = first_to_end(&mut members) => {
             eprintln!("error: broker {ended} did not start; stopping the other brokers");
             false
@@ -132,7 +132,7 @@ pub(super) async fn run(options: &DevOptions, dir: PathBuf) -> io::Result<()> {
         let demo = options.demo.then(|| Demo::begin(addresses[0].clone()));
         outcome = tokio::select! {
             _ = stop.given() => Ok(()),
-            failed = look_after(&mut members) => failed,
+            failed = supervise(&mut members) => failed,
         };
         drop(demo);
     }
@@ -141,7 +141,7 @@ pub(super) async fn run(options: &DevOptions, dir: PathBuf) -> io::Result<()> {
 }
 
 /// Returns when the brokers know each other.
-async fn all_there(addresses: &[Address]) {
+async fn await_brokers(addresses: &[Address]) {
     let cluster = Cluster::lazily(ClusterOptions::new(addresses.to_vec()));
     loop {
         let view = cluster.refresh(Wanted::Brokers).await;
@@ -165,7 +165,7 @@ async fn first_to_end(members: &mut [Member]) -> u16 {
     }
 }
 
-async fn look_after(members: &mut [Member]) -> io::Result<()> {
+async fn supervise(members: &mut [Member]) -> io::Result<()> {
     loop {
         members.iter_mut().try_for_each(Member::look)?;
         sleep(LOOK).await;

@@ -4,7 +4,7 @@ use std::io;
 
 use crate::controller::Refusal;
 use crate::net::provider::NoKeys;
-use crate::net::tls::TlsError;
+use crate::net::tls_error::TlsError;
 use crate::node::logs::LogsError;
 use crate::raft::{self, SubmitError};
 

@@ -38,11 +38,11 @@ fn open_all(broker: &Arc<Broker>, image: &Image, found: &[FoundLog]) -> Vec<Open
 fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
     let partition = &found.partition;
     let config = log_config(&broker.resolve_topic(image, &partition.topic), partition);
-    let is_told = broker.partitions.logs.is_unopened(partition);
+    let is_logged = broker.partitions.logs.is_unopened(partition);
     let log = match broker.partitions.logs.open_found(found, config, broker.platform.clock.wall()) {
         Ok(log) => Some(log),
         Err(error) => {
-            if !is_told {
+            if !is_logged {
                 let log_dir = broker.partitions.logs.dir(found.log_dir).path().display();
                 error!(%partition, %log_dir, %error, "cannot open a log; its partition is offline, and its files are left unchanged");
             }

@@ -40,7 +40,7 @@ pub(super) async fn run(
 ) {
     let registration = RegisterBroker { fenced: true, ..registration };
     let mut images = broker.controller.subscribe();
-    let mut told = Told::default();
+    let mut logged = Logged::default();
     loop {
         if broker.controller.is_alone() {
             if images.changed().await.is_err() {
@@ -51,13 +51,13 @@ pub(super) async fn run(
         let interval = broker.config().node.broker_heartbeat_interval;
         let caught_up = *serves.borrow_and_update();
         let sent = broker.platform.clock.instant();
-        told.disks(!broker.partitions.takes_records());
+        logged.disks(!broker.partitions.takes_records());
         let answer = beat(&broker, caught_up, false, interval).await;
         broker.peers.isolation.tried(sent, answer.is_ok());
         if answer.is_err() && broker.peers.is_last_alive().await {
             broker.peers.isolation.note_alone(broker.platform.clock.instant());
         }
-        told.silence(broker.peers.is_unanswered());
+        logged.silence(broker.peers.is_unanswered());
         give_up_unserved(&broker, interval).await;
         let pause = match answer {
             Ok(Ok(HeartbeatReply { fenced, .. })) if !fenced || !caught_up => interval,
@@ -74,12 +74,12 @@ pub(super) async fn run(
 
 /// The conditions that were logged: one line when they begin, and one when they end.
 #[derive(Default)]
-struct Told {
+struct Logged {
     read_only: bool,
     silence: bool,
 }
 
-impl Told {
+impl Logged {
     fn disks(&mut self, read_only: bool) {
         match (std::mem::replace(&mut self.read_only, read_only), read_only) {
             (false, true) => {
@@ -145,7 +145,7 @@ pub(super) async fn hand_over(broker: &Broker) {
         return;
     }
     let handed_over = async {
-        while somebody_could_lead(broker) {
+        while has_successor(broker) {
             match beat(broker, true, true, HAND_OVER_ANSWER_MAX).await {
                 Ok(Ok(HeartbeatReply { should_shut_down: true, .. })) | Ok(Err(_)) => return,
                 Ok(Ok(_)) | Err(_) => sleep(HAND_OVER_LOOK).await,
@@ -153,14 +153,14 @@ pub(super) async fn hand_over(broker: &Broker) {
         }
     };
     match timeout(HAND_OVER_MAX, handed_over).await {
-        Ok(()) if somebody_could_lead(broker) => sleep(FAREWELL).await,
+        Ok(()) if has_successor(broker) => sleep(FAREWELL).await,
         Ok(()) => {}
         Err(_) => warn!("not all leaderships were handed over in time; stopping anyway"),
     }
 }
 
 /// Returns whether any other broker can take over. If all of them stop together, the last ones have none.
-fn somebody_could_lead(broker: &Broker) -> bool {
+fn has_successor(broker: &Broker) -> bool {
     let image = broker.image();
     let others = image.brokers().iter().filter(|other| other.id != broker.node_id);
     others.into_iter().any(|other| other.may_lead())

@@ -14,12 +14,14 @@ use tokio::task::JoinHandle;
 
 use super::error::StartError;
 use super::node::{Node, OpenedNode};
+use super::registration::host_name;
 use crate::api::Dispatcher;
-use crate::auth::{Authorizer, ListenerAuth, Shown};
+use crate::auth::{Authorizer, ListenerAuth, PrincipalCell};
 use crate::config::{BrokerConfig, Listener, Settings};
+use crate::metadata::Endpoint;
 use crate::net::connection::Limits;
 use crate::net::controllers::FromControllers;
-use crate::net::listener::{self, Answerers, Connections, Shared, SocketOptions, Turns};
+use crate::net::listener::{self, HandlerFactory, Connections, Shared, SocketOptions, Turns};
 use crate::net::memory::MemoryBudget;
 use crate::net::permit::{ConnectionCounts, ConnectionLimits};
 use crate::net::provider;
@@ -37,7 +39,7 @@ pub(super) struct Bound {
     /// The address that it is bound to.
     pub(super) at: SocketAddr,
     tls: Option<Arc<Certified>>,
-    door: Option<Arc<ListenerAuth>>,
+    auth: Option<Arc<ListenerAuth>>,
 }
 
 /// Binds every listener.
@@ -65,7 +67,7 @@ pub(super) async fn bind_all(config: &BrokerConfig) -> Result<Vec<Bound>, StartE
         let tls = listener.tls.clone().map(Certified::open).transpose().map_err(|error| {
             StartError::Tls { listener: listener.name.as_str().to_owned(), error }
         })?;
-        let door = match listener.logins.clone() {
+        let auth = match listener.logins.clone() {
             None => None,
             Some(logins) => {
                 let issuer = match &logins.oauth {
@@ -76,9 +78,27 @@ pub(super) async fn bind_all(config: &BrokerConfig) -> Result<Vec<Bound>, StartE
             }
         };
         let (listener, tls) = (listener.clone(), tls.map(Arc::new));
-        bound.push(Bound { listener, socket, at, tls, door });
+        bound.push(Bound { listener, socket, at, tls, auth });
     }
     Ok(bound)
+}
+
+/// Returns the endpoints at which these listeners are advertised.
+pub(super) fn endpoints(bound: &[Bound]) -> Vec<Endpoint> {
+    let endpoint = |Bound { listener, at, .. }: &Bound| {
+        let advertised = listener.advertised.as_ref()?;
+        Some(Endpoint {
+            listener: listener.name.as_str().into(),
+            host: if advertised.host.is_empty() {
+                host_name().into()
+            } else {
+                advertised.host.as_str().into()
+            },
+            port: if advertised.port == 0 { at.port() } else { advertised.port },
+            security_protocol: listener.protocol as i16,
+        })
+    };
+    bound.iter().filter_map(endpoint).collect()
 }
 
 /// Starts to serve clients.
@@ -87,14 +107,14 @@ pub(super) fn serve_clients(
     bound: Vec<Bound>,
     shutdown: &watch::Sender<bool>,
 ) -> Vec<JoinHandle<()>> {
-    let (lobby, answerers) = (SharedResources::of_clients(broker), for_clients(broker));
+    let (resources, handlers) = (SharedResources::of_clients(broker), for_clients(broker));
     let config = broker.config();
     let (own, others): (Vec<_>, Vec<_>) =
         bound.into_iter().partition(|bound| bound.listener.name == config.cluster.inter_broker);
     // If clients have no listener of their own, the connections of brokers wait for their turn with those of clients.
-    let turns = if others.is_empty() { Arc::clone(&lobby.turns) } else { at_once() };
-    let mut tasks = serve(&lobby, &answerers, others, shutdown);
-    tasks.extend(serve(&SharedResources { turns, ..lobby }, &answerers, own, shutdown));
+    let turns = if others.is_empty() { Arc::clone(&resources.turns) } else { at_once() };
+    let mut tasks = serve(&resources, &handlers, others, shutdown);
+    tasks.extend(serve(&SharedResources { turns, ..resources }, &handlers, own, shutdown));
     tasks
 }
 
@@ -114,14 +134,14 @@ pub(super) fn serve_controllers(
 }
 
 fn serve(
-    lobby: &SharedResources,
-    answerers: &Answerers,
+    resources: &SharedResources,
+    handlers: &HandlerFactory,
     bound: Vec<Bound>,
     shutdown: &watch::Sender<bool>,
 ) -> Vec<JoinHandle<()>> {
-    let serve = |Bound { listener, socket, tls, door, .. }: Bound| {
-        let shared = lobby.for_listener(listener.name.as_str(), answerers, shutdown);
-        let shared = Shared { tls, door, ..shared };
+    let serve = |Bound { listener, socket, tls, auth, .. }: Bound| {
+        let shared = resources.for_listener(listener.name.as_str(), handlers, shutdown);
+        let shared = Shared { tls, auth, ..shared };
         tokio::spawn(listener::accept(socket, shared))
     };
     bound.into_iter().map(serve).collect()
@@ -132,17 +152,17 @@ fn at_once() -> Turns {
     Arc::new(|_| Some(Duration::ZERO))
 }
 
-fn for_clients(broker: &Arc<Broker>) -> Answerers {
+fn for_clients(broker: &Arc<Broker>) -> HandlerFactory {
     let dispatcher = Dispatcher::new(Arc::clone(broker));
     Arc::new(move |peer| Box::new((dispatcher.clone(), peer)))
 }
 
-fn for_controllers(node: &OpenedNode) -> Answerers {
-    let (controller, joined) = (Arc::clone(&node.controller), node.joined.clone());
+fn for_controllers(node: &OpenedNode) -> HandlerFactory {
+    let (controller, broker_handle) = (Arc::clone(&node.controller), node.broker_handle.clone());
     let authorizer = Authorizer::of(&node.settings.load().broker().authorization).map(Arc::new);
     Arc::new(move |peer| {
         let (host, authorizer) = (Arc::clone(&controller), authorizer.clone());
-        Box::new(FromControllers::new(host, authorizer, joined.clone(), peer))
+        Box::new(FromControllers::new(host, authorizer, broker_handle.clone(), peer))
     })
 }
 
@@ -173,9 +193,9 @@ impl StreamListener {
         )
     }
 
-    fn with(lobby: &SharedResources, name: &str, answerers: &Answerers) -> Self {
+    fn with(resources: &SharedResources, name: &str, handlers: &HandlerFactory) -> Self {
         let shutdown = watch::Sender::new(false);
-        let shared = lobby.for_listener(name, answerers, &shutdown);
+        let shared = resources.for_listener(name, handlers, &shutdown);
         Self { shared, connections: Connections::none(), shutdown }
     }
 
@@ -185,7 +205,7 @@ impl StreamListener {
         stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
         from: SocketAddr,
     ) {
-        listener::welcome(stream, from, Shown::default(), &self.shared, &self.connections);
+        listener::spawn_connection(stream, from, PrincipalCell::default(), &self.shared, &self.connections);
     }
 
     /// Finishes the requests in progress, then closes every stream.
@@ -209,7 +229,7 @@ struct SharedResources {
     metrics: Arc<Metrics>,
     limits: Limits,
     budget: Arc<MemoryBudget>,
-    lanes: Arc<FairScheduler>,
+    scheduler: Arc<FairScheduler>,
     counts: Arc<ConnectionCounts>,
     /// The wait for new connections of clients.
     turns: Turns,
@@ -218,9 +238,13 @@ struct SharedResources {
 impl SharedResources {
     /// Returns the resources for clients. Brokers may connect to their own listener at any rate.
     fn of_clients(broker: &Arc<Broker>) -> Self {
-        let lobby = Self::new(&broker.settings, &broker.metrics);
+        let resources = Self::new(&broker.settings, &broker.metrics);
         let broker = Arc::clone(broker);
-        Self { turns: Arc::new(move |from| broker.turn(from)), ..lobby }
+        let delay = move |from| {
+            let now = broker.platform.clock.instant();
+            broker.access.quotas.connection_delay(&broker.image(), &broker.config(), from, now)
+        };
+        Self { turns: Arc::new(delay), ..resources }
     }
 
     fn new(settings: &Arc<ArcSwap<Settings>>, metrics: &Arc<Metrics>) -> Self {
@@ -249,29 +273,29 @@ impl SharedResources {
         let budget = MemoryBudget::new(network.queued_max_request_bytes, Arc::clone(metrics));
         // As many connections are served at once as there are threads: with fewer, all would wait
         // while those few wait for pages of a memory map.
-        let lanes = FairScheduler::new(Handle::current().metrics().num_workers());
+        let scheduler = FairScheduler::new(Handle::current().metrics().num_workers());
         let turns = at_once();
-        Self { metrics: Arc::clone(metrics), limits, budget, lanes, counts, turns }
+        Self { metrics: Arc::clone(metrics), limits, budget, scheduler, counts, turns }
     }
 
     fn for_listener(
         &self,
         name: &str,
-        answerers: &Answerers,
+        handlers: &HandlerFactory,
         shutdown: &watch::Sender<bool>,
     ) -> Shared {
         Shared {
             listener: name.into(),
-            answerers: Arc::clone(answerers),
+            handlers: Arc::clone(handlers),
             limits: self.limits,
             budget: Arc::clone(&self.budget),
-            lanes: Arc::clone(&self.lanes),
+            scheduler: Arc::clone(&self.scheduler),
             counts: Arc::clone(&self.counts),
             turns: Arc::clone(&self.turns),
             metrics: self.metrics.listeners.of(name),
             shutdown: shutdown.subscribe(),
             tls: None,
-            door: None,
+            auth: None,
         }
     }
 }

@@ -88,19 +88,19 @@ pub(super) async fn report(
     lost: Vec<Replica>,
 ) -> Result<(), StartError> {
     if !lost.is_empty() {
-        tell_operator(&lost);
+        log_losses(&lost);
         // A single broker has no controller that could let another one lead.
         if !broker.controller.is_alone() {
-            tell_controller(broker, registration, &lost).await?;
+            report_losses(broker, registration, &lost).await?;
         }
     }
     let process = *process;
     let settled =
-        broker.blocking(move |broker| broker.partitions.logs.settle_memories(process)).await;
+        broker.blocking(move |broker| broker.partitions.logs.mark_dirs_current(process)).await;
     Ok(settled.map_err(io::Error::other)??)
 }
 
-fn tell_operator(lost: &[Replica]) {
+fn log_losses(lost: &[Replica]) {
     let named: Vec<String> = lost.iter().take(NAMED_MAX).map(|(id, _)| id.to_string()).collect();
     let (count, partitions) = (lost.len(), named.join(", "));
     error!(
@@ -111,7 +111,7 @@ fn tell_operator(lost: &[Replica]) {
     );
 }
 
-async fn tell_controller(
+async fn report_losses(
     broker: &Broker,
     registration: &RegisterBroker,
     lost: &[Replica],

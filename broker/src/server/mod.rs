@@ -26,6 +26,7 @@ mod reconciler;
 mod registration;
 mod removed;
 mod running;
+mod signals;
 pub mod start;
 mod supervisor;
 mod watched;

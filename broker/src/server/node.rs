@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tracing::warn;
 
-use super::arrival::{Who, addresses, arrive, founders, named};
+use super::arrival::{NodeIdentity, addresses, arrive, founders, named};
 use super::config_rules::Rows;
 use super::error::StartError;
 use super::heartbeats;
@@ -21,7 +21,7 @@ use super::metadata_dir::MetadataDir;
 use super::parts::Parts;
 use super::reconciler::Reconciler;
 use super::registration::{register, registration};
-use crate::api::Joined;
+use crate::api::BrokerHandle;
 use crate::config::{BrokerConfig, Settings, Tls};
 use crate::controller::{self, RegisterBroker};
 use crate::housekeeping;
@@ -52,7 +52,7 @@ pub struct OpenedNode {
     logs: Logs,
     pub(super) controller: Arc<RaftHost>,
     pub(super) metrics: Arc<Metrics>,
-    pub(super) joined: Joined,
+    pub(super) broker_handle: BrokerHandle,
 }
 
 impl OpenedNode {
@@ -68,12 +68,12 @@ impl OpenedNode {
         let (log_dirs, node_id) = (&config.cluster.log_dirs, config.cluster.node_id);
         let logs = Logs::open(&platform, log_dirs, node_id, cluster_id, metadata.has_log)?;
         let settings = Arc::new(ArcSwap::from_pointee(settings));
-        let who = Who { directory_id: metadata.directory_id(&logs), endpoints: controllers_at };
-        let controller = open_controller(&config, &settings, &logs, &metadata, who, &platform);
+        let identity = NodeIdentity { directory_id: metadata.directory_id(&logs), endpoints: controllers_at };
+        let controller = open_controller(&config, &settings, &logs, &metadata, identity, &platform);
         let controller = controller.await?;
         let metrics = Arc::new(Metrics::default());
-        let joined = Joined::default();
-        Ok(Self { platform, settings, metadata, logs, controller, metrics, joined })
+        let broker_handle = BrokerHandle::default();
+        Ok(Self { platform, settings, metadata, logs, controller, metrics, broker_handle })
     }
 
     /// Returns this node's copy of the metadata.
@@ -85,15 +85,15 @@ impl OpenedNode {
     /// partitions. The node leads and follows partitions once it has [entered](Node::enter).
     pub async fn join(self, endpoints: Vec<Endpoint>) -> Result<Node, StartError> {
         let controller = Arc::clone(self.controller());
-        let joined = self.join_cluster(endpoints).await;
-        if joined.is_err() {
+        let broker_handle = self.join_cluster(endpoints).await;
+        if broker_handle.is_err() {
             controller.shutdown().await;
         }
-        joined
+        broker_handle
     }
 
     async fn join_cluster(self, endpoints: Vec<Endpoint>) -> Result<Node, StartError> {
-        let Self { platform, settings, mut metadata, mut logs, controller, metrics, joined } = self;
+        let Self { platform, settings, mut metadata, mut logs, controller, metrics, broker_handle } = self;
         let config = Arc::clone(settings.load().broker());
         arrive(&controller, &config, metadata.initial.as_ref()).await?;
         let (cluster_id, users) = (logs.cluster_id().map(Arc::from), &mut metadata.bootstrap.users);
@@ -124,7 +124,7 @@ impl OpenedNode {
         let parts =
             Parts { platform, settings, logs, cluster_id, controller, metrics, epoch, wakes };
         let broker = Arc::new(parts.into_broker(&config));
-        joined.set(&broker);
+        broker_handle.set(&broker);
         let registration = registration.map(|registration| (registration, process));
         match Node::open(&broker, metadata, background, registration).await {
             Ok(node) => Ok(node),
@@ -287,17 +287,17 @@ async fn open_controller(
     settings: &Arc<ArcSwap<Settings>>,
     logs: &Logs,
     metadata: &MetadataDir,
-    who: Who,
+    identity: NodeIdentity,
     platform: &Platform,
 ) -> Result<Arc<RaftHost>, StartError> {
     let node_id = config.cluster.node_id;
-    let alone = RaftOptions::alone(&metadata.path, who.directory_id, node_id);
+    let alone = RaftOptions::alone(&metadata.path, identity.directory_id, node_id);
     let options = RaftOptions {
         cluster_id: logs.cluster_id().map(Arc::from),
         snapshot_bytes: config.controller.metadata_log_max_record_bytes_between_snapshots as u64,
         // If other controllers are named, all of them found the cluster together.
-        founders: founders(config, &who, metadata.initial.as_ref()),
-        endpoints: who.endpoints,
+        founders: founders(config, &identity, metadata.initial.as_ref()),
+        endpoints: identity.endpoints,
         addresses: addresses(config),
         controllers: named(config).into_iter().map(|named| named.endpoints).collect(),
         ..alone

@@ -37,7 +37,7 @@ impl Parts {
         let Self { platform, settings, logs, cluster_id, controller, metrics, epoch, wakes } = self;
         let partitions = Partitions::new(&platform, &settings, &metrics, logs, wakes);
         let peers = Peers::new(&platform, &settings, &controller);
-        let surroundings = Services {
+        let services = Services {
             clock: platform.clock,
             clock_check: Arc::clone(&peers.clock_check),
             workers: platform.workers.clone(),
@@ -53,7 +53,7 @@ impl Parts {
             controller,
             metrics,
             partitions,
-            coordinators: Coordinators::new(config, surroundings),
+            coordinators: Coordinators::new(config, services),
             replication: Replication::default(),
             peers,
             access: Arc::new(Access::new(config, platform.clock)),

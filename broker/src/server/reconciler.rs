@@ -159,7 +159,7 @@ impl Reconciler {
     }
 
     fn perform(&mut self, image: &Image, actions: Vec<Action>) {
-        let told = std::mem::take(&mut self.failures);
+        let logged = std::mem::take(&mut self.failures);
         self.hanging.clear();
         let mut created = Created::beside(&self.broker);
         for action in actions {
@@ -169,7 +169,7 @@ impl Reconciler {
             }
             if let Err(why) = self.perform_one(image, &action, &mut created) {
                 let failure = format!("{action:?}: {why}");
-                if !told.contains(&failure) {
+                if !logged.contains(&failure) {
                     error!(?action, %why, "cannot apply a metadata change; retrying every few seconds");
                 }
                 self.failures.insert(failure);

@@ -9,7 +9,6 @@ use tokio::time::{Instant, sleep};
 use tracing::warn;
 
 use super::error::StartError;
-use super::listeners::Bound;
 use crate::config::BrokerConfig;
 use crate::controller::{RegisterBroker, SubmitError};
 use crate::metadata::Endpoint;
@@ -19,24 +18,6 @@ use crate::raft::RaftHost;
 
 /// The pause before a broker that starts asks the controller again.
 pub(super) const AGAIN: Duration = Duration::from_millis(500);
-
-/// Returns the endpoints at which these listeners are advertised.
-pub(super) fn endpoints(bound: &[Bound]) -> Vec<Endpoint> {
-    let endpoint = |Bound { listener, at, .. }: &Bound| {
-        let advertised = listener.advertised.as_ref()?;
-        Some(Endpoint {
-            listener: listener.name.as_str().into(),
-            host: if advertised.host.is_empty() {
-                host_name().into()
-            } else {
-                advertised.host.as_str().into()
-            },
-            port: if advertised.port == 0 { at.port() } else { advertised.port },
-            security_protocol: listener.protocol as i16,
-        })
-    };
-    bound.iter().filter_map(endpoint).collect()
-}
 
 /// Returns the registration of this process.
 pub(super) fn registration(
@@ -66,7 +47,7 @@ pub(super) async fn register(
     session: Duration,
 ) -> Result<i64, StartError> {
     let until = Instant::now() + session + AGAIN;
-    let mut is_told = false;
+    let mut is_logged = false;
     loop {
         let outcome = match controller.submit(registration.clone()).await {
             // The controller recognizes a repeated registration.
@@ -82,7 +63,7 @@ pub(super) async fn register(
                 if refusal.code == ErrorCode::DuplicateBrokerRegistration
                     && Instant::now() < until =>
             {
-                if !std::mem::replace(&mut is_told, true) {
+                if !std::mem::replace(&mut is_logged, true) {
                     let why = &refusal.message;
                     warn!(why, "checking whether another broker with this node.id is alive");
                 }

@@ -6,9 +6,8 @@ use tokio::task::JoinHandle;
 use tracing::info;
 
 use super::error::StartError;
-use super::listeners::{Bound, bind_all, serve_clients, serve_controllers};
+use super::listeners::{Bound, bind_all, endpoints, serve_clients, serve_controllers};
 use super::node::{Node, OpenedNode};
-use super::registration::endpoints;
 use super::watched;
 use crate::config::Settings;
 use crate::platform::Platform;
@@ -44,9 +43,9 @@ impl Running {
         let node = OpenedNode::open(platform, settings, endpoints(&for_controllers)).await?;
         let last = watch::Sender::new(false);
         // Only the listeners for clients are announced. A node without any serves controllers.
-        let told = if bound.is_empty() { &for_controllers } else { &bound };
+        let announced = if bound.is_empty() { &for_controllers } else { &bound };
         let address = |bound: &Bound| (bound.listener.name.as_str().to_owned(), bound.at);
-        let addresses = told.iter().map(address).collect();
+        let addresses = announced.iter().map(address).collect();
         serve_controllers(&node, for_controllers, &last);
         let node = node.join(endpoints(&bound)).await?;
         let http_address = console.as_ref().and_then(|(_, address)| *address);

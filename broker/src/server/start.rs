@@ -11,7 +11,6 @@ use std::process::ExitCode;
 
 use cli::terminal::note;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use super::certificates::load_checked;
 use super::demo::Demo;
@@ -20,6 +19,7 @@ use super::dev_cluster;
 use super::error::StartError;
 use super::logging::{self, LogFormat};
 use super::running::Running;
+use super::signals::StopSignals;
 use super::supervisor;
 use crate::config::{Settings, Severity, Sources};
 
@@ -234,29 +234,6 @@ fn configure(sources: &Sources) -> Result<Settings, ExitCode> {
             Ok(settings)
         }
         Err(error) => Err(fail(exit::CONFIGURATION, &error.to_string())),
-    }
-}
-
-/// The signals that ask the process to stop: SIGTERM and SIGINT.
-pub(super) struct StopSignals {
-    terminate: Signal,
-    interrupt: Signal,
-}
-
-impl StopSignals {
-    pub(super) fn listen() -> io::Result<Self> {
-        Ok(Self {
-            terminate: signal(SignalKind::terminate())?,
-            interrupt: signal(SignalKind::interrupt())?,
-        })
-    }
-
-    /// Waits for a signal, and returns its name.
-    pub(super) async fn given(&mut self) -> &'static str {
-        tokio::select! {
-            _ = self.terminate.recv() => "SIGTERM",
-            _ = self.interrupt.recv() => "SIGINT",
-        }
     }
 }
 

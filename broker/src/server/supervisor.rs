@@ -12,17 +12,17 @@ use tracing::debug;
 
 /// Reports that the log dirs are about to be opened, since a recovery may take a while.
 pub(super) fn starting() {
-    tell(&[NotifyState::Status("opening the log directories")]);
+    notify(&[NotifyState::Status("opening the log directories")]);
 }
 
 /// Reports that clients are served. Must not be called earlier.
 pub(super) fn serving(addresses: &str) {
-    tell(&[NotifyState::Ready, NotifyState::Status(&format!("serving on {addresses}"))]);
+    notify(&[NotifyState::Ready, NotifyState::Status(&format!("serving on {addresses}"))]);
 }
 
 /// Reports that the broker has begun to stop, with the reason.
 pub(super) fn stopping(why: &str) {
-    tell(&[NotifyState::Stopping, NotifyState::Status(&format!("stopping: {why}"))]);
+    notify(&[NotifyState::Stopping, NotifyState::Status(&format!("stopping: {why}"))]);
 }
 
 /// Notifies the watchdog as long as the runtime works, if the supervisor wants that (`WATCHDOG_USEC`).
@@ -41,12 +41,12 @@ async fn beat_every(pause: Duration) {
     loop {
         ticks.tick().await;
         if tokio::spawn(async {}).await.is_ok() {
-            tell(&[NotifyState::Watchdog]);
+            notify(&[NotifyState::Watchdog]);
         }
     }
 }
 
-fn tell(facts: &[NotifyState<'_>]) {
+fn notify(facts: &[NotifyState<'_>]) {
     if let Err(error) = sd_notify::notify(facts) {
         debug!(%error, "cannot notify the supervisor");
     }

@@ -179,8 +179,8 @@ fn effective(targets: &Targets, logger: &str) -> Level {
         (Detail::WARN, Level::Warn),
         (Detail::ERROR, Level::Error),
     ];
-    let heard = details.into_iter().find(|(detail, _)| targets.would_enable(target, detail));
-    heard.map_or(Level::Off, |(_, level)| level)
+    let is_enabled = details.into_iter().find(|(detail, _)| targets.would_enable(target, detail));
+    is_enabled.map_or(Level::Off, |(_, level)| level)
 }
 
 impl fmt::Debug for Loggers {
@@ -202,10 +202,10 @@ mod tests {
 
     #[test]
     fn a_logger_has_its_own_level_or_that_of_its_parent() {
-        let told = Arc::new(Mutex::new(Targets::new()));
-        let telling = Arc::clone(&told);
+        let applied = Arc::new(Mutex::new(Targets::new()));
+        let recorder = Arc::clone(&applied);
         let base: Targets = "info,openraft=warn".parse().expect("directives");
-        let loggers = Loggers::new(base, move |targets| *telling.lock() = targets);
+        let loggers = Loggers::new(base, move |targets| *recorder.lock() = targets);
         let level = |logger: &str| {
             loggers.all().into_iter().find(|(name, _)| *name == logger).map(|(_, level)| level)
         };
@@ -213,12 +213,12 @@ mod tests {
         loggers.change([("broker::net", Some(Level::Debug)), ("root", Some(Level::Fatal))]);
         assert_eq!(level("broker::net"), Some(Level::Debug));
         assert_eq!((level("root"), level("broker")), (Some(Level::Fatal), Some(Level::Error)));
-        let heard = |target: &str, detail| told.lock().would_enable(target, &detail);
-        assert!(heard("broker::net::listener", Detail::DEBUG));
-        assert!(!heard("broker::api", Detail::INFO) && heard("broker::api", Detail::ERROR));
+        let is_enabled = |target: &str, detail| applied.lock().would_enable(target, &detail);
+        assert!(is_enabled("broker::net::listener", Detail::DEBUG));
+        assert!(!is_enabled("broker::api", Detail::INFO) && is_enabled("broker::api", Detail::ERROR));
         loggers.change([("broker::net", None), ("root", None)]);
         assert_eq!(level("broker::net"), Some(Level::Info));
-        assert!(!heard("broker::net::listener", Detail::DEBUG));
+        assert!(!is_enabled("broker::net::listener", Detail::DEBUG));
     }
 
     #[test]

@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use super::row::{Compat, MetricKind, MetricRow};
-use super::rows::DROPPED_SERIES;
 
 /// The maximum number of series for a name. Further ones are dropped and counted.
 const SERIES_MAX: usize = 100_000;
@@ -106,10 +105,10 @@ impl Page {
         self.is_native = true;
     }
 
-    /// Returns the finished page.
-    pub fn finish(mut self) -> String {
+    /// Returns the finished page, with the number of dropped series as a sample of `dropped_row`.
+    pub fn finish(mut self, dropped_row: &'static MetricRow) -> String {
         let dropped = self.dropped as f64;
-        self.sample(&DROPPED_SERIES, &[], dropped);
+        self.sample(dropped_row, &[], dropped);
         let mut text = String::new();
         for (name, gathered) in &self.names {
             let help = gathered.row.help.trim().replace('\\', "\\\\").replace('\n', " ");
@@ -178,6 +177,7 @@ fn number(value: f64) -> String {
 mod tests {
     use super::super::rows::{BUILD_INFO, PARTITION_SIZE};
     use super::*;
+    use crate::telemetry::rows::DROPPED_SERIES;
 
     #[test]
     fn samples_are_grouped_by_name() {
@@ -185,7 +185,7 @@ mod tests {
         page.sample(&PARTITION_SIZE, &["b", "1"], 2.0);
         page.sample(&BUILD_INFO, &["0.1"], 1.0);
         page.sample(&PARTITION_SIZE, &["a", "0"], 1.5);
-        let text = page.finish();
+        let text = page.finish(&DROPPED_SERIES);
         let story: Vec<&str> = text.lines().filter(|line| !line.starts_with("# HELP")).collect();
         assert_eq!(
             story,
@@ -205,7 +205,7 @@ mod tests {
     fn only_enabled_aliases_are_written() {
         let mut page = Page::new(&[Compat::Jmx]);
         page.sample(&PARTITION_SIZE, &["a", "0"], 7.0);
-        let text = page.finish();
+        let text = page.finish(&DROPPED_SERIES);
         assert!(text.contains("\nkafka_log_log_size{topic=\"a\",partition=\"0\"} 7\n"), "{text}");
         assert!(!text.contains("kafka_topic_partition"), "{text}");
     }

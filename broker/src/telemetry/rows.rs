@@ -281,10 +281,10 @@ impl Metrics {
         }
         // The JMX exporter also reports the sum over all topics, without the label.
         page.aliases_alone(|page| sum.write(&[], page));
-        self.software.write(&mut page);
+        self.software.write(&CLIENT_CONNECTIONS, &mut page);
         page.sample(&BUILD_INFO, &[env!("CARGO_PKG_VERSION")], 1.0);
         observe(&mut page);
-        page.finish()
+        page.finish(&DROPPED_SERIES)
     }
 }
 

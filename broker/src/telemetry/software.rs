@@ -8,7 +8,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use super::page::Page;
-use super::rows::CLIENT_CONNECTIONS;
+use super::row::MetricRow;
 
 /// The maximum number of clients. Further ones are counted under [`OTHER`].
 const NAMES_MAX: usize = 500;
@@ -30,40 +30,40 @@ pub struct Software(Mutex<BTreeMap<Arc<Client>, usize>>);
 
 /// A guard that counts a connection until it is dropped.
 #[derive(Debug)]
-pub struct Present {
+pub struct SoftwareGuard {
     software: Arc<Software>,
     client: Arc<Client>,
 }
 
 impl Software {
     /// Counts a connection whose client has sent its name and version.
-    pub fn present(self: &Arc<Self>, listener: &Arc<str>, name: &str, version: &str) -> Present {
+    pub fn present(self: &Arc<Self>, listener: &Arc<str>, name: &str, version: &str) -> SoftwareGuard {
         let client = |name: &str, version: &str| Client {
             listener: Arc::clone(listener),
             name: name.into(),
             version: version.into(),
         };
         let mut clients = self.0.lock();
-        let mut told = client(name, version);
-        if clients.len() >= NAMES_MAX && !clients.contains_key(&told) {
-            told = client(OTHER, OTHER);
+        let mut key = client(name, version);
+        if clients.len() >= NAMES_MAX && !clients.contains_key(&key) {
+            key = client(OTHER, OTHER);
         }
-        let known = clients.get_key_value(&told).map(|(known, _)| Arc::clone(known));
-        let client = known.unwrap_or_else(|| Arc::new(told));
+        let known = clients.get_key_value(&key).map(|(known, _)| Arc::clone(known));
+        let client = known.unwrap_or_else(|| Arc::new(key));
         *clients.entry(Arc::clone(&client)).or_default() += 1;
-        Present { software: Arc::clone(self), client }
+        SoftwareGuard { software: Arc::clone(self), client }
     }
 
     /// Writes the number of connections of each client.
-    pub(super) fn write(&self, page: &mut Page) {
+    pub(super) fn write(&self, row: &'static MetricRow, page: &mut Page) {
         for (client, count) in &*self.0.lock() {
             let labels = [&*client.listener, &*client.name, &*client.version];
-            page.sample(&CLIENT_CONNECTIONS, &labels, *count as f64);
+            page.sample(row, &labels, *count as f64);
         }
     }
 }
 
-impl Drop for Present {
+impl Drop for SoftwareGuard {
     fn drop(&mut self) {
         let mut clients = self.software.0.lock();
         match clients.get_mut(&self.client) {
@@ -76,11 +76,12 @@ impl Drop for Present {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::telemetry::rows::{CLIENT_CONNECTIONS, DROPPED_SERIES};
 
     fn lines(software: &Software) -> Vec<String> {
         let mut page = Page::new(&[]);
-        software.write(&mut page);
-        let text = page.finish();
+        software.write(&CLIENT_CONNECTIONS, &mut page);
+        let text = page.finish(&DROPPED_SERIES);
         let ours = text.lines().filter(|line| line.starts_with(CLIENT_CONNECTIONS.name));
         ours.map(|line| line.trim_start_matches(CLIENT_CONNECTIONS.name).to_owned()).collect()
     }
@@ -101,7 +102,7 @@ mod tests {
     #[test]
     fn clients_beyond_the_maximum_are_counted_together() {
         let (software, listener) = (Arc::new(Software::default()), Arc::from("L"));
-        let present: Vec<Present> = (0..2 * NAMES_MAX)
+        let present: Vec<SoftwareGuard> = (0..2 * NAMES_MAX)
             .map(|number| software.present(&listener, "a", &number.to_string()))
             .collect();
         let shown = lines(&software);

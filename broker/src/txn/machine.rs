@@ -163,7 +163,7 @@ impl Coordinator {
                 let id = request.id().expect("only requests with an id wait").clone();
                 let until = now.instant.after(self.config.patience);
                 self.waiting.entry(id.clone()).or_default().push_back((until, ticket, request));
-                self.look_at_waiting(&id);
+                self.schedule_waiting(&id);
             }
         }
     }
@@ -308,14 +308,14 @@ impl Coordinator {
             }
             None => {}
         }
-        self.look_at_waiting(id);
+        self.schedule_waiting(id);
         if is_ready && self.waiting.contains_key(id) {
             self.timers.set(Timer::Waiting(id.clone()), now.instant);
         }
     }
 
     /// Sets the timer for the first request that waits for an id.
-    fn look_at_waiting(&mut self, id: &TransactionalId) {
+    fn schedule_waiting(&mut self, id: &TransactionalId) {
         let first = self.waiting.get(id).and_then(|waiting| waiting.front());
         if let Some((until, ..)) = first {
             self.timers.set(Timer::Waiting(id.clone()), *until);

@@ -128,7 +128,7 @@ impl Decoded {
     }
 }
 
-/// Replaces bytes in base64 by their fields. Invalid bytes and unknown versions stay unchanged.
+/// Replaces bytes in base64 with their fields. Invalid bytes and unknown versions stay unchanged.
 fn expand<T: Field>(field: &mut Value) {
     let bytes = field.as_str().and_then(|text| STANDARD.decode(text).ok());
     let decoded = bytes.and_then(|bytes| consumer::decode::<T>(bytes.into()).ok());

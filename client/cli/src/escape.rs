@@ -2,7 +2,7 @@
 
 use crate::failure::Failure;
 
-/// Resolves the escapes `\n \r \t \\ \0 \xHH` in a text.
+/// Resolves the escapes `\n \r \t \\ \0 \xHH` in a string.
 pub(super) fn unescape(text: &str) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::with_capacity(text.len());
     let mut rest = text.chars();

@@ -11,7 +11,7 @@ use clap::{Args, Command};
 use crate::brokers::BrokerArgs;
 use crate::output::OutputArgs;
 
-/// Moves options for the cluster or the output format behind the command.
+/// Moves options for the cluster or the output format to after the command.
 pub fn behind_the_command(
     program: &Command,
     words: impl IntoIterator<Item = OsString>,

@@ -77,7 +77,7 @@ pub fn perform(act: impl AsyncFnOnce(&mut (dyn Write + Send)) -> Result<(), Fail
 
 /// Runs the main future of a process to completion.
 ///
-/// tokio's own `block_on` is compiled three times for each future, and that of a command has a hundred KB. Boxing the
+/// tokio's own `block_on` is compiled three times for each future, and a command's future takes a hundred KB. Boxing the
 /// future avoids that, which makes the program two megabytes smaller.
 pub fn block_on<T>(runtime: &Runtime, act: impl Future<Output = T>) -> T {
     let act: Pin<Box<dyn Future<Output = T> + '_>> = Box::pin(act);

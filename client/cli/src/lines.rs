@@ -1,5 +1,5 @@
-//! Reading records from standard input or a file, on a separate thread. They are terminated by a line break, or by
-//! another text if a format says so.
+//! Reading records from standard input or a file, on a separate thread. Each ends with a line break, or with the terminator that a format
+//! specifies.
 
 use std::fs::File;
 use std::io::{self, BufRead, Read};
@@ -10,15 +10,15 @@ use tokio::sync::mpsc;
 
 use crate::failure::Failure;
 
-/// The number of pieces that are read ahead.
+/// The number of chunks that are read ahead.
 const PIECES_AHEAD: usize = 4;
-/// The maximum number of texts in a piece.
+/// The maximum number of lines in a chunk.
 const PIECE_TEXTS: usize = 512;
 
-/// The texts that were available at the same time.
+/// The lines that were available at the same time.
 pub(super) type Piece = Result<Vec<Bytes>, Failure>;
 
-/// Reads texts that end with `end` from a file or standard input.
+/// Reads lines that end with `end` from a file or standard input.
 pub(super) fn pieces(file: Option<&Path>, end: &[u8]) -> Result<mpsc::Receiver<Piece>, Failure> {
     match file {
         Some(path) => {
@@ -35,7 +35,7 @@ pub(super) fn lines() -> mpsc::Receiver<Piece> {
     cut(io::stdin(), b"\n")
 }
 
-/// Reads texts on a separate thread.
+/// Reads lines on a separate thread.
 fn cut(input: impl Read + Send + 'static, end: &[u8]) -> mpsc::Receiver<Piece> {
     let (sender, receiver) = mpsc::channel(PIECES_AHEAD);
     let end = end.to_vec();
@@ -54,7 +54,7 @@ fn cut(input: impl Read + Send + 'static, end: &[u8]) -> mpsc::Receiver<Piece> {
     receiver
 }
 
-/// Reads at least one text, and all others that are available without waiting.
+/// Reads at least one line, and all others that are available without waiting.
 fn read_piece<R: Read>(input: &mut io::BufReader<R>, end: &[u8]) -> io::Result<Vec<Bytes>> {
     let last = end.last().copied().unwrap_or(b'\n');
     let mut texts = Vec::new();

@@ -25,7 +25,7 @@ impl WatchArgs {
         self.watch
     }
 
-    /// Repeats `look` until it breaks or standard output is closed. A failure is printed and does not end this, since
+    /// Repeats `look` until it breaks or standard output is closed. A failure is printed and does not end the loop, since
     /// the cluster may be available again the next time.
     pub(super) async fn looking(
         self,

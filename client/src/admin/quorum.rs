@@ -69,7 +69,7 @@ impl Admin {
 }
 
 impl Admin {
-    /// Returns the active controller. Metadata does not tell: in a cluster with a quorum, each broker names itself
+    /// Returns the active controller. The Metadata response does not reveal it: in a cluster with a quorum, each broker names itself
     /// there, since any broker forwards requests to the controller (KIP-590).
     pub async fn active_controller(&self) -> Result<Option<NodeId>, Error> {
         match self.quorum().await {

@@ -1,4 +1,4 @@
-//! Topics: creating, deleting and extending them.
+//! Topics: creating and deleting them, and adding partitions.
 
 use protocol::ids::{NodeId, TopicId, TopicName};
 use protocol::messages::create_partitions_request::{

@@ -273,7 +273,7 @@ impl Connection {
         let after = self.shared.options.request_timeout;
         match tokio::time::timeout(after, room).await {
             Ok(room) => room.map_err(|_| self.shared.why_ended()),
-            // No response has arrived for this long. The caller that would notice the timeout of each request may be waiting here.
+            // No response has arrived for a whole request timeout. Report it here: this caller may be the only one that awaits them.
             Err(_) => {
                 let doing = format!("waiting for a response from {}", self.shared.address);
                 let error = Error::TimedOut { doing, after };

@@ -127,7 +127,7 @@ impl Task {
                 }
                 Some(Command::Leave(done)) => {
                     self.leave("the consumer is closed").await;
-                    // The consumer may no longer wait for the reply.
+                    // The consumer may have stopped waiting for the reply.
                     let _ = done.send(());
                     return;
                 }
@@ -380,7 +380,7 @@ impl Task {
         self.cluster.forget_coordinator(CoordinatorType::Group, &self.group);
     }
 
-    /// Connects to the coordinator that also receives commits. A replaced one could keep this member alone in its group.
+    /// Connects to the same coordinator that receives the commits. A stale coordinator could keep this member in a group by itself.
     async fn connection(&mut self) -> Result<Connection, Error> {
         let coordinator = self.cluster.coordinator_of(CoordinatorType::Group, &self.group).await?;
         self.coordinator = Some(coordinator);

@@ -135,8 +135,8 @@ impl Consumer {
         self.start_subscription(Subscribed::pattern(pattern))
     }
 
-    /// Waits up to `patience` for records, which are in order within each partition. Returns none if none arrive in
-    /// time. Each call marks the records of the previous one as processed.
+    /// Waits up to `patience` for records, which are in order within each partition. The result is empty if none arrive in time. Each call
+    /// marks the records of the previous one as processed.
     ///
     /// Errors concern the consumer as a whole or the first partition that fails; temporary failures are not reported.
     /// The consumer can be polled again after any error.
@@ -165,7 +165,7 @@ impl Consumer {
             let records = self.fetcher.drain(&mut self.positions)?;
             if !records.is_empty() || !in_time || Instant::now() >= deadline {
                 return match self.fetch_ahead() {
-                    // The positions are already past these records: without them, they would be lost.
+                    // The positions are already past these records: they would be lost if they were not returned.
                     Err(error) if !records.is_empty() => {
                         self.fetcher.tell_later(error);
                         Ok(records)
@@ -269,7 +269,7 @@ impl Consumer {
         committed
     }
 
-    /// Prepares for fetching. A poll may end before this is done: requests that take long are kept as a
+    /// Prepares for fetching. A poll may end before this is done: slow requests are kept as a
     /// [`PendingRequest`], and the next poll continues with them.
     async fn prepare(&mut self) -> Result<(), Error> {
         self.look_around().await?;

@@ -17,7 +17,7 @@ use crate::error::Error;
 use crate::offsets::{self, EpochEnd, OffsetAt, ReadEpoch};
 
 impl Slot {
-    /// Returns the epoch to validate with a leader before fetching from it, or `None` if its log is known to contain
+    /// Returns the epoch to validate against a leader before fetching from it, or `None` if its log is known to contain
     /// the records that were read. A leader keeps its own records for as long as it leads.
     pub(super) fn to_validate(&self, leader: LeaderEpoch) -> Option<ReadEpoch> {
         let Position::At { epoch: read, .. } = self.position else { return None };

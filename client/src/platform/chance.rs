@@ -23,7 +23,7 @@ impl Chance {
         Self(Some(Arc::new(Mutex::new(SmallRng::seed_from_u64(seed)))))
     }
 
-    /// Returns an unguessable text (unless seeded) for a nonce, a salt or a password.
+    /// Returns an unguessable string (unless seeded) for a nonce, a salt or a password.
     pub fn text(&self) -> String {
         let bytes: [u8; 18] = match &self.0 {
             None => rand::rng().random(),

@@ -32,7 +32,7 @@ pub(super) struct Stamp {
 enum Body {
     /// It accepts more records.
     Open(BatchBuilder),
-    /// It has its header and checksum, for the stamp that it had at that time.
+    /// Encoded with a header and checksum, for the stamp that it had at the time.
     Closed(RecordBatch, Option<Stamp>),
     /// Encoding failed.
     Lost,

@@ -8,8 +8,8 @@
 //!                                              └── gave up ──► failed
 //! ```
 //!
-//! One rule preserves the order of records: once a batch comes back or is given up, no batch is sent until none is in
-//! flight. Batches that come back return to their old places in the queue.
+//! One rule preserves the order of records: once a batch comes back for a retry or is abandoned, nothing more is sent until all batches in
+//! flight have been answered. Batches that come back return to their old places in the queue.
 //!
 //! For an idempotent producer, each batch also has a sequence number, which follows the previous one without a gap:
 //!
@@ -17,17 +17,17 @@
 //! |---|---|
 //! | a batch comes back | it keeps its stamp, so that the broker detects a duplicate |
 //! | the broker rejects it permanently | the next batch gets its sequence number, which the broker never used |
-//! | it is given up without a response | the broker's sequence is unknown: a new epoch starts from 0 (KIP-360) |
+//! | it is abandoned without a response | the broker's sequence is unknown: a new epoch starts from 0 (KIP-360) |
 //! | the broker has lost the producer's state | the same, unless another broker may have the batch |
 //!
-//! A broker without any state of a producer accepts any first sequence number (KIP-360). If the very first batch came
+//! A broker without any state for a producer accepts any first sequence number (KIP-360). If the very first batch came
 //! back and the second did not, the second would be written first. So only one batch is in flight until one of this
 //! identity has been acknowledged.
 //!
 //! Brokers detect duplicates among a producer's last five batches. The oldest in flight may be at a former leader that never answers, while
 //! the new leader accepts later ones. So the limit is not the number in flight, but how far the next batch is ahead of the oldest.
 //!
-//! A new epoch starts when no batch of the old one is in flight or stamped. After a batch was given up without a
+//! A new epoch starts when no batch of the old one is in flight or stamped. After a batch was abandoned without a
 //! response, those behind it get new stamps, so one of them may be written twice if the broker had written it without
 //! confirming. Without transactions, idempotence cannot prevent that.
 //!
@@ -215,7 +215,7 @@ impl Queue {
         self.waiting.insert(place, batch);
     }
 
-    /// Handles a batch that is given up. `certain`: the broker confirmed that it did not write it.
+    /// Handles an abandoned batch. `certain`: the broker confirmed that it did not write it.
     pub(super) fn gave_up(&mut self, batch: &Batch, certain: bool) {
         self.landed(batch);
         self.forget(batch, certain);

@@ -1,7 +1,7 @@
-//! Watchers, which are notified of whole batches, unlike a [`Delivery`](super::Delivery) of a single record.
+//! Watchers, which are notified once per batch, whereas a [`Delivery`](super::Delivery) tracks a single record.
 //!
 //! A load generator needs the delivery time of two million records per second. A future for each would cost more than
-//! the record itself. A few bytes of user data that come back with the batch do not.
+//! the record itself. A few bytes of user data that come back with the batch are much cheaper.
 
 use std::fmt;
 

@@ -110,7 +110,7 @@ fn key_length(text: &str) -> usize {
     text.len()
 }
 
-/// Unescapes a text. Returns `None` if `\u` is not followed by four hexadecimal digits.
+/// Unescapes a string. Returns `None` if `\u` is not followed by four hexadecimal digits.
 fn unescape(text: &str) -> Option<String> {
     let mut units: Vec<u16> = Vec::with_capacity(text.len());
     let push = |c: char, units: &mut Vec<u16>| units.extend_from_slice(c.encode_utf16(&mut [0; 2]));

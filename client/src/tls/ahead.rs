@@ -27,7 +27,7 @@ impl<S> Ahead<S> {
     }
 
     /// Adds a read buffer to a server's stream. If the client sends plain text, the first read fails, so that rustls sends no alert.
-    /// Kafka's Java client would take the alert for the length of a response of 352 MB, and run out of memory.
+    /// Kafka's Java client would misread the alert as the length of a 352 MB response, and run out of memory.
     pub fn accepted(stream: S) -> Self {
         Self { expects_hello: true, ..Self::of(stream) }
     }

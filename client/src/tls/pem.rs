@@ -18,14 +18,14 @@ const OLD_CIPHERS: [(ObjectIdentifier, &str); 3] = [
     (ObjectIdentifier::new_unwrap("1.2.840.113549.3.7"), "DES-EDE3-CBC"),
 ];
 
-/// Returns the certificates in a text.
+/// Returns the certificates in a string.
 pub(super) fn certificates(text: &str) -> Result<Vec<CertificateDer<'static>>, Unreadable> {
     let sections = sections(text)?.into_iter();
     let certificates = sections.filter(|section| section.label == "CERTIFICATE");
     Ok(certificates.map(|section| section.content.into()).collect())
 }
 
-/// Returns the first private key in a text. The password is for an encrypted key.
+/// Returns the first private key in a string. The password is for an encrypted key.
 pub(super) fn private_key(
     text: &str,
     password: Option<&str>,

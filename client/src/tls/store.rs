@@ -130,7 +130,7 @@ impl Store {
         if found.is_empty() { Err(self.refused(Unreadable::NoCertificate)) } else { Ok(found) }
     }
 
-    /// Returns the first key with its certificate chain. With PEM, the key may be in a separate text.
+    /// Returns the first key with its certificate chain. With PEM, the key may be supplied separately.
     pub fn identity(
         &self,
         key: Option<&Self>,

@@ -120,7 +120,7 @@ impl<'a> RawRecord<'a> {
     /// Checks all headers.
     #[inline]
     pub fn check_headers(&self) -> Result<(), RecordProblem> {
-        // Most records have no headers. Without this check, setting up the loop takes a tenth of a walk.
+        // Most records have no headers. Without this check, setting up the loop takes a tenth of the time to scan a batch.
         if self.header_count == 0 {
             return Ok(());
         }

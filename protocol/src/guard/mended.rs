@@ -1,4 +1,4 @@
-//! Copies a request and replaces each sequence of bytes that is not UTF-8 by U+FFFD.
+//! Copies a request and replaces each sequence of bytes that is not UTF-8 with U+FFFD.
 //!
 //! Kafka decodes text this way. Strings here are UTF-8 and share the frame's memory, so the rare request that needs it is
 //! copied. The lengths of the text and of the tagged fields around it are adjusted, because replacements can be longer.
@@ -6,7 +6,7 @@
 use super::GuardProblem;
 use crate::varint;
 
-/// Builds the copy. A position is given as the number of bytes after it, because that is what the walk knows.
+/// Builds the copy. A position is given as the number of bytes after it, because the guard only tracks the remaining bytes.
 pub(super) struct Mended<'a> {
     body: &'a [u8],
     /// The end of the part that has been copied or replaced.

@@ -13,8 +13,8 @@
 //!
 //! # Why it uses schemas
 //!
-//! The codec is generic over its input, but the input cannot tell a count from any other number, and the codec allocates
-//! memory as soon as it has read one. A fork of its five hundred generated files would lose the crate's maintenance. A list
+//! The codec is generic over its input buffer, but a buffer cannot tell a count from any other number, and the codec allocates
+//! memory as soon as it has read one. A fork of its five hundred generated files would cut us off from upstream maintenance. A list
 //! of schemas, which a test compares with the codec, is small and has other uses too.
 
 mod mended;
@@ -91,7 +91,7 @@ pub fn check_response(key: ApiKey, version: i16, body: &[u8]) -> Result<usize, G
     walk(schema, key, version, body, None).map(|walked| walked.elements)
 }
 
-/// Copies the body of a request, and replaces text that is not UTF-8 by U+FFFD, as Kafka does.
+/// Copies the body of a request, and replaces text that is not UTF-8 with U+FFFD, as Kafka does.
 pub fn replace_text(key: ApiKey, version: i16, body: &[u8]) -> Result<Vec<u8>, GuardError> {
     let schema = schemas::of(key).map(|(request, _)| request);
     let walked = walk(schema, key, version, body, Some(Mended::new(body)))?;

@@ -1,7 +1,7 @@
 //! The schema of a message: its layout, as far as it is needed to check lengths and counts.
 //!
-//! Schemas are constants with a line for each field, in the order of the wire. A field has the versions in which it exists,
-//! and the versions since which it is nullable or a tagged field (KIP-482).
+//! Schemas are constants with a line for each field, in wire order. Each field lists the versions in which it exists, and the first version
+//! in which it is nullable or a tagged field (KIP-482).
 
 use bytes::Bytes;
 
@@ -10,7 +10,7 @@ use bytes::Bytes;
 pub(super) struct Schema {
     /// The first version with compact lengths and tagged fields.
     pub(super) flexible_from: i16,
-    /// The fields in the order of the wire.
+    /// The fields in wire order.
     pub(super) fields: &'static [Field],
 }
 

@@ -127,7 +127,7 @@ fn mutate(body: &mut Vec<u8>, dice: &mut Dice) {
             1 if at < body.len() => body[at] ^= 1 << dice.below(8),
             2 if at < body.len() => body[at] = body[at].wrapping_add(1),
             3 => body.truncate(at),
-            // Append zeros, which are as many empty elements as a count can declare.
+            // Append zeros, which decode as empty elements, enough of them to satisfy a large count.
             _ => body.extend(std::iter::repeat_n(0, dice.below(64))),
         }
     }

@@ -18,8 +18,8 @@ const VERSION: i32 = 0;
 
 /// The reason why a checkpoint file is invalid.
 ///
-/// Every reader can go on without the file (by scanning the log or asking the leader), as described in `FORMAT.md`. The message names the
-/// line, so that an operator can inspect it.
+/// Every reader can continue without the file (by scanning the log or asking the leader), as described in `FORMAT.md`. The message names
+/// the line, so that an operator can inspect it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Malformed {
     /// The file is not UTF-8 text.

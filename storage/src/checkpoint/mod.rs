@@ -7,8 +7,8 @@
 //! syncs the folder. Without the last step the rename may be lost (measured: after a power cut, the old content is back). The new content
 //! is durable when `replace` returns.
 //!
-//! A checkpoint may be outdated but never wrong, since it is written after the state that it describes. Every reader can go on without it,
-//! see `FORMAT.md`.
+//! A checkpoint may be outdated but never wrong, since it is written after the state that it describes. Every reader can continue without
+//! it, see `FORMAT.md`.
 
 pub mod lines;
 pub mod offsets;
@@ -36,7 +36,7 @@ pub enum ReadError {
         #[source]
         error: io::Error,
     },
-    /// The content is invalid. The caller goes on as if the file were missing, and reports it.
+    /// The content is invalid. The caller continues as if the file were missing, and reports it.
     #[error("{path}: {why}", path = path.display())]
     Malformed {
         /// The file.

@@ -16,7 +16,7 @@ use super::OffsetMap;
 use super::transactions::{MarkerUse, Transactions};
 use crate::segment::txn_index::AbortedTransaction;
 
-/// The last batch of a tracked producer. Compaction keeps this batch, if only its header.
+/// The last batch of a tracked producer. Compaction keeps this batch, or at least its header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LastWord {
     /// The last offset of the producer's last data batch in its current epoch; `None` if the epoch has only a marker.

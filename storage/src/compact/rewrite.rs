@@ -58,7 +58,7 @@ impl<'a> Pace<'a> {
         Self(ask)
     }
 
-    /// Returns a pace that neither throttles the round nor ends it.
+    /// Returns a callback that neither throttles the round nor ends it.
     pub fn free() -> Self {
         Self(&|_| ControlFlow::Continue(()))
     }

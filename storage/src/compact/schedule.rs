@@ -141,7 +141,7 @@ mod tests {
 
     const POLICY: Policy = Policy { dirty_ratio_min: 0.5, lag_ms_min: 0, lag_ms_max: i64::MAX };
 
-    /// Segments of ten offsets with these sizes, each a second younger than the previous one.
+    /// Segments of ten offsets with these sizes, each a second newer than the previous one.
     fn segments(bytes: &[u64]) -> Vec<Segment> {
         let one = |(at, bytes): (i64, &u64)| Segment {
             base: Offset(at * 10),

@@ -12,7 +12,7 @@ use crate::segment::txn_index::AbortedTransaction;
 pub(super) struct Transactions {
     /// The aborted transactions that have not begun yet, by first offset.
     ahead: VecDeque<AbortedTransaction>,
-    /// The aborted transactions whose marker was not read yet, and whether the log still has a batch of theirs.
+    /// The aborted transactions whose marker was not read yet, and whether the log still has any of their batches.
     aborted: BTreeMap<ProducerId, (AbortedTransaction, bool)>,
     /// The producers of transactions that were not aborted and still have a batch in the log.
     committed: BTreeSet<ProducerId>,

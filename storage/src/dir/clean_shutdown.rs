@@ -1,6 +1,6 @@
 //! The clean shutdown marker: `.kafka_cleanshutdown`, `{"version":0,"brokerEpoch":14}`.
 //!
-//! The marker exists only if the broker closed every log of the dir, and nothing has opened the dir since. If it exists, a start trusts the
+//! The marker exists only if the broker closed every log of the dir, and nothing has opened the dir since. If it exists, startup trusts the
 //! files; otherwise it runs recovery. Recovery is always safe, so an unreadable marker counts as missing.
 
 use std::io;

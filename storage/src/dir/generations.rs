@@ -6,8 +6,9 @@
 //! ```
 //!
 //! A snapshot that was taken while the broker ran names the right [process](super::Process), but lacks the records that came later. So
-//! each dir regularly increments a counter of its own, and stores it with the counters that the other dirs have made durable. A dir whose
-//! counter is lower than another dir remembers has gone back in time. A dir that is full or hangs only stops counting.
+//! each dir regularly increments a counter of its own, and stores it with the counters that the other dirs have made durable. If a dir's
+//! counter is lower than the value that another dir has stored for it, the dir has gone back in time. A dir that is full or hangs only
+//! stops counting.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -19,7 +20,7 @@ use crate::disk::Disk;
 /// The name of the file in each log dir.
 const FILE_NAME: &str = "sapwood-generations";
 
-/// More generations than a dir can be ahead of what the others remember: months of counting.
+/// A jump larger than any lead that a dir can have over the values that the others have stored: months of counting.
 const BEYOND_ANY_LEAD: u64 = 1_000_000;
 
 /// The highest generation that each log dir is known to have reached.

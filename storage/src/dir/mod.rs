@@ -13,7 +13,7 @@
 //! apache_logs-0.<32 digits>-stray/   a partition that no topic claims
 //! ```
 //!
-//! [`LogDir::open`] performs the steps of a start in the only safe order: it refuses a dir of another program before it creates even the
+//! [`LogDir::open`] performs the startup steps in the only safe order: it refuses a dir of another program before it creates even the
 //! lock file; takes the lock; checks the identity (and assigns one to an empty dir); and *consumes* the clean shutdown marker. The marker's
 //! removal is durable before any log is loaded, so that a crash while loading counts as an unclean shutdown (KAFKA-10471).
 //!

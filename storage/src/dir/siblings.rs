@@ -2,8 +2,8 @@
 //!
 //! Suppose that a broker starts without one of its log dirs, because a disk is not mounted or a line is missing in `log.dirs`. It would
 //! find no trace of that dir's partitions, and create them in another dir, empty: silent data loss. Each dir therefore lists the IDs of all
-//! dirs, and a start without one of them is refused. So is a start without the metadata log: no topic would be known, and every partition
-//! would be set aside. Paths appear only in messages, since a dir may be mounted elsewhere.
+//! dirs, and the broker refuses to start without one of them. It also refuses to start without the metadata log: no topic would be known,
+//! and every partition would be set aside. Paths appear only in messages, since a dir may be mounted elsewhere.
 //!
 //! ```text
 //! 4_4QedThQ2iamiPueYyk8Q /var/lib/sapwood/a

@@ -17,7 +17,7 @@
 //! - bytes within a file's length that were never written read as zeros.
 //!
 //! After a failed sync, the content of the disk is unknown, even if a second sync succeeds: the kernel reports a lost page once and then
-//! marks it clean. A caller that gets an error from `sync` must give up the log dir.
+//! marks it clean. A caller that gets an error from `sync` must take the log dir offline.
 
 mod any;
 mod mem;
@@ -120,7 +120,7 @@ pub trait DiskFile: fmt::Debug + Send + Sync + 'static {
     /// Makes the content and the length durable. An error is final.
     fn sync(&self) -> io::Result<()>;
     /// Drops the clean pages of a range from the page cache, so that the next read shows what is on the device. This is a hint; pages of a
-    /// map stay until they are [let go](DiskMap::let_go).
+    /// map stay until they are [released](DiskMap::let_go).
     fn forget_cached(&self, range: Range<u64>) -> io::Result<()>;
     /// Maps the first `len` bytes, of which the first `readable` already hold data. The map may be longer than the file. Returns `None` if
     /// the file cannot be mapped: use reads and writes instead.
@@ -137,7 +137,7 @@ pub trait DiskMap: fmt::Debug + Send + Sync + 'static {
     fn size(&self) -> u64;
     /// Returns the end of the readable bytes.
     fn readable(&self) -> u64;
-    /// Copies the parts to `at`, and moves the readable end behind them. `at` must not lie below the readable end, and the parts must fit
+    /// Copies the parts to `at`, and moves the readable end past them. `at` must not lie below the readable end, and the parts must fit
     /// into allocated space.
     fn append(&self, at: u64, parts: &[IoSlice<'_>]);
     /// Makes the bytes up to `end` readable, after they were written through the file.

@@ -185,7 +185,7 @@ impl DiskFile for OsFile {
         self.open_map(len, readable).map(|map| Some(Arc::new(map)))
     }
 
-    /// Takes both of Linux's kinds of locks, which do not see each other: `flock`, and a record lock, which Java uses.
+    /// Takes both kinds of Linux file lock, which do not see each other: `flock`, and a record lock, which Java uses.
     fn try_lock(&self) -> io::Result<bool> {
         match self.0.try_lock() {
             Ok(()) => try_record_lock(&self.0),

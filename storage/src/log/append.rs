@@ -93,7 +93,7 @@ pub enum AppendError {
     /// The disk is full, a quota is reached, or too many files are open. This is temporary: clients are told to retry.
     #[error("cannot write at the moment: {0}")]
     NoSpace(#[source] io::Error),
-    /// This write failed. The log is fenced, and the log dir must be given up.
+    /// This write failed. The log is fenced, and the log dir must be taken offline.
     #[error("the write failed")]
     Failed(#[source] io::Error),
     /// An earlier write or sync failed.

@@ -69,7 +69,7 @@ impl<D: Disk> Log<D> {
     /// segments: the round must end then. Waits for a handful of syncs of the folder.
     ///
     /// # Errors
-    /// The disk failed in the middle of the swap. The log is fenced, and its next opening completes the swap.
+    /// The disk failed in the middle of the swap. The log is fenced, and the swap is completed when it is next opened.
     pub fn swap_in(&mut self, swap: &Swap) -> Result<Option<Removal<D>>, AppendError> {
         let Some(first) = self.position(swap).filter(|_| !self.is_failed()) else {
             return Ok(None);

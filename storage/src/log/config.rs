@@ -14,7 +14,7 @@ pub struct LogConfig {
     pub segment_bytes: u32,
     /// `segment.ms`: the maximum age of the active segment.
     pub segment_ms: i64,
-    /// The time by which this log rolls before `segment_ms`. It is random within `segment.jitter.ms`, so that logs do not roll all at once.
+    /// A random time within `segment.jitter.ms` that is subtracted from `segment_ms`, so that logs do not all roll at once.
     pub roll_jitter_ms: i64,
     /// `retention.ms`: the age after which records may be deleted. −1: never.
     pub retention_ms: i64,

@@ -1,6 +1,6 @@
 //! The leader epochs of a log: the offset at which each epoch began.
 //!
-//! A follower that returns must find the offset up to which its log and the leader's are identical. The high watermark cannot tell
+//! A follower that returns must find the offset up to which its log and the leader's are identical. The high watermark cannot provide this
 //! (KIP-101: truncating to it loses committed records, or keeps records that differ from the leader's). The epochs can, because each epoch
 //! had one leader, and therefore one sequence of records. So each replica stores the first offset of every epoch, in the file
 //! `leader-epoch-checkpoint` next to the log.
@@ -11,7 +11,7 @@
 //! epoch, and asks again until both name the same epoch (KIP-279).
 //!
 //! The cache does no IO. The log writes [`EpochCache::to_text`] by atomic replacement, and must have synced it before it acknowledges
-//! records of an epoch that [`EpochCache::assign`] added. The two truncations need no sync, since a start repeats them.
+//! records of an epoch that [`EpochCache::assign`] added. The two truncations need no sync, since startup repeats them.
 
 use std::fmt;
 

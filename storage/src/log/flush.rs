@@ -1,4 +1,4 @@
-//! A flush: makes all records durable that were appended before it was created.
+//! A flush: makes every record appended before its creation durable.
 //!
 //! A flush runs without the log's lock, where blocking is allowed, while appends continue. The next flush is created when this one has
 //! returned, so all appends in between share one sync, and an acknowledgement waits for at most two.
@@ -45,8 +45,8 @@ pub struct FlushTask<D: Disk> {
 #[must_use = "it must be passed to the log"]
 pub struct Flushed {
     up_to: Offset,
-    /// The base of the segment that was active: all segments sealed before it are on disk. Their number would not do, because retention
-    /// removes segments while a flush runs.
+    /// The base of the segment that was active: all segments sealed before it are on disk. A count of segments would not work, because
+    /// retention removes segments while a flush runs.
     newest: Offset,
     truncations: u64,
     changes: u64,
@@ -146,15 +146,15 @@ impl<D: Disk> Unsynced<D> {
         self.truncations.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Adds a sealed segment whose indexes a reader had to rebuild. Only flushes write to the folder, so that a deletion has to wait for
-    /// nothing else.
+    /// Adds a sealed segment whose indexes a reader had to rebuild. Only flushes write to the folder, so that a deletion only has to wait
+    /// for flushes.
     pub(super) fn save_indexes(&mut self, segment: &Arc<Segment<D>>) {
         if !self.sealed.iter().any(|(listed, _)| Arc::ptr_eq(listed, segment)) {
             self.sealed.push((segment.clone(), None));
         }
     }
 
-    /// Notes that a name was created or changed.
+    /// Notes that a file was created or renamed.
     pub(super) fn names(&mut self) {
         self.names = true;
         self.changes += 1;
@@ -232,7 +232,7 @@ impl<D: Disk> FlushTask<D> {
         if let Some(snapshot) = &self.snapshot {
             let path = self.dir.join(snapshot::file_name(snapshot.end));
             match write_file(&self.disk, &path, &snapshot.bytes) {
-                // Without the snapshot, a start reads more of the log. The next flush tries again.
+                // Without the snapshot, startup reads more of the log. The next flush tries again.
                 Err(WriteFileError::Write(error)) if has_run_out(&error) => {
                     tracing::debug!(dir = ?self.dir, %error, "skipping a producer snapshot");
                     self.done.snapshot = None;

@@ -1,4 +1,4 @@
-//! Mending: rewrites a sealed segment whose file is damaged with the batches of another replica.
+//! Mending: repairs a damaged sealed segment by rewriting it from another replica's batches.
 //!
 //! ```text
 //! under the lock      let segments = log.sealed_segments();
@@ -21,7 +21,7 @@ use crate::compact::swap::{self, Swap, cleaned_path};
 use crate::disk::{Disk, DiskFile};
 use crate::segment::{Batches, View, WalkError};
 
-/// A sealed segment of a log, at the time when it was requested.
+/// A sealed segment, as it was when [`Log::sealed_segments`] returned it.
 #[derive(Clone, Debug)]
 pub struct SealedSegment<D: Disk> {
     disk: D,
@@ -29,7 +29,7 @@ pub struct SealedSegment<D: Disk> {
     view: View<D>,
 }
 
-/// The damage of a segment.
+/// The damage found in a segment.
 #[derive(Debug, thiserror::Error)]
 pub enum Damage {
     /// The file contains something other than intact batches.
@@ -46,7 +46,7 @@ pub enum Damage {
 }
 
 impl Damage {
-    /// Returns whether the segment was deleted or replaced in the meantime, so that there is no damage.
+    /// Returns whether the segment was deleted or replaced in the meantime, in which case nothing is damaged.
     pub fn is_gone(&self) -> bool {
         matches!(self, Self::Unreadable(error) if error.kind() == io::ErrorKind::NotFound)
     }

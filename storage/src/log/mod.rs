@@ -3,7 +3,7 @@
 //! # Overview
 //!
 //! One owner appends ([`Log::append_leader`], [`Log::append_follower`]). An append is a copy into memory, and touches no device. Every
-//! operation that may wait for a device is a value that is taken from the log under the owner's lock, and run without it:
+//! operation that may wait for a device is a task that is created under the owner's lock and run without it:
 //!
 //! ```text
 //!   log.read(..)        ─► ReadPlan         try_resident(), load()     bytes for a fetch
@@ -108,7 +108,7 @@ struct Sealed<D: Disk> {
     size: u64,
 }
 
-/// The maximum number of sealed segments that one call of [`Log::cool`] visits, so that it does not hold up a log with very many.
+/// The maximum number of sealed segments that one call of [`Log::cool`] visits, so that the call stays short in a log with many.
 const COOLED_AT_ONCE: usize = 1000;
 
 /// The work of the next flush, besides the data of the active segment.
@@ -116,7 +116,7 @@ const COOLED_AT_ONCE: usize = 1000;
 struct Unsynced<D: Disk> {
     /// The segments sealed since the last flush, and those whose indexes a reader had to rebuild.
     sealed: Vec<flush::Dirty<D>>,
-    /// True if names were created or changed in the folder.
+    /// True if files were created or renamed in the folder.
     names: bool,
     /// True if an epoch began.
     epochs: bool,
@@ -125,7 +125,7 @@ struct Unsynced<D: Disk> {
     /// The number of truncations: a flush that began before a truncation says nothing about later appends. Locked while a flush writes
     /// small files, so that none of them refers to truncated records.
     truncations: Arc<Mutex<u64>>,
-    /// The number of changes of names and epochs, so that a flush clears only those that it has covered.
+    /// A counter of changes to file names and epochs, so that a flush clears only those that it has covered.
     changes: u64,
 }
 

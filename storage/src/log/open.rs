@@ -2,7 +2,7 @@
 //!
 //! After a clean shutdown, the last index entry leads to the end of the log, and only the few headers after it are read. After any other
 //! shutdown, [`recover`](super::recover) determines the log's content. In both cases the folder is cleaned up first. Every step can be
-//! repeated, so a start that crashes at any point can simply run again.
+//! repeated, so after a crash at any point, startup can simply run again.
 
 use std::collections::VecDeque;
 use std::io;
@@ -36,7 +36,7 @@ pub struct Opening {
     pub topic_id: Option<TopicId>,
     /// True if the log was closed with its whole log dir, and nothing has happened since.
     pub clean_shutdown: bool,
-    /// The recovery point from the checkpoint: everything below was durable. After a clean shutdown, it only tells that there were records.
+    /// The recovery point from the checkpoint: everything below was durable. After a clean shutdown, it only shows that there were records.
     pub recovery_point: Offset,
     /// The log start offset from the checkpoint: records below it were deleted on request.
     pub log_start_offset: Offset,
@@ -148,7 +148,7 @@ impl<D: Disk> Loader<'_, D> {
     fn lost(&self, first: Offset, end: Offset) -> Option<Lost> {
         let Opening { clean_shutdown, recovery_point, log_start_offset: start, .. } = *self.opening;
         let behind = Lost { from: end.max(start), up_to: recovery_point };
-        // Retention may be ahead of the last checkpoint. A start offset of 0 is never in the checkpoint, whatever was deleted.
+        // Retention may be ahead of the last checkpoint. The checkpoint never lists a start offset of 0.
         let is_start_known = clean_shutdown && start > Offset::ZERO;
         let before = Lost { from: start, up_to: if is_start_known { first } else { start } };
         [behind, before].into_iter().find(|lost| lost.from < lost.up_to)
@@ -203,7 +203,7 @@ impl<D: Disk> Log<D> {
         Ok(())
     }
 
-    /// Removes the snapshots of earlier shutdowns, which no start needs any more.
+    /// Removes the snapshots of earlier shutdowns, which are no longer needed.
     fn remove_strays(&self, snapshots: &[Offset], loaded: Offset) -> io::Result<()> {
         let bases: Vec<_> = self.segments().map(|segment| segment.base_offset).collect();
         let strays = strays(snapshots, &bases).into_iter();

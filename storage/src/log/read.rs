@@ -77,7 +77,7 @@ const SEGMENTS_SEARCHED: usize = 16;
 const MAPPED_FROM: u64 = 64 << 10;
 /// The amount of data behind a reader of old records that stays in memory, for others that read the same.
 const KEPT_BEHIND: u64 = 16 << 20;
-/// The amount of data before that which is dropped: more than one read covers.
+/// The amount of older data that is dropped from memory. It is larger than a single read.
 const DROPPED_BEHIND: u64 = 64 << 20;
 
 impl<D: Disk> Log<D> {

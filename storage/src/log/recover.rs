@@ -6,10 +6,10 @@
 //!
 //! A gap in the offsets between two segments may be a hole or the result of compaction. The file of the earlier segment tells which: it is
 //! truncated to its size in the same step in which the whole segment becomes durable, so if the data fills the file, nothing was lost. An
-//! empty segment after a gap is neither: it was created to replace the others, which was interrupted, and it holds nothing.
+//! empty segment after a gap is neither: it is left over from an interrupted attempt to replace the others.
 //!
 //! The newest segments are removed first, so that a crash in between leaves a log with the same hole. The remaining data is synced before
-//! the log is opened: after a mere crash of the process, it may exist only in the page cache. Where the disk allows it, the cached pages
+//! the log is opened: if only the process crashed, it may exist only in the page cache. Where the disk allows it, the cached pages
 //! are dropped before the scan, because a page whose sync failed looks fine in the cache but is not on the disk.
 
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
@@ -27,14 +27,14 @@ use crate::segment::time_index::TimeEntry;
 use crate::segment::writer::{Found, Writer};
 use crate::segment::{Access, Indexer, Placed, Segment, Walk};
 
-/// The report of opening a log, for the broker's own log.
+/// The outcome of opening a log, for the broker to report.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Recovery {
     /// The log end offset.
     pub end_offset: Offset,
     /// The size of the batches that were read and checked; 0 after a clean shutdown.
     pub scanned_bytes: u64,
-    /// The data that was cut off, if it was more than zeros.
+    /// The data that was cut off, unless it was all zeros.
     pub cut: Option<Cut>,
     /// Records that had been durable and are missing. Before the next append, checkpoints that cover them must be lowered to the log's end,
     /// as for [`Log::truncate_to`](super::Log::truncate_to).
@@ -97,7 +97,7 @@ impl<D: Disk> Loader<'_, D> {
         epochs: Option<EpochCache>,
     ) -> Result<Recovered<D>, OpenError> {
         let point = match self.opening.clean_shutdown {
-            // The shutdown was clean, but the last segment turned out to be in doubt.
+            // The shutdown was clean, but the last segment turned out to be suspect.
             true => segments.last().map_or(Offset::ZERO, |last| last.segment.base()),
             false => self.opening.recovery_point,
         };

@@ -198,7 +198,7 @@ impl<D: Disk> Log<D> {
             match self.disk().rename(&live, &deleted) {
                 Ok(()) => paths.push(deleted),
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                // The folder has no room for a longer name. Readers that have not opened the file yet make a new plan.
+                // The folder has no room for a longer name. Readers that have not opened the file yet plan their read again.
                 Err(error) if has_run_out(&error) => self.disk().remove_file(&live)?,
                 Err(error) => return Err(error),
             }
@@ -217,7 +217,7 @@ fn youngest<D: Disk>(view: &View<D>) -> io::Result<TimestampMs> {
     let largest = match view.largest().map_err(io::Error::from) {
         Err(error) if has_run_out(&error) => return Err(error),
         Err(error) => {
-            // An unreadable segment must not keep itself and all later ones forever.
+            // An unreadable segment must not block the deletion of itself and all later ones forever.
             tracing::warn!(segment = ?view.segment, %error, "cannot read the age of a segment; using that of its file");
             None
         }
@@ -226,7 +226,7 @@ fn youngest<D: Disk>(view: &View<D>) -> io::Result<TimestampMs> {
     or_last_write(largest, &view.segment)
 }
 
-/// Records without a timestamp (−1) are as old as the last write to their segment's file, and not from before 1970.
+/// Records without a timestamp (−1) are dated by the last write to their segment's file, rather than to before 1970.
 fn or_last_write<D: Disk>(
     largest: Option<TimestampMs>,
     segment: &Segment<D>,

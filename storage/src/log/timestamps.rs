@@ -52,7 +52,7 @@ impl<D: Disk> Log<D> {
 }
 
 impl<D: Disk> TimestampSearch<D> {
-    /// Runs the search. This blocks. Returns `None` if no record is that young, or there are no records.
+    /// Runs the search. This blocks. Returns `None` if no record is that recent, or there are no records.
     pub fn run(&self) -> io::Result<Option<FoundTimestamp>> {
         let timestamp = match self.wanted {
             Wanted::AtLeast(timestamp) => timestamp,

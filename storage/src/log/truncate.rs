@@ -2,11 +2,11 @@
 //!
 //! A follower removes what its leader does not have. The file is not shortened, because readers may hold slices of its map. Instead, the
 //! removed part is zeroed, so that no stale batch can be mistaken for a valid one when the log grows again. A truncation is durable when it
-//! returns: it is rare, and later appends must not meet old data.
+//! returns: it is rare, and later appends must not run into old data.
 //!
 //! Checkpoints refer to the log as it was: the recovery point says that everything below it was durable. After a truncation, recovery would
-//! believe this of new records, too, and not look for a hole in them. Callers must therefore provide a way to lower the log's checkpoints,
-//! which happens before anything is removed.
+//! wrongly assume the same of new records, and not look for a hole in them. Callers must therefore provide a way to lower the log's
+//! checkpoints, which happens before anything is removed.
 //!
 //! A power cut in the middle may leave a hole in the part that is being removed. For this reason, later segments are removed first, then
 //! the index entries at which a recovery could begin, and then the data.
@@ -40,7 +40,7 @@ pub enum TruncateError {
     /// The checkpoints could not be lowered. Nothing was removed, and the truncation can be retried.
     #[error("cannot lower the log's checkpoints: {0}")]
     Checkpoints(#[source] io::Error),
-    /// The disk failed. If anything was already removed, the log is fenced, and its log dir must be given up.
+    /// The disk failed. If anything was already removed, the log is fenced, and its log dir must be taken offline.
     #[error(transparent)]
     Io(#[from] io::Error),
     /// A batch before the offset cannot be read.
@@ -99,7 +99,7 @@ impl<D: Disk> Log<D> {
         *self.unsynced.truncations()
     }
 
-    /// Removes all records, and lets the log continue at `offset`. This blocks, and is durable when it returns. `lower_checkpoints` works
+    /// Removes all records, and restarts the log at `offset`. This blocks, and is durable when it returns. `lower_checkpoints` works
     /// as for [`Log::truncate_to`].
     pub fn truncate_fully_and_start_at(
         &mut self,
@@ -182,7 +182,7 @@ impl<D: Disk> Log<D> {
         Ok(())
     }
 
-    /// Updates everything that is derived from the records to a log that ends at `end`.
+    /// Updates all derived state to match a log that ends at `end`.
     fn forget_from(&mut self, end: Offset) -> Result<(), TruncateError> {
         self.offsets.end = end;
         self.offsets.start = self.offsets.start.min(end);
@@ -248,7 +248,7 @@ impl<D: Disk> Log<D> {
         self.replace_newest(base)
     }
 
-    /// Replaces the active segment with an empty one that has another base. The folder has a segment at any moment, because a log without
+    /// Replaces the active segment with an empty one that has another base. The folder has a segment at all times, because a log without
     /// segments counts as lost, and is not opened.
     pub(super) fn replace_newest(&mut self, base: Offset) -> io::Result<()> {
         let segment = Segment::new(&self.files, &self.dir, base, 0, 0);

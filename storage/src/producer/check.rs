@@ -12,8 +12,8 @@
 //! | 6 | markers | the coordinator epoch is not below that of the last marker | `FencedCoordinator` |
 //!
 //! An unknown producer may begin with any sequence: its state may have expired, or its records may have been deleted, and a rejection would
-//! stop it for good (KIP-360). A batch older than the last five is out of order, since no client with at most five requests in flight can
-//! send it.
+//! stop it permanently (KIP-360). A batch older than the last five is out of order, since no client with at most five requests in flight
+//! can send it.
 
 use protocol::control::EndTransactionMarker;
 use protocol::error::ErrorCode;

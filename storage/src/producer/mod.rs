@@ -1,9 +1,9 @@
-//! Producers: the state that a partition keeps of its idempotent and transactional producers.
+//! Producers: the state that a partition keeps about its idempotent and transactional producers.
 //!
 //! A producer that gets no response sends its batch again. The log must then contain the batch once, and the producer must learn its
 //! offsets. For this purpose, producers number their records (KIP-98): every batch has a producer ID, an epoch, and the sequence number of
 //! its first record. This module stores the epoch and the last five batches of each producer ID. Five are enough, because a client keeps at
-//! most five requests in flight, and sends no others again.
+//! most five requests in flight, and retries only those.
 //!
 //! The callers use it like this:
 //!
@@ -83,8 +83,8 @@ impl Producers {
     /// must be added to the segment's `.txnindex` before the next batch is applied.
     ///
     /// This never fails: a batch that the leader accepted is valid, even if [`Producers::check`] would have rejected it here. `now` is the
-    /// time at which this broker saw the batch. Expiration depends on it and not on the record's timestamp, since the producers of old data
-    /// that is copied would otherwise be forgotten at once.
+    /// time at which this broker saw the batch. Expiration depends on it and not on the record's timestamp, since a producer that copies
+    /// old data would otherwise be forgotten at once.
     pub fn apply(
         &mut self,
         now: TimestampMs,
@@ -191,7 +191,7 @@ impl Producers {
         self.saved = snapshot.saved();
     }
 
-    /// Returns the offset from which a restart can restore the producers only from the log's batches, or `None` if no producer is tracked.
+    /// Returns the first offset that no snapshot covers, or `None` if no producer is tracked. A restart replays the batches from there on.
     /// Such a batch must not be removed before a snapshot covers it: otherwise, the log would not recognize it as a duplicate, and append
     /// it twice.
     pub fn rest_on_log_from(&self) -> Option<Offset> {

@@ -1,4 +1,4 @@
-//! A producer snapshot: the file `<end offset>.snapshot`, which spares a start from reading the whole log.
+//! A producer snapshot: the file `<end offset>.snapshot`, which saves startup from reading the whole log.
 //!
 //! This is Kafka's format, version 1, with big-endian numbers:
 //!
@@ -98,7 +98,7 @@ pub fn file_name(end: Offset) -> String {
     format!("{:020}{SUFFIX}", end.get())
 }
 
-/// Returns the snapshots that a start may load for a log from `log_start` to `log_end`, the best first. All others lie outside the log, and
+/// Returns the snapshots that startup may load for a log from `log_start` to `log_end`, the best first. All others lie outside the log, and
 /// must be deleted.
 pub fn candidates(snapshots: &[Offset], log_start: Offset, log_end: Offset) -> Vec<Offset> {
     let within = |end: &&Offset| **end > log_start && **end <= log_end;

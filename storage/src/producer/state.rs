@@ -7,7 +7,7 @@ use super::{Kind, ProducedBatch};
 /// The number of batches tracked for each producer: as many as a client may have in flight.
 pub const WINDOW: usize = 5;
 
-/// A batch in the log, with the data to recognize a duplicate of it, and to answer that duplicate.
+/// A batch in the log, with the data needed to recognize and answer a duplicate of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KnownBatch {
     /// The sequence of its last record.
@@ -46,7 +46,7 @@ impl KnownBatch {
     }
 }
 
-/// The state that a partition keeps of a producer.
+/// The state that a partition keeps about a producer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProducerState {
     /// The current epoch; [`ProducerEpoch::NONE`] before the first batch.

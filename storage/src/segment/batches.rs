@@ -1,6 +1,6 @@
 //! Reads the batches of a segment's file as a whole and in order, a megabyte at a time.
 //!
-//! This is for users that must see every byte: recovery, compaction, and tools that inspect files in an unknown state. Data that is not a
+//! This is for callers that must see every byte: recovery, compaction, and tools that inspect files in an unknown state. Data that is not a
 //! batch is reported and not skipped, because nothing after it can be found.
 //!
 //! A broker may be writing to the file. It appends by copying into memory, which other processes may see in any order, so the very last

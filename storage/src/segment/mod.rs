@@ -5,7 +5,7 @@
 //!   Writer     appends to the active segment: size, allocated space, map
 //!   View       the part of a segment that one reader may see, with the search for an offset
 //!   Walk       the headers of a segment, one after the other
-//!   Batches    the whole batches of a file, for users that must read every byte
+//!   Batches    the whole batches of a file, for callers that must read every byte
 //! ```
 //!
 //! # Space

@@ -83,8 +83,8 @@ impl<D: Disk> View<D> {
 
     /// Returns the largest timestamp of a sealed segment. This blocks, unless the timestamp is already known.
     ///
-    /// The time index ends with it, if the whole index reached the disk. Index files are not synced, so a power cut may have removed the
-    /// last entries. The batches after the remaining entries are therefore checked, too.
+    /// It is the last entry of the time index, if the whole index reached the disk. Index files are not synced, so a power cut may have
+    /// removed the last entries. The batches after the remaining entries are therefore checked, too.
     pub(crate) fn largest(&self) -> Result<Option<TimeEntry>, WalkError> {
         let known = self.segment.known_largest();
         if known.is_some() {

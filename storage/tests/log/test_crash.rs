@@ -189,7 +189,7 @@ impl Run {
         Ok(())
     }
 
-    /// Opens the log after a power cut, perhaps with further cuts during recovery, and compares it with the truth.
+    /// Opens the log after a power cut, perhaps with further cuts during recovery, and compares it with the expected content.
     fn recover(&mut self, seed: u64, cuts: u64) -> Log<MemDisk> {
         let point = match self.truth.points.len() as u64 {
             0 => self.truth.first,

@@ -47,7 +47,7 @@ fn sent(sequence: i32) -> RecordBatch {
     batch_of(&[1], 10, options)
 }
 
-/// The snapshot used to count as saved. The log was then closed without another one, and the next start knew no producers.
+/// The snapshot used to count as saved. The log was then closed without another one, and the next startup found no producers.
 #[test]
 fn a_producer_snapshot_without_space_is_written_later() {
     let disk = mem_disk();

@@ -22,7 +22,7 @@ fn written(disk: &MemDisk, config: LogConfig, batches: i64) -> Log<MemDisk> {
     log
 }
 
-/// Makes the log close its files, as it does without traffic.
+/// Makes the log close its files, as it does when idle.
 fn close_files(log: &mut Log<MemDisk>) {
     log.cool();
     log.cool();

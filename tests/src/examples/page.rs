@@ -27,7 +27,7 @@ pub struct Example {
     pub text: String,
     /// The way in which it is tested.
     pub fate: Fate,
-    /// The texts that its output must contain.
+    /// The strings that its output must contain.
     pub prints: Vec<String>,
 }
 

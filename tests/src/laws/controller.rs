@@ -1,11 +1,11 @@
-//! The controller obeys the laws, and its log means the same after encoding and as a snapshot.
+//! The controller obeys the laws, and its state is the same when it is rebuilt from the encoded log or from a snapshot.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use broker::controller::*;
 use broker::machine::Ticket;
-use broker::metadata::{ConfigResource, Image, KnownFeature, MetadataVersion, codec};
+use broker::metadata::{ConfigResource, Image, KnownFeature, MetadataVersion, framing};
 use proptest::prelude::*;
 use protocol::ConfigOperation;
 use protocol::ids::{NodeId, PartitionIndex, TopicId};
@@ -141,8 +141,8 @@ proptest! {
         let world = played(&Controllers, &steps).expect("the laws hold");
         let image = world.machine.image();
         let mut bytes = Vec::new();
-        codec::encode(&world.log, MetadataVersion::FIRST, &mut bytes);
-        let decoded = codec::decode(&bytes).expect("encoded records decode");
+        framing::encode(&world.log, MetadataVersion::FIRST, &mut bytes);
+        let decoded = framing::decode(&bytes).expect("encoded records decode");
         prop_assert_eq!(&decoded, &world.log);
         let snapshot = image.to_records();
         prop_assert!(snapshot.len() <= world.log.len());

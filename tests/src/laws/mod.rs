@@ -6,7 +6,7 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
-use broker::machine::{Instant, Machine, Now, Out, Release};
+use broker::machine::{Instant, Machine, Now, Release, Effects};
 use protocol::ids::TimestampMs;
 
 #[cfg(test)]
@@ -78,7 +78,7 @@ impl<S: Subject> Debug for World<'_, S> {
     }
 }
 
-/// The most ticks in a row. A machine that wants more at one moment would never stop.
+/// The maximum number of consecutive ticks. A machine that wants more at one moment would never stop.
 const TICKS_MAX: usize = 10_000;
 
 impl<'a, S: Subject> World<'a, S> {
@@ -88,13 +88,13 @@ impl<'a, S: Subject> World<'a, S> {
         Self { subject, machine: subject.fresh(), now, log: Vec::new(), said: Vec::new() }
     }
 
-    /// Lets time pass, tick by tick, then hands in the input.
+    /// Lets time pass, tick by tick, then delivers the input.
     pub fn step(&mut self, step: &Step<<S::Machine as Machine>::Input>) -> Result<(), Broken> {
         self.wait(step.wait)?;
         self.hand_in(step.input.clone())
     }
 
-    /// Lets time pass, and hands in each tick when the machine wants it.
+    /// Lets time pass, and delivers each tick when the machine wants it.
     pub fn wait(&mut self, wait: Duration) -> Result<(), Broken> {
         let until = self.now.instant.after(wait);
         let mut ticks = 0;
@@ -120,7 +120,7 @@ impl<'a, S: Subject> World<'a, S> {
     }
 
     fn hand_in(&mut self, input: <S::Machine as Machine>::Input) -> Result<(), Broken> {
-        let mut out = Out::new();
+        let mut out = Effects::new();
         let before = self.subject.hard(&self.machine);
         self.machine.handle(self.now, input, &mut out);
         if self.subject.hard(&self.machine) != before {

@@ -1,5 +1,7 @@
 //! Tests that the laws catch machines that break them: at least one broken machine per law.
 
+use broker::machine::Out;
+
 use super::*;
 
 /// A machine that counts. Each flaw breaks one law.

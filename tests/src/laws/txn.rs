@@ -1,7 +1,7 @@
 //! The transaction coordinator obeys the laws, and a few more: producers are unique, and a decided transaction stays decided.
 //!
-//! As with groups, clients that remember their producer ids play a plan of small numbers. Requested markers are written sooner or later, or
-//! never.
+//! As with groups, the generator draws a plan of small numbers, and clients that remember their producer ids turn it into requests.
+//! Requested markers are written sooner or later, or never.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

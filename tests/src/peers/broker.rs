@@ -105,7 +105,7 @@ impl Broker {
         }
     }
 
-    /// Shuts it down in order, if this test started it.
+    /// Shuts it down gracefully, if this test started it.
     pub fn stop(&mut self) -> Result<()> {
         match &mut self.0 {
             Running::Sapwood(broker) => broker.stop().map(drop),

@@ -8,7 +8,7 @@ use std::process::Command;
 use std::time::Duration;
 use std::{fs, io};
 
-/// A logger to standard error, for Java programs that bring none.
+/// A logger to standard error, for Java programs that do not include one.
 pub(super) const JAVA_LOGGER: &str = "org.slf4j:slf4j-simple:1.7.36";
 /// The time limit for a download, or a build from scratch on two busy cores.
 pub(super) const LIMIT: Duration = Duration::from_secs(1200);

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 const LIMIT: Duration = Duration::from_secs(600);
 
-/// A directory into which packages were unpacked, as below `/`.
+/// A directory into which packages were unpacked, with the same layout as `/`.
 #[derive(Debug, Clone)]
 pub struct Root(PathBuf);
 

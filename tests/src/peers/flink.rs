@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Command;
 
 const VERSION: &str = "2.0.2";
-/// The connector has its own versions, with Flink's version as a suffix.
+/// The connector is versioned separately, with Flink's version as a suffix.
 const CONNECTOR: &str = "4.0.1-2.0";
 
 /// Starts a job that copies the topic `from` to the topic `to`, with its checkpoints in `dir`. The job fails `failures` times before it has

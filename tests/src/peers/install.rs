@@ -29,8 +29,8 @@ pub fn once(name: &str, recipe: &str, install: impl Fn(&Path) -> Result<()>) -> 
     Ok(dir)
 }
 
-/// Runs `build` in the directory of the peer `name` on every call, one process at a time. For tools that know themselves what is out of
-/// date.
+/// Runs `build` in the directory of the peer `name` on every call, one process at a time. Use this for tools that track by themselves what
+/// is out of date.
 pub fn always(name: &str, build: impl Fn(&Path) -> Result<()>) -> Result<PathBuf> {
     let dir = peers_dir().join(name);
     let _lock = lock(name)?;

@@ -1,4 +1,4 @@
-//! librdkafka's own test suite, built from the sources that its makers publish for Node.
+//! librdkafka's own test suite, built from the sources that its authors publish for Node.
 //!
 //! The suite needs a broker, and Kafka's scripts in the folder `KAFKA_PATH`. Tests are selected by name. Each must be reported as passed,
 //! and must have taken time: in quick mode a test may pass without doing anything.
@@ -25,7 +25,7 @@ const BUILT: [(&str, &str); 3] =
     [("src", "librdkafka.a"), ("src-cpp", "librdkafka++.a"), ("tests", "test-runner")];
 /// The suite's slowest tests wait half a minute each for compactions and session timeouts.
 const LIMIT: Duration = Duration::from_secs(600);
-/// The version that the broker is taken for. Below 3.0, the suite calls `kafka-topics.sh` with `--zookeeper`.
+/// The Kafka version that the suite assumes. Below 3.0, the suite calls `kafka-topics.sh` with `--zookeeper`.
 const VERSION: &str = "4.4.0";
 
 /// The suite, and a folder for its `KAFKA_PATH`, in which `bin` holds links to our binary.
@@ -35,7 +35,7 @@ pub struct Suite {
     dir: TempDir,
     /// The group protocol: `classic` or `consumer`.
     protocol: &'static str,
-    /// A text that the names of subtests must contain.
+    /// A string that the names of subtests must contain.
     parts: &'static str,
 }
 

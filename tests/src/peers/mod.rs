@@ -1,6 +1,6 @@
 //! Real peers: existing clients and tools, installed by name and run against a broker.
 //!
-//! A peer is a small program in its own language (under `tests/peers/`), or a tool as published by its makers. Its packages are installed
+//! A peer is a small program in its own language (under `tests/peers/`), or a tool as published by its authors. Its packages are installed
 //! once below cargo's target directory ([`install`]). All programs share the same scenarios and report format ([`report`]), so a test only
 //! says which peer runs which scenarios.
 //!

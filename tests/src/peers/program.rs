@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 /// The time limit for all scenarios of a peer, on a machine that may be compiling at the same time.
 const LIMIT: Duration = Duration::from_secs(300);
-/// A client that is refused access gets an error. One that is still waiting after this time hangs.
+/// A client that is refused access gets an error. One that is still waiting after this time counts as hung.
 const REFUSAL_LIMIT: Duration = Duration::from_secs(60);
 /// The number of records of a scenario: several batches for each partition.
 const LINES: usize = 600;

@@ -109,7 +109,7 @@ impl Prometheus {
     }
 }
 
-/// Percent-encodes a text for use in a query string.
+/// Percent-encodes a string for use in a query string.
 fn encoded(text: &str) -> String {
     let byte = |byte: u8| match byte.is_ascii_alphanumeric() {
         true => char::from(byte).to_string(),

@@ -6,7 +6,7 @@ use anyhow::Result;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// The last releases with complete test jars, before Kafka 4 and since. The smoke test of 4.3 does not run with the library of 4.4.
+/// The last releases with complete test jars, one before Kafka 4 and one after. The smoke test of 4.3 does not run with the library of 4.4.
 pub const STREAMS: [&str; 2] = ["3.9.2", "4.3.1"];
 
 /// An installed release of Kafka Streams.

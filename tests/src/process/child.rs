@@ -1,4 +1,4 @@
-//! A child process that writes its output to a file, and is killed at the latest when it is dropped.
+//! A child process that writes its output to a file, and is killed on drop if it is still running.
 
 use super::{signal, wait};
 use anyhow::{Context, Result, bail};
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::Duration;
 
-/// The most lines of a child's output that an error message shows.
+/// The maximum number of lines of a child's output that an error message shows.
 const SHOWN_LINES: usize = 60;
 
 /// A running child process.

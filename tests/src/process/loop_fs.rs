@@ -1,4 +1,4 @@
-//! A small ext4 file system in a loop-mounted file, which a test can fill, or cut from power.
+//! A small ext4 file system in a loop-mounted file, which a test can fill, or subject to a power cut.
 
 use super::ran;
 use anyhow::{Context, Result, bail};

@@ -181,7 +181,7 @@ impl Sapwood {
         self.child.kill();
     }
 
-    /// Restarts it after its end, on the same directory and port.
+    /// Restarts it after it has stopped, on the same directory and port.
     pub fn restart(&mut self) -> Result<()> {
         self.restart_alone()?;
         self.await_serving()

@@ -1,6 +1,6 @@
 //! Sends signals to processes by pid, and only to those that the test started.
 
-/// Asks the process to shut down in order (SIGTERM).
+/// Asks the process to shut down gracefully (SIGTERM).
 pub fn terminate(pid: u32) {
     send(pid, libc::SIGTERM);
 }
@@ -20,7 +20,7 @@ pub fn freeze(pid: u32) {
     send(pid, libc::SIGSTOP);
 }
 
-/// Continues a stopped process, for which no time has passed (SIGCONT).
+/// Resumes a stopped process, which is unaware of the pause (SIGCONT).
 pub fn thaw(pid: u32) {
     send(pid, libc::SIGCONT);
 }

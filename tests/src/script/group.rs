@@ -25,7 +25,7 @@ use std::time::Duration;
 
 use broker::group::consumer::known_assignor;
 use broker::group::*;
-use broker::machine::{Instant, Machine, Now, Out, Producer, Release, Ticket};
+use broker::machine::{Instant, Machine, Now, Producer, Release, Ticket, Effects};
 use broker::metadata::Image;
 use bytes::Bytes;
 use protocol::ErrorCode;
@@ -98,7 +98,7 @@ impl Story {
     }
 
     fn hand_in(&mut self, input: Input) -> Result<(), String> {
-        let mut out = Out::new();
+        let mut out = Effects::new();
         self.coordinator.handle(self.now, input, &mut out);
         let (records, outputs) = out.into_parts();
         for record in records {

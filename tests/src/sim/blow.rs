@@ -20,16 +20,16 @@ pub(super) enum Direction {
 /// A fault. Each strikes a victim, which is one of the nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Blow {
-    /// The power fails after this many more changes of the disk, in the middle of any operation.
+    /// The power fails after this many more disk operations, in the middle of any operation.
     PowerCut {
         changes: u64,
         away: Duration,
-        /// If set, the power fails again during the next start, after this many changes.
+        /// If set, the power fails again during the next start, after this many operations.
         again: Option<u64>,
         /// True if the machine does not respond while it is away. Otherwise it refuses connections.
         is_silent: bool,
     },
-    /// The process is killed after this many more changes of the disk.
+    /// The process is killed after this many more disk operations.
     Kill {
         changes: u64,
         away: Duration,
@@ -110,11 +110,11 @@ pub(super) enum Blow {
         nth: usize,
         away: Duration,
     },
-    /// A firewall cuts the victim's followers off, one after the other. Once it leads alone, it loses the folders of the journal.
+    /// A firewall cuts the victim's followers off, one after the other. Once it is alone in the ISR, it loses the journal topic's folders.
     LoseLastReplica {
         gap: Duration,
     },
-    /// Two brokers [lead in turns](super::seesaw), without copying from each other.
+    /// Two brokers [take turns leading](super::seesaw), without copying from each other.
     Seesaw {
         turns: u32,
     },

@@ -1,7 +1,7 @@
 //! Checkpoints, as a power cut would leave them.
 //!
-//! Recovery trusts a log up to its recovery point. If the point is beyond the synced records, a start takes torn records for complete, or
-//! reports a loss that never happened.
+//! Recovery trusts a log up to its recovery point. If the point is beyond the synced records, it mistakes torn records for complete ones,
+//! or reports a loss that never happened.
 
 use std::path::Path;
 

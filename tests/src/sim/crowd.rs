@@ -335,7 +335,7 @@ async fn drained(admin: &Admin, group: &str, last: &[(TopicPartition, Place)]) {
     }
 }
 
-/// Deletes all topics, and checks that their folders disappear from the disks. Stray folders may stay: a start has set them aside because
+/// Deletes all topics, and checks that their folders disappear from the disks. Stray folders may stay: startup has set them aside because
 /// the metadata does not know their topic, and only an operator can tell whether their records are needed.
 async fn give_back(world: &World, admin: &Admin) {
     let topics = [EVENTS, COPIES, SETTINGS, JOURNAL].map(topic);

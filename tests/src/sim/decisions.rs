@@ -1,4 +1,4 @@
-//! Decisions: the rules that the controller must follow for every partition, although a breach loses no record at once.
+//! Decisions: the rules that the controller must follow for every partition, although a violation does not immediately lose records.
 
 use broker::metadata::{Image, Partition};
 use protocol::ids::{NodeId, TopicName};

@@ -21,7 +21,7 @@ const TECHNICIAN: u32 = 77;
 /// The longest time until a leader has removed silent followers from the ISR.
 const FALLING_BEHIND: Duration = Duration::from_secs(10);
 
-/// Replaces the victim's machine by one with empty disks. Returns false and does nothing if the cluster could not survive that: if a
+/// Replaces the victim's machine with one that has empty disks. Returns false and does nothing if the cluster could not survive that: if a
 /// controller was lost before, or if the victim has the last complete replica of a partition.
 pub(super) async fn replace_all(
     world: &World,
@@ -125,7 +125,8 @@ pub(super) async fn lose_partition(
     true
 }
 
-/// Lets the followers of the victim fall behind by different amounts, and then deletes its folders of the journal. Returns whether it did.
+/// Lets the followers of the victim fall behind by different amounts, and then deletes its folders of the journal topic. Returns whether it
+/// did.
 pub(super) async fn lose_last(
     world: &World,
     fleet: &mut Fleet,

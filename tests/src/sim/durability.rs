@@ -35,7 +35,7 @@ use super::world::World;
 /// The interval between checks of all partitions.
 const PERIOD: Duration = Duration::from_secs(1);
 
-/// See the module. Clones share their state.
+/// The durability check. Clones share their state.
 #[derive(Clone)]
 pub(super) struct Durability {
     state: Arc<Mutex<State>>,
@@ -75,7 +75,8 @@ impl Durability {
         Self { state: Arc::new(Mutex::new(state)), changed: Arc::default() }
     }
 
-    /// Keeps checking the disks. Returns at the first broken promise of any kind: its consequences say nothing new, and take long.
+    /// Keeps checking the disks. Returns at the first broken promise of any kind: its consequences reveal nothing new, and take a long time
+    /// to run.
     pub(super) async fn watch(&self, world: &World) {
         while !world.history.has_broken() {
             let next = Instant::now() + PERIOD;
@@ -155,7 +156,7 @@ impl Durability {
         self.state.lock().restarted.contains(partition)
     }
 
-    /// Returns the partitions whose last replica that counts may have been lost. Only these may need an unclean election.
+    /// Returns the partitions whose last in-sync or eligible replica may have been lost. Only these may need an unclean election.
     pub(super) fn at_risk(&self) -> Vec<TopicPartition> {
         self.state.lock().at_risk.iter().cloned().collect()
     }
@@ -176,7 +177,8 @@ impl Durability {
         {
             for (partition, held) in topic.numbered() {
                 let of = TopicPartition { topic: topic.name.clone(), partition };
-                // Its proposal to go on alone may be on its way. The others then stop counting, although they have every record.
+                // Its proposal to shrink the ISR to itself may be in flight. The others then stop counting, although they have every
+                // record.
                 led.extend((held.leader == Some(id)).then(|| of.clone()));
                 let is_whole = |other: &NodeId| *other != id && !excused.contains_key(other);
                 if held.replicas.contains(&id) && !counted_on(held).any(|(one, _)| is_whole(&one)) {

@@ -8,7 +8,7 @@ use super::process::{Death, Process, REST};
 use super::shape::Role;
 use super::world::World;
 
-/// See the module.
+/// All nodes of a run.
 #[derive(Debug)]
 pub(super) struct Fleet {
     pub(super) processes: Vec<Process>,
@@ -36,7 +36,7 @@ impl Fleet {
         join_all(stopped.map(Process::start)).await.into_iter().all(|serves| serves)
     }
 
-    /// Lets the nodes run until then. Restarts those that give up, as a supervisor would.
+    /// Lets the nodes run until the deadline. Restarts those that give up, as a supervisor would.
     pub(super) async fn attend(&mut self, until: Instant) {
         loop {
             let giving_up = self.processes.iter().map(|process| Box::pin(process.gives_up()));

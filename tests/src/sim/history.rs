@@ -116,13 +116,13 @@ pub enum Event {
         /// The next offset to read in each partition.
         offsets: BTreeMap<TopicPartition, Offset>,
     },
-    /// Records that only one replica had to have, or had to sync, may be lost.
+    /// Records may be lost if only one replica had to store or sync them.
     UnsyncedLost,
     /// Some connections deliver nothing for this long. A request may then arrive after its own retry.
     Stalled(Duration),
     /// A fault struck, or something else happened that explains the run.
     Struck(String),
-    /// A promise was broken, as a client or a check during the run has found.
+    /// A client or a check found a broken promise during the run.
     Broken(String),
 }
 
@@ -180,7 +180,7 @@ impl History {
     }
 }
 
-/// Returns a hash of the events, which is the same for identical runs only.
+/// Returns a hash of the events, which differs unless two runs are identical.
 pub(super) fn trace(events: &[Timed]) -> u64 {
     let mut hasher = DefaultHasher::new();
     events.hash(&mut hasher);

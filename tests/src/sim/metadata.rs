@@ -9,7 +9,7 @@ use broker::raft::RaftHost;
 use parking_lot::Mutex;
 use protocol::ids::NodeId;
 
-/// See the module. Clones share their state.
+/// A handle to the newest image. Clones share their state.
 #[derive(Clone, Default)]
 pub(super) struct Metadata(Arc<Mutex<Newest>>);
 

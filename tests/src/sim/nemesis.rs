@@ -119,7 +119,7 @@ async fn strike(world: &World, fleet: &mut Fleet, victim: usize, blow: Blow) -> 
     true
 }
 
-/// Does the same for faults of the network.
+/// Carries out one network fault. Returns whether it had an effect.
 fn strike_network(world: &World, fleet: &Fleet, victim: usize, blow: Blow) -> bool {
     let host = &fleet.processes[victim].host;
     let (ways, trouble, lasts) = match blow {
@@ -160,7 +160,7 @@ async fn restart(fleet: &mut Fleet, victim: usize) {
     fleet.start().await;
 }
 
-/// Starts a node after a power cut. The power may fail `again` during the start, after this many changes of the disk.
+/// Starts a node after a power cut. The power may fail `again` during the start, after this many disk operations.
 async fn restore_power(fleet: &mut Fleet, victim: usize, again: Option<u64>) {
     if let Some(changes) = again {
         let process = &mut fleet.processes[victim];
@@ -224,8 +224,8 @@ async fn black_out(
 
 /// Makes a disk operation fail, and then restarts the broker, as an operator or systemd would.
 ///
-/// A sync that fails gets more data than usual, and the power fails some time later. Until then, data that is in the page cache but was
-/// never written looks fine.
+/// For a sync fault, syncs are slowed down so that the failing one covers more data, and the power is cut some time after the restart.
+/// Until then, data that is in the page cache but was never written looks fine.
 async fn fail_once(world: &World, fleet: &mut Fleet, victim: usize, fault: Fault, nth: u64) {
     let disk = fleet.processes[victim].disk.clone();
     let is_sync = fault == Fault::Sync;
@@ -249,7 +249,7 @@ async fn fail_once(world: &World, fleet: &mut Fleet, victim: usize, fault: Fault
     }
 }
 
-/// Ends a process after this many more changes of the disk, in the middle of any operation, or after 5 s: an idle broker makes no changes.
+/// Ends a process after this many more disk operations, in the middle of any operation, or after 5 s: an idle broker does not write.
 async fn die_after(process: &mut Process, changes: u64, death: Death) {
     if process.disk.is_powered() {
         process.disk.cut_power_after(changes);

@@ -23,7 +23,7 @@ use tokio::time::Instant;
 /// The number of unread bytes that a pipe can hold.
 const PIPE_BYTES: usize = 64 << 10;
 
-/// See the module. Clones share one network.
+/// The simulated network. Clones share one network.
 #[derive(Clone)]
 pub(super) struct Network(Arc<Mutex<State>>);
 
@@ -145,7 +145,7 @@ impl Network {
         self.refuse(host)
     }
 
-    /// Refuses new connections to a host, and lets the existing ones end in order. Returns its listeners.
+    /// Refuses new connections to a host, and lets the existing ones close gracefully. Returns its listeners.
     pub(super) fn refuse(&self, host: &str) -> Vec<StreamListener> {
         let mut state = self.0.lock();
         let there = state.listeners.extract_if(.., |at, _| at.host == host);

@@ -24,7 +24,7 @@ pub(super) enum Promise {
     Once,
     /// acks=all: each acknowledged record is in the log, perhaps more than once.
     AtLeastOnce,
-    /// acks=1: each acknowledged record is in the log, unless the leader changed or lost its power.
+    /// acks=1: each acknowledged record is in the log, unless the leader changed or lost power.
     UntilPowerCut,
 }
 
@@ -37,13 +37,13 @@ pub(super) struct WriterPlan {
     pub(super) compression: Compression,
     /// The maximum number of records that are sent at once.
     pub(super) burst: u32,
-    /// The maximum number of bytes in a record besides its mark.
+    /// The maximum number of bytes in a record in addition to its identifying mark.
     pub(super) padding: usize,
     /// The retention time of the topic. `None`: longer than the run.
     pub(super) retention: Option<Duration>,
 }
 
-/// The habits of the operator.
+/// The behavior of the operator.
 #[derive(Clone, Debug)]
 pub(super) struct OperatorPlan {
     /// Its actions, all equally likely.
@@ -64,7 +64,7 @@ pub(super) struct PlannedBlow {
     pub(super) victim: usize,
 }
 
-/// See the module.
+/// The clients and faults of one run.
 #[derive(Clone, Debug)]
 pub(super) struct Plan {
     pub(super) shape: Shape,
@@ -87,7 +87,7 @@ pub(super) struct Plan {
     pub(super) blows: Vec<PlannedBlow>,
     /// The time during which writers write.
     pub(super) length: Duration,
-    /// True if the run takes its time, and also checks that the ISR is stable once nothing fails.
+    /// True if the run is a long one, and also checks that the ISR is stable once nothing fails.
     pub(super) is_long: bool,
     /// True if a client creates and deletes topics.
     pub(super) has_tenant: bool,

@@ -1,4 +1,4 @@
-//! The process of a node: it starts, shuts down, is killed, or loses its power.
+//! The process of a node: it starts, shuts down, is killed, or loses power.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -25,7 +25,7 @@ use super::shape::Role;
 use super::topics::COORDINATORS;
 use super::world::{CONTROLLER_PORT, PORT, World, host};
 
-/// The time limit for a start, for a shutdown, and for the tasks of a dead process to end. They may wait for minutes for a slow disk, or
+/// The time limit for startup, for shutdown, and for the tasks of a dead process to end. They may wait for minutes for a slow disk, or
 /// for a response that never comes.
 const PATIENCE: Duration = Duration::from_secs(600);
 
@@ -45,7 +45,7 @@ pub(super) enum Death {
     PowerCut,
 }
 
-/// See the module. It covers all processes of a node, one after the other.
+/// The successive broker processes of one node.
 #[derive(Debug)]
 pub(super) struct Process {
     world: World,
@@ -229,7 +229,7 @@ impl Process {
         self.running.is_some()
     }
 
-    /// Returns when the broker gives up.
+    /// Waits until the broker exits by itself.
     pub(super) async fn gives_up(&self) {
         match &self.running {
             Some(node) => {

@@ -10,7 +10,7 @@ use super::check::is_compacted;
 use super::history::Mark;
 use super::saved::{Fact, SavedLog};
 
-/// See the module.
+/// The data that every replica of a partition must keep.
 #[derive(Default)]
 pub(super) struct Promised {
     /// The records that were acknowledged with `acks=all`.

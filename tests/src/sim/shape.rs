@@ -39,7 +39,7 @@ impl Role {
     }
 }
 
-/// See the module.
+/// The machines of a simulated cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Shape {
     /// The role of each node, beginning with node 1.
@@ -48,7 +48,7 @@ pub(super) struct Shape {
     pub(super) log_dirs: usize,
     /// `min.insync.replicas`.
     pub(super) in_sync_min: usize,
-    /// The highest latency between two machines. Some bugs only show if it is high.
+    /// The maximum latency between two machines. Some bugs only show if it is high.
     pub(super) latency_max: Duration,
     /// The longest duration of blocking work, such as a sync, on a healthy disk.
     pub(super) work_max: Duration,

@@ -21,7 +21,7 @@ const BEGINNING: TimestampMs = TimestampMs(1_800_000_000_000);
 pub(super) const PORT: u16 = 9092;
 pub(super) const CONTROLLER_PORT: u16 = 9093;
 
-/// See the module. Clones share one world.
+/// The shared state of a run. Clones share one world.
 #[derive(Clone, Debug)]
 pub(super) struct World {
     pub(super) seed: u64,
@@ -91,7 +91,7 @@ impl World {
         self.cluster_for(client, Duration::from_secs(30))
     }
 
-    /// Does the same with another operation timeout: a broker with a slow disk takes long to stop.
+    /// Returns the cluster with a different operation timeout: a broker with a slow disk takes a long time to stop.
     pub(super) fn cluster_for(&self, client: u32, patience: Duration) -> Cluster {
         let brokers = self.shape.brokers().into_iter().map(|id| Address::new(host(id), PORT));
         let mut options = ClusterOptions::new(brokers.collect());

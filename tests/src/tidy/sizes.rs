@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use super::source::Source;
 
-/// The most lines of code in a file, without tests and trailing blank lines.
+/// The maximum number of lines of code in a file, without tests and trailing blank lines.
 pub const FILE_LINES_MAX: usize = 400;
-/// The most lines of a function, including its signature.
+/// The maximum number of lines in a function, including its signature.
 pub const FUNCTION_LINES_MAX: usize = 60;
 
 /// The files and functions above the limit, by path or `path fn name`, with their lengths.

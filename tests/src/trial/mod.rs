@@ -1,6 +1,6 @@
 //! A trial: a laboratory of brokers, with clients that write and read while the network, disks and processes fail.
 //!
-//! The test breaks something, says how soon clients must continue, and finally calls [`Trial::end`]. That checks that no acknowledged
+//! The test breaks something, says how soon clients must resume, and finally calls [`Trial::end`]. That checks that no acknowledged
 //! record is lost, duplicated or out of order, that readers have skipped nothing, and that all replicas are in sync again.
 
 pub mod walk;
@@ -14,14 +14,14 @@ use crate::process::{Child, Properties, Said, wait};
 
 /// The session timeout of brokers, after which another broker takes over their partitions.
 pub const SESSION: Duration = Duration::from_secs(3);
-/// The longest pause of clients: a session timeout, a controller election, and the search for the new leader. That takes about eight
-/// seconds, but tests may share the machine with compilers.
+/// The longest time that clients may stall: a session timeout, a controller election, and the search for the new leader. That takes about
+/// eight seconds, but tests may share the machine with compilers.
 pub const FAILOVER_MAX: Duration = Duration::from_secs(20);
 /// The time limit after the last fault until all replicas are in sync.
 pub const HEALED_MAX: Duration = Duration::from_secs(60);
 /// The time in which the broker answers all requests that were already replicated when a fault began.
 const ANSWERED: Duration = Duration::from_millis(500);
-/// The number of acknowledged records that proves that clients have continued.
+/// The number of acknowledged records that proves that clients have resumed.
 const MORE: usize = 100;
 
 /// The clients' topic. Broker 1 leads all partitions at first.

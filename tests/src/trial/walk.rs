@@ -1,7 +1,7 @@
 //! A random walk through the faults of network, disks and processes.
 //!
-//! Each step breaks the network in another way, or heals it, and meanwhile does something to one machine or to all. The cluster need not
-//! make progress on the way: with enough faults it cannot. What it has promised is checked at the end.
+//! Each step breaks the network in a different way, or heals it, and meanwhile does something to one machine or to all. The cluster need
+//! not make progress during the walk: with enough faults it cannot. Its guarantees are checked at the end.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -149,7 +149,7 @@ impl Job {
             self.changes.clone().revoked(&held);
         }
         self.changes.print(screen);
-        // If the coordinator does not hear of it in time, it removes the member after the session timeout.
+        // If the coordinator is not notified in time, it removes the member after the session timeout.
         let closed = tokio::time::timeout(self.close_timeout, self.consumer.close()).await;
         if let Ok(Err(error)) = closed {
             screen.complain(format!("WARN {error}"));

@@ -37,7 +37,7 @@ impl Api for ApiVersionsRequest {
                 return refused(ErrorCode::InvalidRequest);
             }
             let (cluster_id, node_id) = (&*call.broker.cluster_id, call.broker.node_id);
-            if let Err(code) = check_believed(&request, cluster_id, node_id) {
+            if let Err(code) = check_expected_node(&request, cluster_id, node_id) {
                 return refused(code);
             }
             let software = &call.broker.metrics.software;
@@ -80,7 +80,7 @@ fn with_features(response: ApiVersionsResponse, controller: &RaftHost) -> ApiVer
 }
 
 /// Checks that this is the node that the client expects. The request names both the cluster and the node, or neither.
-fn check_believed(
+fn check_expected_node(
     request: &ApiVersionsRequest,
     cluster_id: &str,
     node_id: NodeId,
@@ -138,7 +138,7 @@ mod tests {
         let check = |cluster: Option<&str>, node| {
             let cluster = cluster.map(|id| protocol::StrBytes::from_string(id.to_owned()));
             let request = ApiVersionsRequest::default().with_cluster_id(cluster);
-            check_believed(&request.with_node_id(NodeId(node)), "ours", NodeId(1))
+            check_expected_node(&request.with_node_id(NodeId(node)), "ours", NodeId(1))
         };
         assert_eq!(check(None, -1), Ok(()));
         assert_eq!(check(Some("ours"), 1), Ok(()));

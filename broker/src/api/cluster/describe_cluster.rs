@@ -32,10 +32,10 @@ impl Api for DescribeClusterRequest {
         let allowed = operations::CLUSTER.if_asked(request.include_cluster_authorized_operations);
         let here = call.peer.endpoint_type;
         // Version 0 only knows brokers.
-        let told = if call.version() == 0 { EndpointType::Brokers } else { here };
+        let reported = if call.version() == 0 { EndpointType::Brokers } else { here };
         let response = DescribeClusterResponse::default()
             .with_cluster_id(StrBytes::from_string(call.broker.cluster_id.to_string()))
-            .with_endpoint_type(told.code())
+            .with_endpoint_type(reported.code())
             .with_cluster_authorized_operations(allowed.bits());
         if request.endpoint_type != here.code() {
             let (code, message) = mismatch(request.endpoint_type);

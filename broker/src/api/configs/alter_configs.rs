@@ -16,7 +16,7 @@ use crate::api::call::CHANGES_MAX;
 use crate::api::forward::decide;
 use crate::api::prelude::*;
 use crate::api::shape::once;
-use crate::config::alter::{self, Target};
+use crate::config::{Target, alter};
 use crate::controller::{self, Refusal};
 use crate::metadata::{ConfigResource, ResourceKind};
 use crate::node::rights::Rights;
@@ -48,7 +48,7 @@ impl Api for AlterConfigsRequest {
         let broker = Arc::clone(call.broker);
         let topics = request.resources.iter().filter(|one| is_topic(one.resource_type));
         let set = topics.flat_map(|topic| &topic.configs);
-        tell_of_the_past(set.map(|config| &*config.name));
+        warn_of_removed_keys(set.map(|config| &*config.name));
         Stage::running(async move {
             let asked = request.resources.iter().map(|one| {
                 let values = one.configs.iter().map(|config| {
@@ -78,9 +78,9 @@ impl Api for AlterConfigsRequest {
 }
 
 /// Logs, once per request, which topic keys of earlier Kafka versions it sets: they are accepted and not stored.
-pub(in crate::api) fn tell_of_the_past<'a>(keys: impl Iterator<Item = &'a str>) {
+pub(in crate::api) fn warn_of_removed_keys<'a>(keys: impl Iterator<Item = &'a str>) {
     let dropped: BTreeSet<&str> =
-        keys.filter(|key| alter::is_of_the_past(Target::Topic, key)).collect();
+        keys.filter(|key| alter::is_removed_key(Target::Topic, key)).collect();
     if !dropped.is_empty() {
         warn!(keys = ?dropped, "ignoring topic configuration keys that Kafka has removed");
     }

@@ -41,14 +41,14 @@ impl Api for DescribeClientQuotasRequest {
             );
         }
         let image = call.broker.image();
-        let meant = image.quotas().iter().filter(|(entity, _)| is_meant(&request, entity));
+        let meant = image.quotas().iter().filter(|(entity, _)| matches_filter(&request, entity));
         let entries = meant.map(|(entity, values)| entry(entity, values)).collect();
         Stage::Ready(response.with_entries(Some(entries)))
     }
 }
 
 /// Returns whether the entity matches every component of the filter and, with `strict`, has no other parts.
-fn is_meant(request: &DescribeClientQuotasRequest, entity: &QuotaEntity) -> bool {
+fn matches_filter(request: &DescribeClientQuotasRequest, entity: &QuotaEntity) -> bool {
     let parts = parts(entity);
     let is_found = |component: &ComponentData| {
         let part = parts.iter().find(|(kind, _)| *kind == &*component.entity_type);

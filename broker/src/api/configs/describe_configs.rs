@@ -42,33 +42,33 @@ impl Api for DescribeConfigsRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeConfigsResponse> {
-        let shown = Shown {
+        let details = Details {
             synonyms: request.include_synonyms,
             types: call.version() >= 3,
             documentation: call.version() >= 3 && request.include_documentation,
         };
         let resources = request.resources.into_iter();
-        let results = resources.map(|asked| result(call.broker, asked, shown));
+        let results = resources.map(|asked| result(call.broker, asked, details));
         Stage::Ready(DescribeConfigsResponse::default().with_results(results.collect()))
     }
 }
 
 /// The optional parts of an entry that the client wants and its version has.
 #[derive(Clone, Copy)]
-struct Shown {
+struct Details {
     synonyms: bool,
     types: bool,
     documentation: bool,
 }
 
-fn result(broker: &Broker, asked: DescribeConfigsResource, shown: Shown) -> DescribeConfigsResult {
+fn result(broker: &Broker, asked: DescribeConfigsResource, details: Details) -> DescribeConfigsResult {
     let described = match ConfigResourceKind::from_code(asked.resource_type) {
         Some(ConfigResourceKind::BrokerLogger) => {
             broker_loggers::describe(broker, &asked.resource_name)
         }
         _ => resource(asked.resource_type, &asked.resource_name)
             .and_then(|one| entries(broker, &one))
-            .map(|entries| entries.into_iter().map(|entry| config(entry, shown)).collect()),
+            .map(|entries| entries.into_iter().map(|entry| config(entry, details)).collect()),
     };
     let mut result = DescribeConfigsResult::default().with_resource_type(asked.resource_type);
     let outcome = described.map(|entries| result.configs = entries);
@@ -104,10 +104,10 @@ fn entries(broker: &Broker, resource: &ConfigResource) -> Result<Vec<Described>,
     }
 }
 
-fn config(entry: Described, shown: Shown) -> DescribeConfigsResourceResult {
+fn config(entry: Described, details: Details) -> DescribeConfigsResourceResult {
     let synonyms =
-        if shown.synonyms { entry.synonyms.into_iter().map(synonym).collect() } else { Vec::new() };
-    let documentation = shown.documentation.then(|| StrBytes::from_static_str(entry.documentation));
+        if details.synonyms { entry.synonyms.into_iter().map(synonym).collect() } else { Vec::new() };
+    let documentation = details.documentation.then(|| StrBytes::from_static_str(entry.documentation));
     DescribeConfigsResourceResult::default()
         .with_name(StrBytes::from_static_str(entry.name))
         .with_value(entry.value.map(StrBytes::from_string))
@@ -115,7 +115,7 @@ fn config(entry: Described, shown: Shown) -> DescribeConfigsResourceResult {
         .with_config_source(entry.source.code())
         .with_is_sensitive(entry.is_sensitive)
         .with_synonyms(synonyms)
-        .with_config_type(if shown.types { entry.kind as i8 } else { 0 })
+        .with_config_type(if details.types { entry.kind as i8 } else { 0 })
         .with_documentation(documentation)
 }
 

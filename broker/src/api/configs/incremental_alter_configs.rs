@@ -9,7 +9,7 @@ use protocol::messages::incremental_alter_configs_response::AlterConfigsResource
 use protocol::messages::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse};
 use protocol::{ConfigOperation, ConfigResourceKind};
 
-use super::alter_configs::{authorize_resource, is_topic, resource, tell_of_the_past};
+use super::alter_configs::{authorize_resource, is_topic, resource, warn_of_removed_keys};
 use super::broker_loggers;
 use crate::api::call::CHANGES_MAX;
 use crate::api::forward::decide;
@@ -46,7 +46,7 @@ impl Api for IncrementalAlterConfigsRequest {
         let broker = Arc::clone(call.broker);
         let topics = request.resources.iter().filter(|one| is_topic(one.resource_type));
         let set = topics.flat_map(|topic| &topic.configs);
-        tell_of_the_past(set.map(|config| &*config.name));
+        warn_of_removed_keys(set.map(|config| &*config.name));
         Stage::running(async move {
             let is_logger = |one: &AlterConfigsResource| {
                 one.resource_type == ConfigResourceKind::BrokerLogger.code()

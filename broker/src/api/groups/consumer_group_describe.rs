@@ -74,14 +74,14 @@ fn described(
     allowed: Operations,
     image: &Image,
 ) -> DescribedGroup {
-    let told = DescribedGroup::default().with_group_id(GroupId(wire(&group.group)));
+    let entry = DescribedGroup::default().with_group_id(GroupId(wire(&group.group)));
     if group.error != ErrorCode::None {
         let message = (group.error == ErrorCode::GroupIdNotFound)
             .then(|| wire(&format!("Group {} not found.", group.group)));
-        return told.with_error_code(group.error.code()).with_error_message(message);
+        return entry.with_error_code(group.error.code()).with_error_message(message);
     }
     let members = group.members.into_iter().map(|member| member_of(version, member, image));
-    told.with_group_state(wire(group.state.name()))
+    entry.with_group_state(wire(group.state.name()))
         .with_group_epoch(group.epoch)
         .with_assignment_epoch(group.assignment_epoch)
         .with_assignor_name(wire(group.assignor))
@@ -98,7 +98,7 @@ fn member_of(version: i16, member: DescribedConsumer, image: &Image) -> Member {
     let kind = if subscription.classic.is_some() { CLASSIC } else { CONSUMER };
     let text = |text: Option<Arc<str>>| text.as_deref().map(wire);
     let topics = subscription.topics.iter().map(|topic| TopicName(wire(topic)));
-    let told = Member::default()
+    let entry = Member::default()
         .with_member_id(wire(&id))
         .with_instance_id(wire_instance(subscription.instance_id.as_ref()))
         .with_rack_id(text(subscription.rack))
@@ -109,7 +109,7 @@ fn member_of(version: i16, member: DescribedConsumer, image: &Image) -> Member {
         .with_subscribed_topic_regex(text(subscription.pattern))
         .with_assignment(assignment(current.assigned.into_keys(), image))
         .with_target_assignment(assignment(target.into_iter(), image));
-    if version >= 1 { told.with_member_type(kind) } else { told }
+    if version >= 1 { entry.with_member_type(kind) } else { entry }
 }
 
 /// Groups partitions by topic. Those of deleted topics are left out.

@@ -46,10 +46,10 @@ impl Api for ConsumerGroupHeartbeatRequest {
         let asked = broker.coordinators.groups.ask(heartbeat.clone());
         Stage::waiting(async move {
             let mut reply = asked.await;
-            if let Ok(told) = &reply
-                && let Some(pattern) = &told.stale_pattern
+            if let Ok(first_reply) = &reply
+                && let Some(pattern) = &first_reply.stale_pattern
             {
-                reply = look_again(&broker, &rights, heartbeat, told, pattern).await;
+                reply = retry_with_pattern(&broker, &rights, heartbeat, first_reply, pattern).await;
             }
             match reply {
                 Ok(reply) => response(reply, interval),
@@ -60,17 +60,17 @@ impl Api for ConsumerGroupHeartbeatRequest {
 }
 
 /// Repeats the heartbeat, with the pattern resolved against the current topics.
-async fn look_again(
+async fn retry_with_pattern(
     broker: &Broker,
     rights: &Rights,
     heartbeat: ConsumerHeartbeat,
-    told: &ConsumerHeartbeatReply,
+    first_reply: &ConsumerHeartbeatReply,
     pattern: &Arc<str>,
 ) -> Result<ConsumerHeartbeatReply, Refused> {
     let found = find(pattern, &heartbeat.image, rights)?;
-    let heartbeat = ConsumerHeartbeat { epoch: told.epoch, found: Some(found), ..heartbeat };
+    let heartbeat = ConsumerHeartbeat { epoch: first_reply.epoch, found: Some(found), ..heartbeat };
     let reply = broker.coordinators.groups.ask(heartbeat).await?;
-    let assigned = reply.assigned.or_else(|| told.assigned.clone());
+    let assigned = reply.assigned.or_else(|| first_reply.assigned.clone());
     Ok(ConsumerHeartbeatReply { assigned, ..reply })
 }
 

@@ -55,23 +55,23 @@ fn response(
 
 fn described(version: i16, group: DescribedGroup, allowed: Operations) -> WireGroup {
     let members = group.members.into_iter().map(|member| member_of(version, member));
-    let told = WireGroup::default()
+    let entry = WireGroup::default()
         .with_group_id(GroupId(wire(&group.group)))
         .with_group_state(wire(group.state.name()))
         .with_protocol_type(wire(&group.protocol_type))
         .with_protocol_data(wire(&group.protocol))
         .with_members(members.collect());
-    let told = match group.error {
+    let entry = match group.error {
         // Before version 6 a missing group is reported as Dead, without an error (KIP-1043).
-        ErrorCode::GroupIdNotFound if version < 6 => told,
+        ErrorCode::GroupIdNotFound if version < 6 => entry,
         ErrorCode::GroupIdNotFound => {
             let message = format!("Group {} not found.", group.group);
-            told.with_error_code(group.error.code()).with_error_message(Some(wire(&message)))
+            entry.with_error_code(group.error.code()).with_error_message(Some(wire(&message)))
         }
-        error => told.with_error_code(error.code()),
+        error => entry.with_error_code(error.code()),
     };
     let may_know = matches!(group.error, ErrorCode::None | ErrorCode::GroupIdNotFound);
-    told.with_authorized_operations(allowed.if_asked(version >= 3 && may_know).bits())
+    entry.with_authorized_operations(allowed.if_asked(version >= 3 && may_know).bits())
 }
 
 fn member_of(version: i16, member: DescribedMember) -> DescribedGroupMember {
@@ -97,14 +97,14 @@ mod tests {
 
     #[test]
     fn a_group_that_does_not_exist_is_an_error_since_version_6_only() {
-        let told = |version| {
+        let entry = |version| {
             let dead = DescribedGroup::dead(ErrorCode::GroupIdNotFound, "g".into());
             let group = response(version, vec![dead], operations::GROUP).groups.remove(0);
             (group.error_code, group.group_state.to_string(), group.authorized_operations)
         };
-        assert_eq!(told(2), (0, "Dead".into(), i32::MIN));
-        assert_eq!(told(5), (0, "Dead".into(), 3400));
-        assert_eq!(told(6), (ErrorCode::GroupIdNotFound.code(), "Dead".into(), 3400));
+        assert_eq!(entry(2), (0, "Dead".into(), i32::MIN));
+        assert_eq!(entry(5), (0, "Dead".into(), 3400));
+        assert_eq!(entry(6), (ErrorCode::GroupIdNotFound.code(), "Dead".into(), 3400));
     }
 
     #[test]

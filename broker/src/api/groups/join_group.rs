@@ -65,7 +65,7 @@ fn join(version: i16, client: &Client<'_>, request: &JoinGroupRequest) -> group:
         rebalance_timeout: duration(rebalance_timeout),
         protocol_type: kept(&request.protocol_type),
         protocols: request.protocols.iter().map(protocol).collect(),
-        reason: request.reason.as_ref().map(|said| reason(said).into()),
+        reason: request.reason.as_ref().map(|text| reason(text).into()),
         requires_known_member_id: version >= 4,
         supports_skipping_assignment: version >= 9,
         image: Arc::default(),

@@ -92,9 +92,9 @@ mod tests {
             ApiKey::LeaveGroup,
             |version| response(version, &reply),
             |version, heard| {
-                let told: Vec<_> = heard.members.iter().map(|member| member.error_code).collect();
+                let actual: Vec<_> = heard.members.iter().map(|member| member.error_code).collect();
                 let expected = if version >= 3 { (0, vec![fenced]) } else { (fenced, vec![]) };
-                assert_eq!((heard.error_code, told), expected);
+                assert_eq!((heard.error_code, actual), expected);
             },
         );
         let failed = LeaveGroupReply { error: ErrorCode::NotCoordinator, members: Vec::new() };

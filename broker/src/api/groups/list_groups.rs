@@ -81,9 +81,9 @@ mod tests {
         let response = |version| response(version, &[one_group()]);
         in_every_version(ApiKey::ListGroups, response, |version, heard| {
             let group = heard.groups.first().expect("one group");
-            let told = (&*group.group_state, &*group.group_type);
-            assert_eq!(told.0, if version >= 4 { "Stable" } else { "" });
-            assert_eq!(told.1, if version >= 5 { "classic" } else { "" });
+            let actual = (&*group.group_state, &*group.group_type);
+            assert_eq!(actual.0, if version >= 4 { "Stable" } else { "" });
+            assert_eq!(actual.1, if version >= 5 { "classic" } else { "" });
         });
     }
 

@@ -168,9 +168,9 @@ mod tests {
         assert!(commit.knows_group_id_not_found);
         assert_eq!(commit.topics[0].partitions.len(), 1);
         let answer = response(9, committed(), refused);
-        let told = answer.topics.iter().flat_map(|topic| &topic.partitions);
-        let told: Vec<_> = told.map(|one| (one.partition_index, one.error_code)).collect();
-        assert_eq!(told, [(2, ErrorCode::UnknownTopicOrPartition.code()), (1, 0)]);
+        let actual = answer.topics.iter().flat_map(|topic| &topic.partitions);
+        let actual: Vec<_> = actual.map(|one| (one.partition_index, one.error_code)).collect();
+        assert_eq!(actual, [(2, ErrorCode::UnknownTopicOrPartition.code()), (1, 0)]);
     }
 
     #[test]

@@ -107,9 +107,9 @@ mod tests {
             delete(&OffsetDeleteRequest::default().with_topics(topics), &image());
         let wanted: Vec<_> = delete.topics.iter().map(|topic| &*topic.partitions).collect();
         assert_eq!(wanted, [[PartitionIndex(1)]]);
-        let told = refused.iter().map(|topic| (&**topic.name, topic.partitions[0].error_code));
+        let actual = refused.iter().map(|topic| (&**topic.name, topic.partitions[0].error_code));
         let unknown = ErrorCode::UnknownTopicOrPartition.code();
-        assert_eq!(told.collect::<Vec<_>>(), [("logs", unknown), ("lgos", unknown)]);
+        assert_eq!(actual.collect::<Vec<_>>(), [("logs", unknown), ("lgos", unknown)]);
     }
 
     #[test]

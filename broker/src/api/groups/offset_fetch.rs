@@ -59,7 +59,7 @@ impl Api for OffsetFetchRequest {
                 let indexes = rejection.among(topic.partition_indexes).map(PartitionIndex);
                 let partitions =
                     indexes.map(|index| FetchedPartition::failed(index, rejection.code));
-                Told { name: topic.name.0, id: TopicId::ZERO, partitions: partitions.collect() }
+                TopicResult { name: topic.name.0, id: TopicId::ZERO, partitions: partitions.collect() }
             });
             *response = answer_single(rejection.version, rejection.code, topics.collect());
         }
@@ -139,7 +139,7 @@ fn redact_group(rights: &Rights, group: &mut OffsetFetchResponseGroup, lists_all
 }
 
 /// A topic in the response.
-struct Told {
+struct TopicResult {
     name: StrBytes,
     id: TopicId,
     partitions: Vec<FetchedPartition>,
@@ -150,7 +150,7 @@ fn fetches<'a>(
     version: i16,
     request: &'a OffsetFetchRequest,
     image: &'a Image,
-) -> Box<dyn Iterator<Item = (group::OffsetFetch, Vec<Told>)> + 'a> {
+) -> Box<dyn Iterator<Item = (group::OffsetFetch, Vec<TopicResult>)> + 'a> {
     if version < 8 {
         let topics = request.topics.as_ref().map(|topics| {
             let named =
@@ -178,7 +178,7 @@ fn fetch(
     group: &GroupId,
     asked: Option<Vec<(By<'_>, &[i32])>>,
     image: &Image,
-) -> (group::OffsetFetch, Vec<Told>) {
+) -> (group::OffsetFetch, Vec<TopicResult>) {
     let mut refused = Vec::new();
     let mut wanted = |(topic, partitions): (By<'_>, &[i32])| {
         let partitions = partitions.iter().copied().map(PartitionIndex);
@@ -190,7 +190,7 @@ fn fetch(
                     By::Name(name) => (wire(name), TopicId::ZERO),
                     By::Id(id) => (StrBytes::default(), id),
                 };
-                refused.push(Told { name, id, partitions: failed.collect() });
+                refused.push(TopicResult { name, id, partitions: failed.collect() });
                 None
             }
         }
@@ -215,37 +215,37 @@ fn identify(topic: By<'_>, image: &Image) -> Result<(TopicName, TopicId), ErrorC
 /// Returns the response, with one reply per group in the order of the request.
 fn response(
     version: i16,
-    replies: impl Iterator<Item = (OffsetFetchReply, Vec<Told>)>,
+    replies: impl Iterator<Item = (OffsetFetchReply, Vec<TopicResult>)>,
     image: &Image,
 ) -> OffsetFetchResponse {
-    let mut replies = replies.map(|(mut reply, mut told)| {
+    let mut replies = replies.map(|(mut reply, mut results)| {
         let known = std::mem::take(&mut reply.topics).into_iter();
-        told.extend(known.map(|topic| tell(topic, image)));
+        results.extend(known.map(|topic| topic_result(topic, image)));
         // Since version 10 topics are identified by id, and a deleted topic has none.
-        told.retain(|topic| version < 10 || topic.id != TopicId::ZERO);
-        (reply, told)
+        results.retain(|topic| version < 10 || topic.id != TopicId::ZERO);
+        (reply, results)
     });
     if version >= 8 {
-        let groups = replies.map(|(reply, told)| answer_group(version, &reply, told));
+        let groups = replies.map(|(reply, results)| answer_group(version, &reply, results));
         return OffsetFetchResponse::default().with_groups(groups.collect());
     }
-    let (reply, told) = replies.next().expect("a reply for the one group");
-    answer_single(version, reply.error, told)
+    let (reply, results) = replies.next().expect("a reply for the one group");
+    answer_single(version, reply.error, results)
 }
 
-fn tell(topic: FetchedTopic, image: &Image) -> Told {
+fn topic_result(topic: FetchedTopic, image: &Image) -> TopicResult {
     let id = if topic.id == TopicId::ZERO {
         image.topic(&topic.name).map_or(TopicId::ZERO, |known| known.id)
     } else {
         topic.id
     };
-    Told { name: wire(&topic.name), id, partitions: topic.partitions }
+    TopicResult { name: wire(&topic.name), id, partitions: topic.partitions }
 }
 
 fn answer_group(
     version: i16,
     reply: &OffsetFetchReply,
-    told: Vec<Told>,
+    results: Vec<TopicResult>,
 ) -> OffsetFetchResponseGroup {
     let group = OffsetFetchResponseGroup::default()
         .with_group_id(GroupId(wire(&reply.group)))
@@ -253,8 +253,8 @@ fn answer_group(
     if !reply.error.is_none() {
         return group;
     }
-    let topic = |told: Told| {
-        let partitions = told.partitions.iter().map(|kept| {
+    let topic = |result: TopicResult| {
+        let partitions = result.partitions.iter().map(|kept| {
             OffsetFetchResponsePartitions::default()
                 .with_partition_index(kept.partition.get())
                 .with_committed_offset(kept.offset.get())
@@ -264,20 +264,20 @@ fn answer_group(
         });
         let topic = OffsetFetchResponseTopics::default().with_partitions(partitions.collect());
         match version {
-            10.. => topic.with_topic_id(told.id.0),
-            _ => topic.with_name(messages::TopicName(told.name)),
+            10.. => topic.with_topic_id(result.id.0),
+            _ => topic.with_name(messages::TopicName(result.name)),
         }
     };
-    group.with_topics(told.into_iter().map(topic).collect())
+    group.with_topics(results.into_iter().map(topic).collect())
 }
 
 /// Version 1 has no field for the group's error, so every partition gets it.
-fn answer_single(version: i16, error: ErrorCode, told: Vec<Told>) -> OffsetFetchResponse {
+fn answer_single(version: i16, error: ErrorCode, results: Vec<TopicResult>) -> OffsetFetchResponse {
     if version >= 2 && !error.is_none() {
         return OffsetFetchResponse::default().with_error_code(error.code());
     }
-    let topic = |told: Told| {
-        let partitions = told.partitions.iter().map(|kept| {
+    let topic = |result: TopicResult| {
+        let partitions = result.partitions.iter().map(|kept| {
             let error = if error.is_none() { kept.error } else { error };
             OffsetFetchResponsePartition::default()
                 .with_partition_index(kept.partition.get())
@@ -291,10 +291,10 @@ fn answer_single(version: i16, error: ErrorCode, told: Vec<Told>) -> OffsetFetch
                 .with_error_code(error.code())
         });
         OffsetFetchResponseTopic::default()
-            .with_name(messages::TopicName(told.name))
+            .with_name(messages::TopicName(result.name))
             .with_partitions(partitions.collect())
     };
-    OffsetFetchResponse::default().with_topics(told.into_iter().map(topic).collect())
+    OffsetFetchResponse::default().with_topics(results.into_iter().map(topic).collect())
 }
 
 #[cfg(test)]
@@ -362,12 +362,12 @@ mod tests {
         };
         in_every_version(ApiKey::OffsetFetch, answer, |version, heard| {
             let of_partitions = heard.topics.iter().flat_map(|topic| &topic.partitions);
-            let told = match version {
+            let result = match version {
                 1 => of_partitions.map(|kept| kept.error_code).next(),
                 2..8 => Some(heard.error_code),
                 _ => heard.groups.first().map(|group| group.error_code),
             };
-            assert_eq!(told, Some(loading.code()), "version {version}");
+            assert_eq!(result, Some(loading.code()), "version {version}");
         });
     }
 
@@ -389,12 +389,12 @@ mod tests {
         assert_eq!(topics, [true, false]);
         let reply = (fetched(ErrorCode::None), refused.remove(0));
         let answer = response(10, [reply].into_iter(), &image);
-        let told = answer.groups[0].topics.iter().map(|topic| {
+        let result = answer.groups[0].topics.iter().map(|topic| {
             let errors: Vec<_> = topic.partitions.iter().map(|kept| kept.error_code).collect();
             (topic.topic_id, errors)
         });
         let code = ErrorCode::UnknownTopicId.code();
-        assert_eq!(told.collect::<Vec<_>>(), [(unknown.0, vec![code; 2]), (LOGS.0, vec![0])]);
+        assert_eq!(result.collect::<Vec<_>>(), [(unknown.0, vec![code; 2]), (LOGS.0, vec![0])]);
     }
 
     #[test]

@@ -21,7 +21,7 @@ use super::isolation;
 use crate::api::prelude::*;
 use crate::node::Broker;
 use crate::node::lookup::By;
-use crate::partition::{Isolation, Listed, Listing, Sought};
+use crate::partition::{Isolation, Listed, Listing, OffsetSpec};
 
 impl Api for ListOffsetsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=11;
@@ -54,14 +54,14 @@ const LATEST_TIERED: i64 = -5;
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
 /// Decodes the timestamp of a request; `None` means that there is no such offset.
-fn sought(timestamp: i64, isolation: Isolation) -> Result<Option<Sought>, ErrorCode> {
+fn sought(timestamp: i64, isolation: Isolation) -> Result<Option<OffsetSpec>, ErrorCode> {
     match timestamp {
-        LATEST => Ok(Some(Sought::Latest(isolation))),
+        LATEST => Ok(Some(OffsetSpec::Latest(isolation))),
         // Without tiered storage, all records are local (KIP-405).
-        EARLIEST | EARLIEST_LOCAL => Ok(Some(Sought::Earliest)),
-        MAX_TIMESTAMP => Ok(Some(Sought::MaxTimestamp(isolation))),
+        EARLIEST | EARLIEST_LOCAL => Ok(Some(OffsetSpec::Earliest)),
+        MAX_TIMESTAMP => Ok(Some(OffsetSpec::MaxTimestamp(isolation))),
         LATEST_TIERED | EARLIEST_PENDING_UPLOAD => Ok(None),
-        0.. => Ok(Some(Sought::AtTime(TimestampMs(timestamp), isolation))),
+        0.. => Ok(Some(OffsetSpec::AtTime(TimestampMs(timestamp), isolation))),
         _ => Err(ErrorCode::UnsupportedVersion),
     }
 }

@@ -6,8 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use protocol::messages::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
 
-use super::expire_delegation_token::change_token;
-use crate::api::Peer;
+use super::tokens::{change_token, may_have_tokens, parts};
 use crate::api::prelude::*;
 use crate::auth::delegation;
 use crate::controller::{ChangeToken, TokenChange};
@@ -29,7 +28,7 @@ impl Api for CreateDelegationTokenRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<CreateDelegationTokenResponse> {
-        let token = match asked(&call, &request) {
+        let token = match requested_token(&call, &request) {
             Ok(token) => token,
             Err(code) => {
                 let response = CreateDelegationTokenResponse::default();
@@ -41,7 +40,7 @@ impl Api for CreateDelegationTokenRequest {
         Stage::running(async move {
             let change = TokenChange::Create(token.clone());
             match change_token(&broker, ChangeToken { id: id.clone(), change }).await {
-                Ok(_) => told(&broker, &id, &token, version),
+                Ok(_) => token_response(&broker, &id, &token, version),
                 Err(code) => CreateDelegationTokenResponse::default().with_error_code(code.code()),
             }
         })
@@ -56,7 +55,7 @@ fn owner(request: &CreateDelegationTokenRequest) -> Option<String> {
 }
 
 /// Returns the requested token, or the reason why it is refused.
-fn asked(
+fn requested_token(
     call: &Call<'_>,
     request: &CreateDelegationTokenRequest,
 ) -> Result<DelegationToken, ErrorCode> {
@@ -88,7 +87,7 @@ fn asked(
 }
 
 /// Returns the response, which contains the token's secret.
-fn told(
+fn token_response(
     broker: &Broker,
     id: &str,
     token: &DelegationToken,
@@ -113,15 +112,4 @@ fn told(
     response
         .with_token_requester_principal_type(requester_type)
         .with_token_requester_principal_name(requester)
-}
-
-/// Returns whether the client may use delegation tokens: it must be authenticated, and not by such a token.
-pub(super) fn may_have_tokens(peer: &Peer) -> bool {
-    peer.is_known() && !peer.login.session().is_some_and(|session| session.is_by_token())
-}
-
-/// Splits a principal such as `User:ada` into its type and its name.
-pub(super) fn parts(principal: &str) -> (StrBytes, StrBytes) {
-    let (kind, name) = principal.split_once(':').unwrap_or(("User", principal));
-    (StrBytes::from_string(kind.to_owned()), StrBytes::from_string(name.to_owned()))
 }

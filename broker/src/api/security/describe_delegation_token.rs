@@ -6,7 +6,7 @@ use protocol::messages::describe_delegation_token_response::{
 };
 use protocol::messages::{DescribeDelegationTokenRequest, DescribeDelegationTokenResponse};
 
-use super::create_delegation_token::{may_have_tokens, parts};
+use super::tokens::{may_have_tokens, parts};
 use crate::api::prelude::*;
 use crate::auth::delegation;
 use crate::config::Secret;
@@ -42,14 +42,14 @@ impl Api for DescribeDelegationTokenRequest {
             .collect();
         let (image, rights, principal) = (call.broker.image(), &call.rights, call.peer.principal());
         let may_see = |id: &str, token: &DelegationToken| {
-            delegation::is_his(token, &principal)
+            delegation::is_owner_or_renewer(token, &principal)
                 || rights.may_see(Operation::Describe, ResourceType::DelegationToken, id)
                 || rights.may_see(Operation::DescribeTokens, ResourceType::User, &token.owner)
         };
         let tokens = image.tokens().iter().filter(|(id, token)| {
-            let is_meant =
-                asked.is_empty() || asked.iter().any(|one| delegation::is_his(token, one));
-            is_meant && may_see(id, token)
+            let matches_filter =
+                asked.is_empty() || asked.iter().any(|one| delegation::is_owner_or_renewer(token, one));
+            matches_filter && may_see(id, token)
         });
         let version = call.version();
         let tokens = tokens.map(|(id, token)| described(id, token, key, version));

@@ -4,11 +4,10 @@ use std::sync::Arc;
 
 use protocol::messages::{ExpireDelegationTokenRequest, ExpireDelegationTokenResponse};
 
-use super::create_delegation_token::may_have_tokens;
+use super::tokens::{change_token, may_have_tokens};
 use crate::api::prelude::*;
 use crate::auth::delegation;
-use crate::controller::{ChangeToken, Refusal, TokenChange};
-use crate::node::Broker;
+use crate::controller::{ChangeToken, TokenChange};
 
 impl Api for ExpireDelegationTokenRequest {
     const VERSIONS: RangeInclusive<i16> = 1..=2;
@@ -45,7 +44,7 @@ pub(super) fn hold_for<R: Send + 'static>(
             .lock()
             .find(&broker.image(), key, secret)
             .ok_or(ErrorCode::DelegationTokenNotFound)
-            .and_then(|(id, token)| match delegation::is_his(&token, &principal) {
+            .and_then(|(id, token)| match delegation::is_owner_or_renewer(&token, &principal) {
                 true => Ok(id),
                 false => Err(ErrorCode::DelegationTokenOwnerMismatch),
             }),
@@ -65,10 +64,4 @@ pub(super) fn hold_for<R: Send + 'static>(
             Err(code) => answer(code, 0),
         }
     })
-}
-
-/// Has the controller change a token. Returns its expiry timestamp.
-pub(super) async fn change_token(broker: &Broker, change: ChangeToken) -> Result<i64, ErrorCode> {
-    let decided = broker.controller.submit(change).await;
-    decided.map_err(|error| Refusal::from(error).code)?.map_err(|refusal| refusal.code)
 }

@@ -11,6 +11,7 @@ mod expire_delegation_token;
 mod renew_delegation_token;
 pub(super) mod sasl_authenticate;
 mod sasl_handshake;
+mod tokens;
 
 use protocol::messages;
 

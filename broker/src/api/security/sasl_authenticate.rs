@@ -60,14 +60,14 @@ pub(in crate::api) fn log_in(
     token: &[u8],
 ) -> Result<Bytes, ErrorCode> {
     let (image, config) = (broker.image(), broker.config());
-    let desk = LoginContext {
+    let context = LoginContext {
         image: &image,
         token_key: config.delegation.delegation_token_secret_key.as_ref(),
         unique: broker.platform.chance.uuid(),
         now: broker.platform.clock.now(),
     };
     let claim = peer.login.claim(token);
-    let answer = broker.platform.workers.aside_if(true, || peer.login.take(token, desk));
+    let answer = broker.platform.workers.aside_if(true, || peer.login.take(token, context));
     peer.note_login();
     let client = peer.client(client, Interface::Api(ApiKey::SaslAuthenticate));
     match (claim, &answer) {

@@ -11,7 +11,7 @@ use protocol::messages::create_topics_response::{CreatableTopicConfigs, Creatabl
 use protocol::messages::{CreateTopicsRequest, CreateTopicsResponse, TopicName as WireName};
 
 use crate::api::call::CHANGES_MAX;
-use crate::api::configs::alter_configs::tell_of_the_past;
+use crate::api::configs::alter_configs::warn_of_removed_keys;
 use crate::api::forward::decide;
 use crate::api::meter::Meter;
 use crate::api::prelude::*;
@@ -60,7 +60,7 @@ impl Api for CreateTopicsRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<CreateTopicsResponse> {
         let (broker, version) = (Arc::clone(call.broker), call.version());
         let set = request.topics.iter().flat_map(|topic| &topic.configs);
-        tell_of_the_past(set.map(|config| &*config.name));
+        warn_of_removed_keys(set.map(|config| &*config.name));
         let meter = Meter::of(&call).filter(|_| !request.validate_only);
         Stage::running(async move {
             let names: Vec<WireName> =

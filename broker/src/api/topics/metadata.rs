@@ -100,12 +100,12 @@ impl Api for MetadataRequest {
             topic: operations::TOPIC.if_asked(request.include_topic_authorized_operations),
         };
         if missing.is_empty() {
-            let suspects = broker.peers.recently_failed.now(broker.platform.clock.instant());
-            if suspects.is_empty() {
+            let suspected = broker.peers.recently_failed.now(broker.platform.clock.instant());
+            if suspected.is_empty() {
                 return Stage::Ready(answer(&broker, &image, &listener, asked, allowed));
             }
             return Stage::waiting(async move {
-                await_successors(&broker, &suspects).await;
+                await_successors(&broker, &suspected).await;
                 answer(&broker, &broker.image(), &listener, asked, allowed)
             });
         }
@@ -117,11 +117,11 @@ impl Api for MetadataRequest {
 }
 
 /// Waits until these brokers lead no partition any more, or the suspicion has proved wrong.
-async fn await_successors(broker: &Broker, suspects: &[NodeId]) {
+async fn await_successors(broker: &Broker, suspected: &[NodeId]) {
     let mut images = broker.controller.subscribe();
     let is_settled = |image: &Arc<Image>| {
         let leads = |partition: &Arc<Partition>| {
-            partition.leader.is_some_and(|leader| suspects.contains(&leader))
+            partition.leader.is_some_and(|leader| suspected.contains(&leader))
         };
         !image.topics().iter().flat_map(|topic| &topic.partitions).any(leads)
     };
@@ -186,15 +186,15 @@ fn answer(
         .with_controller_id(BrokerId(broker.node_id.get()))
         .with_cluster_authorized_operations(allowed.cluster.bits())
         .with_topics(topics);
-    if broker.peers.sends_away() {
-        send_away(BrokerId(broker.node_id.get()), &mut response);
+    if broker.peers.redirects_clients() {
+        redirect_clients(BrokerId(broker.node_id.get()), &mut response);
     }
     response
 }
 
 /// Responds like the controllers, which have fenced this broker, so that the client asks another one for the new leaders.
 /// A partition without other in-sync replicas has no new leader: a client that only asks for such partitions stays.
-fn send_away(me: BrokerId, response: &mut MetadataResponse) {
+fn redirect_clients(me: BrokerId, response: &mut MetadataResponse) {
     let partitions = response.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
     let mut is_replaced = false;
     for led in partitions.filter(|one| one.leader_id == me && one.isr_nodes.len() > 1) {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use protocol::control::Outcome;
 use protocol::messages::{EndTxnRequest, EndTxnResponse, ProducerId as WireProducerId};
 
-use super::{producer, told};
+use super::{producer, compatible_error};
 use crate::api::prelude::*;
 use crate::txn::{EndTransaction, Producer, TransactionalId};
 
@@ -58,6 +58,6 @@ fn answer(version: i16, ended: Result<Producer, ErrorCode>) -> EndTxnResponse {
             .with_producer_id(WireProducerId(next.id.get()))
             .with_producer_epoch(next.epoch.get()),
         Ok(_) => response,
-        Err(error) => response.with_error_code(told(error, version >= 2).code()),
+        Err(error) => response.with_error_code(compatible_error(error, version >= 2).code()),
     }
 }

@@ -11,7 +11,7 @@ use protocol::messages::{
     InitProducerIdRequest, InitProducerIdResponse, ProducerId as WireProducerId,
 };
 
-use super::{producer, told};
+use super::{producer, compatible_error};
 use crate::api::prelude::*;
 use crate::txn::{InitProducer, Producer, TransactionalId};
 
@@ -56,7 +56,7 @@ impl Api for InitProducerIdRequest {
             };
             match broker.coordinators.transactions.ask(asked).await {
                 Ok(producer) => given(producer),
-                Err(error) => failed(told(error, version >= 4)),
+                Err(error) => failed(compatible_error(error, version >= 4)),
             }
         })
     }

@@ -34,7 +34,7 @@ fn producer(id: WireProducerId, epoch: i16) -> Producer {
 }
 
 /// Returns the error for clients that may not know PRODUCER_FENCED yet (KIP-588).
-fn told(error: ErrorCode, knows_fenced: bool) -> ErrorCode {
+fn compatible_error(error: ErrorCode, knows_fenced: bool) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced if !knows_fenced => ErrorCode::InvalidProducerEpoch,
         other => other,

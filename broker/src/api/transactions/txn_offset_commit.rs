@@ -11,7 +11,7 @@ use protocol::messages::{
     TopicName as WireTopicName, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
 };
 
-use super::{producer, told};
+use super::{producer, compatible_error};
 use crate::api::prelude::*;
 use crate::group::{
     CommitPartition, CommitTopic, Generation, OffsetCommit, OffsetCommitReply, StageOffsets,
@@ -34,7 +34,7 @@ impl Api for TxnOffsetCommitRequest {
         Stage::running(async move {
             match enlist(&broker, &request, version >= ADDING).await {
                 Ok(verified_at) => staged.verified_at = verified_at,
-                Err(error) => return refusal(&request, told(error, version >= 2)),
+                Err(error) => return refusal(&request, compatible_error(error, version >= 2)),
             }
             answer(&request, &broker.coordinators.groups.ask(staged).await)
         })
@@ -72,7 +72,7 @@ async fn enlist(
 fn moment(broker: &Broker, partition: PartitionIndex) -> Result<MarkerCursor, ErrorCode> {
     let topics = broker.partitions.registry.topics();
     let hosted = broker.find(&topics, By::Name(TopicName::CONSUMER_OFFSETS), partition);
-    let moment = hosted.and_then(|hosted| hosted.lock()?.moment());
+    let moment = hosted.and_then(|hosted| hosted.lock()?.marker_cursor());
     moment.map_err(|_| ErrorCode::NotCoordinator)
 }
 

@@ -63,7 +63,7 @@ impl Api for WriteTxnMarkersRequest {
         let broker = Arc::clone(call.broker);
         let mut staged = Vec::new();
         let topics = request.markers.iter().flat_map(|marker| &marker.topics);
-        let mut owed = PendingAcks::by(topics.map(|topic| topic.partition_indexes.len()).sum());
+        let mut pending = PendingAcks::by(topics.map(|topic| topic.partition_indexes.len()).sum());
         let mut written = ProduceResponse::default();
         for marker in &request.markers {
             for topic in &marker.topics {
@@ -84,7 +84,7 @@ impl Api for WriteTxnMarkersRequest {
                         return PartitionProduceResponse::default().with_index(index.get());
                     }
                     let outcome =
-                        append(&broker, marker, &topic.name, index, &mut owed, (place, at));
+                        append(&broker, marker, &topic.name, index, &mut pending, (place, at));
                     let code = outcome.err().unwrap_or(ErrorCode::None);
                     PartitionProduceResponse::default()
                         .with_index(index.get())
@@ -97,7 +97,7 @@ impl Api for WriteTxnMarkersRequest {
         }
         let since = Instant::now();
         Stage::waiting(async move {
-            let mut written = owed.settle(&broker, written, since, WAIT_MAX).await;
+            let mut written = pending.settle(&broker, written, since, WAIT_MAX).await;
             for ((topic, at), outcome) in staged {
                 let answer = &mut written.responses[topic].partition_responses[at];
                 answer.error_code = outcome.await.code();
@@ -119,7 +119,7 @@ fn append(
     marker: &WritableTxnMarker,
     topic: &str,
     index: PartitionIndex,
-    owed: &mut PendingAcks,
+    pending: &mut PendingAcks,
     place: (usize, usize),
 ) -> Result<(), ErrorCode> {
     let topics = broker.partitions.registry.topics();
@@ -128,7 +128,7 @@ fn append(
     let min_insync_replicas = config.map_or(1, |config| config.min_insync_replicas);
     let (producer, now) = (producer(marker.producer_id, marker.producer_epoch), broker.date());
     let batch = end(marker).batch(producer.id, producer.epoch, now, LeaderEpoch(0), Offset::ZERO);
-    let (silence, waiter) = (broker.peers.silence(), owed.waker());
+    let (silence, waiter) = (broker.peers.silence(), pending.waker());
     let all = AllReplicas { min_insync_replicas, silence, waiter };
     let origin = Origin::Markers { transaction_version: marker.transaction_version.into() };
     let produced = hosted.lock()?.produce(vec![batch], now, origin, Some(all));
@@ -138,7 +138,7 @@ fn append(
     })?;
     if let Some(awaited) = produced.awaited {
         broker.partitions.flush_queue.ask(&hosted);
-        owed.push(hosted, awaited, place);
+        pending.push(hosted, awaited, place);
     }
     Ok(())
 }

@@ -5,8 +5,8 @@ use std::io::Write;
 use cli::Failure;
 use cli::output::{Cell, OutputArgs, Page};
 
-use super::{class, owner, range, reason};
-use crate::config::catalogue::{self, Owner, Past};
+use super::labels::{class, owner, range, reason};
+use crate::config::catalogue::{self, Owner, RemovedKey};
 
 /// The arguments of `sapwood server config explain`.
 #[derive(Debug, clap::Args)]
@@ -34,7 +34,7 @@ impl Explain {
 fn find(key: &str) -> Vec<Page> {
     let known = catalogue::find(key);
     let past = catalogue::past().filter(|past| past.key == key);
-    known.iter().map(page).chain(past.map(page_of_the_past)).collect()
+    known.iter().map(page).chain(past.map(removed_key_page)).collect()
 }
 
 fn page(key: &catalogue::Page) -> Page {
@@ -71,7 +71,7 @@ fn where_known(page: Page, key: &'static str, fact: Option<impl Into<Cell>>) -> 
     }
 }
 
-fn page_of_the_past(past: Past) -> Page {
+fn removed_key_page(past: RemovedKey) -> Page {
     let class = if past.is_refused { "refused" } else { "accepted with a warning" };
     Page::new("key", past.key)
         .fact("of", "earlier Kafka versions")

@@ -6,7 +6,7 @@ use cli::Failure;
 use cli::output::{Column, Listing, OutputArgs};
 use regex::Regex;
 
-use super::{class, owner, range};
+use super::labels::{class, owner, range};
 use crate::config::catalogue::{Page, pages};
 
 /// The arguments of `sapwood server config list`.

@@ -2,11 +2,14 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use cli::Failure;
 use storage::checkpoint::{Checkpoint, partition_metadata};
 use storage::dir::{Folder, LOCK_FILE_NAME};
+use storage::disk::{Disk, DiskFile, OpenMode, OsDisk, OsFile};
 use storage::log::epoch;
+use storage::segment::Batches;
 use storage::segment::name::{FileKind, FileName};
 
 /// The content of a file in a log dir.
@@ -102,4 +105,11 @@ pub(super) fn cannot_read(path: &Path, error: &io::Error) -> Failure {
         io::ErrorKind::NotFound => Failure::missing(format!("there is no {}", path.display())),
         _ => Failure::other(&format!("read {}", path.display()), error),
     }
+}
+
+/// Returns the first `limit` bytes of a `.log` file.
+pub(super) fn segment_file(path: &Path, limit: u64) -> io::Result<Batches<OsFile>> {
+    let file = OsDisk.open(path, OpenMode::Read)?;
+    let end = file.size()?.min(limit);
+    Ok(Batches::new(Arc::new(file), 0, end))
 }

@@ -13,13 +13,7 @@ mod files;
 mod time;
 mod verify;
 
-use std::io;
-use std::path::Path;
 use std::process::ExitCode;
-use std::sync::Arc;
-
-use storage::disk::{Disk, DiskFile, OpenMode, OsDisk, OsFile};
-use storage::segment::Batches;
 
 use super::run_with_output;
 
@@ -40,11 +34,4 @@ impl LogCommand {
             Self::Verify(verify) => run_with_output(|out| verify.run(out)),
         }
     }
-}
-
-/// Returns the first `limit` bytes of a `.log` file.
-fn segment_file(path: &Path, limit: u64) -> io::Result<Batches<OsFile>> {
-    let file = OsDisk.open(path, OpenMode::Read)?;
-    let end = file.size()?.min(limit);
-    Ok(Batches::new(Arc::new(file), 0, end))
 }

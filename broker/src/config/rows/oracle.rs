@@ -54,7 +54,7 @@ const NOT_DYNAMIC: &[&str] = &[
     "ssl.truststore.password",
 ];
 
-struct Theirs {
+struct KafkaKey {
     whose: &'static str,
     key: &'static str,
     kind: &'static str,
@@ -62,42 +62,42 @@ struct Theirs {
     update: &'static str,
 }
 
-fn theirs() -> impl Iterator<Item = Theirs> {
+fn kafka_keys() -> impl Iterator<Item = KafkaKey> {
     let text = include_str!("../testdata/kafka_keys.tsv");
     text.lines().filter(|line| !line.starts_with('#')).map(|line| {
         let mut columns = line.split('\t');
         let mut next = || columns.next().expect("five columns");
-        Theirs { whose: next(), key: next(), kind: next(), default: next(), update: next() }
+        KafkaKey { whose: next(), key: next(), kind: next(), default: next(), update: next() }
     })
 }
 
-fn of(whose: &str) -> Vec<Theirs> {
-    theirs().filter(|theirs| theirs.whose == whose).collect()
+fn of(whose: &str) -> Vec<KafkaKey> {
+    kafka_keys().filter(|kafka_keys| kafka_keys.whose == whose).collect()
 }
 
 #[test]
 fn every_key_of_kafka_is_known() {
-    let unknown: Vec<&str> = theirs()
-        .filter(|theirs| matches!(classify(theirs.key), Known::Unknown))
-        .map(|theirs| theirs.key)
+    let unknown: Vec<&str> = kafka_keys()
+        .filter(|kafka_keys| matches!(classify(kafka_keys.key), Known::Unknown))
+        .map(|kafka_keys| kafka_keys.key)
         .collect();
     assert_eq!(unknown, Vec::<&str>::new());
 }
 
 #[test]
 fn broker_keys_have_the_same_type_as_in_kafka() {
-    for theirs in of("broker") {
+    for kafka_keys in of("broker") {
         let row =
-            broker_rows().get(theirs.key).unwrap_or_else(|| panic!("{} has no row", theirs.key));
-        assert_eq!(row.kind.name(), theirs.kind, "{}", theirs.key);
+            broker_rows().get(kafka_keys.key).unwrap_or_else(|| panic!("{} has no row", kafka_keys.key));
+        assert_eq!(row.kind.name(), kafka_keys.kind, "{}", kafka_keys.key);
     }
 }
 
 #[test]
 fn broker_keys_have_the_same_default_as_in_kafka_except_for_those_listed() {
-    let differs = |theirs: &Theirs| default_text(&broker_rows()[theirs.key]) != theirs.default;
+    let differs = |kafka_keys: &KafkaKey| default_text(&broker_rows()[kafka_keys.key]) != kafka_keys.default;
     let different: Vec<&str> =
-        of("broker").iter().filter(|theirs| differs(theirs)).map(|theirs| theirs.key).collect();
+        of("broker").iter().filter(|kafka_keys| differs(kafka_keys)).map(|kafka_keys| kafka_keys.key).collect();
     let mut expected: Vec<&str> = OTHER_DEFAULTS.iter().map(|(key, _)| *key).collect();
     expected.sort_unstable();
     assert_eq!(different, expected);
@@ -105,41 +105,41 @@ fn broker_keys_have_the_same_default_as_in_kafka_except_for_those_listed() {
 
 #[test]
 fn broker_keys_are_as_dynamic_as_in_kafka_except_for_those_listed() {
-    let differs = |theirs: &Theirs| update_text(broker_rows()[theirs.key].update) != theirs.update;
+    let differs = |kafka_keys: &KafkaKey| update_text(broker_rows()[kafka_keys.key].update) != kafka_keys.update;
     let different: Vec<&str> =
-        of("broker").iter().filter(|theirs| differs(theirs)).map(|theirs| theirs.key).collect();
+        of("broker").iter().filter(|kafka_keys| differs(kafka_keys)).map(|kafka_keys| kafka_keys.key).collect();
     assert_eq!(different, NOT_DYNAMIC);
 }
 
 #[test]
 fn topic_keys_have_the_same_type_as_in_kafka() {
-    for theirs in of("topic").iter().filter(|theirs| theirs.key != "internal.segment.bytes") {
+    for kafka_keys in of("topic").iter().filter(|kafka_keys| kafka_keys.key != "internal.segment.bytes") {
         let topic =
-            TopicConfig::row(theirs.key).unwrap_or_else(|| panic!("{} has no row", theirs.key));
-        assert_eq!(topic.row.kind.name(), theirs.kind, "{}", theirs.key);
+            TopicConfig::row(kafka_keys.key).unwrap_or_else(|| panic!("{} has no row", kafka_keys.key));
+        assert_eq!(topic.row.kind.name(), kafka_keys.kind, "{}", kafka_keys.key);
     }
 }
 
 #[test]
 fn a_topic_without_overrides_has_the_same_values_as_in_kafka() {
     let described = describe::topic(&Layers::default(), &BTreeMap::<String, String>::new());
-    for theirs in of("topic").iter().filter(|theirs| theirs.key != "internal.segment.bytes") {
-        let ours = described.iter().find(|ours| ours.name == theirs.key);
+    for kafka_keys in of("topic").iter().filter(|kafka_keys| kafka_keys.key != "internal.segment.bytes") {
+        let ours = described.iter().find(|ours| ours.name == kafka_keys.key);
         let value = ours.and_then(|ours| ours.value.as_deref());
-        assert_eq!(value, Some(theirs.default), "{}", theirs.key);
+        assert_eq!(value, Some(kafka_keys.default), "{}", kafka_keys.key);
     }
 }
 
 #[test]
 fn group_keys_have_the_same_type_and_default_as_in_kafka() {
-    for theirs in of("group") {
-        let group = GROUP_ROWS.iter().find(|group| group.row.key == theirs.key);
-        let row = group.unwrap_or_else(|| panic!("{} has no row", theirs.key)).row;
+    for kafka_keys in of("group") {
+        let group = GROUP_ROWS.iter().find(|group| group.row.key == kafka_keys.key);
+        let row = group.unwrap_or_else(|| panic!("{} has no row", kafka_keys.key)).row;
         assert_eq!(
             (row.kind.name(), default_text(&row)),
-            (theirs.kind, theirs.default),
+            (kafka_keys.kind, kafka_keys.default),
             "{}",
-            theirs.key
+            kafka_keys.key
         );
     }
 }

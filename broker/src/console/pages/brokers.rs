@@ -8,8 +8,9 @@ use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use protocol::ids::NodeId;
 
-use super::{in_path, layout, numbers, starting};
-use crate::console::Console;
+use super::layout::{in_path, layout, starting};
+use super::numbers;
+use crate::console::state::Console;
 use crate::metadata::{self, Image};
 use crate::raft::{QuorumInfo, ReplicaInfo};
 

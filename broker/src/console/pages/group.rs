@@ -4,8 +4,9 @@ use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 
-use super::{in_path, layout, missing, numbers, starting};
-use crate::console::Console;
+use super::layout::{in_path, layout, missing, starting};
+use super::numbers;
+use crate::console::state::Console;
 use crate::console::groups::{self, Group, Member};
 use crate::group::GroupId;
 

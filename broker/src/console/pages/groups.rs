@@ -4,8 +4,9 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 
-use super::{in_path, layout, numbers, starting};
-use crate::console::Console;
+use super::layout::{in_path, layout, starting};
+use super::numbers;
+use crate::console::state::Console;
 use crate::console::groups::{self, Group};
 
 pub(super) async fn page(State(console): State<Console>) -> Response {

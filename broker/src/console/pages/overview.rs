@@ -7,9 +7,11 @@ use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 
 use super::chart::{Line, chart};
-use super::{groups, layout, numbers, starting, topics};
+use super::layout::{layout, starting};
+use super::{groups, numbers, topics};
 use crate::console::transactions::obstacles;
-use crate::console::{Console, groups as coordinated};
+use crate::console::state::Console;
+use crate::console::groups as coordinated;
 use crate::node::Broker;
 use crate::node::disk_space::space;
 
@@ -145,13 +147,13 @@ fn facts(console: &Console, broker: &Arc<Broker>) -> Markup {
             dt { "Uptime" } dd { (numbers::duration(console.served_for(broker))) }
             @for dir in broker.partitions.logs.dirs() {
                 dt { "Log dir" }
-                dd { code { (dir.path().display()) } " " (room(dir.path())) }
+                dd { code { (dir.path().display()) } " " (disk_space(dir.path())) }
             }
         }
     }
 }
 
-fn room(path: &std::path::Path) -> Markup {
+fn disk_space(path: &std::path::Path) -> Markup {
     let Ok(space) = space(path) else { return html! { span.bad { "cannot be read" } } };
     let used = space.total.saturating_sub(space.usable);
     html! {

@@ -17,9 +17,9 @@ use protocol::ids::TopicName;
 use serde::{Deserialize, Serialize};
 use tokio::sync::OwnedSemaphorePermit;
 
-use super::{missing, starting};
-use crate::console::Console;
-use crate::console::newest::{self, Positions, Shown};
+use super::layout::{missing, starting};
+use crate::console::state::Console;
+use crate::console::newest::{self, Positions, DisplayRecord};
 use crate::node::Broker;
 
 /// The pause between reads.
@@ -36,35 +36,35 @@ struct Tail {
 
 /// The query parameters.
 #[derive(Debug, Default, Deserialize)]
-pub(super) struct Wish {
+pub(super) struct Params {
     /// The positions up to which the page has shown records.
     #[serde(default)]
     from: String,
 }
 
 #[derive(Serialize)]
-struct News {
-    records: Vec<Shown>,
+struct Update {
+    records: Vec<DisplayRecord>,
     passed_over: i64,
 }
 
 pub(super) async fn stream(
     State(console): State<Console>,
     Path(name): Path<String>,
-    Query(wish): Query<Wish>,
+    Query(params): Query<Params>,
     headers: HeaderMap,
 ) -> Response {
     let Some(broker) = console.broker() else { return starting() };
     let topics = broker.partitions.registry.topics();
     let Some(hosted) = topics.by_name(&name) else { return missing("topic", &name, "/topics") };
     let Ok(place) = Arc::clone(&console.tails).try_acquire_owned() else {
-        let said = "too many clients are following topics; try again later\n";
-        return (StatusCode::SERVICE_UNAVAILABLE, said).into_response();
+        let message = "too many clients are following topics; try again later\n";
+        return (StatusCode::SERVICE_UNAVAILABLE, message).into_response();
     };
     // A browser that reconnects sends the id of the last event.
     let last = headers.get("last-event-id").and_then(|id| id.to_str().ok());
     let mut positions = Positions::ends(hosted);
-    positions.go_back(last.unwrap_or(&wish.from));
+    positions.go_back(last.unwrap_or(&params.from));
     let (broker, topic) = (Arc::clone(broker), hosted.name.clone());
     let tail = Tail { broker, topic, positions, _place: place };
     Sse::new(events(tail)).keep_alive(KeepAlive::default()).into_response()
@@ -78,13 +78,13 @@ fn events(tail: Tail) -> impl Stream<Item = Result<Event, Infallible>> {
             let look = move || {
                 let Tail { broker, topic, positions, .. } = &mut tail;
                 let (records, passed_over) = newest::since(broker, topic, positions, RECORDS);
-                (tail, News { records, passed_over })
+                (tail, Update { records, passed_over })
             };
-            let (back, news) = tokio::task::spawn_blocking(look).await.ok()?;
+            let (back, update) = tokio::task::spawn_blocking(look).await.ok()?;
             tail = back;
-            if !news.records.is_empty() {
+            if !update.records.is_empty() {
                 let event = Event::default().id(tail.positions.to_string());
-                let event = event.json_data(news).ok()?;
+                let event = event.json_data(update).ok()?;
                 return Some((Ok(event), tail));
             }
         }

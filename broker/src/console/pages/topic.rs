@@ -9,11 +9,12 @@ use protocol::ids::NodeId;
 
 use super::chart::{Line, chart};
 use super::groups::table as group_table;
-use super::{in_path, layout, missing, numbers, starting};
-use crate::console::Console;
+use super::layout::{in_path, layout, missing, starting};
+use super::numbers;
+use crate::console::state::Console;
 use crate::console::groups::{self, Group};
 use crate::console::history::{History, TOPICS_MAX};
-use crate::console::newest::{self, Positions, Shown};
+use crate::console::newest::{self, Positions, DisplayRecord};
 use crate::metadata::Topic;
 use crate::node::Broker;
 
@@ -46,7 +47,7 @@ pub(super) async fn page(State(console): State<Console>, Path(name): Path<String
 }
 
 /// Returns the newest records, and the positions from which the page continues. May block on the disk.
-async fn records(broker: &Arc<Broker>, topic: &Topic) -> (Vec<Shown>, Positions) {
+async fn records(broker: &Arc<Broker>, topic: &Topic) -> (Vec<DisplayRecord>, Positions) {
     let Some(hosted) = broker.partitions.registry.topics().by_id(topic.id).cloned() else {
         return Default::default();
     };
@@ -166,7 +167,7 @@ fn consumers(readers: &[(&Group, i64)]) -> Markup {
     group_table(readers)
 }
 
-fn newest_records(topic: &Topic, records: &[Shown], shown: &Positions) -> Markup {
+fn newest_records(topic: &Topic, records: &[DisplayRecord], shown: &Positions) -> Markup {
     let tail = format!("/topics/{}/tail", in_path(&topic.name));
     html! {
         div.bar {

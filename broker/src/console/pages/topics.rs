@@ -6,8 +6,9 @@ use maud::{Markup, html};
 use protocol::ids::TopicName;
 use serde::Deserialize;
 
-use super::{in_path, layout, numbers, starting};
-use crate::console::Console;
+use super::layout::{in_path, layout, starting};
+use super::numbers;
+use crate::console::state::Console;
 use crate::console::history::{History, Rates};
 use crate::node::Broker;
 
@@ -25,7 +26,7 @@ pub(super) struct Listed {
 
 /// The query parameters.
 #[derive(Debug, Default, Deserialize)]
-pub(super) struct Wish {
+pub(super) struct Params {
     #[serde(default)]
     q: String,
     #[serde(default)]
@@ -74,27 +75,27 @@ pub(super) fn survey(broker: &Broker, history: &History) -> Vec<Listed> {
     listed.collect()
 }
 
-pub(super) async fn page(State(console): State<Console>, Query(wish): Query<Wish>) -> Response {
+pub(super) async fn page(State(console): State<Console>, Query(params): Query<Params>) -> Response {
     let Some(broker) = console.broker() else { return starting() };
     let all = survey(broker, &console.history.lock());
-    let wants_internal = wish.internal.is_some();
+    let wants_internal = params.internal.is_some();
     let mut shown: Vec<&Listed> = all
         .iter()
         .filter(|topic| wants_internal || !topic.is_internal)
-        .filter(|topic| topic.name.contains(&wish.q))
+        .filter(|topic| topic.name.contains(&params.q))
         .collect();
-    order(&mut shown, wish.sort);
+    order(&mut shown, params.sort);
     let content = html! {
         h1 { "Topics" }
         form.filter method="get" {
-            input type="search" name="q" value=(wish.q) placeholder="Part of a name" aria-label="Part of a name";
+            input type="search" name="q" value=(params.q) placeholder="Part of a name" aria-label="Part of a name";
             label { input type="checkbox" name="internal" value="1" checked[wants_internal]; " include internal topics" }
             button { "Show" }
         }
         @if shown.is_empty() {
             p { "No topic matches. " a href="/topics?internal=1" { "Show all " (all.len()) } }
         } @else {
-            (table(&shown, Some(&wish)))
+            (table(&shown, Some(&params)))
             @if broker.image().brokers().len() > 1 {
                 p.quiet { "Records, sizes and traffic are those on broker " (broker.node_id) "." }
             }
@@ -116,16 +117,16 @@ fn order(topics: &mut [&Listed], by: Sort) {
 }
 
 /// Renders the table. If there are query parameters, its headings are links that change the order.
-pub(super) fn table(topics: &[&Listed], wish: Option<&Wish>) -> Markup {
+pub(super) fn table(topics: &[&Listed], params: Option<&Params>) -> Markup {
     let heading = |name: &str, key: &str, sort: Sort, class: &str| {
-        let (now, others) = match wish {
-            Some(wish) => (wish.sort == sort, others(wish)),
+        let (now, others) = match params {
+            Some(params) => (params.sort == sort, others(params)),
             None => (false, String::new()),
         };
         let order = if sort == Sort::Name { "ascending" } else { "descending" };
         html! {
             th scope="col" class=(class) aria-sort=[now.then_some(order)] {
-                @if wish.is_some() { a href={ "/topics?sort=" (key) (others) } { (name) } } @else { (name) }
+                @if params.is_some() { a href={ "/topics?sort=" (key) (others) } { (name) } } @else { (name) }
             }
         }
     };
@@ -160,12 +161,12 @@ pub(super) fn table(topics: &[&Listed], wish: Option<&Wish>) -> Markup {
 }
 
 /// Returns the other query parameters, to be kept in links that change the order.
-fn others(wish: &Wish) -> String {
+fn others(params: &Params) -> String {
     let mut others = String::new();
-    if !wish.q.is_empty() {
-        others.push_str(&format!("&q={}", in_path(&wish.q)));
+    if !params.q.is_empty() {
+        others.push_str(&format!("&q={}", in_path(&params.q)));
     }
-    if wish.internal.is_some() {
+    if params.internal.is_some() {
         others.push_str("&internal=1");
     }
     others

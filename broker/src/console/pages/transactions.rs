@@ -6,8 +6,9 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 
-use super::{in_path, layout, numbers, starting};
-use crate::console::Console;
+use super::layout::{in_path, layout, starting};
+use super::numbers;
+use crate::console::state::Console;
 use crate::console::transactions::{Coordinated, Obstacle, coordinated, obstacles};
 use crate::node::Broker;
 

@@ -3,9 +3,9 @@
 //! An entry is sent between controllers in one message and written in one piece, so its size must not grow with the
 //! cluster. The records of a request stay together, except for partition changes: a failed broker may lead very many
 //! partitions, and each change is complete in itself. A new controller finishes what its predecessor has left half done
-//! ([`super::super::leaders::Happened::TakenOver`]).
+//! ([`super::super::leaders::ClusterEvent::TakenOver`]).
 
-use crate::metadata::{MetadataVersion, Record, codec};
+use crate::metadata::{MetadataVersion, Record, framing};
 
 /// The size in bytes from which an entry is split at the next possible record.
 const ENTRY_BYTES: usize = 1 << 20;
@@ -24,7 +24,7 @@ impl Entries {
             if self.last.len() >= ENTRY_BYTES && matches!(record, Record::PartitionChange(_)) {
                 self.full.push(std::mem::take(&mut self.last));
             }
-            codec::encode(std::slice::from_ref(record), level, &mut self.last);
+            framing::encode(std::slice::from_ref(record), level, &mut self.last);
         }
     }
 

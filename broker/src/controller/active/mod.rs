@@ -23,7 +23,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use super::{Answer, Controller, Input, Reply, Request, SubmitError};
-use crate::machine::{Instant, Machine, Now, Out, Ticket};
+use crate::machine::{Instant, Machine, Now, Ticket, Effects};
 use crate::metadata::Image;
 use entries::Entries;
 
@@ -279,7 +279,7 @@ impl<T> Decided<T> {
     }
 
     fn decide(&mut self, controller: &mut Controller, now: Now, input: Input) {
-        let mut out = Out::new();
+        let mut out = Effects::new();
         controller.handle(now, input, &mut out);
         let (records, outputs) = out.into_parts();
         records.iter().for_each(|record| controller.apply(record));

@@ -11,7 +11,7 @@ use crate::controller::{
     AnyConfig, CreateTopics, DeleteTopics, Heartbeat, NewTopic, Options, RegisterBroker, TopicRef,
     UnregisterBroker,
 };
-use crate::metadata::codec;
+use crate::metadata::framing;
 
 const ROOMY: LogSpace = LogSpace { room: 8 << 20, headroom: 4 << 20 };
 
@@ -107,7 +107,7 @@ fn pending_requests_share_an_entry_and_are_answered_once_it_is_committed() {
     ask(&mut active, at(1), 2, creation("bb", 1));
     let proposal = active.propose(at(1), ROOMY).expect("two requests are pending");
     assert_eq!(proposal.entries.len(), 1);
-    assert_eq!(codec::decode(&proposal.entries[0]).map(|records| records.len()), Ok(4));
+    assert_eq!(framing::decode(&proposal.entries[0]).map(|records| records.len()), Ok(4));
     ask(&mut active, at(1), 3, creation("ccc", 1));
     assert!(active.propose(at(1), ROOMY).is_none(), "one proposal at a time");
     assert_eq!(answered(&mut active), NOBODY);
@@ -223,7 +223,7 @@ fn unregistering_a_broker_with_many_partitions_writes_entries_of_bounded_size() 
     let proposal = active.propose(at(0), ROOMY).expect("a request is pending");
     let sizes: Vec<usize> = proposal.entries.iter().map(Vec::len).collect();
     assert!(sizes.len() >= 2 && sizes.iter().all(|size| *size < (1 << 20) + 100), "{sizes:?}");
-    let fold = |image: Image, entry: &Vec<u8>| image.apply(&codec::decode(entry).expect("ours"));
+    let fold = |image: Image, entry: &Vec<u8>| image.apply(&framing::decode(entry).expect("ours"));
     let after = proposal.entries.iter().fold(before, fold);
     assert_eq!(&after, active.controller.image());
 }

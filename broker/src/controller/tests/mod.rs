@@ -14,6 +14,7 @@ use uuid::Uuid;
 
 use super::*;
 use crate::metadata::Partition;
+use crate::machine::Effects;
 
 /// A controller with its log, as a host would run it.
 pub(super) struct Stage {
@@ -60,7 +61,7 @@ impl Stage {
     }
 
     fn handle(&mut self, input: Input) -> Vec<Answer> {
-        let mut out = Out::new();
+        let mut out = Effects::new();
         self.controller.handle(self.now, input, &mut out);
         let (records, outputs) = out.into_parts();
         records.iter().for_each(|record| self.controller.apply(record));

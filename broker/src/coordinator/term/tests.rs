@@ -63,9 +63,9 @@ impl Driver {
     }
 
     fn next(&mut self) -> (Next<Coordinator>, Vec<Output>) {
-        let mut said = Vec::new();
-        let next = self.coordinator.next(self.now, true, Some(&mut self.partition), &mut said);
-        (next, said)
+        let mut released = Vec::new();
+        let next = self.coordinator.next(self.now, true, Some(&mut self.partition), &mut released);
+        (next, released)
     }
 
     /// Runs the loader that the coordinator asks for.
@@ -80,9 +80,9 @@ impl Driver {
     fn ask(&mut self, request: impl Into<Request>) -> Vec<Output> {
         self.tickets += 1;
         let input = Input::Request(Ticket(self.tickets), request.into());
-        let mut said = Vec::new();
-        self.coordinator.handle(self.now, input, Some(&mut self.partition), &mut said);
-        said
+        let mut released = Vec::new();
+        self.coordinator.handle(self.now, input, Some(&mut self.partition), &mut released);
+        released
     }
 
     fn sync(&mut self) {
@@ -131,7 +131,7 @@ fn fetch() -> OffsetFetch {
 }
 
 /// Returns the errors of commits and fetches, and the fetched offsets.
-fn told(said: &[Output]) -> Vec<(ErrorCode, i64)> {
+fn told(released: &[Output]) -> Vec<(ErrorCode, i64)> {
     let one = |output: &Output| match &output.reply {
         Reply::OffsetCommit(reply) | Reply::StageOffsets(reply) => {
             (reply.topics[0].partitions[0].1, -1)
@@ -142,7 +142,7 @@ fn told(said: &[Output]) -> Vec<(ErrorCode, i64)> {
         }
         other => panic!("unexpected reply {other:?}"),
     };
-    said.iter().map(one).collect()
+    released.iter().map(one).collect()
 }
 
 #[test]
@@ -168,7 +168,7 @@ fn offsets_are_not_staged_in_a_transaction_that_may_have_ended_since_it_was_veri
     let mut driver = Driver::new();
     driver.load();
     let producer = Producer { id: ProducerId(7), epoch: ProducerEpoch(0) };
-    let verified_at = driver.partition.moment().ok();
+    let verified_at = driver.partition.marker_cursor().ok();
     let stage = |verified_at| StageOffsets { producer, verified_at, commit: commit(5) };
     let marker = EndTransactionMarker { outcome: Outcome::Abort, coordinator_epoch: 0 };
     driver.ask(EndStaged { producer, marker, raises: false });
@@ -176,7 +176,7 @@ fn offsets_are_not_staged_in_a_transaction_that_may_have_ended_since_it_was_veri
     assert_eq!(told(&driver.ask(stage(verified_at))), refused);
     assert!(!driver.partition.has_open(producer));
 
-    let verified_at = driver.partition.moment().ok();
+    let verified_at = driver.partition.marker_cursor().ok();
     assert_eq!(told(&driver.ask(stage(verified_at))), [], "it waits for the disk");
     assert!(driver.partition.has_open(producer));
 }
@@ -210,9 +210,9 @@ fn pending_requests_fail_when_leadership_is_lost_or_the_disk_is_too_slow() {
         crate::partition::Leadership::alone(ME, LeaderEpoch(1)),
         crate::machine::Instant::default(),
     );
-    let (next, said) = driver.next();
+    let (next, released) = driver.next();
     assert!(matches!(next, Next::End));
-    assert_eq!(told(&said), [(ErrorCode::NotCoordinator, -1)]);
+    assert_eq!(told(&released), [(ErrorCode::NotCoordinator, -1)]);
     assert_eq!(told(&driver.ask(commit(7))), [(ErrorCode::NotCoordinator, -1)]);
 }
 
@@ -224,15 +224,15 @@ fn a_coordinator_that_cannot_write_fails_pending_requests_and_reloads_its_log() 
     driver.disk.set_capacity(Some(0));
     let mut large = commit(6);
     large.topics[0].partitions[0].metadata = "m".repeat(4000).into();
-    let mut said = Vec::new();
+    let mut released = Vec::new();
     for _ in 0..1000 {
-        said = driver.ask(large.clone());
-        if !said.is_empty() {
+        released = driver.ask(large.clone());
+        if !released.is_empty() {
             break;
         }
     }
     let not_available = (ErrorCode::CoordinatorNotAvailable, -1);
-    assert!(said.len() > 1 && told(&said).iter().all(|told| *told == not_available), "{said:?}");
+    assert!(released.len() > 1 && told(&released).iter().all(|told| *told == not_available), "{released:?}");
     assert!(matches!(driver.next().0, Next::Wait(Some(_))), "it pauses before it tries again");
 
     driver.disk.set_capacity(None);
@@ -248,9 +248,9 @@ fn a_coordinator_that_was_given_up_while_loading_does_not_return() {
     let (Next::Load(loader), _) = driver.next() else { panic!("a load is due") };
     driver.coordinator.give_up(&mut Vec::new());
     driver.coordinator.loaded(driver.now, Ok(*loader));
-    let said = driver.ask(DescribeGroup { group: "g".into() });
-    let Some(Reply::DescribeGroup(group)) = said.first().map(|output| &output.reply) else {
-        panic!("{said:?}")
+    let released = driver.ask(DescribeGroup { group: "g".into() });
+    let Some(Reply::DescribeGroup(group)) = released.first().map(|output| &output.reply) else {
+        panic!("{released:?}")
     };
     assert_eq!(group.error, ErrorCode::NotCoordinator);
 }

@@ -16,7 +16,7 @@ use super::{Place, Places};
 use crate::group::ids::{InstanceId, MemberId};
 
 /// A member that takes part in the assignment.
-pub(super) struct Applicant<'a> {
+pub(super) struct Subscriber<'a> {
     pub(super) id: &'a MemberId,
     pub(super) instance_id: Option<&'a InstanceId>,
     pub(super) rack: Option<&'a str>,
@@ -29,8 +29,8 @@ pub(super) struct Applicant<'a> {
 /// The subscribed topics. For each partition: the racks of its replicas.
 pub(super) type Offer = BTreeMap<TopicId, Vec<BTreeSet<Arc<str>>>>;
 
-/// An assignment strategy. Returns the partitions of each applicant, in the order of the applicants.
-pub(super) type Assignor = fn(&[Applicant<'_>], &Offer) -> Vec<Places>;
+/// An assignment strategy. Returns the partitions of each subscriber, in the order of the subscribers.
+pub(super) type Assignor = fn(&[Subscriber<'_>], &Offer) -> Vec<Places>;
 
 /// All assignors, under Kafka's names.
 pub(super) const ASSIGNORS: [(&str, Assignor); 2] = [("uniform", uniform), ("range", range)];
@@ -43,62 +43,62 @@ pub fn known_assignor(name: &str) -> Option<&'static str> {
     ASSIGNORS.iter().map(|(known, _)| *known).find(is_it)
 }
 
-fn uniform(applicants: &[Applicant<'_>], offer: &Offer) -> Vec<Places> {
-    let mut sharing = Sharing::of(applicants, kept(applicants, offer));
-    let crowds = crowds(applicants);
+fn uniform(subscribers: &[Subscriber<'_>], offer: &Offer) -> Vec<Places> {
+    let mut sharing = Sharing::of(subscribers, kept(subscribers, offer));
+    let topics_by_subscribers = topics_by_subscribers(subscribers);
     // Each move lowers the sum of the squares, so this ends. Members with the most partitions give first, which avoids needless moves.
-    for from in [Givers::Nobody, Givers::Richest, Givers::Richer] {
+    for from in [Donors::Nobody, Donors::Richest, Donors::Richer] {
         let mut has_moved = true;
         while std::mem::take(&mut has_moved) {
-            for (takers, topics) in &crowds {
+            for (takers, topics) in &topics_by_subscribers {
                 sharing.invite(takers);
                 for topic in topics {
-                    has_moved |= sharing.share_out(*topic, &offer[topic], from);
+                    has_moved |= sharing.assign_topic(*topic, &offer[topic], from);
                 }
             }
             // After the first pass, every partition has an owner.
-            has_moved &= from != Givers::Nobody;
+            has_moved &= from != Donors::Nobody;
         }
     }
     sharing.shares
 }
 
 /// Returns the topics, grouped by their set of subscribers. In most groups, all members subscribe to all topics.
-fn crowds(applicants: &[Applicant<'_>]) -> Vec<(Vec<usize>, Vec<TopicId>)> {
-    let mut wishes: BTreeMap<&BTreeSet<TopicId>, Vec<usize>> = BTreeMap::new();
-    for (at, applicant) in applicants.iter().enumerate() {
-        wishes.entry(applicant.topics).or_default().push(at);
+fn topics_by_subscribers(subscribers: &[Subscriber<'_>]) -> Vec<(Vec<usize>, Vec<TopicId>)> {
+    let mut by_subscription: BTreeMap<&BTreeSet<TopicId>, Vec<usize>> = BTreeMap::new();
+    for (at, subscriber) in subscribers.iter().enumerate() {
+        by_subscription.entry(subscriber.topics).or_default().push(at);
     }
     let mut wanted: BTreeMap<TopicId, Vec<&Vec<usize>>> = BTreeMap::new();
-    for (topics, takers) in &wishes {
+    for (topics, takers) in &by_subscription {
         topics.iter().for_each(|topic| wanted.entry(*topic).or_default().push(takers));
     }
-    let mut crowds: BTreeMap<Vec<&Vec<usize>>, Vec<TopicId>> = BTreeMap::new();
+    let mut topics_by_subscribers: BTreeMap<Vec<&Vec<usize>>, Vec<TopicId>> = BTreeMap::new();
     for (topic, takers) in wanted {
-        crowds.entry(takers).or_default().push(topic);
+        topics_by_subscribers.entry(takers).or_default().push(topic);
     }
     let takers = |parts: Vec<&Vec<usize>>| parts.into_iter().flatten().copied().collect();
-    crowds.into_iter().map(|(parts, topics)| (takers(parts), topics)).collect()
+    topics_by_subscribers.into_iter().map(|(parts, topics)| (takers(parts), topics)).collect()
 }
 
 /// Returns what each member keeps: its previous partitions, if they exist and it still subscribes to them.
-fn kept(applicants: &[Applicant<'_>], offer: &Offer) -> Vec<Places> {
+fn kept(subscribers: &[Subscriber<'_>], offer: &Offer) -> Vec<Places> {
     let mut taken = Places::new();
-    let keeps = |applicant: &Applicant<'_>, (topic, index): &Place| {
+    let keeps = |subscriber: &Subscriber<'_>, (topic, index): &Place| {
         let partitions = offer.get(topic).map_or(0, Vec::len);
-        applicant.topics.contains(topic)
+        subscriber.topics.contains(topic)
             && usize::try_from(index.get()).is_ok_and(|at| at < partitions)
     };
-    let shares = applicants.iter().map(|applicant| {
-        let before = applicant.before.into_iter().flatten();
-        before.filter(|place| keeps(applicant, place) && taken.insert(**place)).copied().collect()
+    let shares = subscribers.iter().map(|subscriber| {
+        let before = subscriber.before.into_iter().flatten();
+        before.filter(|place| keeps(subscriber, place) && taken.insert(**place)).copied().collect()
     });
     shares.collect()
 }
 
 /// The members that a partition may be taken from. They have at least two partitions more than another subscriber.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Givers {
+enum Donors {
     /// No member: only partitions without an owner are assigned.
     Nobody,
     /// Only the members that have the most partitions of all subscribers.
@@ -109,27 +109,27 @@ enum Givers {
 
 /// An assignment in progress. It handles one topic after the other.
 struct Sharing<'a> {
-    applicants: &'a [Applicant<'a>],
+    subscribers: &'a [Subscriber<'a>],
     shares: Vec<Places>,
     /// The owner of each partition.
     owners: BTreeMap<Place, usize>,
     /// The subscribers of the topic, in the order of their ranks: large groups look up the lowest one thousands of times.
     takers: BTreeSet<Rank>,
-    /// The number of partitions of the topic that each applicant has.
+    /// The number of partitions of the topic that each subscriber has.
     here: Vec<usize>,
 }
 
-/// An applicant's number of partitions in total, its number of partitions of the topic, and its index.
+/// A subscriber's number of partitions in total, its number of partitions of the topic, and its index.
 type Rank = (usize, usize, usize);
 
 impl<'a> Sharing<'a> {
-    fn of(applicants: &'a [Applicant<'a>], shares: Vec<Places>) -> Self {
+    fn of(subscribers: &'a [Subscriber<'a>], shares: Vec<Places>) -> Self {
         let owned = |(at, share): (usize, &Places)| {
             share.iter().map(move |place| (*place, at)).collect::<Vec<_>>()
         };
         let owners = shares.iter().enumerate().flat_map(owned).collect();
-        let here = vec![0; applicants.len()];
-        Self { applicants, shares, owners, takers: BTreeSet::new(), here }
+        let here = vec![0; subscribers.len()];
+        Self { subscribers, shares, owners, takers: BTreeSet::new(), here }
     }
 
     fn rank(&self, at: usize) -> Rank {
@@ -141,7 +141,7 @@ impl<'a> Sharing<'a> {
         self.takers = takers.iter().map(|at| self.rank(*at)).collect();
     }
 
-    /// Changes an applicant's partitions, and updates its rank.
+    /// Changes a subscriber's partitions, and updates its rank.
     fn change(&mut self, at: usize, change: impl FnOnce(&mut Places, &mut usize)) {
         self.takers.remove(&self.rank(at));
         change(&mut self.shares[at], &mut self.here[at]);
@@ -155,16 +155,16 @@ impl<'a> Sharing<'a> {
     }
 
     /// Assigns the partitions of a topic. Returns whether any of them has a new owner.
-    fn share_out(&mut self, topic: TopicId, racks: &[BTreeSet<Arc<str>>], from: Givers) -> bool {
+    fn assign_topic(&mut self, topic: TopicId, racks: &[BTreeSet<Arc<str>>], from: Donors) -> bool {
         let (least, most) = self.extremes();
-        if from != Givers::Nobody && most < least + 2 {
+        if from != Donors::Nobody && most < least + 2 {
             return false;
         }
         for owner in self.owners_of(topic) {
             self.change(owner, |_, here| *here += 1);
         }
         let mut places: Vec<_> = (0..).map(PartitionIndex).zip(racks).collect();
-        if from != Givers::Nobody {
+        if from != Donors::Nobody {
             // A member that gives partitions away keeps the first ones, as in Kafka.
             places.reverse();
         }
@@ -183,16 +183,16 @@ impl<'a> Sharing<'a> {
         self.owners.range(all).map(|(_, owner)| *owner).collect()
     }
 
-    fn settle(&mut self, place: Place, racks: &BTreeSet<Arc<str>>, from: Givers) -> bool {
+    fn settle(&mut self, place: Place, racks: &BTreeSet<Arc<str>>, from: Donors) -> bool {
         let (least, most) = self.extremes();
         let owner = self.owners.get(&place).copied();
         let keeps = |owner: usize| {
             let has = self.shares[owner].len();
             match from {
-                Givers::Nobody => true,
+                Donors::Nobody => true,
                 _ if has < least + 2 => true,
-                Givers::Richest => has < most,
-                Givers::Richer => false,
+                Donors::Richest => has < most,
+                Donors::Richer => false,
             }
         };
         if owner.is_some_and(keeps) {
@@ -215,29 +215,29 @@ impl<'a> Sharing<'a> {
 
     /// Returns a member with the fewest partitions: preferably in the rack of a replica, then with the fewest partitions of the topic.
     fn next(&self, least: usize, racks: &BTreeSet<Arc<str>>) -> usize {
-        let is_near = |at: usize| self.applicants[at].rack.is_none_or(|rack| racks.contains(rack));
+        let is_near = |at: usize| self.subscribers[at].rack.is_none_or(|rack| racks.contains(rack));
         let mut poorest = self.takers.range((least, 0, 0)..(least + 1, 0, 0));
         let near = poorest.clone().find(|(.., at)| is_near(*at));
         near.or_else(|| poorest.next()).expect("there is a poorest subscriber").2
     }
 }
 
-fn range(applicants: &[Applicant<'_>], offer: &Offer) -> Vec<Places> {
-    let mut shares = vec![Places::new(); applicants.len()];
-    for (mut takers, topics) in crowds(applicants) {
+fn range(subscribers: &[Subscriber<'_>], offer: &Offer) -> Vec<Places> {
+    let mut shares = vec![Places::new(); subscribers.len()];
+    for (mut takers, topics) in topics_by_subscribers(subscribers) {
         // Static members are sorted by instance id, so they get the same partitions after a restart.
         takers.sort_by_key(|at| {
-            (applicants[*at].instance_id.is_none(), applicants[*at].instance_id, applicants[*at].id)
+            (subscribers[*at].instance_id.is_none(), subscribers[*at].instance_id, subscribers[*at].id)
         });
         for topic in topics {
-            give_runs(&takers, topic, offer[&topic].len(), &mut shares);
+            assign_ranges(&takers, topic, offer[&topic].len(), &mut shares);
         }
     }
     shares
 }
 
 /// Gives each member a range of consecutive partitions.
-fn give_runs(takers: &[usize], topic: TopicId, partitions: usize, shares: &mut [Places]) {
+fn assign_ranges(takers: &[usize], topic: TopicId, partitions: usize, shares: &mut [Places]) {
     let mut indexes = (0..).map(PartitionIndex).take(partitions);
     for (place, taker) in takers.iter().enumerate() {
         let more = usize::from(place < partitions % takers.len());
@@ -269,14 +269,14 @@ mod tests {
         let ids: Vec<MemberId> = (0..wants.len()).map(|at| at.to_string().into()).collect();
         let topics = |wants: &u8| (0..3).filter(|bit| wants & (1 << bit) != 0).map(topic).collect();
         let topics: Vec<BTreeSet<TopicId>> = wants.iter().map(topics).collect();
-        let applicants = ids.iter().zip(&topics).enumerate().map(|(at, (id, topics))| Applicant {
+        let subscribers = ids.iter().zip(&topics).enumerate().map(|(at, (id, topics))| Subscriber {
             id,
             instance_id: None,
             rack: [None, Some("a"), Some("b")][at % 3],
             topics,
             before: before.get(at),
         });
-        assignor(&applicants.collect::<Vec<_>>(), offer)
+        assignor(&subscribers.collect::<Vec<_>>(), offer)
     }
 
     proptest! {

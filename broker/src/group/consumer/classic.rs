@@ -9,20 +9,17 @@ use std::sync::Arc;
 
 use protocol::ErrorCode;
 use protocol::consumer as embedded;
-use protocol::ids::TopicPartition;
 
-use super::conversion::share;
-use super::{ConsumerGroup, JOINS, Place, Places};
+use super::conversion::{share, places};
+use crate::group::messages::{JoinGroupReply, LeftMember, SyncGroupReply, ConsumerHeartbeat, Heartbeat, JoinGroup, LeavingMember, SyncGroup};
+use super::{ConsumerGroup, JOINS, Place};
 use crate::group::ids::{Generation, GroupId, InstanceId, MemberId};
 use crate::group::input::{Output, Reply};
 use crate::group::machine::Coordinator;
 use crate::group::records::{ClassicMember, Current, MemberState};
-use crate::group::reply::{JoinGroupReply, LeftMember, SyncGroupReply};
-use crate::group::request::{ConsumerHeartbeat, Heartbeat, JoinGroup, LeavingMember, SyncGroup};
 use crate::group::subscription::CONSUMER;
 use crate::group::timers::Timer;
 use crate::machine::{Now, Out, Ticket};
-use crate::metadata::Image;
 
 impl ConsumerGroup {
     /// Returns the member with this id, and with this instance id if there is one, if it uses the classic protocol.
@@ -44,7 +41,7 @@ impl ConsumerGroup {
     }
 
     /// Returns whether there is a change for a member, which it learns by joining again.
-    fn has_news_for(&self, id: &MemberId, current: &Current) -> bool {
+    fn needs_rejoin(&self, id: &MemberId, current: &Current) -> bool {
         let is_free = |place: &Place| !self.is_taken(place, id);
         let target = self.targets.get(id).into_iter().flatten();
         let mut missing = target.filter(|place| !current.assigned.contains_key(*place));
@@ -55,12 +52,6 @@ impl ConsumerGroup {
             MemberState::Stable => false,
         }
     }
-}
-
-/// Returns those partitions whose topics exist.
-pub(super) fn places(partitions: &[TopicPartition], image: &Image) -> Places {
-    let place = |one: &TopicPartition| Some((image.topic(&one.topic)?.id, one.partition));
-    partitions.iter().filter_map(place).collect()
 }
 
 impl Coordinator {
@@ -95,7 +86,7 @@ impl Coordinator {
     ) -> Result<JoinGroupReply, ErrorCode> {
         let inconsistent = ErrorCode::InconsistentGroupProtocol;
         let protocol = request.protocols.first().ok_or(inconsistent)?;
-        let said = embedded::Subscription::decode(&protocol.metadata).map_err(|_| inconsistent)?;
+        let sent = embedded::Subscription::decode(&protocol.metadata).map_err(|_| inconsistent)?;
         if *request.protocol_type != *CONSUMER {
             return Err(inconsistent);
         }
@@ -117,17 +108,17 @@ impl Coordinator {
             member_id: member_id.clone(),
             epoch: known.as_ref().map_or(JOINS, |known| known.epoch),
             instance_id: request.instance_id.clone(),
-            rack: said.rack.as_deref().map(Arc::from),
+            rack: sent.rack.as_deref().map(Arc::from),
             client_id: Arc::clone(&request.client_id),
             client_host: Arc::clone(&request.client_host),
             rebalance_timeout: Some(request.rebalance_timeout),
-            topics: Some(said.topics.iter().cloned().collect::<BTreeSet<_>>()),
+            topics: Some(sent.topics.iter().cloned().collect::<BTreeSet<_>>()),
             // A classic member has no pattern, even if the static member that it replaces had one.
             pattern: Some(None),
             found: None,
             assignor: None,
             // If the member was removed, its previous partitions have other owners now.
-            reads: Some(known.map(|_| places(&said.owned, &request.image)).unwrap_or_default()),
+            reads: Some(known.map(|_| places(&sent.owned, &request.image)).unwrap_or_default()),
             session_timeout: request.session_timeout,
             image: Arc::clone(&request.image),
             classic: Some(ClassicMember {
@@ -135,7 +126,7 @@ impl Coordinator {
                 protocols: request.protocols.clone(),
             }),
         };
-        let reply = self.consumer_is_here(now, &heartbeat, out).map_err(|refused| refused.error)?;
+        let reply = self.consumer_joins_or_stays(now, &heartbeat, out).map_err(|refused| refused.error)?;
         Ok(JoinGroupReply {
             generation: Generation(reply.epoch),
             protocol_type: Some(CONSUMER.into()),
@@ -181,7 +172,7 @@ impl Coordinator {
         if current.epoch != request.generation.0 {
             return Some(ErrorCode::IllegalGeneration);
         }
-        let has_news = group.has_news_for(&request.member_id, &current)
+        let has_news = group.needs_rejoin(&request.member_id, &current)
             || group.common_protocol(&self.config).is_some();
         let rebalance_timeout = group.members[&request.member_id].rebalance_timeout;
         let until = now.instant.after(classic.session_timeout);
@@ -221,7 +212,7 @@ impl Coordinator {
         };
         let left = members.iter().map(&mut leave).collect();
         if !gone.is_empty() {
-            self.put_consumers_out(id, &gone, out);
+            self.remove_consumers(id, &gone, out);
         }
         Some(left)
     }

@@ -12,8 +12,8 @@ use protocol::ErrorCode;
 use protocol::consumer as embedded;
 use protocol::ids::{TimestampMs, TopicPartition};
 
-use super::classic::places;
 use super::draft::FRAME;
+use crate::group::messages::{JoinGroupReply, Refused, SyncGroupReply, ConsumerHeartbeat, JoinGroup};
 use super::heartbeat::{no_such_group, no_such_member};
 use super::{ConsumerGroup, JOINS, Place, Places};
 use crate::group::classic::ClassicGroup;
@@ -26,8 +26,6 @@ use crate::group::protocols::Support;
 use crate::group::records::{
     ClassicMember, Current, Fact, GroupEpoch, GroupMetadata, MemberMetadata, Record, Subscription,
 };
-use crate::group::reply::{JoinGroupReply, Refused, SyncGroupReply};
-use crate::group::request::{ConsumerHeartbeat, JoinGroup};
 use crate::group::state::GroupState;
 use crate::group::subscription::CONSUMER;
 use crate::group::timers::Timer;
@@ -47,18 +45,18 @@ impl ConsumerGroup {
         ];
         let mut taken = Places::new();
         for member in group.members.iter() {
-            let said = embedded::Subscription::decode(&member.protocols.first()?.metadata).ok()?;
+            let sent = embedded::Subscription::decode(&member.protocols.first()?.metadata).ok()?;
             let share = embedded::Assignment::decode(&member.assignment).ok()?;
             // A member that has joined the next generation owns only the partitions that it lists.
             let has_rejoined =
                 group.state == GroupState::CompletingRebalance || member.join.is_some();
             let mut reads =
-                places(if has_rejoined { &said.owned } else { &share.partitions }, image);
+                places(if has_rejoined { &sent.owned } else { &share.partitions }, image);
             reads.retain(|place| taken.insert(*place));
             let assigned = reads.iter().map(|place| (*place, epoch)).collect();
             let current = Current { epoch, previous: epoch, assigned, ..Current::default() };
             facts.extend([
-                Fact::Member(member.id.clone(), Some(of_classic(member, said))),
+                Fact::Member(member.id.clone(), Some(of_classic(member, sent))),
                 Fact::Target(member.id.clone(), Some(reads)),
                 Fact::Current(member.id.clone(), Some(current)),
             ]);
@@ -109,7 +107,7 @@ impl ConsumerGroup {
         };
         let member = |(id, member): (&MemberId, &Subscription)| {
             let classic = member.classic.as_ref().expect("all members use the classic protocol");
-            let said =
+            let sent =
                 classic.protocols.iter().find(|known| Some(&known.name) == protocol.as_ref());
             MemberMetadata {
                 member_id: id.clone(),
@@ -118,7 +116,7 @@ impl ConsumerGroup {
                 client_host: Arc::clone(&member.client_host),
                 rebalance_timeout: member.rebalance_timeout,
                 session_timeout: classic.session_timeout,
-                subscription: said.map(|said| said.metadata.clone()).unwrap_or_default(),
+                subscription: sent.map(|sent| sent.metadata.clone()).unwrap_or_default(),
                 assignment: share(&self.current(id), &request.image),
             }
         };
@@ -156,13 +154,13 @@ fn needs_user_data(group: &ClassicGroup) -> bool {
         && shares.flatten().filter_map(|share| share.user_data).any(|data| !data.is_empty())
 }
 
-fn of_classic(member: &Member, said: embedded::Subscription) -> Subscription {
+fn of_classic(member: &Member, sent: embedded::Subscription) -> Subscription {
     Subscription {
         instance_id: member.instance_id.clone(),
-        rack: said.rack.map(Arc::from),
+        rack: sent.rack.map(Arc::from),
         client_id: Arc::clone(&member.client_id),
         client_host: Arc::clone(&member.client_host),
-        topics: said.topics.into_iter().collect(),
+        topics: sent.topics.into_iter().collect(),
         pattern: None,
         rebalance_timeout: member.rebalance_timeout,
         assignor: None,
@@ -175,7 +173,7 @@ fn of_classic(member: &Member, said: embedded::Subscription) -> Subscription {
 
 impl Coordinator {
     /// Converts a classic group to the consumer protocol. Returns the tombstone of its record, and the facts about its members.
-    pub(super) fn classic_gives_way(
+    pub(super) fn convert_to_consumer(
         &self,
         request: &ConsumerHeartbeat,
     ) -> Result<(Option<Record>, Vec<Fact>), Refused> {
@@ -218,7 +216,7 @@ impl Coordinator {
     }
 
     /// Handles a classic member that joins: converts the group if all its members are classic. Returns whether it is a classic group.
-    pub(in crate::group) fn consumers_give_way(
+    pub(in crate::group) fn convert_to_classic(
         &mut self,
         now: Now,
         request: &JoinGroup,
@@ -262,4 +260,10 @@ impl Coordinator {
             });
         }
     }
+}
+
+/// Returns those partitions whose topics exist.
+pub(super) fn places(partitions: &[TopicPartition], image: &Image) -> Places {
+    let place = |one: &TopicPartition| Some((image.topic(&one.topic)?.id, one.partition));
+    partitions.iter().filter_map(place).collect()
 }

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use protocol::ids::TopicId;
 
 use super::Places;
-use super::assignors::{ASSIGNORS, Applicant, Assignor, Offer};
-use super::group::{ConsumerGroup, Wish, gone};
+use super::assignors::{ASSIGNORS, Subscriber, Assignor, Offer};
+use super::group::{ConsumerGroup, SubscriptionKey, gone};
 use super::reconcile::{self, Goal};
 use crate::group::ids::{GroupId, MemberId};
 use crate::group::records::{Fact, GroupEpoch, Record};
@@ -100,19 +100,19 @@ impl<'a> Draft<'a> {
 pub(super) const FRAME: usize = 512;
 
 fn targets(group: &ConsumerGroup, image: &Image, default: &str) -> Vec<(MemberId, Places)> {
-    let topics = |wish| group.topics_of(wish, image).map(|topic| topic.id).collect();
-    let wishes: BTreeMap<Wish<'_>, BTreeSet<TopicId>> =
-        group.wishes().into_iter().map(|wish| (wish, topics(wish))).collect();
-    let applicants = group.members.iter().map(|(id, member)| Applicant {
+    let topics = |key| group.topics_of(key, image).map(|topic| topic.id).collect();
+    let distinct_subscriptions: BTreeMap<SubscriptionKey<'_>, BTreeSet<TopicId>> =
+        group.distinct_subscriptions().into_iter().map(|key| (key, topics(key))).collect();
+    let subscribers = group.members.iter().map(|(id, member)| Subscriber {
         id,
         instance_id: member.instance_id.as_ref(),
         rack: member.rack.as_deref(),
-        topics: &wishes[&member.wish()],
+        topics: &distinct_subscriptions[&member.key()],
         before: group.targets.get(id),
     });
-    let applicants: Vec<_> = applicants.collect();
-    let is_near_something = applicants.iter().any(|one| one.rack.is_some());
-    let wanted: BTreeSet<TopicId> = wishes.values().flatten().copied().collect();
+    let subscribers: Vec<_> = subscribers.collect();
+    let is_near_something = subscribers.iter().any(|one| one.rack.is_some());
+    let wanted: BTreeSet<TopicId> = distinct_subscriptions.values().flatten().copied().collect();
     let offer = wanted.into_iter().filter_map(|id| {
         let racks = |partition: &Arc<crate::metadata::Partition>| {
             let brokers = partition.replicas.iter().filter(|_| is_near_something);
@@ -120,7 +120,7 @@ fn targets(group: &ConsumerGroup, image: &Image, default: &str) -> Vec<(MemberId
         };
         Some((id, image.topics().by_id(id)?.partitions.iter().map(racks).collect()))
     });
-    let shares = assignor(group, default).1(&applicants, &offer.collect::<Offer>());
+    let shares = assignor(group, default).1(&subscribers, &offer.collect::<Offer>());
     group.members.keys().cloned().zip(shares).collect()
 }
 

@@ -80,21 +80,21 @@ impl ConsumerGroup {
 
     /// Returns whether any member subscribes to the topic.
     pub(in crate::group) fn wants(&self, topic: &TopicName) -> bool {
-        self.wishes().into_iter().any(|(names, pattern)| {
+        self.distinct_subscriptions().into_iter().any(|(names, pattern)| {
             let found = pattern.and_then(|pattern| self.patterns.get(pattern));
             names.contains(topic) || found.is_some_and(|found| found.contains(topic))
         })
     }
 
     /// Returns the distinct subscriptions. In a large group, very many members have the same one.
-    pub(super) fn wishes(&self) -> BTreeSet<Wish<'_>> {
-        self.members.values().map(Subscription::wish).collect()
+    pub(super) fn distinct_subscriptions(&self) -> BTreeSet<SubscriptionKey<'_>> {
+        self.members.values().map(Subscription::key).collect()
     }
 
     /// Returns the existing topics that a subscription covers.
     pub(super) fn topics_of<'a>(
         &'a self,
-        (names, pattern): Wish<'a>,
+        (names, pattern): SubscriptionKey<'a>,
         image: &'a Image,
     ) -> impl Iterator<Item = &'a Arc<Topic>> {
         let found = pattern.and_then(|pattern| self.patterns.get(pattern));
@@ -104,7 +104,7 @@ impl ConsumerGroup {
     /// Returns a hash of the subscribed topics and their numbers of partitions. If another release computes it
     /// differently, the targets are computed once more, with the same result.
     pub(super) fn fingerprint(&self, image: &Image) -> i64 {
-        let wanted = self.wishes().into_iter().flat_map(|wish| self.topics_of(wish, image));
+        let wanted = self.distinct_subscriptions().into_iter().flat_map(|key| self.topics_of(key, image));
         let topics: BTreeSet<(TopicId, usize)> =
             wanted.map(|topic| (topic.id, topic.partitions.len())).collect();
         let mut hasher = DefaultHasher::new();
@@ -145,10 +145,10 @@ impl ConsumerGroup {
 }
 
 /// A member's subscription: topic names, and a pattern.
-pub(super) type Wish<'a> = (&'a BTreeSet<TopicName>, Option<&'a Arc<str>>);
+pub(super) type SubscriptionKey<'a> = (&'a BTreeSet<TopicName>, Option<&'a Arc<str>>);
 
 impl Subscription {
-    pub(super) fn wish(&self) -> Wish<'_> {
+    pub(super) fn key(&self) -> SubscriptionKey<'_> {
         (&self.topics, self.pattern.as_ref())
     }
 }

@@ -1,12 +1,12 @@
 //! The heartbeat: a member reports its subscription and its partitions, and receives its assignment.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use protocol::ErrorCode;
-use protocol::ids::TopicName;
 
 use super::assignors::ASSIGNORS;
+use crate::group::messages::{ConsumerHeartbeatReply, Refused, ConsumerHeartbeat};
+use super::seen::Seen;
 use super::draft::Draft;
 use super::group::gone;
 use super::{AWAY, ConsumerGroup, JOINS, LEAVES, Places};
@@ -14,12 +14,9 @@ use crate::group::ids::{GroupId, MemberId};
 use crate::group::input::{Output, Reply};
 use crate::group::machine::Coordinator;
 use crate::group::records::{Current, Fact, MemberState, Subscription};
-use crate::group::reply::{ConsumerHeartbeatReply, Refused};
-use crate::group::request::ConsumerHeartbeat;
 use crate::group::timers::Timer;
 use crate::machine::fields::TEXT_BYTES_MAX;
 use crate::machine::{Now, Out, Ticket};
-use crate::metadata::Image;
 
 impl Coordinator {
     pub(in crate::group) fn consumer_heartbeat(
@@ -31,7 +28,7 @@ impl Coordinator {
     ) {
         let answer = match request.epoch {
             LEAVES | AWAY => self.consumer_leaves(request, out),
-            _ => self.consumer_is_here(now, request, out),
+            _ => self.consumer_joins_or_stays(now, request, out),
         };
         match answer {
             Ok(reply) => {
@@ -43,7 +40,7 @@ impl Coordinator {
         }
     }
 
-    pub(super) fn consumer_is_here(
+    pub(super) fn consumer_joins_or_stays(
         &mut self,
         now: Now,
         request: &ConsumerHeartbeat,
@@ -55,7 +52,7 @@ impl Coordinator {
             let message = format!("A group id may have at most {} bytes.", GroupId::LENGTH_MAX);
             return Err(Refused { error: ErrorCode::InvalidGroupId, message });
         }
-        let (gives_way, members) = self.classic_gives_way(request)?;
+        let (gives_way, members) = self.convert_to_consumer(request)?;
         let nobody = ConsumerGroup::default();
         let stored = self.stored.group(id).and_then(|group| group.consumer.as_ref());
         let group = match stored {
@@ -85,7 +82,7 @@ impl Coordinator {
         gives_way.into_iter().for_each(|record| out.record(record));
         draft.into_records(id).for_each(|record| out.record(record));
         self.take_over(now, id, out);
-        let is_told = self.has_heard(now, request, &before, &current);
+        let is_told = self.record_heartbeat(now, request, &before, &current);
         let revoke = Timer::Revoke(id.clone(), request.member_id.clone());
         match current.state {
             MemberState::Revoking if before.revoking == current.revoking => {}
@@ -103,7 +100,7 @@ impl Coordinator {
     }
 
     /// Restarts the member's session, and stores its metadata image. Returns whether the response must contain the assignment.
-    fn has_heard(
+    fn record_heartbeat(
         &mut self,
         now: Now,
         request: &ConsumerHeartbeat,
@@ -112,21 +109,21 @@ impl Coordinator {
     ) -> bool {
         let session = Timer::Session(request.group.clone(), request.member_id.clone());
         self.timers.set(session, now.instant.after(request.session_timeout));
-        self.deserted.remove(&request.group);
+        self.empty_since.remove(&request.group);
         let seen = self.seen.entry(request.group.clone()).or_default();
         seen.image = Arc::clone(&request.image);
         if let Some((pattern, _)) = &request.found {
             seen.patterns.insert(pattern.clone(), Arc::clone(&request.image));
         }
         let reads_it = |reads: &Places| reads.iter().eq(current.assigned.keys());
-        let has_heard = request.reads.as_ref().map(reads_it);
-        if current.assigned != before.assigned || has_heard == Some(false) {
-            seen.unheard.insert(request.member_id.clone());
-        } else if has_heard == Some(true) {
-            seen.unheard.remove(&request.member_id);
+        let record_heartbeat = request.reads.as_ref().map(reads_it);
+        if current.assigned != before.assigned || record_heartbeat == Some(false) {
+            seen.unconfirmed.insert(request.member_id.clone());
+        } else if record_heartbeat == Some(true) {
+            seen.unconfirmed.remove(&request.member_id);
         }
-        let is_unheard = seen.unheard.contains(&request.member_id);
-        request.is_full() || request.epoch != before.epoch || is_unheard
+        let is_unconfirmed = seen.unconfirmed.contains(&request.member_id);
+        request.is_full() || request.epoch != before.epoch || is_unconfirmed
     }
 }
 
@@ -307,8 +304,8 @@ impl ConsumerHeartbeat {
     /// Returns the member's new subscription. Missing fields keep their previous values.
     fn subscription(&self, before: Option<&Subscription>) -> Subscription {
         let topics = || before.map(|before| before.topics.clone()).unwrap_or_default();
-        let kept = |said: &Option<Arc<str>>, known: fn(&Subscription) -> &Option<Arc<str>>| {
-            said.clone().or_else(|| before.and_then(|before| known(before).clone()))
+        let kept = |sent: &Option<Arc<str>>, known: fn(&Subscription) -> &Option<Arc<str>>| {
+            sent.clone().or_else(|| before.and_then(|before| known(before).clone()))
         };
         Subscription {
             instance_id: self
@@ -320,7 +317,7 @@ impl ConsumerHeartbeat {
             client_host: self.client_host.clone(),
             topics: self.topics.clone().unwrap_or_else(topics),
             pattern: match &self.pattern {
-                Some(said) => said.clone(),
+                Some(sent) => sent.clone(),
                 None => before.and_then(|before| before.pattern.clone()),
             },
             rebalance_timeout: self
@@ -331,18 +328,4 @@ impl ConsumerHeartbeat {
             classic: self.classic.clone(),
         }
     }
-}
-
-/// A pattern, and the topics that match it.
-pub type Found = (Arc<str>, BTreeSet<TopicName>);
-
-/// The metadata that a group has seen last, and the members that may not know their assignments.
-#[derive(Debug, Default)]
-pub(in crate::group) struct Seen {
-    pub(super) image: Arc<Image>,
-    /// The metadata that each pattern was last matched against.
-    patterns: BTreeMap<Arc<str>, Arc<Image>>,
-    /// The members that have not confirmed a change of their assignment. The response may have been lost, so it is
-    /// repeated until they do: clients report their partitions only once after each change.
-    pub(super) unheard: BTreeSet<MemberId>,
 }

@@ -3,13 +3,12 @@
 use protocol::ErrorCode;
 
 use super::draft::Draft;
+use crate::group::messages::{ConsumerHeartbeatReply, Refused, ConsumerHeartbeat};
 use super::heartbeat::no_such_group;
 use super::{AWAY, Places};
 use crate::group::ids::{GroupId, MemberId};
 use crate::group::machine::Coordinator;
 use crate::group::records::{Fact, MemberState};
-use crate::group::reply::{ConsumerHeartbeatReply, Refused};
-use crate::group::request::ConsumerHeartbeat;
 use crate::group::timers::Timer;
 use crate::machine::{Now, Out};
 
@@ -60,14 +59,14 @@ impl Coordinator {
             self.timers.cancel(&Timer::Revoke(id.clone(), member.clone()));
         } else {
             tracing::info!(group = %id, %member, "a member leaves");
-            self.put_consumers_out(id, std::slice::from_ref(member), out);
+            self.remove_consumers(id, std::slice::from_ref(member), out);
         }
         let (member_id, epoch) = (member.clone(), request.epoch);
         Ok(ConsumerHeartbeatReply { member_id, epoch, assigned: None, stale_pattern: None })
     }
 
     /// Removes a member that was silent, or has not revoked its partitions, for too long. Returns whether there is such a member.
-    pub(in crate::group) fn consumer_is_late(
+    pub(in crate::group) fn expire_consumer(
         &mut self,
         id: &GroupId,
         member: &MemberId,
@@ -78,12 +77,12 @@ impl Coordinator {
         let is_known = group.is_some_and(|group| group.members.contains_key(member));
         if is_known {
             tracing::info!(group = %id, %member, why, "removing a member");
-            self.put_consumers_out(id, std::slice::from_ref(member), out);
+            self.remove_consumers(id, std::slice::from_ref(member), out);
         }
         is_known
     }
 
-    pub(super) fn put_consumers_out(
+    pub(super) fn remove_consumers(
         &mut self,
         id: &GroupId,
         members: &[MemberId],
@@ -101,7 +100,7 @@ impl Coordinator {
         if draft.group.members.is_empty() {
             self.seen.remove(id);
         } else if let Some(seen) = self.seen.get_mut(id) {
-            seen.unheard.retain(|member| draft.group.members.contains_key(member));
+            seen.unconfirmed.retain(|member| draft.group.members.contains_key(member));
         }
         draft.into_records(id).for_each(|record| out.record(record));
     }

@@ -38,17 +38,18 @@ mod group;
 mod heartbeat;
 mod leave;
 mod reconcile;
+mod seen;
 mod state;
 
 pub use assignors::known_assignor;
 pub use group::ConsumerGroup;
-pub use heartbeat::Found;
-pub(super) use heartbeat::Seen;
+pub(super) use seen::Seen;
 pub use state::ConsumerGroupState;
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use protocol::ids::{PartitionIndex, TopicId};
+use protocol::ids::{PartitionIndex, TopicId, TopicName};
 
 /// A partition, by its topic's id.
 pub type Place = (TopicId, PartitionIndex);
@@ -62,3 +63,6 @@ pub(super) const JOINS: i32 = 0;
 pub(super) const LEAVES: i32 = -1;
 /// The same, for a static member that leaves and will soon be back.
 pub(super) const AWAY: i32 = -2;
+
+/// A pattern, and the topics that match it.
+pub type Found = (Arc<str>, BTreeSet<TopicName>);

@@ -14,8 +14,8 @@ use protocol::fields::{FieldError, Reader, text};
 use protocol::ids::{PartitionIndex, TimestampMs, TopicId, TopicName};
 
 use crate::group::consumer::{Place, Places};
+use crate::group::messages::classic::Protocol;
 use crate::group::ids::{GroupId, InstanceId, MemberId};
-use crate::group::request::Protocol;
 use crate::machine::fields::{Encoded, decode, duration, millis};
 
 /// One fact about a group of the consumer protocol. `None` is a tombstone.
@@ -120,9 +120,9 @@ impl Fact {
                     known + length(&one.rack) + length(&one.pattern) + length(&one.assignor)
                 };
                 let classic = value.iter().filter_map(|one| one.classic.as_ref());
-                let said = classic.flat_map(|one| &one.protocols);
-                let said: usize = said.map(|one| one.name.len() + one.metadata.len() + 16).sum();
-                64 + said
+                let sent = classic.flat_map(|one| &one.protocols);
+                let sent: usize = sent.map(|one| one.name.len() + one.metadata.len() + 16).sum();
+                64 + sent
                     + id.len()
                     + value.as_ref().map_or(0, |one| texts(one) + names(&one.topics))
             }

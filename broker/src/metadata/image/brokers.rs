@@ -48,6 +48,11 @@ impl Brokers {
         self.iter().filter(|broker| !broker.fenced)
     }
 
+    /// Returns whether the broker is registered, not fenced and not stopping.
+    pub fn may_lead(&self, id: NodeId) -> bool {
+        self.get(id).is_some_and(|broker| broker.may_lead())
+    }
+
     /// Returns whether the broker is registered and not fenced.
     pub fn is_active(&self, id: NodeId) -> bool {
         self.get(id).is_some_and(|broker| !broker.fenced)

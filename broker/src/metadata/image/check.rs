@@ -30,14 +30,14 @@ impl Image {
             return Err(format!("topic {} has no partitions", topic.name));
         }
         topic.numbered().try_for_each(|(index, partition)| {
-            let wrong = self.wrong_with(partition);
+            let wrong = self.violation(partition);
             wrong.map_or(Ok(()), |what| {
                 Err(format!("{}-{index}: {what}: {partition:?}", topic.name))
             })
         })
     }
 
-    fn wrong_with(&self, partition: &Partition) -> Option<&'static str> {
+    fn violation(&self, partition: &Partition) -> Option<&'static str> {
         let distinct: BTreeSet<_> = partition.replicas.iter().collect();
         if distinct.len() != partition.replicas.len() || distinct.is_empty() {
             return Some("replicas are missing or duplicated");

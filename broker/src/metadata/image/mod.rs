@@ -19,12 +19,12 @@ mod tokens;
 mod topics;
 mod users;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use protocol::ids::{NodeId, PartitionIndex, ProducerId, TopicPartition};
 
 use super::record::{ClusterRecord, FeatureRecord, ProducerIdsRecord, Record};
+use super::feature::Features;
 use crate::machine::place_of;
 
 pub use acls::{Acls, Entries};
@@ -199,21 +199,7 @@ pub struct ProducerIds {
     pub next: ProducerId,
 }
 
-/// The levels of the cluster's features (KIP-584). A feature at level 0 is absent.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Features(BTreeMap<Arc<str>, i16>);
-
 impl Features {
-    /// Returns the level of a feature; 0 if the cluster does not have it.
-    pub fn level(&self, name: &str) -> i16 {
-        self.0.get(name).copied().unwrap_or(0)
-    }
-
-    /// Returns all features of the cluster, sorted by name.
-    pub fn iter(&self) -> impl Iterator<Item = (&Arc<str>, i16)> {
-        self.0.iter().map(|(name, level)| (name, *level))
-    }
-
     fn fold(&mut self, record: &FeatureRecord) {
         match record.level {
             0 => self.0.remove(&record.name),

@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 
 use super::*;
 use crate::api::Origin;
-use crate::auth::Shown;
+use crate::auth::PrincipalCell;
 use crate::net::memory::MemoryBudget;
 use crate::net::permit::{ConnectionCounts, ConnectionLimits};
 use crate::net::scheduler::FairScheduler;
@@ -67,13 +67,13 @@ pub(crate) fn serve_with(
     let share = Share::new(&MemoryBudget::new(1 << 20, Arc::default()));
     let origin = Origin {
         address: Ipv4Addr::LOCALHOST.into(),
-        user: Shown::default(),
-        certified: Shown::default(),
+        user: PrincipalCell::default(),
+        certified: PrincipalCell::default(),
     };
-    let lane = TenantQueue::new(&FairScheduler::new(1), origin);
+    let queue = TenantQueue::new(&FairScheduler::new(1), origin);
     let (shutdown, stopping) = watch::channel(false);
     let connection = Connection::new(server, requests, limits, permit, share, Arc::default());
-    let closed = tokio::spawn(connection.serve(lane, stopping));
+    let closed = tokio::spawn(connection.serve(queue, stopping));
     Served { client, closed, _shutdown: shutdown }
 }
 

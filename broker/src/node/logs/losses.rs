@@ -53,7 +53,7 @@ impl Logs {
     }
 
     /// Marks the dirs as current from the next start on, because the controller knows which replicas are incomplete.
-    pub(crate) fn settle_memories(&self, process: Process) -> io::Result<()> {
+    pub(crate) fn mark_dirs_current(&self, process: Process) -> io::Result<()> {
         match self.memories.iter().all(|memory| *memory == Memory::Current) {
             true => Ok(()),
             false => self.note_process(process, |_| Memory::Current),

@@ -34,8 +34,7 @@ use std::path::{Path, PathBuf};
 
 use storage::disk::{Disk, DiskFile, OpenMode, WriteFileError, has_run_out, write_file};
 
-use super::confirmed::Confirmed;
-use super::types::{Entry, LogId, Vote};
+use super::types::{Entry, LogId, Vote, Confirmed};
 use frame::Frame;
 
 pub(super) use record::JournalRecord;
@@ -161,15 +160,6 @@ struct Active<F> {
 }
 
 impl<D: Disk> Journal<D> {
-    /// Opens the journal in `dir`, or creates it, and returns its contents.
-    pub(super) fn open(
-        disk: D,
-        dir: &Path,
-        options: JournalOptions,
-    ) -> Result<(Self, Contents), OpenError> {
-        recover::open(disk, dir, options)
-    }
-
     /// Appends records. They are durable after [`Journal::sync`].
     pub(super) fn write(&mut self, records: &[JournalRecord]) -> io::Result<()> {
         self.check()?;

@@ -61,49 +61,52 @@ pub(in crate::raft) enum OpenError {
     },
 }
 
-pub(super) fn open<D: Disk>(
-    disk: D,
-    dir: &Path,
-    options: JournalOptions,
-) -> Result<(Journal<D>, Contents), OpenError> {
-    let mut segments = find(&disk, dir)?;
-    drop_unused(&disk, &mut segments)?;
-    let mut reading = Reading::default();
-    let mut full = Vec::new();
-    let last = segments.pop();
-    for segment in segments {
-        let end = reading.read(&segment)?;
-        segment.check_full(end)?;
-        full.push(Segment { path: segment.path, last_index: reading.last_index });
+impl<D: Disk> Journal<D> {
+    /// Opens the journal in `dir`, or creates it, and returns its contents.
+    pub(in crate::raft) fn open(
+        disk: D,
+        dir: &Path,
+        options: JournalOptions,
+    ) -> Result<(Self, Contents), OpenError> {
+        let mut segments = find(&disk, dir)?;
+        drop_unused(&disk, &mut segments)?;
+        let mut reading = Reading::default();
+        let mut full = Vec::new();
+        let last = segments.pop();
+        for segment in segments {
+            let end = reading.read(&segment)?;
+            segment.check_full(end)?;
+            full.push(Segment { path: segment.path, last_index: reading.last_index });
+        }
+        let active = match last {
+            Some(last) => {
+                let end = reading.read(&last)?;
+                last.check_torn(end, reading.next_sequence)?;
+                reopen(&disk, last, end, reading.last_index)?
+            }
+            None => {
+                let head = JournalRecord::Head { last: None, vote: None };
+                reading.next_sequence = 1;
+                begin(&disk, dir, &options, 0, &head).map_err(io_error(dir))?
+            }
+        };
+        disk.sync_dir(dir).map_err(io_error(dir))?;
+        let Reading { contents, next_sequence, .. } = reading;
+        let journal = Self {
+            disk,
+            dir: dir.into(),
+            options,
+            full,
+            active,
+            next_sequence,
+            synced: next_sequence,
+            vote: contents.vote,
+            last: contents.last(),
+            purged: contents.purged,
+            failed: false,
+        };
+        Ok((journal, contents))
     }
-    let active = match last {
-        Some(last) => {
-            let end = reading.read(&last)?;
-            last.check_torn(end, reading.next_sequence)?;
-            reopen(&disk, last, end, reading.last_index)?
-        }
-        None => {
-            let head = JournalRecord::Head { last: None, vote: None };
-            reading.next_sequence = 1;
-            begin(&disk, dir, &options, 0, &head).map_err(io_error(dir))?
-        }
-    };
-    disk.sync_dir(dir).map_err(io_error(dir))?;
-    let Reading { contents, next_sequence, .. } = reading;
-    let journal = Journal {
-        disk,
-        dir: dir.into(),
-        options,
-        full,
-        active,
-        next_sequence,
-        synced: next_sequence,
-        vote: contents.vote,
-        last: contents.last(),
-        purged: contents.purged,
-        failed: false,
-    };
-    Ok((journal, contents))
 }
 
 /// A segment as found on disk.

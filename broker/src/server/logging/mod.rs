@@ -52,8 +52,8 @@ impl LogFormat {
 
 /// Starts the log. `usual` is the broker's level if the environment sets none.
 pub(super) fn begin(format: LogFormat, usual: &str) {
-    let said = std::env::var(VARIABLE).ok();
-    let levels = said.as_deref().map(str::parse::<Targets>).transpose().unwrap_or_else(|error| {
+    let variable = std::env::var(VARIABLE).ok();
+    let levels = variable.as_deref().map(str::parse::<Targets>).transpose().unwrap_or_else(|error| {
         eprintln!("warning: invalid {VARIABLE}, using the default levels: {error}");
         None
     });

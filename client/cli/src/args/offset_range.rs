@@ -19,7 +19,7 @@ pub(crate) struct OffsetRange {
 /// The end of a range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RangeEnd {
-    /// The end of the partition at the time of the start.
+    /// The end of the partition when the command starts.
     End,
     /// This offset, or the end of the partition if that is lower.
     At(Offset),

@@ -55,7 +55,7 @@ impl Encoding {
         }
     }
 
-    /// Decodes a text. Returns `None` for `null` in JSON.
+    /// Decodes a string. Returns `None` for `null` in JSON.
     pub(crate) fn decode(self, text: &[u8]) -> Result<Option<Vec<u8>>, Failure> {
         let wrong = |what: &str| {
             let shown = String::from_utf8_lossy(text);

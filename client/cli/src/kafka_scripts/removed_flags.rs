@@ -85,7 +85,7 @@ fn rewritten(parser: &Parser, words: &[String]) -> Vec<String> {
     line
 }
 
-/// Replaces the ports in a list like `zk1:2181,zk2:2181/chroot` by the broker port.
+/// Replaces the ports in a list like `zk1:2181,zk2:2181/chroot` with the broker port.
 fn at_broker_port(servers: &str) -> String {
     let hosts = servers.split('/').next().unwrap_or_default().split(',');
     let host = |server: &str| match server.rsplit_once(':') {

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::size;
 
-/// A value for programs, with a separate text for users if the plain value is hard to read.
+/// A value for programs, with separate text for users if the plain value is hard to read.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Cell {
     value: Value,
@@ -34,7 +34,7 @@ impl Cell {
         Self { value: ms.into(), shown }
     }
 
-    /// Creates a value with a separate text for users.
+    /// Creates a value with separate text for users.
     pub fn shown(value: impl Into<Self>, shown: impl Into<String>) -> Self {
         Self { value: value.into().value, shown: Some(shown.into()) }
     }

@@ -141,7 +141,7 @@ impl Sender {
     fn plan(&mut self, view: &ClusterView) -> Plan {
         let missing = RefCell::new(BTreeSet::new());
         let is_free = |node| match self.peers.get(&node) {
-            // Do not open the next connection while this one has batches in flight, which must not be overtaken.
+            // Do not open the next connection while this one has batches in flight, so that later batches cannot overtake them.
             Some(Peer { connection: Some(connection), in_flight, .. })
                 if !connection.is_spent() || *in_flight > 0 && connection.ended().is_none() =>
             {

@@ -13,7 +13,7 @@ use crate::producer::txn::Transaction;
 
 /// The state of the producer's identity.
 pub(super) enum Who {
-    /// There is none: the producer is not idempotent.
+    /// There is no identity: the producer is not idempotent.
     Anonymous,
     /// The transaction has it.
     Transactional,

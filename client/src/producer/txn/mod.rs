@@ -134,7 +134,7 @@ impl Shared {
 }
 
 impl State {
-    /// Gives up a batch that was sent; `certain` if no broker has it. Tells the transaction under the same lock, so
+    /// Abandons a batch that was sent. `certain` means that no broker has it. Tells the transaction under the same lock, so
     /// that a concurrent commit cannot miss the loss.
     pub(super) fn gave_up(&mut self, batch: &Batch, certain: bool, error: &Error) {
         self.batches.queue(&batch.partition).gave_up(batch, certain);

@@ -31,7 +31,7 @@ pub(in crate::producer) struct Coordinator<'a> {
     pub(super) timeout: Duration,
 }
 
-/// The last versions for the first transaction version. Later ones are for the second (KIP-890).
+/// The last API versions for `transaction.version` 1. Later ones imply version 2 (KIP-890).
 const END_OF_FIRST: i16 = 4;
 const OFFSETS_OF_FIRST: i16 = 4;
 /// The last version of AddPartitionsToTxn for clients.

@@ -81,7 +81,7 @@ pub enum Work {
 #[derive(Clone, Debug, Default)]
 pub struct MemDisk {
     world: Arc<Mutex<World>>,
-    /// The life of the disk in which this handle is valid. `None` if it survives power cuts.
+    /// The disk's life (the period between two crashes) in which this handle is valid. `None` if it survives power cuts.
     life: Option<u64>,
 }
 

@@ -13,7 +13,7 @@ use protocol::ids::TimestampMs;
 use super::content::{Content, Saved};
 use super::{Chance, DirEntry};
 
-/// A file, apart from its names.
+/// A file, independent of its names.
 #[derive(Debug)]
 pub(super) struct Inode {
     pub(super) content: Content,

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use rustix::system;
 
-/// Memory is short if less than one part in this many is free: the system keeps about a hundredth for itself.
+/// Memory is short if less than 1/N of it is free: the system keeps about a hundredth for itself.
 const FREE_PART: u64 = 16;
 
 /// Returns whether data that is read from now on displaces other data in the page cache.

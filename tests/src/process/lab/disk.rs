@@ -1,4 +1,4 @@
-//! The disk of a host: a small ext4 file system in memory, which a test can fill, freeze, or cut from power.
+//! The disk of a host: a small ext4 file system in memory, which a test can fill, freeze, or subject to a power cut.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};

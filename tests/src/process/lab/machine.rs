@@ -63,7 +63,7 @@ impl Machine {
         Ok(())
     }
 
-    /// Restarts the broker after its end, and returns when it serves.
+    /// Restarts the stopped broker, and returns when it serves.
     pub fn restart(&mut self) -> Result<()> {
         self.place.run(|| self.broker.restart())
     }
@@ -78,7 +78,7 @@ impl Machine {
         signal::freeze(self.broker.pid());
     }
 
-    /// Continues the process, for which no time has passed.
+    /// Resumes the process, which is unaware of the pause.
     pub fn thaw(&self) {
         signal::thaw(self.broker.pid());
     }

@@ -97,7 +97,7 @@ pub(super) fn share(text: &str) -> Bytes {
     }
 }
 
-/// The partitions of an assignment, or `None` if it is a text.
+/// The partitions of an assignment, or `None` if it is a string.
 pub(super) fn shown_share(share: &Bytes) -> Option<String> {
     let share = share.starts_with(&[0]).then(|| Assignment::decode(share).ok()).flatten()?;
     let names: Vec<_> = share.partitions.iter().map(ToString::to_string).collect();

@@ -181,7 +181,7 @@ fn commits_for_others(
 }
 
 /// Finds committed offsets that were older than the last commit that had surely taken effect. In a cluster, a replaced coordinator that is
-/// cut off returns what it knows until it hears of its successor, as in Kafka. It cannot commit anything.
+/// cut off returns what it knows until it learns of its successor, as in Kafka. It cannot commit anything.
 fn commits_that_went_back(
     evidence: &Evidence<'_>,
     group: &Group,

@@ -1,4 +1,4 @@
-//! Reading: no reader skips a record, and each has read in the end what is in the log.
+//! Reading: no reader skips a record, and each eventually reads everything in the log.
 
 use std::collections::{BTreeMap, BTreeSet};
 

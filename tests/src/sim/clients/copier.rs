@@ -21,7 +21,7 @@ use crate::sim::world::World;
 /// The group of all copiers.
 pub(in crate::sim) const COPIERS: &str = "copiers";
 
-/// See the module.
+/// The state of a copier.
 struct Copier {
     consumer: Consumer,
     producer: Producer,
@@ -30,7 +30,7 @@ struct Copier {
     stale: Option<(Vec<consumer::Record>, GroupMetadata)>,
 }
 
-/// True if a copier can go on.
+/// True if a copier can continue.
 type Alive = bool;
 
 /// Copies until `done` is true. Sometimes the copier dies, and comes back with the same `transactional.id`.
@@ -50,7 +50,7 @@ pub(in crate::sim) async fn copy(world: World, id: u32, mut done: watch::Receive
             is_alive = copier.turn(&world, id).await;
             sleep(Duration::from_millis(copier.chance.random_range(0..400))).await;
         }
-        // A copier that cannot go on leaves the group. Others may just disappear, in the middle of anything.
+        // A copier that cannot continue leaves the group. Others may just disappear at any point.
         if !is_alive || copier.chance.random() {
             let _ = copier.consumer.close().await;
         }

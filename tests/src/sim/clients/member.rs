@@ -16,14 +16,14 @@ use crate::sim::world::World;
 /// The group of all members.
 pub(in crate::sim) const GROUP: &str = "workers";
 
-/// See the module.
+/// The state of a member.
 #[derive(Debug)]
 pub(in crate::sim) struct Member {
     world: World,
     id: u32,
     consumer: Consumer,
     chance: SmallRng,
-    /// The generation and the number of partitions in the last note.
+    /// The generation and the number of partitions that were last recorded in the history.
     known: Option<(i32, usize)>,
     /// True if records were read since the last commit.
     owes: bool,

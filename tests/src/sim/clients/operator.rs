@@ -59,7 +59,7 @@ impl Deed {
     }
 }
 
-/// See the module.
+/// The state of the operator.
 struct Operator {
     world: World,
     admin: Admin,
@@ -72,7 +72,7 @@ struct Operator {
     trimmed: BTreeMap<TopicPartition, Offset>,
 }
 
-/// Operates until then. At the end, assigns every partition to all brokers.
+/// Runs until the deadline. At the end, assigns every partition to all brokers.
 pub(in crate::sim) async fn operate(
     world: World,
     plan: OperatorPlan,
@@ -100,7 +100,8 @@ pub(in crate::sim) async fn operate(
     operator.check_trimmed().await;
 }
 
-/// Keeps electing leaders for the partitions that have no replica left that counts, as the documentation says. Runs after the last fault.
+/// Keeps electing leaders for the partitions that have no in-sync or eligible replica left, as the documentation says. Runs after the last
+/// fault.
 pub(in crate::sim) async fn elect_uncleanly(world: World) {
     let admin = Admin::new(world.cluster(ID + 1));
     loop {

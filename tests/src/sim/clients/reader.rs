@@ -11,7 +11,7 @@ use crate::sim::check::Place;
 use crate::sim::history::{Event, Mark};
 use crate::sim::world::World;
 
-/// See the module.
+/// The state of a reader.
 #[derive(Debug)]
 pub(in crate::sim) struct Reader {
     world: World,

@@ -31,7 +31,7 @@ pub(in crate::sim) const SUBSCRIBERS: &str = "subscribers";
 /// The time that a member has to give up revoked partitions.
 const REBALANCE_TIMEOUT_MS: i32 = 8_000;
 
-/// See the module.
+/// The state of a subscriber.
 struct Subscriber {
     world: World,
     id: u32,

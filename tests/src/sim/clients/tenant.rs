@@ -21,7 +21,7 @@ const RECORDS: u32 = 5;
 /// The time limit for each topic. No fault lasts longer.
 const PATIENCE: Duration = Duration::from_secs(300);
 
-/// Goes on until then. Each topic must have only its own records, and none of an earlier topic with the same name.
+/// Runs until the deadline. Each topic must have only its own records, and none of an earlier topic with the same name.
 pub(in crate::sim) async fn live_with_topics(world: World, until: Instant) {
     for round in 0.. {
         if Instant::now() >= until {

@@ -13,7 +13,7 @@ use crate::sim::history::{Event, Mark};
 use crate::sim::plan::{Promise, WriterPlan};
 use crate::sim::world::World;
 
-/// Writes until then, and waits until every record is acknowledged or has failed.
+/// Writes until the deadline, and waits until every record is acknowledged or has failed.
 pub(in crate::sim) async fn write(world: World, plan: WriterPlan, until: Instant) {
     let mut chance = SmallRng::seed_from_u64(world.seed_of(u64::from(plan.id) + 2_000));
     let producer = match Producer::new(world.cluster(plan.id), options(&plan)) {

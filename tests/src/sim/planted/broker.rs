@@ -104,7 +104,7 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "transactional records are written without verification by the coordinator (KIP-890)",
         by: By::Broker,
-        file: "broker/src/node/transactions.rs",
+        file: "broker/src/node/enlist.rs",
         place: "let VerifyPartitions { id, producer, partitions } = asked;«»",
         wrong: "return Ok(());",
     },

@@ -112,20 +112,20 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "an unregistered broker stays the leader",
         by: By::Cluster,
         file: "broker/src/controller/brokers.rs",
-        place: "draft.add(RemoveBrokerRecord { id });\n        «settle(Happened::Standing(id), draft);»",
+        place: "draft.add(RemoveBrokerRecord { id });\n        «settle(ClusterEvent::Standing(id), draft);»",
         wrong: "",
     },
     Planted {
         fault: "a reassignment removes the old replicas before all new ones are in sync",
         by: By::Cluster,
-        file: "broker/src/controller/reassignments.rs",
+        file: "broker/src/controller/completion.rs",
         place: "if !are_enough || !«without(adding, removing).iter().all(|id| confirmed.contains(&id))» {",
         wrong: "true",
     },
     Planted {
         fault: "a replica that is removed and added again joins the ISR with the position of its deleted log (was a real bug)",
         by: By::Cluster,
-        file: "broker/src/controller/reassignments.rs",
+        file: "broker/src/controller/completion.rs",
         place: "if stays && «!partition.replicas.iter().any(is_removed)» {",
         wrong: "true",
     },
@@ -160,7 +160,7 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "a reassignment deletes complete replicas in favor of one that has just lost its disk (found by a seed)",
         by: By::Cluster,
-        file: "broker/src/controller/reassignments.rs",
+        file: "broker/src/controller/completion.rs",
         place: "if «removes_complete» && !confirmed",
         wrong: "false",
     },
@@ -168,7 +168,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a leader with a wrong clock applies retention (was a real bug)",
         by: By::Cluster,
         file: "broker/src/housekeeping/mod.rs",
-        place: "true if «self.clock_check.is_trusted(now)» => log",
+        place: "true if «self.peers.clock_check.is_trusted(now)» =>",
         wrong: "true",
     },
     Planted {
@@ -189,7 +189,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a replica that has lost its disk stays eligible (was a real bug)",
         by: By::Cluster,
         file: "broker/src/controller/leaders.rs",
-        place: "Happened::Emptied(emptied) => «emptied == id»,",
+        place: "ClusterEvent::Emptied(emptied) => «emptied == id»,",
         wrong: "false",
     },
     Planted {
@@ -203,7 +203,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a restarted broker leaves the ISR although no leader is alive (was a real bug)",
         by: By::Cluster,
         file: "broker/src/controller/leaders.rs",
-        place: "!others.is_empty() && «has_lost_acknowledged(id, happened, topic, draft)»",
+        place: "!others.is_empty() && «has_lost_acknowledged(id, event, topic, draft)»",
         wrong: "true",
     },
     Planted {
@@ -230,7 +230,7 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "records that a coordinator's timer writes are not synced (found by a seed)",
         by: By::Broker,
-        file: "broker/src/node/coordinators.rs",
+        file: "broker/src/node/coordinator_map.rs",
         place: "«self.flush_queue.note(&self.hosted);»",
         wrong: "",
     },

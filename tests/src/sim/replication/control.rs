@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker::controller::{AnyConfig, Ask, Controller, CreateTopics, Input, NewTopic, Options};
-use broker::machine::{Instant, Machine, Now, Out, Ticket};
+use broker::machine::{Instant, Machine, Now, Ticket, Effects};
 use broker::metadata::{Image, Partition};
 use protocol::ids::{NodeId, PartitionIndex, TimestampMs, TopicId};
 use uuid::Uuid;
@@ -14,7 +14,7 @@ pub(super) const TOPIC: &str = "log";
 pub(super) const TOPIC_ID: TopicId = TopicId(Uuid::from_u128(7));
 pub(super) const PARTITION: PartitionIndex = PartitionIndex(0);
 
-/// See the module.
+/// The simulated controller.
 pub(super) struct Control {
     controller: Controller,
     /// The image after each decision, oldest first.
@@ -53,7 +53,7 @@ impl Control {
 
     /// Lets the controller decide on a request, and returns the reply.
     pub(super) fn ask<R: Ask>(&mut self, request: R) -> R::Reply {
-        let (now, mut out) = (Now { instant: self.now, wall: TimestampMs(0) }, Out::new());
+        let (now, mut out) = (Now { instant: self.now, wall: TimestampMs(0) }, Effects::new());
         self.controller.handle(now, Input::Request(Ticket(1), request.into()), &mut out);
         let (records, mut answers) = out.into_parts();
         records.iter().for_each(|record| self.controller.apply(record));

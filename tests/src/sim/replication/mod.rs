@@ -34,7 +34,7 @@ const LENGTH: usize = 2_000;
 /// The number of rounds of [`HEALING`] within which the replicas must converge.
 const HEALING_ROUNDS: usize = 500;
 
-/// See the module.
+/// The replicas, the controller, and the messages between them.
 struct World {
     chance: SmallRng,
     control: Control,
@@ -101,7 +101,7 @@ impl World {
             for id in &ids {
                 HEALING.iter().try_for_each(|step| self.take(step, *id))?;
             }
-            // A leader that loses its disk while it proposes to go on alone leaves no replica that counts.
+            // A leader that loses its disk while it proposes to shrink the ISR to itself leaves no in-sync or eligible replica.
             if self.control.counted_on().is_empty() || self.has_converged() {
                 return Ok(());
             }

@@ -1,4 +1,4 @@
-//! A broker among the simulated replicas: its disk, its replica, and the memory of its process.
+//! A broker among the simulated replicas: its disk, its replica, and the in-memory state of its process.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -24,7 +24,7 @@ pub(super) type Replica = Partition<MemDisk, Waker>;
 /// The role of a replica that was just opened.
 const IDLE: Role = Role::Idle { epoch: LeaderEpoch::NONE };
 
-/// See the module.
+/// A simulated broker.
 pub(super) struct Node {
     id: NodeId,
     disk: MemDisk,
@@ -74,7 +74,7 @@ impl Node {
         }
     }
 
-    /// Returns the process and the replica, if there are both.
+    /// Returns the process and the replica, if both exist.
     pub(super) fn serving(&mut self) -> Option<(&mut Process, &mut Replica)> {
         self.process.as_mut().zip(self.replica.as_mut())
     }

@@ -6,7 +6,7 @@ use broker::controller::{
     AlterPartition, AlterReassignments, BrokerGone, ElectLeaders, Heartbeat, IsrChange, Reassign,
     RegisterBroker, ReplicasLost, UnregisterBroker,
 };
-use broker::partition::{Cut, Fate, Fetch, IsrProposal, LeaderOffsets, Offsets, Reader, Wanted};
+use broker::partition::{Cut, ProposalStatus, Fetch, IsrProposal, LeaderOffsets, Offsets, Reader, Wanted};
 use protocol::ErrorCode;
 use protocol::batch::{BatchBuilder, BatchOptions};
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs};
@@ -317,7 +317,7 @@ impl World {
     ) -> Option<()> {
         let (process, replica) = self.node(id).serving()?;
         let mut proposal = process.sent.remove(&number)?;
-        if replica.proposal_rejected(&mut proposal, decision.err()?) == Fate::Open {
+        if replica.proposal_rejected(&mut proposal, decision.err()?) == ProposalStatus::Open {
             process.open.push(proposal);
         }
         Some(())
@@ -360,7 +360,7 @@ impl World {
         Some(format!("{:?}", self.control.partition().leader))
     }
 
-    /// Reassigns the partition, or cancels that. No cluster survives a reassignment to a disk whose loss it does not know of.
+    /// Reassigns the partition, or cancels that. No cluster could survive a reassignment to a disk that was lost unnoticed.
     fn reassign(&mut self) -> Option<String> {
         self.nodes.values().all(|node| !node.has_unreported_loss).then_some(())?;
         let mut target: Vec<NodeId> = self.nodes.keys().copied().collect();

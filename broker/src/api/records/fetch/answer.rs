@@ -1,4 +1,4 @@
-//! The response to a fetch: all requested partitions or, within a fetch session, only those with news.
+//! The response to a fetch: all requested partitions or, within a fetch session, only those that have changed.
 
 use std::sync::Arc;
 use std::task::Waker;
@@ -12,8 +12,8 @@ use protocol::messages::{BrokerId, FetchResponse, ProducerId, TopicName};
 use protocol::{ErrorCode, StrBytes, replication};
 use uuid::Uuid;
 
-use super::{Records, Taken};
-use crate::node::fetch_sessions::{Key, Opened, Session, Told, TopicKey};
+use super::taken::{Records, PartitionResult};
+use crate::node::fetch_sessions::{Key, Opened, Session, SentState, TopicKey};
 use crate::partition::{Reader, Wanted};
 
 /// Returns the size of each topic's records, with the topic's name and id.
@@ -27,12 +27,12 @@ pub(super) fn sizes(response: &FetchResponse) -> impl Iterator<Item = (&str, Uui
 
 /// The parts of a request that determine the format of the response.
 #[derive(Debug)]
-pub(super) struct Answering {
+pub(super) struct Responder {
     version: i16,
     opened: Opened,
 }
 
-impl Answering {
+impl Responder {
     pub(super) fn new(version: i16, opened: Opened) -> Self {
         Self { version, opened }
     }
@@ -56,7 +56,7 @@ impl Answering {
     }
 
     /// Builds the response.
-    pub(super) fn answer(&self, reader: Reader, taken: Vec<Taken>) -> FetchResponse {
+    pub(super) fn answer(&self, reader: Reader, taken: Vec<PartitionResult>) -> FetchResponse {
         let (session_id, session, incremental): (i32, Option<&Arc<Mutex<Session>>>, bool) =
             match &self.opened {
                 Opened::Sessionless(_) => (0, None, false),
@@ -66,13 +66,13 @@ impl Answering {
         let mut session = session.map(|session| session.lock());
         let mut topics: Vec<(TopicKey, FetchableTopicResponse)> = Vec::new();
         let mut taken = taken.into_iter();
-        while let Some(Taken { key, outcome }) = taken.next() {
+        while let Some(PartitionResult { key, outcome }) = taken.next() {
             let data = partition(reader, key.1.get(), outcome);
             let diverges = data.diverging_epoch.epoch >= 0;
             let says_more = has_records(&data) || diverges || data.preferred_read_replica.0 >= 0;
-            let news =
-                session.as_mut().is_none_or(|session| session.tell(&key, told(&data), says_more));
-            if !news && incremental {
+            let must_send =
+                session.as_mut().is_none_or(|session| session.record_sent(&key, sent_state(&data), says_more));
+            if !must_send && incremental {
                 continue;
             }
             match topics.last_mut() {
@@ -165,8 +165,8 @@ fn for_follower(data: PartitionData, records: &Records) -> PartitionData {
     if records.is_sync_awaited { replication::with_sync_awaited(data) } else { data }
 }
 
-fn told(data: &PartitionData) -> Told {
-    Told {
+fn sent_state(data: &PartitionData) -> SentState {
+    SentState {
         high_watermark: data.high_watermark,
         all_synced: replication::all_synced(data).get(),
         log_start_offset: data.log_start_offset,

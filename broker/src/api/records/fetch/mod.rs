@@ -21,11 +21,11 @@ use protocol::acl::CLUSTER_NAME;
 use protocol::ids::NodeId;
 use protocol::messages::{FetchRequest, FetchResponse};
 
-use self::answer::Answering;
+use self::answer::Responder;
 use self::readable::Readable;
 use self::reader::{near, reader};
 use self::request::{limits, opening};
-use self::taken::{Records, Taken, joined};
+use self::taken::{Records, PartitionResult, joined};
 use super::leader_hints;
 use crate::api::meter::Meter;
 use crate::api::prelude::*;
@@ -102,14 +102,14 @@ impl Api for FetchRequest {
         let meter = match reader {
             Reader::Consumer(_) => Meter::of(&call),
             Reader::Replica { .. } => {
-                call.peer.copies = true;
+                call.peer.is_follower = true;
                 None
             }
         };
-        let answering = Answering::new(version, opened);
+        let responder = Responder::new(version, opened);
         let listener = Arc::clone(&call.peer.listener);
         let broker = Arc::clone(call.broker);
-        let sends_away = matches!(reader, Reader::Consumer(_)) && broker.peers.sends_away();
+        let redirects_clients = matches!(reader, Reader::Consumer(_)) && broker.peers.redirects_clients();
         let fetching = Fetching {
             broker,
             readable,
@@ -117,9 +117,9 @@ impl Api for FetchRequest {
             version,
             limits,
             near,
-            sends_away,
+            redirects_clients,
             wait,
-            answering,
+            responder,
         };
         let stage = fetching.first_attempt();
         let Some(meter) = meter else { return stage };
@@ -141,15 +141,15 @@ struct Fetching {
     /// The other brokers in the client's rack.
     near: Vec<NodeId>,
     /// True if clients are referred to other in-sync replicas, because this broker is cut off.
-    sends_away: bool,
+    redirects_clients: bool,
     /// The maximum time to wait for `min_bytes`.
     wait: Duration,
-    answering: Answering,
+    responder: Responder,
 }
 
 /// The result of one pass over the partitions.
 struct Attempt {
-    taken: Vec<Taken>,
+    taken: Vec<PartitionResult>,
     /// The session's count of additions at the time of the pass.
     additions: u64,
     /// True if there is enough to answer the fetch.
@@ -159,7 +159,7 @@ struct Attempt {
 impl Fetching {
     fn first_attempt(mut self) -> Stage<FetchResponse> {
         let attempt = self.attempt();
-        if attempt.is_enough && attempt.taken.iter().all(Taken::is_warm) {
+        if attempt.is_enough && attempt.taken.iter().all(PartitionResult::is_warm) {
             return Stage::Ready(self.answer(attempt));
         }
         let metrics = Arc::clone(&self.broker.metrics);
@@ -179,14 +179,14 @@ impl Fetching {
     fn attempt(&mut self) -> Attempt {
         let topics = self.broker.partitions.registry.topics();
         let mut look = Look::new(self.limits);
-        let (wanted, additions) = self.answering.wanted();
+        let (wanted, additions) = self.responder.wanted();
         let taken = wanted.into_iter().map(|(key, wanted)| {
             let hosted = self
                 .readable
                 .check(&key.0)
                 .and_then(|()| self.broker.find(&topics, key.0.as_ref(), key.1));
             let outcome = self.take(&topics, hosted, &wanted, &mut look);
-            Taken { key, outcome }
+            PartitionResult { key, outcome }
         });
         let taken = taken.collect();
         Attempt { taken, additions, is_enough: self.wait.is_zero() || look.is_enough() }
@@ -213,7 +213,7 @@ impl Fetching {
             {
                 self.broker.replication.candidates.note(hosted?);
             }
-            if self.sends_away && partition.has_others_in_sync() {
+            if self.redirects_clients && partition.has_others_in_sync() {
                 return Err(ErrorCode::NotLeaderOrFollower);
             }
             if let Some(elsewhere) = partition.nearer(&self.near, wanted) {
@@ -278,7 +278,7 @@ impl Fetching {
     async fn wait_for_more(&self, attempt: &Attempt, deadline: tokio::time::Instant) -> bool {
         let signal = Signal::after(1);
         let mut parked = Parked::default();
-        self.answering.park(attempt.additions, signal.waker());
+        self.responder.park(attempt.additions, signal.waker());
         for Records { hosted, offsets, .. } in
             attempt.taken.iter().filter_map(|taken| taken.outcome.as_ref().ok())
         {
@@ -297,14 +297,14 @@ impl Fetching {
 
     fn answer(&mut self, attempt: Attempt) -> FetchResponse {
         self.count(&attempt);
-        let mut response = self.answering.answer(self.limits.reader, attempt.taken);
+        let mut response = self.responder.answer(self.limits.reader, attempt.taken);
         leader_hints::in_fetch(&self.broker, &self.listener, self.version, &mut response);
         response
     }
 
     /// Counts what is sent, not what is read: a waiting fetch reads its partitions again whenever one of them advances.
     fn count(&self, attempt: &Attempt) {
-        for Taken { key, outcome } in &attempt.taken {
+        for PartitionResult { key, outcome } in &attempt.taken {
             match outcome {
                 Ok(records) => {
                     records.hosted.metrics.fetch_requests.increment();

@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::reader::reads_anywhere;
 use crate::node::Broker;
-use crate::node::fetch_sessions::{Opening, TopicKey};
+use crate::node::fetch_sessions::{SessionRequest, TopicKey};
 use crate::partition::{FetchLimits, Reader, Wanted};
 
 pub(super) fn limits(
@@ -37,7 +37,7 @@ pub(super) fn opening(
     version: i16,
     reader: Reader,
     principal: Arc<str>,
-) -> Opening {
+) -> SessionRequest {
     let mut wanted = Vec::new();
     for topic in request.topics {
         let name = topic_key(version, &topic.topic, topic.topic_id);
@@ -62,7 +62,7 @@ pub(super) fn opening(
         );
     }
     // Fetch sessions exist since version 7. Before it the fields have their defaults, which mean a fetch without a session.
-    Opening {
+    SessionRequest {
         id: request.session_id,
         epoch: request.session_epoch,
         wanted,

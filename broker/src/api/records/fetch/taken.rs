@@ -16,7 +16,7 @@ use crate::node::hosted::Hosted;
 use crate::partition::Offsets;
 
 /// The result for one partition.
-pub(super) struct Taken {
+pub(super) struct PartitionResult {
     pub(super) key: Key,
     pub(super) outcome: Result<Records, ErrorCode>,
 }
@@ -44,7 +44,7 @@ pub(super) fn joined(mut pieces: Vec<Bytes>) -> Bytes {
     }
 }
 
-impl Taken {
+impl PartitionResult {
     pub(super) fn is_warm(&self) -> bool {
         self.outcome.as_ref().map_or(true, |records| records.cold.is_none())
     }

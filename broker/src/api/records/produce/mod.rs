@@ -255,7 +255,7 @@ impl Producing {
             if partition.has_open(by) {
                 continue;
             }
-            let moment = partition.moment();
+            let moment = partition.marker_cursor();
             if moment.is_ok() {
                 partitions.insert(accepted.hosted.id.clone());
                 producer = Some(by);
@@ -275,21 +275,21 @@ impl Producing {
     /// Appends the accepted records, and returns the response for all partitions.
     fn append(self, topics: Vec<AcceptedTopic>) -> Stage<ProduceResponse> {
         let partitions = topics.iter().map(|topic| topic.partitions.len()).sum();
-        let mut owed = PendingAcks::by(partitions);
+        let mut pending = PendingAcks::by(partitions);
         let topics = topics.into_iter().enumerate();
-        let responses = topics.map(|(place, topic)| self.append_topic(place, topic, &mut owed));
+        let responses = topics.map(|(place, topic)| self.append_topic(place, topic, &mut pending));
         let mut response = ProduceResponse::default().with_responses(responses.collect());
         let Self { broker, listener, version, timeout, .. } = self;
         match self.acks {
             Some(Acks::None) => without_response(&response),
-            _ if owed.is_empty() => {
+            _ if pending.is_empty() => {
                 leader_hints::in_produce(&broker, &listener, version, &mut response);
                 Stage::Ready(response)
             }
             _ => {
                 let since = Instant::now();
                 Stage::waiting(async move {
-                    let mut response = owed.settle(&broker, response, since, timeout).await;
+                    let mut response = pending.settle(&broker, response, since, timeout).await;
                     leader_hints::in_produce(&broker, &listener, version, &mut response);
                     response
                 })
@@ -301,14 +301,14 @@ impl Producing {
         &self,
         topic_place: usize,
         topic: AcceptedTopic,
-        owed: &mut PendingAcks,
+        pending: &mut PendingAcks,
     ) -> TopicProduceResponse {
         let AcceptedTopic { name, id, hosted, partitions } = topic;
         let partitions = partitions.into_iter().enumerate().map(|(place, (index, accepted))| {
             let min_insync_replicas =
                 hosted.as_ref().map_or(1, |one| one.config.min_insync_replicas);
             let appended = accepted.and_then(|accepted| {
-                self.append_records(accepted, min_insync_replicas, owed, (topic_place, place))
+                self.append_records(accepted, min_insync_replicas, pending, (topic_place, place))
             });
             match appended {
                 Ok(appended) => PartitionProduceResponse::default()
@@ -335,14 +335,14 @@ impl Producing {
         &self,
         Accepted { hosted, records, verified_at }: Accepted,
         min_insync_replicas: i32,
-        owed: &mut PendingAcks,
+        pending: &mut PendingAcks,
         place: (usize, usize),
     ) -> Result<Appended, Refused> {
         let broker = &self.broker;
         let batch = records.read()?;
         let bytes = batch.size_in_bytes() as u64;
         let records = u64::from(batch.header().record_count.unsigned_abs());
-        let (silence, waiter) = (self.silence.clone(), owed.waker());
+        let (silence, waiter) = (self.silence.clone(), pending.waker());
         let all = silence.map(|silence| AllReplicas { min_insync_replicas, silence, waiter });
         let origin = Origin::Client { verified: verified_at.is_some() };
         let now = broker.date();
@@ -352,7 +352,7 @@ impl Producing {
         });
         if let Err(code) = is_open.and_then(|()| broker.partitions.check_space(hosted.log_dir)) {
             if code.is_retriable() {
-                partition.put_off(&[batch], now);
+                partition.defer(&[batch], now);
             }
             return Err(code.into());
         }
@@ -374,7 +374,7 @@ impl Producing {
         match awaited {
             Some(awaited) => {
                 broker.partitions.flush_queue.ask(&hosted);
-                owed.push(hosted, awaited, place);
+                pending.push(hosted, awaited, place);
             }
             None if wants_sync => broker.partitions.flush_queue.note(&hosted),
             None => {}

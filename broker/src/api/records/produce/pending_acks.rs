@@ -22,7 +22,7 @@ pub(in crate::api) struct PendingAcks {
     signal: Arc<Signal>,
     /// The number of wakes that the signal waits for.
     expected: usize,
-    debts: Vec<PendingAck>,
+    acks: Vec<PendingAck>,
 }
 
 struct PendingAck {
@@ -45,7 +45,7 @@ impl PendingAck {
 impl PendingAcks {
     /// Returns an empty list for at most this many partitions.
     pub(in crate::api) fn by(partitions: usize) -> Self {
-        Self { signal: Signal::after(partitions), expected: partitions, debts: Vec::new() }
+        Self { signal: Signal::after(partitions), expected: partitions, acks: Vec::new() }
     }
 
     /// Returns the waker to park at a partition.
@@ -54,7 +54,7 @@ impl PendingAcks {
     }
 
     pub(in crate::api) fn is_empty(&self) -> bool {
-        self.debts.is_empty()
+        self.acks.is_empty()
     }
 
     /// Adds a partition that has not acknowledged yet, where [`Self::waker`] is parked.
@@ -64,7 +64,7 @@ impl PendingAcks {
         awaited: Awaited,
         place: (usize, usize),
     ) {
-        self.debts.push(PendingAck { hosted, awaited, place });
+        self.acks.push(PendingAck { hosted, awaited, place });
     }
 
     /// Waits for all partitions, and writes the errors into the response. Partitions whose replicas are too
@@ -80,7 +80,7 @@ impl PendingAcks {
         timeout: Duration,
     ) -> ProduceResponse {
         let _waiting = broker.metrics.totals.waiting_produces.hold();
-        for _ in self.debts.len()..self.expected {
+        for _ in self.acks.len()..self.expected {
             self.signal.count_down();
         }
         let (deadline, mut look) = (since + timeout, since + LOOK);
@@ -99,14 +99,14 @@ impl PendingAcks {
                 }
             }
             let now = broker.platform.clock.wall();
-            self.debts.retain(|debt| match debt.outcome(late, now) {
+            self.acks.retain(|ack| match ack.outcome(late, now) {
                 Some(outcome) => {
-                    note(&mut response, debt, outcome);
+                    note(&mut response, ack, outcome);
                     false
                 }
                 None => true,
             });
-            if self.debts.is_empty() {
+            if self.acks.is_empty() {
                 return response;
             }
             self.park_again();
@@ -116,10 +116,10 @@ impl PendingAcks {
     /// Parks again at the remaining partitions: their time is over, or an acknowledgement is no
     /// longer valid (the topic's `write.caching` has changed).
     fn park_again(&mut self) {
-        self.signal = Signal::after(self.debts.len());
-        for debt in &self.debts {
-            match debt.hosted.lock() {
-                Ok(mut partition) => partition.park_for(&debt.awaited, self.signal.waker()),
+        self.signal = Signal::after(self.acks.len());
+        for ack in &self.acks {
+            match ack.hosted.lock() {
+                Ok(mut partition) => partition.park_for(&ack.awaited, self.signal.waker()),
                 Err(_) => self.signal.count_down(),
             }
         }
@@ -132,10 +132,10 @@ fn why_late(broker: &Broker, deadline: Instant) -> Option<ErrorCode> {
     if broker.peers.is_cut_off() { Some(ErrorCode::NotLeaderOrFollower) } else { is_over }
 }
 
-fn note(response: &mut ProduceResponse, debt: &PendingAck, outcome: Result<(), ErrorCode>) {
+fn note(response: &mut ProduceResponse, ack: &PendingAck, outcome: Result<(), ErrorCode>) {
     if let Err(code) = outcome {
-        debt.hosted.metrics.failed_produce_requests.increment();
-        let (topic, partition) = debt.place;
+        ack.hosted.metrics.failed_produce_requests.increment();
+        let (topic, partition) = ack.place;
         let answer = &mut response.responses[topic].partition_responses[partition];
         answer.error_code = code.code();
         answer.base_offset = -1;

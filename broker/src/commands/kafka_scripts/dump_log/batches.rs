@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use cli::kafka_scripts::Thrown;
 use protocol::batch::{LOG_OVERHEAD, MAGIC, RecordBatch};
 
-use super::cannot_read;
+use super::paths::cannot_read;
 
 /// The number of bytes up to the magic byte, including it. Kafka's reader stops where fewer are left.
 const UP_TO_MAGIC: u64 = 17;

@@ -6,7 +6,8 @@ use cli::kafka_scripts::{Parsed, Screen, Thrown};
 
 use super::batches::{Batches, Framed};
 use super::mismatches::Mismatches;
-use super::{absolute, base_offset, cannot_read, options};
+use super::paths::{absolute, base_offset, cannot_read};
+use super::options;
 
 const ENTRY: usize = 8;
 

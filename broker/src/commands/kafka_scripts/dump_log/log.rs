@@ -9,7 +9,8 @@ use protocol::control::ControlKind;
 use super::batches::{Batches, Framed};
 use super::decoder::Decoder;
 use super::mismatches::Mismatches;
-use super::{absolute, base_offset, options};
+use super::paths::{absolute, base_offset};
+use super::options;
 
 pub(super) fn dump(
     path: &Path,

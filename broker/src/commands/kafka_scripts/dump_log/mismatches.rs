@@ -43,20 +43,20 @@ pub(super) struct Mismatches {
 }
 
 impl Mismatches {
-    pub(super) fn index(&mut self, file: &str, said: i64, found: i64) {
-        self.index.of(file).insert(said, found);
+    pub(super) fn index(&mut self, file: &str, indexed: i64, found: i64) {
+        self.index.of(file).insert(indexed, found);
     }
 
-    pub(super) fn timestamp(&mut self, file: &str, said: i64, found: i64) {
-        self.timestamps.of(file).push((said, found));
+    pub(super) fn timestamp(&mut self, file: &str, indexed: i64, found: i64) {
+        self.timestamps.of(file).push((indexed, found));
     }
 
-    pub(super) fn disorder(&mut self, file: &str, said: i64, before: i64) {
-        self.disorder.of(file).push((said, before));
+    pub(super) fn disorder(&mut self, file: &str, indexed: i64, before: i64) {
+        self.disorder.of(file).push((indexed, before));
     }
 
-    pub(super) fn missing(&mut self, file: &str, said: i64, found: i64) {
-        self.missing.of(file).push((said, found));
+    pub(super) fn missing(&mut self, file: &str, indexed: i64, found: i64) {
+        self.missing.of(file).push((indexed, found));
     }
 
     pub(super) fn hole(&mut self, file: &str, from: i64, to: i64) {
@@ -68,28 +68,28 @@ impl Mismatches {
         // Kafka prints these in reverse order.
         let index = self.index.0.into_iter();
         let index = index.map(|(file, found)| (file, found.into_iter().rev().collect()));
-        tell(screen, index.collect(), "Mismatches in :", |said, found| {
-            format!("  Index offset: {said}, log offset: {found}")
+        print_section(screen, index.collect(), "Mismatches in :", |indexed, found| {
+            format!("  Index offset: {indexed}, log offset: {found}")
         });
-        tell(screen, self.timestamps.0, "Found timestamp mismatch in :", |said, found| {
-            format!("  Index timestamp: {said}, log timestamp: {found}")
+        print_section(screen, self.timestamps.0, "Found timestamp mismatch in :", |indexed, found| {
+            format!("  Index timestamp: {indexed}, log timestamp: {found}")
         });
-        tell(screen, self.disorder.0, "Found out of order timestamp in :", |said, before| {
-            format!("  Index timestamp: {said}, Previously indexed timestamp: {before}")
+        print_section(screen, self.disorder.0, "Found out of order timestamp in :", |indexed, before| {
+            format!("  Index timestamp: {indexed}, Previously indexed timestamp: {before}")
         });
         let missing = "The following indexed offsets are not found in :";
-        tell(screen, self.missing.0, missing, |said, found| {
-            format!("Indexed offset: {said}, found log offset: {found}")
+        print_section(screen, self.missing.0, missing, |indexed, found| {
+            format!("Indexed offset: {indexed}, found log offset: {found}")
         });
         let holes = self.holes.0.into_iter();
         let holes = holes.map(|(file, found)| (file, found.into_iter().collect()));
-        tell(screen, holes.collect(), "Non-consecutive offsets in ", |from, to| {
+        print_section(screen, holes.collect(), "Non-consecutive offsets in ", |from, to| {
             format!("  {from} is followed by {to}")
         });
     }
 }
 
-fn tell(
+fn print_section(
     screen: &mut Screen,
     mut files: Vec<(String, Pairs)>,
     heading: &str,

@@ -9,6 +9,7 @@ mod index;
 mod log;
 mod mismatches;
 mod options;
+mod paths;
 mod small;
 mod time_index;
 
@@ -61,29 +62,4 @@ fn files(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {
     }
     mismatches.print(screen);
     Ok(())
-}
-
-/// Returns the base offset in the name of a segment.
-fn base_offset(path: &Path) -> Result<i64, Thrown> {
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let digits = name.split('.').next().unwrap_or_default();
-    digits.parse().map_err(|_| {
-        let message = format!("For input string: \"{digits}\"");
-        Thrown::new("java.lang.NumberFormatException", message)
-    })
-}
-
-/// Returns the exception that Java throws for a file that cannot be read.
-fn cannot_read(path: &Path, error: &std::io::Error) -> Thrown {
-    match error.kind() {
-        std::io::ErrorKind::NotFound => {
-            Thrown::new("java.nio.file.NoSuchFileException", path.display().to_string())
-        }
-        _ => Thrown::new("java.io.IOException", error.to_string()),
-    }
-}
-
-/// Returns the absolute path like Java: nothing is resolved.
-fn absolute(path: &Path) -> String {
-    std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string()
 }

@@ -7,7 +7,7 @@ use protocol::ids::Offset;
 use storage::producer::snapshot::{CorruptSnapshot, Row};
 use storage::segment::txn_index::{AbortedTransaction, TxnIndex};
 
-use super::{base_offset, cannot_read};
+use super::paths::{base_offset, cannot_read};
 
 pub(super) fn snapshot(path: &Path, screen: &mut Screen) -> Result<(), Thrown> {
     let bytes = std::fs::read(path).map_err(|error| cannot_read(path, &error))?;

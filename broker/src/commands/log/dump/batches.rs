@@ -7,9 +7,9 @@ use protocol::batch::{BatchHeader, Record, RecordBatch, TimestampType};
 use serde_json::{Value, json};
 use storage::segment::Piece;
 
-use super::Printer;
+use super::printer::Printer;
 use crate::commands::log::decode::Decoder;
-use crate::commands::log::segment_file;
+use crate::commands::log::files::segment_file;
 use crate::commands::log::time::utc;
 
 /// The parts of a segment that are printed.

@@ -9,7 +9,7 @@ use storage::segment::index::OffsetEntry;
 use storage::segment::sparse::Entry;
 use storage::segment::time_index::TimeEntry;
 
-use super::Printer;
+use super::printer::Printer;
 use crate::commands::log::entries::Entries;
 use crate::commands::log::time::utc;
 

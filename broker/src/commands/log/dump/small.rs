@@ -11,7 +11,7 @@ use storage::log::epoch::EpochCache;
 use storage::producer::snapshot::Row;
 use storage::segment::txn_index::TxnIndex;
 
-use super::Printer;
+use super::printer::Printer;
 use crate::commands::log::time::utc;
 
 pub(super) fn snapshot(path: &Path, printer: &mut Printer<'_>) -> io::Result<()> {

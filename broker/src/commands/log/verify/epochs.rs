@@ -10,38 +10,38 @@ use super::report::Problem;
 
 /// The first offset at which an epoch appears in the log.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Shown {
+pub(super) struct FirstOffset {
     pub(super) epoch: LeaderEpoch,
     pub(super) offset: Offset,
 }
 
 /// Returns what is wrong with the checkpoint, if anything. It is read after the log: a new epoch is
 /// written to it before its records become visible, but not before they are in the log.
-pub(super) fn verify(folder: &Path, shown: &[Shown]) -> io::Result<Option<Problem>> {
+pub(super) fn verify(folder: &Path, first_offsets: &[FirstOffset]) -> io::Result<Option<Problem>> {
     let path = folder.join(FILE_NAME);
     let bytes = match std::fs::read(&path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => None,
         read => Some(read?),
     };
     let Some(bytes) = bytes else {
-        let needed = shown.iter().any(|shown| shown.epoch >= LeaderEpoch(0));
+        let needed = first_offsets.iter().any(|first_offsets| first_offsets.epoch >= LeaderEpoch(0));
         let what = "the file is missing, so the start offsets of the leader epochs are unknown";
         return Ok(needed.then(|| Problem::of(&path, what)));
     };
     Ok(match EpochCache::parse(&bytes) {
         Err(error) => Some(Problem::of(&path, error.to_string())),
-        Ok(known) => shown.iter().find_map(|shown| wrong(&known, *shown, &path)),
+        Ok(known) => first_offsets.iter().find_map(|first_offsets| wrong(&known, *first_offsets, &path)),
     })
 }
 
-fn wrong(known: &EpochCache, shown: Shown, path: &Path) -> Option<Problem> {
-    let Shown { epoch, offset } = shown;
-    let said = known.epoch_at(offset);
+fn wrong(known: &EpochCache, first_offsets: FirstOffset, path: &Path) -> Option<Problem> {
+    let FirstOffset { epoch, offset } = first_offsets;
+    let cached = known.epoch_at(offset);
     // Records from before leader epochs existed have none.
-    if epoch < LeaderEpoch(0) || said == Some(epoch) {
+    if epoch < LeaderEpoch(0) || cached == Some(epoch) {
         return None;
     }
-    let said = said.map_or_else(|| "none".into(), |said| said.to_string());
-    let what = format!("it has leader epoch {said} for offset {offset}, but the batch has {epoch}");
+    let cached = cached.map_or_else(|| "none".into(), |cached| cached.to_string());
+    let what = format!("it has leader epoch {cached} for offset {offset}, but the batch has {epoch}");
     Some(Problem::of(path, what).offset(offset))
 }

@@ -9,7 +9,7 @@ use storage::segment::sparse::Entry;
 use storage::segment::time_index::TimeEntry;
 
 use super::report::Problem;
-use super::scan::{Scan, Seen};
+use super::scan::{Scan, BatchSummary};
 use crate::commands::log::entries::Entries;
 
 /// The indexes of a segment. They are read before its batches, so that a running broker cannot have
@@ -23,8 +23,8 @@ pub(super) struct Indexes {
 impl Indexes {
     pub(super) fn read(offsets: &Path, times: &Path, base: Offset) -> io::Result<Self> {
         Ok(Self {
-            offsets: if_there(Entries::read(offsets, base))?,
-            times: if_there(Entries::read(times, base))?,
+            offsets: optional(Entries::read(offsets, base))?,
+            times: optional(Entries::read(times, base))?,
         })
     }
 
@@ -45,7 +45,7 @@ impl Indexes {
 }
 
 /// Returns `None` for a missing index. An index is only created when it has an entry.
-fn if_there<T>(read: io::Result<T>) -> io::Result<Option<T>> {
+fn optional<T>(read: io::Result<T>) -> io::Result<Option<T>> {
     match read {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         read => read.map(Some),
@@ -109,8 +109,8 @@ fn offset_entry(entry: &OffsetEntry, scan: &Scan) -> Option<String> {
 }
 
 /// Returns for each batch the largest timestamp of all batches up to it.
-fn running_maximum(batches: &[Seen]) -> Vec<TimestampMs> {
-    let maximum = |so_far: &mut TimestampMs, seen: &Seen| {
+fn running_maximum(batches: &[BatchSummary]) -> Vec<TimestampMs> {
+    let maximum = |so_far: &mut TimestampMs, seen: &BatchSummary| {
         *so_far = seen.max_timestamp.max(*so_far);
         Some(*so_far)
     };
@@ -118,7 +118,7 @@ fn running_maximum(batches: &[Seen]) -> Vec<TimestampMs> {
 }
 
 fn time_entry(entry: &TimeEntry, scan: &Scan, youngest: &[TimestampMs]) -> Option<String> {
-    let (offset, said) = (entry.offset, entry.timestamp);
+    let (offset, indexed) = (entry.offset, entry.timestamp);
     let last = scan.batches.last().map(|seen| seen.last_offset);
     if last.is_none_or(|last| offset > last) {
         let readable = scan.problems.is_empty();
@@ -127,9 +127,9 @@ fn time_entry(entry: &TimeEntry, scan: &Scan, youngest: &[TimestampMs]) -> Optio
     let until = scan.batches.partition_point(|seen| seen.base_offset <= offset);
     let found = until.checked_sub(1).and_then(|at| youngest.get(at)).copied();
     match found {
-        Some(found) if found == said => None,
+        Some(found) if found == indexed => None,
         Some(found) => {
-            Some(format!("the latest timestamp up to offset {offset} is {found}, not {said}"))
+            Some(format!("the latest timestamp up to offset {offset} is {found}, not {indexed}"))
         }
         None => Some(format!("offset {offset} is before the segment's first record")),
     }

@@ -6,12 +6,12 @@
 
 mod epochs;
 mod indexes;
+mod log_dir;
 mod partition;
 mod progress;
 mod report;
 mod scan;
 mod segment;
-mod surroundings;
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -77,6 +77,6 @@ fn partitions(path: &Path, report: &mut Report) -> Result<Vec<PathBuf>, Failure>
         return Ok(vec![path.to_owned()]);
     }
     let inside = list(path)?;
-    report.problems.extend(surroundings::verify(&inside).map_err(|e| cannot_read(path, &e))?);
+    report.problems.extend(log_dir::verify(&inside).map_err(|e| cannot_read(path, &e))?);
     Ok(inside.into_iter().filter(|path| partition_name(path).is_some() && path.is_dir()).collect())
 }

@@ -8,10 +8,10 @@ use protocol::ids::Offset;
 use storage::checkpoint::partition_metadata;
 use storage::segment::name::{Fate, FileKind, FileName};
 
-use super::epochs::{self, Shown};
+use super::epochs::{self, FirstOffset};
 use super::progress::Progress;
 use super::report::{PartitionReport, Problem};
-use super::scan::{Behind, Scan, pause};
+use super::scan::{ScanState, Scan, pause};
 use super::segment;
 
 /// The time after which the epoch checkpoint is read again, if it does not match the log.
@@ -28,13 +28,13 @@ pub(super) fn verify(
     };
     let mut report = PartitionReport { folder: folder.to_owned(), ..PartitionReport::default() };
     let bases: Vec<Offset> = of_kind(&files, FileKind::Log).map(|(base, _)| base).collect();
-    let (mut behind, mut shown) = (Behind::default(), Vec::new());
+    let (mut state, mut first_offsets) = (ScanState::default(), Vec::new());
     for base in &bases {
         let newest = bases.last() == Some(base);
-        if let Some(scan) = segment::verify(folder, *base, behind, newest, progress)? {
-            behind = scan.behind;
+        if let Some(scan) = segment::verify(folder, *base, state, newest, progress)? {
+            state = scan.state;
             let epochs = scan.epochs.iter();
-            shown.extend(epochs.map(|(epoch, offset, _)| Shown { epoch: *epoch, offset: *offset }));
+            first_offsets.extend(epochs.map(|(epoch, offset, _)| FirstOffset { epoch: *epoch, offset: *offset }));
             report.add(scan);
         }
     }
@@ -44,7 +44,7 @@ pub(super) fn verify(
     for (end, path) in of_kind(&files, FileKind::ProducerSnapshot) {
         report.problems.extend(segment::snapshot(path, end)?);
     }
-    report.problems.extend(checked_epochs(folder, &shown)?);
+    report.problems.extend(checked_epochs(folder, &first_offsets)?);
     report.problems.extend(metadata(folder)?);
     Ok(Some(report))
 }
@@ -57,7 +57,7 @@ impl PartitionReport {
         self.bytes += scan.bytes;
         self.holes += scan.holes;
         self.first = self.first.or(scan.batches.first().map(|seen| seen.base_offset));
-        self.last = scan.behind.last_offset;
+        self.last = scan.state.last_offset;
         self.problems.extend(scan.problems);
     }
 }
@@ -80,12 +80,12 @@ fn of_kind(files: &[(FileName, PathBuf)], kind: FileKind) -> impl Iterator<Item 
 }
 
 /// Checks the epochs, if necessary twice: a running broker writes the checkpoint a moment after the batch.
-fn checked_epochs(folder: &Path, shown: &[Shown]) -> io::Result<Option<Problem>> {
-    if epochs::verify(folder, shown)?.is_none() {
+fn checked_epochs(folder: &Path, first_offsets: &[FirstOffset]) -> io::Result<Option<Problem>> {
+    if epochs::verify(folder, first_offsets)?.is_none() {
         return Ok(None);
     }
     pause(PAUSE);
-    epochs::verify(folder, shown)
+    epochs::verify(folder, first_offsets)
 }
 
 fn metadata(folder: &Path) -> io::Result<Option<Problem>> {

@@ -10,11 +10,11 @@ use storage::segment::Piece;
 
 use super::progress::Progress;
 use super::report::Problem;
-use crate::commands::log::segment_file;
+use crate::commands::log::files::segment_file;
 
 /// The properties of a batch that indexes refer to.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Seen {
+pub(super) struct BatchSummary {
     pub(super) position: u64,
     pub(super) base_offset: Offset,
     pub(super) last_offset: Offset,
@@ -23,7 +23,7 @@ pub(super) struct Seen {
 
 /// The state after the batches so far, across all segments.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Behind {
+pub(super) struct ScanState {
     /// The last offset of the last batch.
     pub(super) last_offset: Option<Offset>,
     pub(super) epoch: Option<LeaderEpoch>,
@@ -32,13 +32,13 @@ pub(super) struct Behind {
 /// The result of reading a segment.
 #[derive(Debug, Default)]
 pub(super) struct Scan {
-    pub(super) batches: Vec<Seen>,
+    pub(super) batches: Vec<BatchSummary>,
     pub(super) records: u64,
     pub(super) bytes: u64,
     pub(super) holes: u64,
     /// The first appearance of each epoch: the epoch, the offset, and the position in bytes.
     pub(super) epochs: Vec<(LeaderEpoch, Offset, u64)>,
-    pub(super) behind: Behind,
+    pub(super) state: ScanState,
     /// The position up to which batches could be read.
     pub(super) readable: u64,
     pub(super) problems: Vec<Problem>,
@@ -48,16 +48,16 @@ pub(super) struct Scan {
 const LOOKS: u32 = 25;
 const PAUSE: Duration = Duration::from_millis(40);
 
-/// Reads the segment at `path` with this base offset, which follows the batches in `behind`.
+/// Reads the segment at `path` with this base offset, which follows the batches in `state`.
 pub(super) fn scan(
     path: &Path,
     base: Offset,
-    behind: Behind,
+    state: ScanState,
     newest: bool,
     progress: &mut Progress,
 ) -> io::Result<Scan> {
     let mut file = segment_file(path, u64::MAX)?;
-    let mut scan = Scan { behind, ..Scan::default() };
+    let mut scan = Scan { state, ..Scan::default() };
     let folder = path.parent().unwrap_or(path);
     let mut looks = if newest { LOOKS } else { 0 };
     while let Some(piece) = file.next()? {
@@ -97,22 +97,22 @@ pub(super) fn pause(length: Duration) {
 impl Scan {
     fn batch(&mut self, path: &Path, base: Offset, position: u64, batch: &RecordBatch) {
         let header = batch.header();
-        let problems = [order(header, base, self.behind), content(batch, &mut self.records)];
+        let problems = [order(header, base, self.state), content(batch, &mut self.records)];
         let placed = |what| Problem::of(path, what).at(position).offset(header.base_offset);
         self.problems.extend(problems.into_iter().flatten().map(placed));
-        if self.behind.epoch != Some(header.partition_leader_epoch) {
+        if self.state.epoch != Some(header.partition_leader_epoch) {
             self.epochs.push((header.partition_leader_epoch, header.base_offset, position));
         }
-        let follows = self.behind.last_offset.map(|last| last.get() + 1);
+        let follows = self.state.last_offset.map(|last| last.get() + 1);
         if follows.is_some_and(|next| header.base_offset.get() > next) {
             self.holes += 1;
         }
         self.bytes += batch.size_in_bytes() as u64;
-        self.behind = Behind {
-            last_offset: Some(header.last_offset()).max(self.behind.last_offset),
+        self.state = ScanState {
+            last_offset: Some(header.last_offset()).max(self.state.last_offset),
             epoch: Some(header.partition_leader_epoch),
         };
-        self.batches.push(Seen {
+        self.batches.push(BatchSummary {
             position,
             base_offset: header.base_offset,
             last_offset: header.last_offset(),
@@ -122,18 +122,18 @@ impl Scan {
 }
 
 /// Returns what is wrong with the place of a batch, if anything.
-fn order(header: &BatchHeader, base: Offset, behind: Behind) -> Option<String> {
+fn order(header: &BatchHeader, base: Offset, state: ScanState) -> Option<String> {
     let offset = header.base_offset;
     if offset < base {
         return Some(format!(
             "a batch begins at offset {offset}, before the segment's base offset {base}"
         ));
     }
-    if let Some(last) = behind.last_offset.filter(|last| offset <= *last) {
+    if let Some(last) = state.last_offset.filter(|last| offset <= *last) {
         return Some(format!("a batch begins at offset {offset}, after one that ends at {last}"));
     }
     let epoch = header.partition_leader_epoch;
-    let earlier = behind.epoch.filter(|earlier| *earlier > epoch)?;
+    let earlier = state.epoch.filter(|earlier| *earlier > epoch)?;
     Some(format!("a batch of leader epoch {epoch} follows one of epoch {earlier}"))
 }
 
@@ -147,16 +147,16 @@ fn content(batch: &RecordBatch, counted: &mut u64) -> Option<String> {
         Ok(records) => records,
         Err(error) => return Some(error.to_string()),
     };
-    let (mut count, mut behind) = (0, None);
+    let (mut count, mut previous) = (0, None);
     for record in records {
         let offset = match record {
             Ok(record) => record.offset,
             Err(error) => return Some(error.to_string()),
         };
-        if behind.is_some_and(|behind| offset <= behind) || offset > batch.header().last_offset() {
+        if previous.is_some_and(|previous| offset <= previous) || offset > batch.header().last_offset() {
             return Some(format!("record {count} of the batch has invalid offset {offset}"));
         }
-        (count, behind) = (count + 1, Some(offset));
+        (count, previous) = (count + 1, Some(offset));
     }
     *counted += count;
     let announced = batch.header().record_count;

@@ -12,21 +12,21 @@ use storage::segment::txn_index::TxnIndex;
 use super::indexes::Indexes;
 use super::progress::Progress;
 use super::report::Problem;
-use super::scan::{Behind, Scan, scan};
+use super::scan::{ScanState, Scan, scan};
 
 /// Checks the segment in `folder` with this base offset. Returns `None` if it is gone.
 pub(super) fn verify(
     folder: &Path,
     base: Offset,
-    behind: Behind,
+    state: ScanState,
     newest: bool,
     progress: &mut Progress,
 ) -> io::Result<Option<Scan>> {
-    match attempt(folder, base, behind, newest, progress) {
+    match attempt(folder, base, state, newest, progress) {
         Ok(found) if found.problems.is_empty() => Ok(Some(found)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(error),
-        Ok(found) => match attempt(folder, base, behind, newest, progress) {
+        Ok(found) => match attempt(folder, base, state, newest, progress) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Some(found)),
             second => second.map(Some),
         },
@@ -36,14 +36,14 @@ pub(super) fn verify(
 fn attempt(
     folder: &Path,
     base: Offset,
-    behind: Behind,
+    state: ScanState,
     newest: bool,
     progress: &mut Progress,
 ) -> io::Result<Scan> {
     let path = |kind: FileKind| kind.path(folder, base);
     let (offsets, times) = (path(FileKind::OffsetIndex), path(FileKind::TimeIndex));
     let indexes = Indexes::read(&offsets, &times, base)?;
-    let mut read = scan(&path(FileKind::Log), base, behind, newest, progress)?;
+    let mut read = scan(&path(FileKind::Log), base, state, newest, progress)?;
     let problems = indexes.verify(&offsets, &times, &read);
     read.problems.extend(problems);
     read.problems.extend(transactions(&path(FileKind::TransactionIndex), base)?);

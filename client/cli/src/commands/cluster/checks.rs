@@ -143,7 +143,7 @@ async fn too_few_in_sync(admin: &Admin, view: &ClusterView) -> Result<Vec<String
     Ok(shortened(named))
 }
 
-/// Checks that this broker can stop without affecting clients, for scripts that restart one after another.
+/// Checks that this broker can stop without affecting clients, for scripts that restart brokers one at a time.
 pub(crate) async fn can_stop(admin: &Admin, id: NodeId) -> Result<Vec<Check>, Error> {
     let view = admin.cluster().refresh(Wanted::All).await?;
     let facts = Facts::of(admin, view.topics.keys()).await?;
@@ -194,7 +194,7 @@ fn controllers_left(quorum: &Quorum, id: NodeId) -> Check {
     }
 }
 
-/// Replaces all but the first names by their count.
+/// Replaces all but the first names with their count.
 pub(crate) fn shortened(mut named: Vec<String>) -> Vec<String> {
     let more = named.len().saturating_sub(NAMED_MAX);
     named.truncate(NAMED_MAX);

@@ -7,7 +7,7 @@ use client::connection::Connection;
 use super::finding::Finding;
 use crate::clock::now;
 
-/// The seconds of a day.
+/// The number of seconds in a day.
 const DAY: i64 = 24 * 60 * 60;
 
 /// The number of days before expiry at which to warn of a certificate, as in the broker's log.

@@ -192,7 +192,7 @@ impl Consume {
     }
 
     /// Rejects start positions that a group cannot use. It begins at its committed offset, and `start` or `end` only
-    /// apply without one. Reading other records than requested would be worse than reading none.
+    /// apply without one. Reading the wrong records would be worse than reading none.
     fn check_group(&self) -> Result<(), Failure> {
         match (&self.group, self.begin()) {
             (None, _) | (_, None | Some(OffsetArg::Start | OffsetArg::End)) => Ok(()),

@@ -2,7 +2,7 @@
 
 use crate::kafka_scripts::jopt::pieces;
 
-/// Wraps a text. The first line begins at the column `offset`, and the others are indented by `indent`.
+/// Wraps a string. The first line begins at the column `offset`, and the others are indented by `indent`.
 pub(super) fn wrap(text: &str, width: usize, offset: usize, indent: &str) -> String {
     let mut wrapped = String::new();
     let (mut line, mut length) = (String::new(), offset);

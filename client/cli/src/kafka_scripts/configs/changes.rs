@@ -55,7 +55,7 @@ fn pairs(list: &str) -> Result<Vec<(String, String)>, Thrown> {
     Ok(pairs)
 }
 
-/// Splits a text at a separator, except between brackets.
+/// Splits a string at a separator, except between brackets.
 fn outside_brackets(text: &str, sign: char) -> Vec<&str> {
     let mut parts = Vec::new();
     let mut start = 0;

@@ -24,7 +24,7 @@ pub(super) const SCRIPT: Script = Script {
     run,
 };
 
-/// The exceptions of which only the message is printed.
+/// The exceptions for which only the message is printed.
 const PLAIN: &[&str] = &[
     "UnsupportedVersionException",
     "IllegalArgumentException",

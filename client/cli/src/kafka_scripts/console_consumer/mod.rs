@@ -210,7 +210,8 @@ impl Job {
         shown.map(|()| is_written)
     }
 
-    /// Prints records. One that cannot be formatted ends this, but counts as read: like Kafka's tool, a restart continues after it.
+    /// Prints records. A record that cannot be formatted ends the tool, but counts as read: like Kafka's tool, a restart continues after
+    /// it.
     fn show<'a>(
         &self,
         records: impl Iterator<Item = &'a Record>,

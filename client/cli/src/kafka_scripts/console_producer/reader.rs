@@ -107,7 +107,7 @@ impl LineReader {
         Ok(record)
     }
 
-    /// Splits a text at a separator.
+    /// Splits a string at a separator.
     fn cut<'a>(
         &self,
         line: &str,

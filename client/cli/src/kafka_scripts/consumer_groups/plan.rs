@@ -11,7 +11,7 @@ use crate::kafka_scripts::{DEFAULT_CAPACITY, Screen, Thrown, hash_order, partiti
 /// The new offset of each partition.
 pub(super) type Plan = BTreeMap<TopicPartition, Offset>;
 
-/// The maximum length up to which Jackson checks whether a text needs quotes. Longer ones always get them.
+/// The maximum length up to which Jackson checks whether a string needs quotes. Longer ones always get them.
 const LOOKED_AT: usize = 24;
 
 /// Returns the rows of a plan in the same order as Kafka's tool.

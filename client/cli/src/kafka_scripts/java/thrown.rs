@@ -1,4 +1,4 @@
-//! Exceptions, of which tools only show the class and the message.
+//! Java exceptions, reduced to what the tools print: the class and the message.
 
 use std::fmt;
 

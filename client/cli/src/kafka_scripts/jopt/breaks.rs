@@ -32,7 +32,7 @@ fn is_core(c: u8) -> bool {
     !(is_blank(c) || is_break(c) || is_dash(c) || is_glue(c) || opens(c) || closes(c))
 }
 
-/// Splits a text into pieces between which a line can break.
+/// Splits a string into pieces between which a line can break.
 pub(in crate::kafka_scripts) fn pieces(text: &str) -> Vec<&str> {
     let mut pieces = Vec::new();
     let mut rest = text;

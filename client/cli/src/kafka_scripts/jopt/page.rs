@@ -68,7 +68,7 @@ fn fit(rows: &[(String, String)]) -> Vec<(String, String)> {
     fitted
 }
 
-/// Wraps a text to this width. Continued lines are indented.
+/// Wraps a string to this width. Continued lines are indented.
 fn wrap(text: &str, width: usize) -> Vec<String> {
     text.trim().split('\n').flat_map(|line| wrap_line(line, width)).collect()
 }

@@ -25,7 +25,7 @@ struct Copying {
     to: BTreeSet<NodeId>,
 }
 
-/// Throttles the replication for moving partitions from `current` to `targets`, and that of reassignments in progress.
+/// Throttles replication for the moves from `current` to `targets`, and for reassignments in progress.
 pub(super) async fn limit_copies(
     link: &Link,
     under_way: &BTreeMap<TopicPartition, Reassignment>,

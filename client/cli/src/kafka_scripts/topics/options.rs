@@ -2,7 +2,7 @@
 
 use crate::kafka_scripts::{Kind, Opt, Parsed, Parser, Stop, Thrown};
 
-/// The end of two descriptions and a message.
+/// A suffix shared by two descriptions and a message.
 macro_rules! configs_tool {
     () => {
         " (To alter topic configurations, the kafka-configs tool can be used.)"

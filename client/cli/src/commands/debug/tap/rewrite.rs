@@ -1,4 +1,4 @@
-//! Replacing broker addresses in responses by those of the tap's listeners.
+//! Replacing broker addresses in responses with those of the tap's listeners.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -77,7 +77,7 @@ fn change<R: ApiBody>(
     Some(encoded.into_vec())
 }
 
-/// Replaces a broker's address by that of its listener. Errors have an empty address, which is kept.
+/// Replaces a broker's address with that of its listener. Errors have an empty address, which is kept.
 fn replace(host: &mut StrBytes, port: &mut i32, routes: &Arc<Routes>, here: IpAddr) {
     let Some(broker) = u16::try_from(*port).ok().filter(|port| *port > 0) else { return };
     match routes.to(&Address::new(host.as_str(), broker)) {

@@ -98,7 +98,7 @@ impl Written {
         committed
     }
 
-    /// Completes the failure of a command that ends before all outcomes are known.
+    /// Adds details to the failure of a command that ends before all outcomes are known.
     pub(super) fn cut_short(&self, failure: Failure) -> Failure {
         let id = self.transactional_id.as_ref().filter(|_| self.may_be_committed);
         let Some(id) = id else { return failure };

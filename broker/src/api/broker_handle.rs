@@ -12,9 +12,9 @@ use crate::node::audit::Interface;
 /// The broker that answers administrators. It exists once its node is part of a cluster, and ends with the
 /// node. Other controllers are answered earlier, or there would be no cluster. Clones share the broker.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Joined(Arc<OnceLock<Weak<Broker>>>);
+pub(crate) struct BrokerHandle(Arc<OnceLock<Weak<Broker>>>);
 
-impl Joined {
+impl BrokerHandle {
     /// Sets the broker, when the node becomes part of a cluster.
     pub(crate) fn set(&self, broker: &Arc<Broker>) {
         self.0.set(Arc::downgrade(broker)).expect("a node joins once");

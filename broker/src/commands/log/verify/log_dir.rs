@@ -10,7 +10,7 @@ use super::report::Problem;
 use super::segment::small;
 use crate::commands::log::files::Content;
 
-/// Returns what is wrong with these files.
+/// Returns the problems of these files.
 pub(super) fn verify(inside: &[PathBuf]) -> io::Result<Vec<Problem>> {
     let mut problems = Vec::new();
     for path in inside {

@@ -1,0 +1,36 @@
+//! The properties of a configuration key, as text.
+
+use crate::config::catalogue::{Owner, Page};
+use crate::config::{Check, Class};
+
+/// Returns the owner of a key, in a word or two.
+pub(super) fn owner(owner: Owner) -> &'static str {
+    match owner {
+        Owner::Broker => "broker",
+        Owner::Topic => "topic",
+        Owner::Group => "group",
+        Owner::ClientMetrics => "client metrics",
+    }
+}
+
+/// Returns how the broker treats a key, in a word or two.
+pub(in crate::commands) fn class(class: Class) -> &'static str {
+    match class {
+        Class::Supported => "supported",
+        Class::NoEffect(_) => "no effect",
+        Class::Refused(_) => "refused",
+    }
+}
+
+/// Returns the reason why a key has no effect, or is refused.
+pub(super) fn reason(page: &Page) -> Option<&'static str> {
+    match page.row.class {
+        Class::Supported => None,
+        Class::NoEffect(why) | Class::Refused(why) => Some(why),
+    }
+}
+
+/// Returns the allowed values, if the type does not allow all of them.
+pub(super) fn range(page: &Page) -> Option<String> {
+    (page.row.check != Check::Any).then(|| page.row.check.describe())
+}

@@ -1,0 +1,25 @@
+//! One listener, as it results from the values in [`super::listeners`] and its security settings.
+
+use super::listeners::{HostPort, ListenerName, SecurityProtocol};
+use super::logins::Logins;
+use super::rows::Tls;
+
+/// A listener, with its settings from all four keys.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Listener {
+    /// The name.
+    pub name: ListenerName,
+    /// The security protocol.
+    pub protocol: SecurityProtocol,
+    /// The address to listen on. An empty host means all interfaces, and port 0 a free port.
+    pub bind: HostPort,
+    /// The address that clients or other controllers get; `None` if the listener is not advertised. An empty host stands for
+    /// this machine's name, and port 0 for the port that was bound.
+    pub advertised: Option<HostPort>,
+    /// True if the listener is only for controllers and brokers.
+    pub for_controllers: bool,
+    /// The certificates, if the listener uses TLS.
+    pub tls: Option<Tls>,
+    /// The SASL settings, if the listener requires authentication.
+    pub logins: Option<Logins>,
+}

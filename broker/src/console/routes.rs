@@ -1,0 +1,21 @@
+//! The routes of the HTTP port.
+
+use axum::routing::get;
+use axum::{Router, middleware};
+
+use super::state::Console;
+use super::{guard, health, metrics, pages};
+
+impl Console {
+    pub(super) fn router(self) -> Router {
+        Router::new()
+            .route("/metrics", get(metrics::page))
+            .merge(pages::router())
+            .layer(middleware::from_fn_with_state(self.clone(), guard::known_only))
+            .route("/healthz", get(health::live))
+            .route("/readyz", get(health::ready))
+            .route("/startupz", get(health::started))
+            .layer(middleware::from_fn_with_state(self.clone(), guard::own_name_only))
+            .with_state(self)
+    }
+}

@@ -1,0 +1,83 @@
+//! The rules of configuration keys, which the host gives to the controller.
+
+use std::fmt;
+use std::sync::Arc;
+
+use protocol::ConfigOperation;
+
+use super::Refusal;
+use crate::metadata::{ConfigResource, ConfigValues};
+
+/// The rules of configuration keys. They must be pure: the same arguments always give the same result.
+pub trait ConfigRules: fmt::Debug + Send + Sync {
+    /// Applies `change` to a key whose value is `current`. Returns the new value, or `None` if the key is unset. Errors
+    /// name the key.
+    fn apply(
+        &self,
+        resource: &ConfigResource,
+        change: &ConfigChange,
+        current: Option<&str>,
+    ) -> Result<Option<Arc<str>>, Refusal>;
+
+    /// Checks whether `values`, each of them legal, are consistent as the whole configuration of `resource`.
+    fn check(&self, resource: &ConfigResource, values: &ConfigValues) -> Result<(), Refusal>;
+
+    /// Returns the settings of a topic that the controller needs.
+    fn topic(&self, values: &ConfigValues) -> TopicRules;
+}
+
+/// A change to one key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ConfigChange {
+    /// The key.
+    pub key: Arc<str>,
+    /// The operation.
+    pub operation: ConfigOperation,
+    /// The operand. DELETE has none.
+    pub value: Option<Arc<str>>,
+}
+
+impl ConfigChange {
+    /// Sets the key to this value.
+    pub fn set(key: Arc<str>, value: Arc<str>) -> Self {
+        Self { key, operation: ConfigOperation::Set, value: Some(value) }
+    }
+}
+
+/// The settings of a topic that decide which replicas may lead.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TopicRules {
+    /// `unclean.leader.election.enable`: true if a replica that lacks acknowledged records may lead as a last resort.
+    pub allows_unclean: bool,
+    /// `min.insync.replicas`.
+    pub min_insync_replicas: i32,
+    /// `write.caching`: true if records are acknowledged before they are on disk.
+    pub write_caching: bool,
+}
+
+/// Rules that accept everything, for tests and simulations that are not about configuration.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct AnyConfig;
+
+impl ConfigRules for AnyConfig {
+    fn apply(
+        &self,
+        _: &ConfigResource,
+        change: &ConfigChange,
+        _: Option<&str>,
+    ) -> Result<Option<Arc<str>>, Refusal> {
+        Ok(change.value.clone().filter(|_| change.operation != ConfigOperation::Delete))
+    }
+    fn check(&self, _: &ConfigResource, _: &ConfigValues) -> Result<(), Refusal> {
+        Ok(())
+    }
+    fn topic(&self, values: &ConfigValues) -> TopicRules {
+        let is_set = |key| values.get(key).is_some_and(|value: &Arc<str>| &**value == "true");
+        let least = values.get("min.insync.replicas").and_then(|value| value.parse().ok());
+        TopicRules {
+            allows_unclean: is_set("unclean.leader.election.enable"),
+            min_insync_replicas: least.unwrap_or(1),
+            write_caching: is_set("write.caching"),
+        }
+    }
+}

@@ -1,0 +1,119 @@
+//! The requests and replies of the consumer protocol.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+use std::sync::Arc;
+
+use protocol::ids::TopicName;
+use protocol::ErrorCode;
+
+use crate::group::consumer::{Found, Places, ConsumerGroupState};
+use crate::metadata::Image;
+use crate::group::records::{ClassicMember, Current, Subscription};
+use crate::group::ids::{GroupId, InstanceId, MemberId};
+
+/// ConsumerGroupHeartbeat, versions 0 and 1. Fields that are missing have not changed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ConsumerHeartbeat {
+    /// The group.
+    pub group: GroupId,
+    /// The member id. Since version 1, the client chooses it.
+    pub member_id: MemberId,
+    /// The member epoch; 0: it joins, −1: it leaves, −2: it is static, and will soon be back.
+    pub epoch: i32,
+    /// The instance id of a static member.
+    pub instance_id: Option<InstanceId>,
+    /// The rack of the client.
+    pub rack: Option<Arc<str>>,
+    /// The client id.
+    pub client_id: Arc<str>,
+    /// The address of the client.
+    pub client_host: Arc<str>,
+    /// The rebalance timeout: the member has to revoke partitions in this time.
+    pub rebalance_timeout: Option<Duration>,
+    /// The topics that it subscribes to by name.
+    pub topics: Option<BTreeSet<TopicName>>,
+    /// The regular expression for further topics; `Some(None)` removes it.
+    pub pattern: Option<Option<Arc<str>>>,
+    /// The topics that match the pattern, if it was just evaluated.
+    pub found: Option<Found>,
+    /// The assignor that the member prefers.
+    pub assignor: Option<Arc<str>>,
+    /// The partitions that the member owns.
+    pub reads: Option<Places>,
+    /// The session timeout.
+    pub session_timeout: Duration,
+    /// The cluster metadata, with all topics.
+    pub image: Arc<Image>,
+    /// Set if the member uses the classic protocol.
+    pub classic: Option<ClassicMember>,
+}
+
+/// The response to a heartbeat of the consumer protocol.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ConsumerHeartbeatReply {
+    /// The member id.
+    pub member_id: MemberId,
+    /// The member epoch to use from now on.
+    pub epoch: i32,
+    /// The partitions to read; `None`: those of the last response.
+    pub assigned: Option<Places>,
+    /// The member's pattern, if topics have changed since it was last matched. Ask again with the topics that match it now.
+    pub stale_pattern: Option<Arc<str>>,
+}
+
+/// The reason why a heartbeat of the consumer protocol is refused.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Refused {
+    /// The error code, for the client.
+    pub error: ErrorCode,
+    /// The explanation, for the user.
+    pub message: String,
+}
+
+/// One group of a ConsumerGroupDescribe request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DescribeConsumers {
+    /// The group.
+    pub group: GroupId,
+}
+
+/// The description of a group of the consumer protocol.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DescribedConsumerGroup {
+    /// GROUP_ID_NOT_FOUND if there is no group of this kind.
+    pub error: ErrorCode,
+    /// The group.
+    pub group: GroupId,
+    /// The state of the group.
+    pub state: ConsumerGroupState,
+    /// The group epoch.
+    pub epoch: i32,
+    /// The group epoch that the targets were computed for.
+    pub assignment_epoch: i32,
+    /// The assignor in use.
+    pub assignor: &'static str,
+    /// The members, sorted by id.
+    pub members: Vec<DescribedConsumer>,
+}
+
+impl DescribedConsumerGroup {
+    /// Returns a description with nothing but `error`.
+    pub fn failed(error: ErrorCode, group: GroupId) -> Self {
+        let (state, members) = (ConsumerGroupState::Dead, Vec::new());
+        Self { error, group, state, epoch: 0, assignment_epoch: 0, assignor: "", members }
+    }
+}
+
+/// The description of a member of the consumer protocol.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DescribedConsumer {
+    /// The member id.
+    pub id: MemberId,
+    /// The subscription.
+    pub subscription: Subscription,
+    /// The current assignment.
+    pub current: Current,
+    /// The target assignment.
+    pub target: Places,
+}

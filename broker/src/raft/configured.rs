@@ -1,0 +1,39 @@
+//! The controllers that the configuration names, and the role that this node wants among them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use protocol::ids::NodeId;
+
+use super::message::{Introduction, QuorumRole};
+use crate::metadata::Endpoint;
+
+/// The delay before controllers are asked again.
+pub(super) const ASK_AGAIN: Duration = Duration::from_millis(100);
+
+/// A controller in the configuration.
+#[derive(Clone, Debug)]
+pub struct NamedController {
+    /// `node.id`, if the configuration has it (`controller.quorum.voters`).
+    pub id: Option<NodeId>,
+    /// The addresses.
+    pub endpoints: Arc<[Endpoint]>,
+}
+
+/// The settings with which a node joins or creates its cluster.
+#[derive(Clone, Debug)]
+pub struct Arrival {
+    /// The controllers in the configuration.
+    pub controllers: Vec<NamedController>,
+    /// True if it creates a cluster with them if there is none.
+    pub founds: bool,
+    /// The role that it wants in the quorum.
+    pub role: QuorumRole,
+}
+
+/// The introductions of the controllers in the configuration.
+pub(super) type Answers<'a> = Vec<(&'a NamedController, Result<Introduction, String>)>;
+
+pub(super) fn address(at: &[Endpoint]) -> String {
+    at.first().map_or_else(String::new, |at| format!("{}:{}", at.host, at.port))
+}
