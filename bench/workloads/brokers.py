@@ -32,8 +32,8 @@ def run(*command, **options):
 
 def built(name, package="sapwood", kind="bin"):
     """Builds a program of ours as it is shipped, and says where it is."""
-    run("cargo", "build", "--profile", "dist", "--locked", "--package", package, f"--{kind}", name, cwd=ROOT)
-    return TARGET / "dist" / ("examples" if kind == "example" else "") / name
+    run("cargo", "build", "--release", "--locked", "--package", package, f"--{kind}", name, cwd=ROOT)
+    return TARGET / "release" / ("examples" if kind == "example" else "") / name
 
 
 def load_generator():

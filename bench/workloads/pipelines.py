@@ -8,7 +8,7 @@ import subprocess
 from .brokers import GB, TARGET, built, level_ground, run
 from .lifetime import wait_for
 
-SAPWOOD = TARGET / "dist" / "sapwood"
+SAPWOOD = TARGET / "release" / "sapwood"
 TOPICS, SIZE = 1000, 1000
 RATE, BACKLOG_SECONDS, QUIET_SECONDS = 5000, 3600, 540
 OFTEN = ["--reporting-interval", "1h"]

@@ -1,6 +1,6 @@
 //! Benchmarks the metadata of large clusters, with three controllers on separate log directories and three brokers without logs.
 //!
-//! `cargo bench --profile dist -p sapwood --bench metadata` prints a row for each number of partitions. Each topic has a thousand
+//! `cargo bench -p sapwood --bench metadata` prints a row for each number of partitions. Each topic has a thousand
 //! partitions with three replicas. The log directories are created below `TMPDIR`.
 
 use std::collections::BTreeMap;

@@ -78,7 +78,7 @@ fn report(outcome: &Outcome, test: &str, is_alone: bool) -> String {
     outcome.violations.iter().take(5).for_each(|found| text.push_str(&format!("  {found}\n")));
     let seed = outcome.seed;
     format!(
-        "{text}seed {seed} broke a promise. To repeat it:\n  SAPWOOD_SEEDS={seed} cargo test --release -p sapwood-tests --test sim {test}\nFor the log of the brokers, add SAPWOOD_LOG=debug\n"
+        "{text}seed {seed} broke a promise. To repeat it:\n  SAPWOOD_SEEDS={seed} cargo test -p sapwood-tests --test sim {test}\nFor the log of the brokers, add SAPWOOD_LOG=debug\n"
     )
 }
 

@@ -13,12 +13,6 @@ use super::BrokerProcess;
 use super::files::{file_system, value, whole};
 use crate::clock;
 
-/// The profile that this program was built with: `debug`, `release` or `dist`.
-pub const BUILD: &str = env!("SAPWOOD_BUILD");
-
-/// The profile that is fully optimized.
-pub const FULL_BUILD: &str = "dist";
-
 /// The environment of a run, as stored in its result.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
@@ -27,7 +21,7 @@ pub struct Environment {
     pub started_at: String,
     /// The name and version of this tool.
     pub tool: String,
-    /// The profile with which the tool was built. All but [`FULL_BUILD`] are so slow that they affect the measurements.
+    /// The kind of build of the tool. Any other than `release` is so slow that it affects the measurements.
     pub build: String,
     /// The command line.
     pub command: Vec<String>,
@@ -65,7 +59,7 @@ impl Environment {
         Self {
             started_at: now(),
             tool: format!("sapwood {}", env!("CARGO_PKG_VERSION")),
-            build: BUILD.into(),
+            build: cli::BUILD.into(),
             command: std::env::args().collect(),
             cpu: value("/proc/cpuinfo", "model name").unwrap_or_default(),
             cpus: std::thread::available_parallelism().map_or(1, usize::from),

@@ -9,5 +9,5 @@ mod files;
 mod usage;
 
 pub use broker_process::BrokerProcess;
-pub use environment::{BUILD, Environment, FULL_BUILD};
+pub use environment::Environment;
 pub use usage::Usage;

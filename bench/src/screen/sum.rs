@@ -7,7 +7,7 @@ use cli::output::{Columns, size};
 use super::last_line;
 use crate::engine::{End, Outcome};
 use crate::latency::Latencies;
-use crate::machine::{BUILD, BrokerProcess, FULL_BUILD, Usage};
+use crate::machine::{BrokerProcess, Usage};
 use crate::measure::{Digest, QUANTILES, Tally, Total};
 
 /// Prints Kafka's last line, followed by a table of all latencies and the resources that the run used.
@@ -115,10 +115,10 @@ fn print_notes(out: &mut (dyn Write + Send), outcome: &Outcome) -> io::Result<()
              in this client's own queue; use --rate to measure what users would see"
         )?;
     }
-    if BUILD != FULL_BUILD {
+    if cli::BUILD != "release" {
         writeln!(
             out,
-            "{BUILD} build: it affects the figures; use --profile {FULL_BUILD} for measurements"
+            "debug build: it affects the figures; build with --release for measurements"
         )?;
     }
     if outcome.end == End::Interrupted {

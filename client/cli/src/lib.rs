@@ -90,3 +90,6 @@ fn report(failure: &Failure) -> ExitCode {
     }
     failure.exit().into()
 }
+
+/// The kind of this build: `release` if it is optimized, otherwise `debug`.
+pub const BUILD: &str = env!("SAPWOOD_BUILD");

@@ -14,10 +14,10 @@ use tempfile::TempDir;
 const START_LIMIT: Duration = Duration::from_secs(60);
 /// An orderly shutdown closes every log.
 const STOP_LIMIT: Duration = Duration::from_secs(60);
-/// The time limit for a release build from scratch on two busy cores.
+/// The time limit for a build from scratch on two busy cores.
 const BUILD_LIMIT: Duration = Duration::from_secs(1800);
 
-/// The `sapwood` binary, built in release mode on the first call in a process. `SAPWOOD_BINARY` names another one to use instead.
+/// The `sapwood` binary, built with the test profile on the first call in a process. `SAPWOOD_BINARY` names another one to use instead.
 pub fn binary() -> Result<&'static Path> {
     static BINARY: OnceLock<PathBuf> = OnceLock::new();
     static BUILDING: std::sync::Mutex<()> = std::sync::Mutex::new(());
@@ -37,14 +37,14 @@ fn build() -> Result<PathBuf> {
     cargo.current_dir(paths::workspace()).args([
         "build",
         "--quiet",
-        "--release",
+        "--profile=test",
         "--package",
         "sapwood",
         "--bin",
         "sapwood",
     ]);
     ran("cargo build of the broker", &mut cargo, BUILD_LIMIT)?;
-    Ok(paths::target_dir().join("release").join("sapwood"))
+    Ok(paths::target_dir().join("debug").join("sapwood"))
 }
 
 /// Environment variables for a broker, in addition to those of the test.

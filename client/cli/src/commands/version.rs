@@ -34,10 +34,9 @@ const BROKERS: &[Column] = &[
 impl Version {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let target = format!("{}-{}", std::env::consts::ARCH, std::env::consts::OS);
-        let build = if cfg!(debug_assertions) { "debug" } else { "release" };
         let mut page = Page::new("version", env!("CARGO_PKG_VERSION"))
             .fact("target", target)
-            .fact("build", build);
+            .fact("build", crate::BUILD);
         if self.server {
             page = page.part("brokers", self.brokers().await?);
         }

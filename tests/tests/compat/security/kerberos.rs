@@ -79,10 +79,10 @@ fn binary() -> PathBuf {
     ran("apt-get install", &mut apt, BUILD_LIMIT).expect("Debian's packages");
     let target = target_dir().join("gssapi");
     let mut cargo = Command::new(env!("CARGO"));
-    cargo.current_dir(workspace()).args(["build", "--release", "--package", "sapwood"]);
+    cargo.current_dir(workspace()).args(["build", "--package", "sapwood"]);
     cargo.args(["--features", "gssapi", "--target-dir"]).arg(&target);
     ran("cargo build with Kerberos", &mut cargo, BUILD_LIMIT).expect("a broker");
-    target.join("release/sapwood")
+    target.join("debug/sapwood")
 }
 
 #[test]
