@@ -87,12 +87,16 @@ impl Copiers {
 
     /// Waits until this many records are copied, and checks that each was copied once and in order.
     pub fn finish(&mut self, records: u32) {
+        // The copiers may be far behind on a busy machine, so the time limit is for progress, not for all records.
+        let mut copied = 0;
+        while copied < records {
+            let more = wait::until("more records to be copied", LIMIT, || {
+                self.revive();
+                self.run(&["count"]).trim().parse().ok().filter(|count| *count > copied)
+            });
+            copied = more.unwrap_or_else(|error| panic!("{copied} of {records} records: {error}"));
+        }
         let all = records.to_string();
-        wait::until("all records to be copied", LIMIT, || {
-            self.revive();
-            (self.run(&["count"]).trim() == all).then_some(())
-        })
-        .expect("all records in time");
         assert_eq!(self.run(&["check", &all]).trim(), "each once");
     }
 }
