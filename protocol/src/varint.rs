@@ -10,7 +10,7 @@
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum VarintError {
     /// The data ends within the number.
-    #[error("the bytes end within a variable-length integer")]
+    #[error("the data ends in the middle of a variable-length integer")]
     Truncated,
     /// The number has more bytes or bits than its type.
     #[error("a variable-length integer is too long for its type")]

@@ -71,7 +71,7 @@ impl Consume {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         if self.verify && self.from == From::End {
             return Err(Failure::usage("--verify requires reading from the start")
-                .because("otherwise missing records cannot be told from unread ones"));
+                .because("otherwise missing records cannot be distinguished from unread ones"));
         }
         let options = self.options()?;
         let mut session = Session::open(&self.brokers).await?;

@@ -89,7 +89,7 @@ pub(super) fn verdict(outcome: &Outcome) -> Result<(), Failure> {
     }
     match outcome.verdict {
         Some(verdict) if verdict.verified == 0 => Err(Failure::failed("nothing was verified")
-            .because("no record was read that was written with `--verify`")),
+            .because("none of the records read were written with `--verify`")),
         _ => Ok(()),
     }
 }

@@ -87,7 +87,11 @@ impl Authorizer {
             let allow = |entry: &&AclEntry| {
                 entry.permission == Permission::Allow && allows(entry.operation, operation)
             };
-            entries.iter().filter(allow).any(|entry| applies_to(entry, requester)).then_some(&pattern.name)
+            entries
+                .iter()
+                .filter(allow)
+                .any(|entry| applies_to(entry, requester))
+                .then_some(&pattern.name)
         });
         let is_super = self.super_users.contains(requester.principal);
         is_super
@@ -210,7 +214,8 @@ mod tests {
     fn a_setting_decides_on_resources_without_acls() {
         let acls = acls(&[("logs", "User:ada", "*", Operation::Read, Permission::Allow)]);
         let lenient = Authorizer { allows_without_acl: true, ..strict() };
-        let requester = Requester { principal: "User:bob", host: "::1".parse().expect("an address") };
+        let requester =
+            Requester { principal: "User:bob", host: "::1".parse().expect("an address") };
         assert!(lenient.allows(&acls, requester, Operation::Write, (Topic, "other")));
         assert!(!lenient.allows(&acls, requester, Operation::Write, (Topic, "logs")));
         assert!(!strict().allows(&acls, requester, Operation::Write, (Topic, "other")));

@@ -5,9 +5,9 @@
 use bytes::Bytes;
 use serde_json::json;
 
-use super::step::Step;
 use super::issuer::Issuer;
 use super::session::Credential;
+use super::step::Step;
 
 /// A login under way.
 #[derive(Debug, Default)]

@@ -16,8 +16,8 @@ use libgssapi::context::{SecurityContext, ServerCtx};
 use libgssapi::error::Error;
 use tracing::info;
 
-use super::step::Step;
 use super::session::Credential;
+use super::step::Step;
 use crate::config::Kerberos;
 
 /// "No security layer", and a maximum message size of 0 (RFC 4752, section 3.2).

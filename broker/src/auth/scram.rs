@@ -10,9 +10,9 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use protocol::ids::TimestampMs;
 use protocol::sasl::scram::{Keys, Message, ScramHash, TOKEN_AUTH, to_base64, unescape};
 
+use super::delegation;
 use super::session::Credential;
 use super::step::{LoginContext, Step};
-use super::delegation;
 use crate::metadata::{ScramCredential, Users};
 
 /// The iterations reported for unknown users: the number that most clients use for new credentials.
@@ -91,7 +91,8 @@ impl Exchange {
         let challenge = format!("r={nonce},s={salt},i={iterations}");
         let binding = format!("c={}", to_base64(format!("{binding},{wanted},").as_bytes()));
         let auth_message = format!("{},{challenge}", bare.text());
-        self.challenged = Some(Challenged { user, basis, credential, binding, nonce, auth_message });
+        self.challenged =
+            Some(Challenged { user, basis, credential, binding, nonce, auth_message });
         Some(Step::Challenge(challenge.into()))
     }
 

@@ -12,8 +12,8 @@ use tokio::net::TcpStream;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 use tracing::{info, warn};
 
-use super::state::Console;
 use super::metrics;
+use super::state::Console;
 use crate::config::HostPort;
 
 /// The time limit for connecting, and for writing a round.

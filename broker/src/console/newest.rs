@@ -149,7 +149,11 @@ fn read(hosted: &Hosted, from: Offset, end: Offset) -> io::Result<(Vec<DisplayRe
     Ok((records, next))
 }
 
-fn read_once(hosted: &Hosted, from: Offset, end: Offset) -> io::Result<(Vec<DisplayRecord>, Offset)> {
+fn read_once(
+    hosted: &Hosted,
+    from: Offset,
+    end: Offset,
+) -> io::Result<(Vec<DisplayRecord>, Offset)> {
     let wanted = Wanted {
         from,
         bytes_max: READ_BYTES,

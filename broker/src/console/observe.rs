@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use protocol::ids::NodeId;
 
-use super::state::State;
 use super::groups::Group;
+use super::state::State;
 use super::transactions::{Coordinated, obstacles};
 use crate::config::required_in_sync;
 use crate::group::GroupState;

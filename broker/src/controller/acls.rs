@@ -8,6 +8,7 @@ use protocol::acl::{ANY, CLUSTER_NAME, PatternType, ResourceType};
 use super::credentials::check_level;
 use super::draft::Draft;
 use super::{Controller, Refusal};
+use crate::machine::fields::TEXT_BYTES_MAX;
 use crate::metadata::codec::structs;
 use crate::metadata::{AclEntry, AclFilter, AclRecord, ResourcePattern};
 
@@ -73,6 +74,11 @@ fn check(pattern: &ResourcePattern, entry: &AclEntry) -> Result<(), String> {
     let AclEntry { principal, host, .. } = entry;
     if name.is_empty() {
         return Err(format!("the {resource} name is empty; use {ANY} for all"));
+    }
+    if [name, principal, host].iter().any(|text| text.len() > TEXT_BYTES_MAX) {
+        return Err(format!(
+            "the name, the principal and the host may have at most {TEXT_BYTES_MAX} bytes each"
+        ));
     }
     let is_cluster = *pattern == ResourcePattern::literal(ResourceType::Cluster, CLUSTER_NAME);
     if *resource == ResourceType::Cluster && !is_cluster {

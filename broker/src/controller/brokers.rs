@@ -17,9 +17,9 @@ use protocol::ErrorCode;
 use protocol::ids::NodeId;
 use uuid::Uuid;
 
+use super::completion::finish;
 use super::draft::Draft;
 use super::leaders::{ClusterEvent, settle};
-use super::completion::finish;
 use super::{Controller, Refusal};
 use crate::machine::Now;
 use crate::metadata::codec::structs;
@@ -121,7 +121,9 @@ impl Controller {
             fenced: request.fenced,
         });
         match before {
-            Some(before) if is_emptied(&before, &log_dirs) => settle(ClusterEvent::Emptied(id), draft),
+            Some(before) if is_emptied(&before, &log_dirs) => {
+                settle(ClusterEvent::Emptied(id), draft)
+            }
             // A broker that was unregistered may have lost its page cache too.
             _ => settle(ClusterEvent::Restarted(id), draft),
         }

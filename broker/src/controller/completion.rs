@@ -3,9 +3,9 @@
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId};
 
 use super::draft::Draft;
-use crate::metadata::{LeaderChange, Partition, PartitionChangeRecord, Reassignment};
-use crate::config::required_in_sync;
 use super::eligible::{Next, eligible};
+use crate::config::required_in_sync;
+use crate::metadata::{LeaderChange, Partition, PartitionChangeRecord, Reassignment};
 
 /// Finishes the reassignments of all partitions that are ready, after a change of `min.insync.replicas`.
 pub(super) fn finish_all(draft: &mut Draft) {

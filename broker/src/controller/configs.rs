@@ -10,8 +10,8 @@ use std::sync::Arc;
 use protocol::ids::NodeId;
 use protocol::{ConfigOperation, ErrorCode};
 
-use super::draft::Draft;
 use super::config_rules::ConfigChange;
+use super::draft::Draft;
 use super::{Controller, Duplicates, Refusal};
 use crate::metadata::codec::structs;
 use crate::metadata::{ConfigRecord, ConfigResource, ConfigValues, ResourceKind};

@@ -67,9 +67,7 @@ impl Controller {
             let outcome = elect(&topic, partition, draft, |found, draft| {
                 let brokers = draft.image().brokers();
                 match unclean {
-                    true => {
-                        elect_unclean(found, &found.replicas, |id| brokers.may_lead(id))
-                    }
+                    true => elect_unclean(found, &found.replicas, |id| brokers.may_lead(id)),
                     false => elect_preferred(found, |id| takes_records(draft, id)),
                 }
             });

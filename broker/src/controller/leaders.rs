@@ -17,8 +17,8 @@ use std::sync::Arc;
 
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 
-use super::draft::Draft;
 use super::completion;
+use super::draft::Draft;
 use super::eligible::{Next, eligible};
 use crate::metadata::{Brokers, LeaderChange, Partition, PartitionChangeRecord};
 
@@ -169,11 +169,18 @@ fn remaining_isr(
 }
 
 /// Returns whether a replica may lack acknowledged records after this event.
-fn has_lost_acknowledged(id: NodeId, event: ClusterEvent, topic: &TopicName, draft: &Draft) -> bool {
+fn has_lost_acknowledged(
+    id: NodeId,
+    event: ClusterEvent,
+    topic: &TopicName,
+    draft: &Draft,
+) -> bool {
     match event {
         ClusterEvent::Emptied(emptied) => emptied == id,
         // The whole machine may have lost power, and its page cache with it.
-        ClusterEvent::Restarted(restarted) => restarted == id && draft.topic_rules(topic).write_caching,
+        ClusterEvent::Restarted(restarted) => {
+            restarted == id && draft.topic_rules(topic).write_caching
+        }
         ClusterEvent::Standing(_) | ClusterEvent::Failed(_) | ClusterEvent::TakenOver => false,
     }
 }

@@ -18,8 +18,8 @@
 use protocol::ErrorCode;
 use protocol::ids::{NodeId, PartitionIndex, TopicName};
 
+use super::completion::{finish, is_complete, next_leadership, without};
 use super::draft::Draft;
-use super::completion::{finish, next_leadership, is_complete, without};
 use super::eligible::{Next, eligible};
 use super::topics;
 use super::{Controller, Duplicates, Refusal, assignment};

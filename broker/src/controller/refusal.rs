@@ -3,6 +3,7 @@
 use protocol::ErrorCode;
 
 use super::SubmitError;
+use crate::machine::fields::TEXT_BYTES_MAX;
 
 /// An error code for the client and a message for its user.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -15,9 +16,11 @@ pub struct Refusal {
 }
 
 impl Refusal {
-    /// Creates a refusal.
+    /// Creates a refusal. The message may quote the request, so it is shortened to fit into every version of a response.
     pub fn new(code: ErrorCode, message: impl Into<String>) -> Self {
-        Self { code, message: message.into() }
+        let mut message = message.into();
+        message.truncate(message.floor_char_boundary(TEXT_BYTES_MAX));
+        Self { code, message }
     }
 }
 

@@ -2,7 +2,14 @@
 
 use std::sync::Arc;
 
-use super::{AllocateProducerIds, AlterConfigs, AlterCredentials, AlterPartition, AlterQuotas, AlterReassignments, Bootstrap, BrokerGone, ChangeToken, CreateAcls, CreatePartitions, CreateTopics, CreatedTopic, DeleteAcls, DeleteTopics, DeletedTopic, ElectLeaders, Election, FoundCluster, Heartbeat, HeartbeatReply, IncrementalAlterConfigs, PartitionState, ProducerIdBlock, Refusal, RegisterBroker, ReplicasFailed, ReplicasLost, UncleanElections, UnregisterBroker, UpdateFeatures};
+use super::{
+    AllocateProducerIds, AlterConfigs, AlterCredentials, AlterPartition, AlterQuotas,
+    AlterReassignments, Bootstrap, BrokerGone, ChangeToken, CreateAcls, CreatePartitions,
+    CreateTopics, CreatedTopic, DeleteAcls, DeleteTopics, DeletedTopic, ElectLeaders, Election,
+    FoundCluster, Heartbeat, HeartbeatReply, IncrementalAlterConfigs, PartitionState,
+    ProducerIdBlock, Refusal, RegisterBroker, ReplicasFailed, ReplicasLost, UncleanElections,
+    UnregisterBroker, UpdateFeatures,
+};
 use super::{Controller, Draft, completion, eligible};
 use crate::machine::{Now, requests};
 use crate::metadata::codec::enums;
@@ -140,7 +147,9 @@ impl Controller {
             Request::AlterReassignments(request) => {
                 Reply::AlterReassignments(self.alter_reassignments(request, draft))
             }
-            Request::BrokerGone(request) => Reply::BrokerGone(self.fence_dead_broker(request, draft)),
+            Request::BrokerGone(request) => {
+                Reply::BrokerGone(self.fence_dead_broker(request, draft))
+            }
             Request::ReplicasFailed(request) => {
                 Reply::ReplicasFailed(self.replicas_failed(&request, draft))
             }

@@ -1,16 +1,19 @@
 //! Topics: creation and deletion.
 
-use std::sync::Arc;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 
-use super::draft::Draft;
 use super::config_rules::ConfigChange;
+use super::draft::Draft;
 use super::{Controller, Duplicates, KeyValue, Refusal, assignment, leaders, placement};
 use crate::metadata::codec::structs;
-use crate::metadata::{ConfigResource, PartitionRecord, Reassignment, RemoveTopicRecord, Topic, TopicRecord, TopicRef, Brokers};
+use crate::metadata::{
+    Brokers, ConfigResource, PartitionRecord, Reassignment, RemoveTopicRecord, Topic, TopicRecord,
+    TopicRef,
+};
 
 /// A request to create topics.
 #[derive(Clone, Debug, PartialEq)]
@@ -306,10 +309,7 @@ fn colliding<'a>(name: &TopicName, draft: &'a Draft) -> Option<&'a TopicName> {
 }
 
 /// Returns the replicas of each partition of a new topic, from 0 on, as the request assigns them.
-fn manual_assignment(
-    topic: &NewTopic,
-    brokers: &Brokers,
-) -> Result<Vec<Vec<NodeId>>, Refusal> {
+fn manual_assignment(topic: &NewTopic, brokers: &Brokers) -> Result<Vec<Vec<NodeId>>, Refusal> {
     if topic.partitions != -1 {
         return Err(both("number of partitions"));
     }
@@ -319,7 +319,9 @@ fn manual_assignment(
     let mut by_partition = BTreeMap::new();
     for (partition, replicas) in &topic.assignments {
         if by_partition.insert(*partition, replicas.clone()).is_some() {
-            return Err(assignment::illegal(format!("partition {partition} is assigned more than once")));
+            return Err(assignment::illegal(format!(
+                "partition {partition} is assigned more than once"
+            )));
         }
     }
     if !by_partition.keys().copied().eq((0..by_partition.len() as i32).map(PartitionIndex)) {

@@ -15,7 +15,7 @@ use storage::producer::Origin;
 use super::machine::PartitionMachine;
 use super::parked::Parked;
 use crate::machine::fields::Encoded;
-use crate::machine::{Instant, Now, Producer, Release, Setting, Effects};
+use crate::machine::{Effects, Instant, Now, Producer, Release, Setting};
 use crate::partition::{AppendError, Partition, Waiter};
 
 /// A machine that was built from its whole partition.

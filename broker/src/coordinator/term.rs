@@ -250,7 +250,8 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         released: &mut Vec<M::Output>,
     ) {
         let Stage::Active(active) = &mut self.stage else { return };
-        let Err(Failed { error, outputs }) = active.host.handle(now, input, partition, released) else {
+        let Err(Failed { error, outputs }) = active.host.handle(now, input, partition, released)
+        else {
             return;
         };
         if let AppendError::Log(storage::log::AppendError::Producer(rejected)) = &error {

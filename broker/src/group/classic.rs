@@ -5,18 +5,18 @@
 //! files named after them: `join`, `rebalance`, `sync`, `heartbeat`, `leave`, `session`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 use std::sync::Arc;
+use std::time::Duration;
 
 use protocol::ErrorCode;
 use protocol::ids::TimestampMs;
 
 use super::context::Context;
-use super::messages::{JoinGroupReply, SyncGroupReply};
 use super::ids::{Generation, GroupId, InstanceId, MemberId};
 use super::input::Reply;
 use super::member::Member;
 use super::members::Members;
+use super::messages::{JoinGroupReply, SyncGroupReply};
 use super::records::{GroupMetadata, Record};
 use super::state::GroupState;
 use super::subscription::{self, Subscribed};

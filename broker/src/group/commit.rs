@@ -4,8 +4,8 @@ use protocol::ErrorCode;
 use protocol::ids::{TimestampMs, TopicId};
 
 use super::classic::ClassicGroup;
-use super::messages::{OffsetCommitReply, CommitPartition, CommitTopic, OffsetCommit};
 use super::machine::Coordinator;
+use super::messages::{CommitPartition, CommitTopic, OffsetCommit, OffsetCommitReply};
 use super::records::{CommittedOffset, Record};
 use super::state::GroupState;
 use crate::machine::fields::TEXT_BYTES_MAX;

@@ -7,7 +7,7 @@ use super::ids::{GroupId, MemberId};
 use super::input::{Output, Reply};
 use super::records::Record;
 use super::timers::{Timer, Timers};
-use crate::machine::{Instant, Now, Ticket, Effects};
+use crate::machine::{Effects, Instant, Now, Ticket};
 use std::time::Duration;
 
 /// See the module.

@@ -257,8 +257,7 @@ mod tests {
     fn an_offset_that_was_not_stored_is_not_returned_and_all_consumers_retry() {
         let kept =
             FetchedPartition { offset: Offset(5), ..FetchedPartition::none(PartitionIndex(0)) };
-        let topic =
-            FetchedTopic { name: logs(), id: TopicId::ZERO, partitions: vec![kept] };
+        let topic = FetchedTopic { name: logs(), id: TopicId::ZERO, partitions: vec![kept] };
         let reply =
             OffsetFetchReply { group: "g".into(), error: ErrorCode::None, topics: vec![topic] };
         let reply = Reply::OffsetFetch(reply).refused(ErrorCode::CoordinatorNotAvailable);

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use protocol::ErrorCode;
 
 use super::ids::GroupId;
-use super::messages::{DescribedGroup, ListGroupsReply, ListedGroup, ListGroups};
 use super::machine::Coordinator;
+use super::messages::{DescribedGroup, ListGroups, ListGroupsReply, ListedGroup};
 use super::state::GroupState;
 use super::subscription;
 

@@ -3,11 +3,11 @@
 use protocol::ErrorCode;
 
 use super::classic::{ClassicGroup, refuse_join, refuse_sync};
-use super::messages::{JoinGroupReply, JoinGroup};
 use super::context::Context;
 use super::ids::{InstanceId, MemberId};
 use super::input::Reply;
 use super::member::Member;
+use super::messages::{JoinGroup, JoinGroupReply};
 use super::state::GroupState;
 use crate::machine::Ticket;
 

@@ -3,8 +3,8 @@
 use protocol::ErrorCode;
 
 use super::classic::ClassicGroup;
-use super::messages::{LeftMember, LeavingMember};
 use super::context::Context;
+use super::messages::{LeavingMember, LeftMember};
 use super::state::GroupState;
 
 impl ClassicGroup {

@@ -6,12 +6,15 @@ use protocol::ErrorCode;
 use protocol::ids::{TimestampMs, TopicName};
 
 use super::classic::ClassicGroup;
-use super::messages::{JoinGroupReply, LeaveGroupReply, LeftMember, SyncGroupReply, EndStaged, Heartbeat, JoinGroup, LeaveGroup, StageOffsets, SyncGroup};
 use super::config::GroupConfig;
 use super::consumer::{ConsumerGroup, Seen};
 use super::context::Context;
 use super::ids::{GroupId, MemberId};
 use super::input::{Input, Output, Reply, Request};
+use super::messages::{
+    EndStaged, Heartbeat, JoinGroup, JoinGroupReply, LeaveGroup, LeaveGroupReply, LeftMember,
+    StageOffsets, SyncGroup, SyncGroupReply,
+};
 use super::records::Record;
 use super::stored::Stored;
 use super::timers::{Timer, Timers};
@@ -212,7 +215,11 @@ impl Coordinator {
         self.expect_consumers(now);
         for id in self.live.keys().cloned().collect::<Vec<_>>() {
             self.with_group(now, &id, out, |group, context| {
-                group.members.ids().iter().for_each(|member| group.restart_session(context, member));
+                group
+                    .members
+                    .ids()
+                    .iter()
+                    .for_each(|member| group.restart_session(context, member));
                 if group.members.len() > context.config.size_max {
                     group.prepare_rebalance(context, "the group exceeds its maximum size");
                 }
@@ -341,25 +348,39 @@ impl Coordinator {
         }
     }
 
-    fn handle_timer(&mut self, now: Now, date: Option<TimestampMs>, timer: Timer, out: &mut Out<Self>) {
+    fn handle_timer(
+        &mut self,
+        now: Now,
+        date: Option<TimestampMs>,
+        timer: Timer,
+        out: &mut Out<Self>,
+    ) {
         match timer {
             Timer::Session(group, member) => self.handle_session_timeout(now, &group, &member, out),
             Timer::Revoke(group, member) => {
                 self.expire_consumer(&group, &member, "it did not revoke its partitions", out);
             }
-            Timer::Join(id) => {
-                self.with_group(now, &id, out, ClassicGroup::handle_join_timeout).unwrap_or_default()
-            }
-            Timer::Sync(id) => {
-                self.with_group(now, &id, out, ClassicGroup::handle_sync_timeout).unwrap_or_default()
-            }
+            Timer::Join(id) => self
+                .with_group(now, &id, out, ClassicGroup::handle_join_timeout)
+                .unwrap_or_default(),
+            Timer::Sync(id) => self
+                .with_group(now, &id, out, ClassicGroup::handle_sync_timeout)
+                .unwrap_or_default(),
             Timer::Sweep => self.sweep(now, date, out),
         }
     }
 
-    fn handle_session_timeout(&mut self, now: Now, id: &GroupId, member: &MemberId, out: &mut Out<Self>) {
+    fn handle_session_timeout(
+        &mut self,
+        now: Now,
+        id: &GroupId,
+        member: &MemberId,
+        out: &mut Out<Self>,
+    ) {
         if !self.expire_consumer(id, member, "its session expired", out) {
-            self.with_group(now, id, out, |group, context| group.handle_session_timeout(context, member));
+            self.with_group(now, id, out, |group, context| {
+                group.handle_session_timeout(context, member)
+            });
         }
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::ids::{InstanceId, MemberId};
-use super::messages::{DescribedMember, JoinedMember, JoinGroup, Protocol};
+use super::messages::{DescribedMember, JoinGroup, JoinedMember, Protocol};
 use super::records::MemberMetadata;
 use crate::machine::Ticket;
 

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::ids::{InstanceId, MemberId};
-use super::messages::Protocol;
 use super::member::Member;
+use super::messages::Protocol;
 use super::protocols::Support;
 use crate::machine::Ticket;
 

@@ -4,9 +4,12 @@ use protocol::ErrorCode;
 use protocol::ids::TopicId;
 
 use super::consumer::ConsumerGroup;
-use super::messages::{DeleteGroupReply, FetchedPartition, FetchedTopic, OffsetDeleteReply, OffsetFetchReply, FetchTopic, OffsetDelete, OffsetFetch};
 use super::ids::GroupId;
 use super::machine::Coordinator;
+use super::messages::{
+    DeleteGroupReply, FetchTopic, FetchedPartition, FetchedTopic, OffsetDelete, OffsetDeleteReply,
+    OffsetFetch, OffsetFetchReply,
+};
 use super::records::{CommittedOffset, Record};
 use super::stored::StoredGroup;
 use crate::machine::Out;

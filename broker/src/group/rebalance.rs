@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use protocol::ErrorCode;
 
-use super::classic::{ClassicGroup, refuse_sync, InitialDelay};
-use super::messages::JoinGroupReply;
+use super::classic::{ClassicGroup, InitialDelay, refuse_sync};
 use super::context::Context;
 use super::ids::MemberId;
 use super::input::Reply;
+use super::messages::JoinGroupReply;
 use super::state::GroupState;
 use super::timers::Timer;
 

@@ -3,9 +3,9 @@
 use protocol::ErrorCode;
 
 use super::classic::ClassicGroup;
-use super::messages::Heartbeat;
 use super::context::Context;
 use super::ids::MemberId;
+use super::messages::Heartbeat;
 use super::state::GroupState;
 
 impl ClassicGroup {

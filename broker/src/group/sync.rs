@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use protocol::ErrorCode;
 
 use super::classic::{ClassicGroup, refuse_sync};
-use super::messages::{SyncGroupReply, SyncGroup};
 use super::context::Context;
 use super::ids::MemberId;
 use super::input::Reply;
+use super::messages::{SyncGroup, SyncGroupReply};
 use super::state::GroupState;
 use super::timers::Timer;
 use crate::machine::Ticket;

@@ -7,7 +7,7 @@ use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicId, TopicName};
 
 use super::*;
-use crate::machine::{Instant, Machine, Now, Ticket, Effects};
+use crate::machine::{Effects, Instant, Machine, Now, Ticket};
 
 /// A coordinator with a host that commits everything at once.
 struct Host {

@@ -5,9 +5,9 @@
 //! operator raises the levels. A node that does not support a finalized level does not start.
 
 use std::borrow::Cow;
-use std::sync::Arc;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 
 use super::codec::{CodecError, Field, Reader};
 

@@ -1,7 +1,7 @@
 //! Encodes and decodes lists of records, for the log and for snapshots. [`codec`](super::codec) describes the format.
 
-use super::feature::MetadataVersion;
 use super::codec::{CodecError, Field, Reader, put_varint};
+use super::feature::MetadataVersion;
 use super::record::Record;
 
 /// Appends `records` to `out`, in the newest layouts that all nodes of the cluster can read.

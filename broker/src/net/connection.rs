@@ -31,7 +31,7 @@ use super::memory::Share;
 use super::outbox::Outbox;
 use super::permit::ConnectionPermit;
 pub(crate) use super::requests::Requests;
-use super::scheduler::TenantQueue;
+use super::scheduler::SchedulerHandle;
 use crate::api::Answer;
 use crate::platform::watch;
 use crate::telemetry::ListenerMetrics;
@@ -119,7 +119,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin, R: Requests> Connection<S, R> {
     /// Serves the client until the connection ends, and returns the reason.
     pub(crate) async fn serve(
         mut self,
-        queue: TenantQueue,
+        queue: SchedulerHandle,
         mut shutdown: watch::Receiver<bool>,
     ) -> Closed {
         let stopping = shutdown.wait_for(|stop| *stop);

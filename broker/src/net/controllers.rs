@@ -38,7 +38,8 @@ impl FromControllers {
 
     fn is_from_node(&self) -> bool {
         self.authorizer.as_ref().is_none_or(|authorizer| {
-            let requester = Requester { principal: &self.peer.principal(), host: self.peer.address.ip() };
+            let requester =
+                Requester { principal: &self.peer.principal(), host: self.peer.address.ip() };
             authorizer.allows_node(self.host.image().acls(), requester)
         })
     }

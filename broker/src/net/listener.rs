@@ -13,7 +13,7 @@ use tracing::{debug, info, warn};
 use super::connection::{Closed, Connection, Limits, Requests};
 use super::memory::{MemoryBudget, Share};
 use super::permit::ConnectionCounts;
-use super::scheduler::{FairScheduler, TenantQueue};
+use super::scheduler::{FairScheduler, SchedulerHandle};
 use super::tls::Certified;
 use crate::api::Peer;
 use crate::auth::ListenerAuth;
@@ -96,7 +96,13 @@ pub(crate) async fn accept(listener: TcpListener, shared: Shared) {
         match accepted {
             Ok((stream, address)) => match stream.set_nodelay(true) {
                 Ok(()) => match &shared.tls {
-                    None => spawn_connection(stream, address, PrincipalCell::default(), &shared, &connections),
+                    None => spawn_connection(
+                        stream,
+                        address,
+                        PrincipalCell::default(),
+                        &shared,
+                        &connections,
+                    ),
                     Some(tls) => {
                         let certified = PrincipalCell::default();
                         let stream = tls.secure(stream, Arc::clone(&certified));
@@ -151,7 +157,7 @@ pub(crate) fn spawn_connection<S>(
         None => peer,
         Some(auth) => peer.requiring_login(Arc::clone(auth)),
     };
-    let queue = TenantQueue::new(&shared.scheduler, peer.origin());
+    let queue = SchedulerHandle::new(&shared.scheduler, peer.origin());
     let requests = (shared.handlers)(peer);
     let metrics = Arc::clone(&shared.metrics);
     let share = Share::new(&shared.budget);

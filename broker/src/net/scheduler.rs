@@ -191,12 +191,12 @@ impl Status {
 
 /// The place of a connection in the scheduler.
 #[derive(Debug)]
-pub(crate) struct TenantQueue {
+pub(crate) struct SchedulerHandle {
     member: Arc<Member>,
     waker: Waker,
 }
 
-impl TenantQueue {
+impl SchedulerHandle {
     pub(crate) fn new(scheduler: &Arc<FairScheduler>, origin: Origin) -> Self {
         let (status, task) = (Status(AtomicU8::new(RESTING)), AtomicWaker::new());
         let member = Arc::new(Member { scheduler: Arc::clone(scheduler), origin, status, task });
@@ -226,7 +226,7 @@ impl TenantQueue {
     }
 }
 
-impl Drop for TenantQueue {
+impl Drop for SchedulerHandle {
     fn drop(&mut self) {
         let before = self.member.status.0.swap(GONE, Ordering::AcqRel);
         if [SERVED, RECALLED].contains(&before) {
@@ -256,13 +256,16 @@ mod tests {
         }
     }
 
-    fn queue(scheduler: &Arc<FairScheduler>, user: &str) -> TenantQueue {
+    fn queue(scheduler: &Arc<FairScheduler>, user: &str) -> SchedulerHandle {
         let user = Arc::new(OnceLock::from(Arc::from(user)));
         let address = Ipv4Addr::LOCALHOST.into();
-        TenantQueue::new(scheduler, Origin { address, user, certified: PrincipalCell::default() })
+        SchedulerHandle::new(
+            scheduler,
+            Origin { address, user, certified: PrincipalCell::default() },
+        )
     }
 
-    struct Crowd(Vec<(TenantQueue, Arc<Task>)>);
+    struct Crowd(Vec<(SchedulerHandle, Arc<Task>)>);
 
     impl Crowd {
         /// Returns connections that all have something to do, in this order.

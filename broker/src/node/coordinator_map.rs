@@ -101,8 +101,7 @@ pub(crate) struct Services {
 impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
     /// Returns an empty set of coordinators, and the receiver of their messages.
     pub(crate) fn new(services: Services, config: M::Config) -> (Self, Outbox<M::Output>) {
-        let Services { clock, clock_check, workers, flush_queue, controller, metrics } =
-            services;
+        let Services { clock, clock_check, workers, flush_queue, controller, metrics } = services;
         let (outbox, received) = mpsc::unbounded_channel();
         let coordinators = Self {
             clock,
@@ -383,7 +382,10 @@ mod tests {
     use crate::txn::{self, Input, TransactionConfig, TransactionalId};
 
     /// Returns the coordinator of this partition, loaded.
-    fn coordinator(hosted: &Arc<Hosted>, clock: Clock) -> Arc<RunningCoordinator<txn::Coordinator>> {
+    fn coordinator(
+        hosted: &Arc<Hosted>,
+        clock: Clock,
+    ) -> Arc<RunningCoordinator<txn::Coordinator>> {
         let (epoch, config) = (LeaderEpoch(0), TransactionConfig::default());
         let term = CoordinatorTerm::new(hosted.id.clone(), epoch, config);
         let coordinator = Arc::new(RunningCoordinator {

@@ -29,9 +29,9 @@ const EVICTABLE_AFTER: Duration = Duration::from_secs(120);
 const PARTITIONS_MAX: usize = 120_000;
 
 /// The epoch of a fetch that wants no session, or ends its session.
-pub(crate) const EPOCH_FINAL: i32 = -1;
+const EPOCH_FINAL: i32 = -1;
 /// The epoch of a full fetch that creates a session.
-pub(crate) const EPOCH_INITIAL: i32 = 0;
+const EPOCH_INITIAL: i32 = 0;
 
 /// A topic as the client names it: by name up to version 12, by id since then (KIP-516).
 pub(crate) type TopicKey = TopicRef<Arc<str>>;
@@ -73,7 +73,12 @@ impl Session {
     }
 
     /// Records the state of a partition that the client gets. Returns whether an incremental response must include it.
-    pub(crate) fn record_sent(&mut self, key: &Key, sent_state: SentState, has_records: bool) -> bool {
+    pub(crate) fn record_sent(
+        &mut self,
+        key: &Key,
+        sent_state: SentState,
+        has_records: bool,
+    ) -> bool {
         let Some((index, _, (wanted, last))) = self.partitions.get_full_mut(key) else {
             return true;
         };
@@ -81,7 +86,8 @@ impl Session {
         // The same goes for a follower whose log starts earlier, which a DeleteRecords request waits for.
         let first = wanted.start.map_or(wanted.from, |start| start.min(wanted.from));
         let is_behind = first.get() < sent_state.log_start_offset;
-        let must_send = has_records || sent_state.error_code != 0 || is_behind || *last != Some(sent_state);
+        let must_send =
+            has_records || sent_state.error_code != 0 || is_behind || *last != Some(sent_state);
         *last = Some(sent_state);
         if has_records {
             self.first = index + 1;
@@ -110,7 +116,8 @@ impl Session {
                 .entry(key)
                 .and_modify(|(known, sent_state)| {
                     // A follower ignores responses to a fetch with an earlier leader epoch.
-                    *sent_state = sent_state.take().filter(|_| known.leader_epoch == wanted.leader_epoch);
+                    *sent_state =
+                        sent_state.take().filter(|_| known.leader_epoch == wanted.leader_epoch);
                     *known = wanted;
                 })
                 .or_insert((wanted, None));
@@ -149,6 +156,8 @@ pub(crate) struct SessionRequest {
     pub(crate) wanted: Vec<(Key, Wanted)>,
     pub(crate) forgotten: Vec<Key>,
     pub(crate) principal: Arc<str>,
+    /// False if no session may keep the wanted partitions. The client then gets none, or loses the one that it has.
+    pub(crate) may_keep: bool,
     /// True for a follower, which always gets a session.
     pub(crate) is_replica: bool,
 }
@@ -176,7 +185,8 @@ impl Sessions {
 
     /// Finds, creates or ends the session that a fetch names.
     pub(crate) fn open(&self, now: Instant, opening: SessionRequest) -> Result<Opened, ErrorCode> {
-        let SessionRequest { id, epoch, wanted, forgotten, principal, is_replica } = opening;
+        let SessionRequest { id, epoch, wanted, forgotten, principal, may_keep, is_replica } =
+            opening;
         let mut slots = self.slots.lock();
         let own = slots
             .get(&id)
@@ -186,7 +196,7 @@ impl Sessions {
             if own.is_some() {
                 slots.swap_remove(&id);
             }
-            let wants_session = epoch == EPOCH_INITIAL && !wanted.is_empty();
+            let wants_session = epoch == EPOCH_INITIAL && may_keep && !wanted.is_empty();
             if !wants_session || !(is_replica || self.make_room(&mut slots, now)) {
                 return Ok(Opened::Sessionless(wanted));
             }
@@ -207,7 +217,7 @@ impl Sessions {
         known.replace(wanted, &forgotten);
         let is_too_large = known.partitions.len() > PARTITIONS_MAX;
         drop(known);
-        if is_too_large {
+        if is_too_large || !may_keep {
             self.slots.lock().swap_remove(&id);
             return Err(ErrorCode::FetchSessionIdNotFound);
         }
@@ -266,8 +276,21 @@ mod tests {
         ((TopicKey::Name("logs".into()), PartitionIndex(partition)), wanted)
     }
 
-    fn opening(id: i32, epoch: i32, wanted: Vec<(Key, Wanted)>, forgotten: Vec<Key>) -> SessionRequest {
-        SessionRequest { id, epoch, wanted, forgotten, principal: "User:ada".into(), is_replica: false }
+    fn opening(
+        id: i32,
+        epoch: i32,
+        wanted: Vec<(Key, Wanted)>,
+        forgotten: Vec<Key>,
+    ) -> SessionRequest {
+        SessionRequest {
+            id,
+            epoch,
+            wanted,
+            forgotten,
+            principal: "User:ada".into(),
+            may_keep: true,
+            is_replica: false,
+        }
     }
 
     fn create(sessions: &Sessions, now: Instant) -> (i32, Arc<Mutex<Session>>) {
@@ -349,17 +372,22 @@ mod tests {
     fn the_next_fetch_starts_after_the_last_partition_read() {
         let sessions = Sessions::new(1, Chance::seeded(1));
         let (_, session) = create(&sessions, Instant::default());
-        let sent_state = SentState { high_watermark: 1, all_synced: 1, log_start_offset: 0, error_code: 0 };
+        let sent_state =
+            SentState { high_watermark: 1, all_synced: 1, log_start_offset: 0, error_code: 0 };
         let mut session = session.lock();
         assert!(session.record_sent(&wanted(0, 0).0, sent_state, true));
         assert_eq!(session.wanted(), [wanted(1, 7), wanted(0, 5)]);
-        assert!(!session.record_sent(&wanted(0, 0).0, sent_state, false), "unchanged state is not repeated");
+        assert!(
+            !session.record_sent(&wanted(0, 0).0, sent_state, false),
+            "unchanged state is not repeated"
+        );
     }
 
     /// A follower ignores the response to a fetch with an earlier leader epoch. It would keep a stale high watermark.
     #[test]
     fn a_partition_is_repeated_in_a_new_leader_epoch() {
-        let sent_state = SentState { high_watermark: 1, all_synced: 1, log_start_offset: 0, error_code: 0 };
+        let sent_state =
+            SentState { high_watermark: 1, all_synced: 1, log_start_offset: 0, error_code: 0 };
         let (key, before) = wanted(0, 5);
         let mut session = Session::new(Instant::default(), vec![(key.clone(), before)]);
         assert!(session.record_sent(&key, sent_state, false));

@@ -128,7 +128,8 @@ mod tests {
     fn clients_are_sent_away_for_one_session_timeout_and_then_served_for_three() {
         let detector = IsolationDetector::default();
         detector.tried(at(0), false);
-        let turns = [8, 9, 17, 18, 44, 45, 54].map(|now| detector.redirects_clients(at(now), SESSION));
+        let turns =
+            [8, 9, 17, 18, 44, 45, 54].map(|now| detector.redirects_clients(at(now), SESSION));
         assert_eq!(turns, [false, true, true, false, false, true, false]);
     }
 

@@ -129,7 +129,8 @@ impl Peers {
             Some(known) => known,
             None => {
                 let opened = self.connect(peer, "colleague").await;
-                let connection = opened.and_then(Result::ok).ok_or(ErrorCode::BrokerNotAvailable)?;
+                let connection =
+                    opened.and_then(Result::ok).ok_or(ErrorCode::BrokerNotAvailable)?;
                 let connection = Arc::new(connection);
                 self.connections.lock().insert(key, Arc::clone(&connection));
                 connection

@@ -166,7 +166,8 @@ impl Rights {
         })
     }
 
-    fn record(
+    /// Records a decision. A handler calls this for a rule that needs no ACL, such as the ownership of a delegation token.
+    pub(crate) fn record(
         &self,
         operation: Operation,
         resource: ResourceType,

@@ -33,7 +33,8 @@ impl Throttle {
     /// Records usage, at a rate in bytes per second.
     pub(crate) fn note(&self, bytes: usize, rate: f64, now: Instant) {
         let mut excess = self.0.lock();
-        *excess = Excess { bytes: excess.left(rate, now) + bytes as f64, at: now.max(excess.at), rate };
+        *excess =
+            Excess { bytes: excess.left(rate, now) + bytes as f64, at: now.max(excess.at), rate };
     }
 
     /// Returns how long usage must pause at this rate.

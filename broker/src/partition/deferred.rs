@@ -260,7 +260,10 @@ mod tests {
         deferred.note_one(PRODUCER, gap(9), Sequence(4));
         assert!(deferred.explains(&rejected(7, 4, 12)), "the first batch is missing");
         deferred.note_one(PRODUCER, gap(20), Sequence(19));
-        assert!(deferred.explains(&rejected(7, 19, 25)), "another leader stored the batches before it");
+        assert!(
+            deferred.explains(&rejected(7, 19, 25)),
+            "another leader stored the batches before it"
+        );
         deferred.forget(Some(PRODUCER));
         assert!(!deferred.explains(&rejected(7, 4, 9)));
     }
@@ -271,7 +274,11 @@ mod tests {
         let mut deferred = DeferredBatches::default();
         let mut note = |id, now| {
             let (producer, since) = ((ProducerId(id), ProducerEpoch(0)), TimestampMs(now));
-            deferred.note_one(producer, DeferredBatch { first: Sequence(0), since }, Sequence::NONE);
+            deferred.note_one(
+                producer,
+                DeferredBatch { first: Sequence(0), since },
+                Sequence::NONE,
+            );
             deferred.fail(producer, Sequence(0), Sequence(0), ErrorCode::NotEnoughReplicas, since);
             [deferred.missing.contains_key(&producer), deferred.failed.contains_key(&producer)]
         };

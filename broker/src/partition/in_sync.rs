@@ -109,10 +109,16 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     }
 
     /// Handles the rejection of a proposal. May remove its joining replicas, as the module documentation explains.
-    pub fn proposal_rejected(&mut self, proposal: &mut IsrProposal, code: ErrorCode) -> ProposalStatus {
+    pub fn proposal_rejected(
+        &mut self,
+        proposal: &mut IsrProposal,
+        code: ErrorCode,
+    ) -> ProposalStatus {
         let is_in_doubt = proposal.is_in_doubt;
         match code {
-            ErrorCode::InvalidUpdateVersion | ErrorCode::FencedLeaderEpoch => ProposalStatus::Overtaken,
+            ErrorCode::InvalidUpdateVersion | ErrorCode::FencedLeaderEpoch => {
+                ProposalStatus::Overtaken
+            }
             ErrorCode::NotController => ProposalStatus::Open,
             ErrorCode::StaleBrokerEpoch | ErrorCode::OperationNotAttempted if is_in_doubt => {
                 ProposalStatus::Open

@@ -3,8 +3,8 @@
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, NodeId, Offset};
 
-use super::replicas::{Replicas, Silence};
 use super::Offsets;
+use super::replicas::{Replicas, Silence};
 use crate::config::required_in_sync;
 use crate::machine::Instant;
 
@@ -131,7 +131,8 @@ impl Leader {
     pub fn can_acknowledge(&self, min_insync_replicas: i32, silence: &Silence) -> bool {
         let responsive_in_sync = self.replicas.responsive_in_sync(silence);
         // Without a controller the silent replicas stay in the ISR, and every member of the ISR must have the records.
-        let can_shrink = !silence.controllers || responsive_in_sync == self.replicas.in_sync().len();
+        let can_shrink =
+            !silence.controllers || responsive_in_sync == self.replicas.in_sync().len();
         self.has_enough_in_sync(min_insync_replicas)
             && responsive_in_sync >= required_in_sync(min_insync_replicas, self.settled)
             && can_shrink

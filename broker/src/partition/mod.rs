@@ -40,7 +40,7 @@ use crate::machine::{Instant, MarkerCursor, Producer};
 pub use deletion::Deletion;
 pub use fetch::{Fetch, FetchLimits, Fetched, Look, Reader, Wanted};
 pub use follower::{Cut, CutError, Following, LeaderOffsets};
-pub use in_sync::{ProposalStatus, IsrProposal};
+pub use in_sync::{IsrProposal, ProposalStatus};
 pub use leader::{Leader, Leadership};
 pub use listing::{Listed, Listing, OffsetSpec};
 pub use offsets::Offsets;

@@ -26,8 +26,8 @@ use storage::disk::Disk;
 use storage::log::Appended;
 use storage::producer::Origin;
 
-use super::{AppendError, Leader, Offsets, Partition, Waiter, Watch, deferred, Silence};
 use super::leader::PastLeadership;
+use super::{AppendError, Leader, Offsets, Partition, Silence, Waiter, Watch, deferred};
 
 /// The conditions of `acks=all`.
 #[derive(Debug)]
@@ -101,7 +101,8 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
                 return Err(error.into());
             }
             Err(AppendError::Log(storage::log::AppendError::Producer(rejected)))
-                if self.deferred.explains(&rejected) || self.deferred.may_still_arrive(&rejected, now) =>
+                if self.deferred.explains(&rejected)
+                    || self.deferred.may_still_arrive(&rejected, now) =>
             {
                 return Err(ProduceError::NotEnoughReplicas);
             }

@@ -21,11 +21,11 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
 use super::cluster_check::belongs_elsewhere;
-use super::start_error::StartError;
-use super::configured::{ASK_AGAIN, NamedController, Arrival, Answers, address};
+use super::configured::{ASK_AGAIN, Answers, Arrival, NamedController, address};
 use super::host::RaftHost;
 use super::message::{Answer, Fetch, Introduction, Joining, Message, QuorumRole, RelayedMessage};
 use super::network::Lane;
+use super::start_error::StartError;
 use super::types::Member;
 use crate::metadata::Endpoint;
 
@@ -84,7 +84,9 @@ impl RaftHost {
                 Verdict::Found(founders) => {
                     self.part.found(founders).await.map_err(StartError::Failed)?;
                 }
-                Verdict::Join(members) => tell(&mut told, self.request_join(&me, arrival, members).await),
+                Verdict::Join(members) => {
+                    tell(&mut told, self.request_join(&me, arrival, members).await)
+                }
                 Verdict::Wait(why) => tell(&mut told, why),
                 Verdict::Refuse(why) => return Err(StartError::Voters(why)),
                 Verdict::OtherCluster(why) => return Err(StartError::OtherControllers(why)),

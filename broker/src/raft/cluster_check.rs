@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::configured::{ASK_AGAIN, NamedController, Arrival, Answers, address};
-use super::start_error::StartError;
+use super::configured::{ASK_AGAIN, Answers, Arrival, NamedController, address};
 use super::host::RaftHost;
 use super::message::Introduction;
 use super::quorum::{QuorumInfo, ReplicaInfo};
+use super::start_error::StartError;
 use crate::metadata::Endpoint;
 
 /// The time for which a starting member waits for controllers that are in its configuration but not in its log.

@@ -8,8 +8,8 @@ use openraft::{ReadPolicy, ServerState};
 use storage::disk::Disk;
 use tokio::time::timeout;
 
-use super::types::{Batch, Types};
 use super::state_machine::Raft;
+use super::types::{Batch, Types};
 use super::writer::Writer;
 use crate::controller::{LogSpace, Proposal};
 

@@ -22,8 +22,8 @@ use storage::dir::DirectoryId;
 use storage::disk::{Disk, read_file};
 use tokio::time::Instant;
 
-use super::writer::{Writer, CONFIRMED_FILE};
 use super::types::Confirmed;
+use super::writer::{CONFIRMED_FILE, Writer};
 
 /// The minimum time between two writes of the file.
 const WRITE_INTERVAL: Duration = Duration::from_secs(10);

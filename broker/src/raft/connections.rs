@@ -141,7 +141,8 @@ impl Transport for ControllerConnections {
         async move {
             for endpoint in to.iter() {
                 let address = Address::new(&*endpoint.host, endpoint.port);
-                let answer = timeout(REFUSAL_WAIT_MAX, connections.connector.connect(&address)).await;
+                let answer =
+                    timeout(REFUSAL_WAIT_MAX, connections.connector.connect(&address)).await;
                 let refused = |error: io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
                 if !answer.is_ok_and(|connected| connected.err().is_some_and(refused)) {
                     return false;

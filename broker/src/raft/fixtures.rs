@@ -18,7 +18,9 @@ use super::journal::{Contents, Journal, JournalOptions, JournalRecord};
 use super::snapshot::{AppliedState, Snapshots};
 use super::types::{Batch, Entry, LogId, Member, Membership, StoredMembership, Vote, log_id};
 use crate::metadata::tests::{one_of_each, one_of_each_that_stays};
-use crate::metadata::{Endpoint, Image, KnownFeature, METADATA_VERSION, MetadataVersion, Record, framing};
+use crate::metadata::{
+    Endpoint, Image, KnownFeature, METADATA_VERSION, MetadataVersion, Record, framing,
+};
 
 const DIR: &str = "/log";
 

@@ -8,14 +8,14 @@ use storage::dir::DirectoryId;
 use storage::disk::Disk;
 
 use super::addresses::Addresses;
-use super::start_error::StartError;
-use super::writer::CONFIRMED_FILE;
 use super::confirmed::Known;
 use super::journal::{self, Contents, Journal, JournalOptions};
-use super::options::{Deps, RaftOptions, FOLDER};
+use super::options::{Deps, FOLDER, RaftOptions};
 use super::snapshot::{self, AppliedState, Snapshots};
 use super::stale_disk::peer_addresses;
+use super::start_error::StartError;
 use super::types::{Member, Membership};
+use super::writer::CONFIRMED_FILE;
 use crate::metadata::Endpoint;
 
 /// The contents of the disk.

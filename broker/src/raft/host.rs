@@ -8,7 +8,7 @@ use std::time::Duration;
 use protocol::ids::NodeId;
 use tokio::time::timeout;
 
-use super::clocks::{Clocks, ClockReading, ClocksCompared};
+use super::clocks::{ClockReading, Clocks, ClocksCompared};
 use super::failure_detector::FailureDetector;
 use super::inbox::ControllerInbox;
 use super::message::{Answer, Message, Submit, Submitted};
@@ -17,7 +17,7 @@ use super::quorum::{QuorumInfo, ReplicaInfo};
 use super::receiver::Part;
 use crate::controller::{Ask, Reply, Request, SubmitError};
 use crate::metadata::Image;
-use crate::platform::{watch, Clock};
+use crate::platform::{Clock, watch};
 
 /// Gives access to this node's copy of the cluster metadata, and submits changes to it.
 pub struct RaftHost {

@@ -16,8 +16,8 @@ use tokio::time::sleep;
 use tracing::{debug, info};
 
 use super::addresses::Addresses;
-use super::state_machine::Raft;
 use super::message::{Answer, Joining, Leaving, QuorumRole};
+use super::state_machine::Raft;
 use super::types::{Member, Membership, Metrics};
 use crate::machine::Instant;
 use crate::metadata::KnownFeature;

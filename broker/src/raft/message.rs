@@ -21,7 +21,7 @@ use storage::dir::DirectoryId;
 
 use super::clocks::{ClockReading, ClocksHeard};
 use super::quorum::QuorumInfo;
-use super::types::{LogId, Member, SnapshotMeta, Types, Vote, Confirmed};
+use super::types::{Confirmed, LogId, Member, SnapshotMeta, Types, Vote};
 use crate::controller::{Reply, Request, SubmitError};
 use crate::metadata::codec::{CodecError, Field, Reader, enums, structs};
 use crate::metadata::{Endpoint, KnownFeature};

@@ -73,8 +73,8 @@ mod watch;
 mod writer;
 
 pub use crate::controller::SubmitError;
-pub use configured::{Arrival, NamedController};
 pub use clocks::ClocksCompared;
+pub use configured::{Arrival, NamedController};
 pub use connections::{ControllerConnections, RAFT_API};
 pub use host::RaftHost;
 pub use message::QuorumRole;

@@ -26,7 +26,7 @@ use super::confirmed::Confirmations;
 use super::mailboxes::Mailboxes;
 use super::message::{Answer, Confirmation, Message, Piece};
 use super::snapshot::{Snapshot, SnapshotBytes};
-use super::types::{LogId, Member, Types, Vote, Confirmed};
+use super::types::{Confirmed, LogId, Member, Types, Vote};
 use super::writer::Writer;
 use crate::metadata::Endpoint;
 use crate::platform::Workers;

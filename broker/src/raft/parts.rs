@@ -14,7 +14,7 @@ use super::confirmed::Confirmations;
 use super::log_store::LogStore;
 use super::mailboxes::Mailboxes;
 use super::stale_disk::StaleDiskCheck;
-use super::state_machine::{StateMachine, Raft};
+use super::state_machine::{Raft, StateMachine};
 use super::types::Member;
 use super::writer::Writer;
 use crate::platform::watch;

@@ -14,7 +14,6 @@ use storage::dir::DirectoryId;
 use storage::disk::Disk;
 
 use super::addresses::Addresses;
-use super::state_machine::Raft;
 use super::clocks::Clocks;
 use super::confirmed::Confirmations;
 use super::inbox::ControllerInbox;
@@ -27,6 +26,7 @@ use super::options::{Deps, RaftOptions};
 use super::parts::Parts;
 use super::quorum::QuorumInfo;
 use super::snapshot::{Snapshot, SnapshotBytes};
+use super::state_machine::Raft;
 use super::types::{Member, Vote};
 use crate::machine::Instant;
 use crate::metadata::{Endpoint, Image, KnownFeature};
@@ -246,7 +246,9 @@ impl<D: Disk> Receiver<D> {
             Message::Join(joining) => {
                 membership::add_member(raft, &self.addresses, &self.candidates, joining).await?
             }
-            Message::Leave(leaving) => membership::remove_member(raft, &self.addresses, leaving).await?,
+            Message::Leave(leaving) => {
+                membership::remove_member(raft, &self.addresses, leaving).await?
+            }
             Message::Fetch(Fetch { directory_id, answered }) => {
                 Answer::Fetched(self.mailboxes.fetch(directory_id, answered).await)
             }

@@ -19,9 +19,9 @@ use tokio::time::{sleep, timeout};
 use super::addresses::Addresses;
 use super::message::{Answer, Message, Remembered};
 use super::network::{Lane, Transport};
-use super::options::{Deps, RaftOptions, FOLDER};
-use super::types::{Membership, Confirmed};
-use super::writer::{Writer, CONFIRMED_FILE};
+use super::options::{Deps, FOLDER, RaftOptions};
+use super::types::{Confirmed, Membership};
+use super::writer::{CONFIRMED_FILE, Writer};
 use crate::metadata::Endpoint;
 
 /// The timeout for another controller's response.

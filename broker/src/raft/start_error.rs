@@ -6,8 +6,8 @@ use protocol::ids::NodeId;
 use storage::dir::DirectoryId;
 
 use super::journal::OpenError;
-use crate::metadata::UnknownFeature;
 use super::snapshot::SnapshotError;
+use crate::metadata::UnknownFeature;
 
 /// The reason why the metadata log cannot be started.
 #[derive(Debug, thiserror::Error)]

@@ -13,7 +13,7 @@ use storage::disk::Disk;
 use tokio::sync::{mpsc, oneshot};
 
 use super::journal::{Journal, JournalRecord};
-use super::types::{Types, Confirmed};
+use super::types::{Confirmed, Types};
 use crate::platform::Workers;
 
 /// The name of the file with the confirmed states of the members.

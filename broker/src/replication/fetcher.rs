@@ -14,8 +14,8 @@ use protocol::{ErrorCode, replication};
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{debug, info, warn};
 
+use super::peer::{PeerError, connect};
 use super::session::{Length, Session};
-use super::peer::{connect, PeerError};
 use crate::node::Broker;
 use crate::node::following::Source;
 use crate::node::hosted::Hosted;

@@ -17,7 +17,7 @@ use crate::controller::{AlterPartition, IsrChange, Refusal, SubmitError};
 use crate::metadata::Image;
 use crate::node::Broker;
 use crate::node::hosted::Hosted;
-use crate::partition::{ProposalStatus, IsrProposal};
+use crate::partition::{IsrProposal, ProposalStatus};
 
 /// The timeout of a request to the controller.
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(10);

@@ -1,9 +1,9 @@
 //! Connections to the brokers from which this one copies.
 
 use client::Error;
-use protocol::ids::NodeId;
 use client::connection::Connection;
 use protocol::ErrorCode;
+use protocol::ids::NodeId;
 
 use crate::node::Broker;
 
@@ -19,6 +19,10 @@ pub(crate) enum PeerError {
 }
 
 /// Connects to another broker on behalf of one of this broker's tasks.
-pub(super) async fn connect(broker: &Broker, to: NodeId, task: &str) -> Result<Connection, PeerError> {
+pub(super) async fn connect(
+    broker: &Broker,
+    to: NodeId,
+    task: &str,
+) -> Result<Connection, PeerError> {
     Ok(broker.peers.connect(to, task).await.ok_or(PeerError::UnknownAddress)??)
 }

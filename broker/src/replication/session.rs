@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use super::peer::PeerError;
 use crate::node::Broker;
 use crate::node::disk_space::Intake;
-use crate::node::following::{Key, FetchChanges, Source};
+use crate::node::following::{FetchChanges, Key, Source};
 use crate::node::hosted::Hosted;
 use crate::partition::Wanted;
 
@@ -128,14 +128,22 @@ impl Session {
         Some(key)
     }
 
-    pub(super) async fn ask_long(&mut self, broker: &Broker, source: &Source) -> Result<(), PeerError> {
+    pub(super) async fn ask_long(
+        &mut self,
+        broker: &Broker,
+        source: &Source,
+    ) -> Result<(), PeerError> {
         let number = self.next;
         let answer = Box::pin(self.ask(broker, source, Length::Long).await?);
         self.under_way.push_back(InFlight { number, is_long: true, answer });
         Ok(())
     }
 
-    pub(super) async fn ask_short(&mut self, broker: &Broker, source: &Source) -> Result<(), PeerError> {
+    pub(super) async fn ask_short(
+        &mut self,
+        broker: &Broker,
+        source: &Source,
+    ) -> Result<(), PeerError> {
         let number = self.next;
         let answer = Box::pin(self.ask(broker, source, Length::Short).await?);
         self.under_way.push_back(InFlight { number, is_long: false, answer });
@@ -167,7 +175,8 @@ impl Session {
     /// Sends a fetch with all changes, and returns the future response.
     pub(super) async fn ask(
         &mut self,
-        broker: &Broker, source: &Source,
+        broker: &Broker,
+        source: &Source,
         length: Length,
     ) -> Result<impl Future<Output = Result<FetchResponse, Error>> + Send + use<>, PeerError> {
         let config = broker.config();

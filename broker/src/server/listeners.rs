@@ -21,7 +21,7 @@ use crate::config::{BrokerConfig, Listener, Settings};
 use crate::metadata::Endpoint;
 use crate::net::connection::Limits;
 use crate::net::controllers::FromControllers;
-use crate::net::listener::{self, HandlerFactory, Connections, Shared, SocketOptions, Turns};
+use crate::net::listener::{self, Connections, HandlerFactory, Shared, SocketOptions, Turns};
 use crate::net::memory::MemoryBudget;
 use crate::net::permit::{ConnectionCounts, ConnectionLimits};
 use crate::net::provider;
@@ -205,7 +205,13 @@ impl StreamListener {
         stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
         from: SocketAddr,
     ) {
-        listener::spawn_connection(stream, from, PrincipalCell::default(), &self.shared, &self.connections);
+        listener::spawn_connection(
+            stream,
+            from,
+            PrincipalCell::default(),
+            &self.shared,
+            &self.connections,
+        );
     }
 
     /// Finishes the requests in progress, then closes every stream.

@@ -68,7 +68,8 @@ impl OpenedNode {
         let (log_dirs, node_id) = (&config.cluster.log_dirs, config.cluster.node_id);
         let logs = Logs::open(&platform, log_dirs, node_id, cluster_id, metadata.has_log)?;
         let settings = Arc::new(ArcSwap::from_pointee(settings));
-        let identity = NodeIdentity { directory_id: metadata.directory_id(&logs), endpoints: controllers_at };
+        let identity =
+            NodeIdentity { directory_id: metadata.directory_id(&logs), endpoints: controllers_at };
         let controller = open_controller(&config, &settings, &logs, &metadata, identity, &platform);
         let controller = controller.await?;
         let metrics = Arc::new(Metrics::default());
@@ -93,7 +94,8 @@ impl OpenedNode {
     }
 
     async fn join_cluster(self, endpoints: Vec<Endpoint>) -> Result<Node, StartError> {
-        let Self { platform, settings, mut metadata, mut logs, controller, metrics, broker_handle } = self;
+        let Self { platform, settings, mut metadata, mut logs, controller, metrics, broker_handle } =
+            self;
         let config = Arc::clone(settings.load().broker());
         arrive(&controller, &config, metadata.initial.as_ref()).await?;
         let (cluster_id, users) = (logs.cluster_id().map(Arc::from), &mut metadata.bootstrap.users);

@@ -215,7 +215,9 @@ mod tests {
         assert_eq!((level("root"), level("broker")), (Some(Level::Fatal), Some(Level::Error)));
         let is_enabled = |target: &str, detail| applied.lock().would_enable(target, &detail);
         assert!(is_enabled("broker::net::listener", Detail::DEBUG));
-        assert!(!is_enabled("broker::api", Detail::INFO) && is_enabled("broker::api", Detail::ERROR));
+        assert!(
+            !is_enabled("broker::api", Detail::INFO) && is_enabled("broker::api", Detail::ERROR)
+        );
         loggers.change([("broker::net", None), ("root", None)]);
         assert_eq!(level("broker::net"), Some(Level::Info));
         assert!(!is_enabled("broker::net::listener", Detail::DEBUG));

@@ -38,4 +38,4 @@ pub use recent::Recent;
 pub use registry::Registry;
 pub use row::{Alias, Compat, MetricKind, MetricRow};
 pub use rows::{ListenerMetrics, Metrics, TopicMetrics, Totals};
-pub use software::{SoftwareGuard, Software};
+pub use software::{Software, SoftwareGuard};

@@ -37,7 +37,12 @@ pub struct SoftwareGuard {
 
 impl Software {
     /// Counts a connection whose client has sent its name and version.
-    pub fn present(self: &Arc<Self>, listener: &Arc<str>, name: &str, version: &str) -> SoftwareGuard {
+    pub fn present(
+        self: &Arc<Self>,
+        listener: &Arc<str>,
+        name: &str,
+        version: &str,
+    ) -> SoftwareGuard {
         let client = |name: &str, version: &str| Client {
             listener: Arc::clone(listener),
             name: name.into(),

@@ -54,7 +54,7 @@ impl Consumer {
                 Ok(())
             }
             Event::Lost(error) => {
-                tracing::warn!(%error, "the member lost its place in the group and rejoins");
+                tracing::warn!(%error, "the member was removed from the group; rejoining");
                 self.lose_everything();
                 self.join();
                 Ok(())

@@ -75,7 +75,7 @@ pub enum GuardProblem {
     #[error("decoding it would need too much memory")]
     TooDear,
     /// The length of a tagged field differs from the declared one.
-    #[error("its length differs from the {0} bytes of its tag")]
+    #[error("its length differs from the {0} bytes declared for its tag")]
     Tag(usize),
 }
 

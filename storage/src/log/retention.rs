@@ -218,7 +218,7 @@ fn youngest<D: Disk>(view: &View<D>) -> io::Result<TimestampMs> {
         Err(error) if has_run_out(&error) => return Err(error),
         Err(error) => {
             // An unreadable segment must not block the deletion of itself and all later ones forever.
-            tracing::warn!(segment = ?view.segment, %error, "cannot read the age of a segment; using that of its file");
+            tracing::warn!(segment = ?view.segment, %error, "cannot read the timestamps of a segment; using the modification time of its file");
             None
         }
         Ok(largest) => largest.map(|largest| largest.timestamp),

@@ -6,7 +6,7 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
-use broker::machine::{Instant, Machine, Now, Release, Effects};
+use broker::machine::{Effects, Instant, Machine, Now, Release};
 use protocol::ids::TimestampMs;
 
 #[cfg(test)]

@@ -25,7 +25,7 @@ use std::time::Duration;
 
 use broker::group::consumer::known_assignor;
 use broker::group::*;
-use broker::machine::{Instant, Machine, Now, Producer, Release, Ticket, Effects};
+use broker::machine::{Effects, Instant, Machine, Now, Producer, Release, Ticket};
 use broker::metadata::Image;
 use bytes::Bytes;
 use protocol::ErrorCode;

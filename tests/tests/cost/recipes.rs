@@ -70,7 +70,9 @@ fn security(sender: &mut impl Sender) {
     });
     sender.every::<CreateDelegationTokenRequest>(|_, crowd| {
         use create_delegation_token_request::CreatableRenewers;
-        let renewer = |name| CreatableRenewers::default().with_principal_name(name);
+        let renewer = |name| {
+            CreatableRenewers::default().with_principal_type(text("User")).with_principal_name(name)
+        };
         CreateDelegationTokenRequest::default().with_renewers(crowd.things(renewer))
     });
     sender.every::<RenewDelegationTokenRequest>(|_, _| RenewDelegationTokenRequest::default());
@@ -416,7 +418,7 @@ fn administration(sender: &mut impl Sender) {
         let resources = crowd.things(|name| {
             let config = |index| {
                 AlterableConfig::default()
-                    .with_name(text("cleanup.policy"))
+                    .with_name(if index == 0 { text("cleanup.policy") } else { crowd.text(index) })
                     .with_config_operation(APPEND)
                     .with_value(Some(crowd.text(index)))
             };
@@ -506,14 +508,15 @@ fn administration(sender: &mut impl Sender) {
     });
     sender.every::<DeleteTopicsRequest>(|version, crowd| {
         let unknown = |name: TopicName| TopicName(StrBytes::from_string(format!("{}?", &**name)));
+        let request = DeleteTopicsRequest::default().with_timeout_ms(30_000);
         match version {
-            0..=5 => DeleteTopicsRequest::default().with_topic_names(crowd.topics(unknown)),
+            0..=5 => request.with_topic_names(crowd.topics(unknown)),
             _ => {
                 let topic = |name| {
                     delete_topics_request::DeleteTopicState::default()
                         .with_name(Some(unknown(name)))
                 };
-                DeleteTopicsRequest::default().with_topics(crowd.topics(topic))
+                request.with_topics(crowd.topics(topic))
             }
         }
     });

@@ -96,8 +96,9 @@ fn a_user_without_permissions_cannot_tell_what_exists() {
     assert!(changed.is_empty(), "{changed:#?}");
 }
 
-/// The requests for which Sapwood knowingly returns other errors than Kafka, each with the reason.
-const DIFFERENCES: &[(ApiKey, &str)] = &[];
+/// The APIs for which Kafka repeats the error of the whole request for each item. Clients only read the former.
+const REPEATING: [ApiKey; 2] =
+    [ApiKey::AlterPartitionReassignments, ApiKey::DescribeUserScramCredentials];
 
 #[test]
 fn a_user_without_permissions_gets_the_same_errors_as_from_apache_kafka() {
@@ -125,10 +126,13 @@ fn a_user_without_permissions_gets_the_same_errors_as_from_apache_kafka() {
     let mut differences = Vec::new();
     for (request @ (key, version, kind), ours) in &ours {
         let (Some(ours), Some(Some(theirs))) = (ours, theirs.get(request)) else { continue };
-        let (api, ours, theirs) =
+        let (api, ours, mut theirs) =
             (ApiKey::try_from(*key).expect("a known API"), errors(ours), errors(theirs));
         compared.insert(key);
-        if ours != theirs && !DIFFERENCES.iter().any(|(known, _)| *known == api) {
+        if REPEATING.contains(&api) {
+            theirs.dedup();
+        }
+        if ours != theirs {
             differences.push(format!("{api:?} {version} {kind}: {ours:?}, but Kafka: {theirs:?}"));
         }
     }

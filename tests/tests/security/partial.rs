@@ -4,8 +4,9 @@ use std::fs;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use protocol::ErrorCode;
+use protocol::acl::{Operation, PatternType, Permission, ResourceType};
 use protocol::messages::*;
+use protocol::{ErrorCode, StrBytes};
 use sapwood_tests::process::{Said, Sapwood, wait};
 use sapwood_tests::raw_client::RawClient;
 use tempfile::TempDir;
@@ -103,6 +104,8 @@ fn a_fetch_session_belongs_to_the_principal_that_created_it() {
     assert_eq!(bob.ask(11, &next(1)).error_code, ErrorCode::FetchSessionIdNotFound.code());
     bob.ask(11, &next(-1));
     assert_eq!(ada.ask(11, &next(1)).error_code, 0, "only the owner can end a session");
+    let more = fetch(&["secret"]).with_session_id(ids[0]).with_session_epoch(2);
+    assert_eq!(ada.ask(11, &more).error_code, ErrorCode::FetchSessionIdNotFound.code());
     assert_eq!(ada.ask(11, &fetch(&["secret"])).session_id, 0, "a denied fetch takes no slot");
 }
 
@@ -220,4 +223,45 @@ fn creating_a_topic_and_seeing_its_configuration_need_their_own_permissions() {
         metadata_request::MetadataRequestTopic::default().with_name(Some(name("missing")));
     let described = ada.ask(12, &MetadataRequest::default().with_topics(Some(vec![missing])));
     assert_eq!(described.topics[0].error_code, DENIED, "ada may not create it");
+}
+
+/// Old versions cannot encode a string of more than 32,767 bytes. Previously, the connection that should get one was closed.
+#[test]
+fn long_names_do_not_break_the_responses_of_old_versions() {
+    let stage = Stage::set();
+    let mut operator = RawClient::connect(stage.broker.address());
+    let long = |bytes| StrBytes::from_string("x".repeat(bytes));
+    let missing = describe_configs_request::DescribeConfigsResource::default()
+        .with_resource_type(ResourceType::Topic.code())
+        .with_resource_name(long(32_760));
+    let described =
+        operator.ask(1, &DescribeConfigsRequest::default().with_resources(vec![missing]));
+    assert_eq!(described.results[0].error_code, ErrorCode::UnknownTopicOrPartition.code());
+
+    let acl = create_acls_request::AclCreation::default()
+        .with_resource_type(ResourceType::Group.code())
+        .with_resource_pattern_type(PatternType::Literal.code())
+        .with_resource_name(long(40_000))
+        .with_principal("User:ada".into())
+        .with_host("*".into())
+        .with_operation(Operation::Read.code())
+        .with_permission_type(Permission::Allow.code());
+    let created = operator.ask(3, &CreateAclsRequest::default().with_creations(vec![acl]));
+    assert_eq!(created.results[0].error_code, ErrorCode::InvalidRequest.code());
+
+    let user = alter_client_quotas_request::EntityData::default()
+        .with_entity_type("user".into())
+        .with_entity_name(Some(long(40_000)));
+    let entry = alter_client_quotas_request::EntryData::default().with_entity(vec![user]);
+    let altered = operator.ask(1, &AlterClientQuotasRequest::default().with_entries(vec![entry]));
+    assert_eq!(altered.entries[0].error_code, ErrorCode::InvalidRequest.code());
+}
+
+#[test]
+fn describing_the_controllers_needs_alter_on_the_cluster() {
+    let stage = Stage::set();
+    let mut ada = stage.user("ada");
+    let mut describe =
+        |kind| ada.ask(1, &DescribeClusterRequest::default().with_endpoint_type(kind)).error_code;
+    assert_eq!([describe(1), describe(2)], [0, ErrorCode::ClusterAuthorizationFailed.code()]);
 }

@@ -13,11 +13,14 @@ use crate::metadata::Endpoint;
 impl Api for DescribeClusterRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=2;
     const ON_CONTROLLERS: bool = true;
-    const NEEDS: &str = "";
+    const NEEDS: &str = "Alter on Cluster, to describe the controllers";
 
     shape!(error_code, error_message);
 
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
+        if self.endpoint_type == EndpointType::Controllers.code() {
+            gate.rights.require(Operation::Alter, ResourceType::Cluster, CLUSTER_NAME)?;
+        }
         gate.redact(|rights, response| {
             rights.narrow(
                 &mut response.cluster_authorized_operations,

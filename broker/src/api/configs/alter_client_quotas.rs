@@ -13,6 +13,7 @@ use crate::api::call::CHANGES_MAX;
 use crate::api::forward::decide;
 use crate::api::prelude::*;
 use crate::controller::{AlterQuotas, QuotaChange, Refusal};
+use crate::machine::fields::TEXT_BYTES_MAX;
 use crate::metadata::{Named, Quota, QuotaClient, QuotaEntity, QuotaKey};
 
 impl Api for AlterClientQuotasRequest {
@@ -69,6 +70,11 @@ fn change(entry: &EntryData) -> Result<QuotaChange, Refusal> {
         let named = match &part.entity_name {
             None => Named::Default,
             Some(name) if name.is_empty() => return Err(invalid("empty entity name".into())),
+            Some(name) if name.len() > TEXT_BYTES_MAX => {
+                return Err(invalid(format!(
+                    "an entity name may have at most {TEXT_BYTES_MAX} bytes"
+                )));
+            }
             Some(name) => Named::Name(name.as_str().into()),
         };
         if place.replace(named).is_some() {

@@ -61,7 +61,11 @@ struct Details {
     documentation: bool,
 }
 
-fn result(broker: &Broker, asked: DescribeConfigsResource, details: Details) -> DescribeConfigsResult {
+fn result(
+    broker: &Broker,
+    asked: DescribeConfigsResource,
+    details: Details,
+) -> DescribeConfigsResult {
     let described = match ConfigResourceKind::from_code(asked.resource_type) {
         Some(ConfigResourceKind::BrokerLogger) => {
             broker_loggers::describe(broker, &asked.resource_name)
@@ -105,9 +109,13 @@ fn entries(broker: &Broker, resource: &ConfigResource) -> Result<Vec<Described>,
 }
 
 fn config(entry: Described, details: Details) -> DescribeConfigsResourceResult {
-    let synonyms =
-        if details.synonyms { entry.synonyms.into_iter().map(synonym).collect() } else { Vec::new() };
-    let documentation = details.documentation.then(|| StrBytes::from_static_str(entry.documentation));
+    let synonyms = if details.synonyms {
+        entry.synonyms.into_iter().map(synonym).collect()
+    } else {
+        Vec::new()
+    };
+    let documentation =
+        details.documentation.then(|| StrBytes::from_static_str(entry.documentation));
     DescribeConfigsResourceResult::default()
         .with_name(StrBytes::from_static_str(entry.name))
         .with_value(entry.value.map(StrBytes::from_string))

@@ -81,7 +81,8 @@ fn described(
         return entry.with_error_code(group.error.code()).with_error_message(message);
     }
     let members = group.members.into_iter().map(|member| member_of(version, member, image));
-    entry.with_group_state(wire(group.state.name()))
+    entry
+        .with_group_state(wire(group.state.name()))
         .with_group_epoch(group.epoch)
         .with_assignment_epoch(group.assignment_epoch)
         .with_assignor_name(wire(group.assignor))

@@ -144,8 +144,8 @@ fn find(wanted: &Arc<str>, image: &Image, rights: &Rights) -> Result<Found, Refu
         .map_err(|message| Refused { error: ErrorCode::InvalidRegularExpression, message })?;
     let topics = image.topics().iter().filter(|topic| {
         !topic.name.is_internal()
-            && regex.is_match(&topic.name)
             && rights.may_see(Operation::Describe, ResourceType::Topic, &topic.name)
+            && regex.is_match(&topic.name)
     });
     Ok((wanted.clone(), topics.map(|topic| topic.name.clone()).collect()))
 }

@@ -59,7 +59,11 @@ impl Api for OffsetFetchRequest {
                 let indexes = rejection.among(topic.partition_indexes).map(PartitionIndex);
                 let partitions =
                     indexes.map(|index| FetchedPartition::failed(index, rejection.code));
-                TopicResult { name: topic.name.0, id: TopicId::ZERO, partitions: partitions.collect() }
+                TopicResult {
+                    name: topic.name.0,
+                    id: TopicId::ZERO,
+                    partitions: partitions.collect(),
+                }
             });
             *response = answer_single(rejection.version, rejection.code, topics.collect());
         }

@@ -19,7 +19,8 @@ pub(super) fn in_every_version<R: ApiBody + Debug>(
     for version in protocol::versions::supported(key).expect("a supported API") {
         let response = response(version);
         let encoded = encode_response(key, version, 7, &response);
-        let encoded = encoded.unwrap_or_else(|error| panic!("{key:?} {version}: {error}; {response:?}"));
+        let encoded =
+            encoded.unwrap_or_else(|error| panic!("{key:?} {version}: {error}; {response:?}"));
         let mut frame = encoded.into_bytes().slice(8..);
         let heard = decode_response(version, &mut frame);
         check(version, heard.unwrap_or_else(|error| panic!("{key:?} {version}: {error}")));

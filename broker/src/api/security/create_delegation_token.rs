@@ -20,10 +20,12 @@ impl Api for CreateDelegationTokenRequest {
     shape!(error_code);
 
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        let (requester, owner) = (gate.rights.principal(), owner(self));
-        match owner.filter(|owner| Some(owner.as_str()) != requester) {
+        let requester = gate.rights.principal().unwrap_or_default();
+        match owner(self).filter(|owner| owner != requester) {
             Some(owner) => gate.rights.require(Operation::CreateTokens, ResourceType::User, &owner),
-            None => Ok(()),
+            None => {
+                gate.rights.record(Operation::CreateTokens, ResourceType::User, requester, true)
+            }
         }
     }
 

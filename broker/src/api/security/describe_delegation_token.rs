@@ -47,8 +47,8 @@ impl Api for DescribeDelegationTokenRequest {
                 || rights.may_see(Operation::DescribeTokens, ResourceType::User, &token.owner)
         };
         let tokens = image.tokens().iter().filter(|(id, token)| {
-            let matches_filter =
-                asked.is_empty() || asked.iter().any(|one| delegation::is_owner_or_renewer(token, one));
+            let matches_filter = asked.is_empty()
+                || asked.iter().any(|one| delegation::is_owner_or_renewer(token, one));
             matches_filter && may_see(id, token)
         });
         let version = call.version();

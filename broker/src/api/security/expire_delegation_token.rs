@@ -44,9 +44,15 @@ pub(super) fn hold_for<R: Send + 'static>(
             .lock()
             .find(&broker.image(), key, secret)
             .ok_or(ErrorCode::DelegationTokenNotFound)
-            .and_then(|(id, token)| match delegation::is_owner_or_renewer(&token, &principal) {
-                true => Ok(id),
-                false => Err(ErrorCode::DelegationTokenOwnerMismatch),
+            .and_then(|(id, token)| {
+                let is_allowed = delegation::is_owner_or_renewer(&token, &principal);
+                let allowed = call.rights.record(
+                    Operation::Alter,
+                    ResourceType::DelegationToken,
+                    &id,
+                    is_allowed,
+                );
+                allowed.map(|()| id).map_err(|_| ErrorCode::DelegationTokenOwnerMismatch)
             }),
     };
     let id = match found {

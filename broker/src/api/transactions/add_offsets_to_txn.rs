@@ -6,7 +6,7 @@ use std::sync::Arc;
 use protocol::ids::{TopicName, TopicPartition};
 use protocol::messages::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
 
-use super::{producer, compatible_error};
+use super::{compatible_error, producer};
 use crate::api::prelude::*;
 use crate::node::Broker;
 use crate::reconcile::CoordinatorKind;
@@ -23,7 +23,9 @@ impl Api for AddOffsetsToTxnRequest {
         let answer =
             |code: ErrorCode| AddOffsetsToTxnResponse::default().with_error_code(code.code());
         let respond = move |added: Result<(), ErrorCode>| {
-            answer(added.err().map_or(ErrorCode::None, |error| compatible_error(error, version >= 2)))
+            answer(
+                added.err().map_or(ErrorCode::None, |error| compatible_error(error, version >= 2)),
+            )
         };
         if let Some(place) = place(&broker, &request) {
             let added = broker.coordinators.transactions.ask(addition(&request, place));

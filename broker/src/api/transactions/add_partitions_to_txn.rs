@@ -16,7 +16,7 @@ use protocol::messages::add_partitions_to_txn_response::{
 };
 use protocol::messages::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
 
-use super::{producer, compatible_error};
+use super::{compatible_error, producer};
 use crate::api::prelude::*;
 use crate::api::shape::push;
 use crate::metadata::Image;
@@ -102,7 +102,10 @@ impl Api for AddPartitionsToTxnRequest {
         };
         let added = broker.coordinators.transactions.ask(asked);
         Stage::waiting(async move {
-            let code = added.await.err().map_or(ErrorCode::None, |error| compatible_error(error, version >= 2));
+            let code = added
+                .await
+                .err()
+                .map_or(ErrorCode::None, |error| compatible_error(error, version >= 2));
             answer(&topics, |_| code)
         })
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use protocol::control::Outcome;
 use protocol::messages::{EndTxnRequest, EndTxnResponse, ProducerId as WireProducerId};
 
-use super::{producer, compatible_error};
+use super::{compatible_error, producer};
 use crate::api::prelude::*;
 use crate::txn::{EndTransaction, Producer, TransactionalId};
 

@@ -11,7 +11,7 @@ use protocol::messages::{
     InitProducerIdRequest, InitProducerIdResponse, ProducerId as WireProducerId,
 };
 
-use super::{producer, compatible_error};
+use super::{compatible_error, producer};
 use crate::api::prelude::*;
 use crate::txn::{InitProducer, Producer, TransactionalId};
 

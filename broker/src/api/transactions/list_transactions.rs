@@ -22,12 +22,8 @@ impl Api for ListTransactionsRequest {
 
     shape!(error_code);
 
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        gate.redact(|rights, response| {
-            let may_see =
-                |id: &str| rights.may_see(Operation::Describe, ResourceType::TransactionalId, id);
-            response.transaction_states.retain(|one| may_see(&one.transactional_id));
-        });
+    /// The handler lists only the ids that the client may see. It checks that first, because matching the pattern may cost more.
+    fn authorize(&mut self, _: &mut Gate<'_, Self>) -> Result<(), Denial> {
         Ok(())
     }
 
@@ -50,16 +46,20 @@ impl Api for ListTransactionsRequest {
             open_for: u64::try_from(request.duration_filter).ok().map(Duration::from_millis),
         };
         let asked = call.broker.coordinators.transactions.ask_all(&list);
+        let (rights, workers) = (call.rights, call.broker.platform.workers.clone());
         Stage::waiting(async move {
             let mut states = Vec::new();
-            for Listed { error, transactions } in in_turn(asked).await {
+            for Listed { error, mut transactions } in in_turn(asked).await {
                 if error != ErrorCode::None {
                     return response.with_error_code(error.code());
                 }
-                let wanted = transactions
-                    .into_iter()
-                    .filter(|(id, ..)| pattern.as_ref().is_none_or(|pattern| pattern.is_match(id)));
-                states.extend(wanted.map(|(id, producer, state)| {
+                let is_wanted = |id: &str| {
+                    rights.may_see(Operation::Describe, ResourceType::TransactionalId, id)
+                        && pattern.as_ref().is_none_or(|pattern| pattern.is_match(id))
+                };
+                let is_long = pattern.is_some() && !transactions.is_empty();
+                workers.aside_if(is_long, || transactions.retain(|(id, ..)| is_wanted(id)));
+                states.extend(transactions.into_iter().map(|(id, producer, state)| {
                     TransactionState::default()
                         .with_transactional_id(WireTransactionalId(StrBytes::from_string(
                             id.to_string(),

@@ -11,7 +11,7 @@ use protocol::messages::{
     TopicName as WireTopicName, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
 };
 
-use super::{producer, compatible_error};
+use super::{compatible_error, producer};
 use crate::api::prelude::*;
 use crate::group::{
     CommitPartition, CommitTopic, Generation, OffsetCommit, OffsetCommitReply, StageOffsets,

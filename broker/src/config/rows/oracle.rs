@@ -87,17 +87,22 @@ fn every_key_of_kafka_is_known() {
 #[test]
 fn broker_keys_have_the_same_type_as_in_kafka() {
     for kafka_keys in of("broker") {
-        let row =
-            broker_rows().get(kafka_keys.key).unwrap_or_else(|| panic!("{} has no row", kafka_keys.key));
+        let row = broker_rows()
+            .get(kafka_keys.key)
+            .unwrap_or_else(|| panic!("{} has no row", kafka_keys.key));
         assert_eq!(row.kind.name(), kafka_keys.kind, "{}", kafka_keys.key);
     }
 }
 
 #[test]
 fn broker_keys_have_the_same_default_as_in_kafka_except_for_those_listed() {
-    let differs = |kafka_keys: &KafkaKey| default_text(&broker_rows()[kafka_keys.key]) != kafka_keys.default;
-    let different: Vec<&str> =
-        of("broker").iter().filter(|kafka_keys| differs(kafka_keys)).map(|kafka_keys| kafka_keys.key).collect();
+    let differs =
+        |kafka_keys: &KafkaKey| default_text(&broker_rows()[kafka_keys.key]) != kafka_keys.default;
+    let different: Vec<&str> = of("broker")
+        .iter()
+        .filter(|kafka_keys| differs(kafka_keys))
+        .map(|kafka_keys| kafka_keys.key)
+        .collect();
     let mut expected: Vec<&str> = OTHER_DEFAULTS.iter().map(|(key, _)| *key).collect();
     expected.sort_unstable();
     assert_eq!(different, expected);
@@ -105,17 +110,24 @@ fn broker_keys_have_the_same_default_as_in_kafka_except_for_those_listed() {
 
 #[test]
 fn broker_keys_are_as_dynamic_as_in_kafka_except_for_those_listed() {
-    let differs = |kafka_keys: &KafkaKey| update_text(broker_rows()[kafka_keys.key].update) != kafka_keys.update;
-    let different: Vec<&str> =
-        of("broker").iter().filter(|kafka_keys| differs(kafka_keys)).map(|kafka_keys| kafka_keys.key).collect();
+    let differs = |kafka_keys: &KafkaKey| {
+        update_text(broker_rows()[kafka_keys.key].update) != kafka_keys.update
+    };
+    let different: Vec<&str> = of("broker")
+        .iter()
+        .filter(|kafka_keys| differs(kafka_keys))
+        .map(|kafka_keys| kafka_keys.key)
+        .collect();
     assert_eq!(different, NOT_DYNAMIC);
 }
 
 #[test]
 fn topic_keys_have_the_same_type_as_in_kafka() {
-    for kafka_keys in of("topic").iter().filter(|kafka_keys| kafka_keys.key != "internal.segment.bytes") {
-        let topic =
-            TopicConfig::row(kafka_keys.key).unwrap_or_else(|| panic!("{} has no row", kafka_keys.key));
+    for kafka_keys in
+        of("topic").iter().filter(|kafka_keys| kafka_keys.key != "internal.segment.bytes")
+    {
+        let topic = TopicConfig::row(kafka_keys.key)
+            .unwrap_or_else(|| panic!("{} has no row", kafka_keys.key));
         assert_eq!(topic.row.kind.name(), kafka_keys.kind, "{}", kafka_keys.key);
     }
 }
@@ -123,7 +135,9 @@ fn topic_keys_have_the_same_type_as_in_kafka() {
 #[test]
 fn a_topic_without_overrides_has_the_same_values_as_in_kafka() {
     let described = describe::topic(&Layers::default(), &BTreeMap::<String, String>::new());
-    for kafka_keys in of("topic").iter().filter(|kafka_keys| kafka_keys.key != "internal.segment.bytes") {
+    for kafka_keys in
+        of("topic").iter().filter(|kafka_keys| kafka_keys.key != "internal.segment.bytes")
+    {
         let ours = described.iter().find(|ours| ours.name == kafka_keys.key);
         let value = ours.and_then(|ours| ours.value.as_deref());
         assert_eq!(value, Some(kafka_keys.default), "{}", kafka_keys.key);

@@ -6,8 +6,8 @@ use maud::{Markup, html};
 
 use super::layout::{in_path, layout, missing, starting};
 use super::numbers;
-use crate::console::state::Console;
 use crate::console::groups::{self, Group, Member};
+use crate::console::state::Console;
 use crate::group::GroupId;
 
 pub(super) async fn page(State(console): State<Console>, Path(name): Path<String>) -> Response {

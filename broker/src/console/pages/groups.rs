@@ -6,8 +6,8 @@ use maud::{Markup, html};
 
 use super::layout::{in_path, layout, starting};
 use super::numbers;
-use crate::console::state::Console;
 use crate::console::groups::{self, Group};
+use crate::console::state::Console;
 
 pub(super) async fn page(State(console): State<Console>) -> Response {
     let Some(broker) = console.broker() else { return starting() };

@@ -9,9 +9,9 @@ use maud::{Markup, html};
 use super::chart::{Line, chart};
 use super::layout::{layout, starting};
 use super::{groups, numbers, topics};
-use crate::console::transactions::obstacles;
-use crate::console::state::Console;
 use crate::console::groups as coordinated;
+use crate::console::state::Console;
+use crate::console::transactions::obstacles;
 use crate::node::Broker;
 use crate::node::disk_space::space;
 

@@ -18,8 +18,8 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::layout::{missing, starting};
+use crate::console::newest::{self, DisplayRecord, Positions};
 use crate::console::state::Console;
-use crate::console::newest::{self, Positions, DisplayRecord};
 use crate::node::Broker;
 
 /// The pause between reads.

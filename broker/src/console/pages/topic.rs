@@ -11,10 +11,10 @@ use super::chart::{Line, chart};
 use super::groups::table as group_table;
 use super::layout::{in_path, layout, missing, starting};
 use super::numbers;
-use crate::console::state::Console;
 use crate::console::groups::{self, Group};
 use crate::console::history::{History, TOPICS_MAX};
-use crate::console::newest::{self, Positions, DisplayRecord};
+use crate::console::newest::{self, DisplayRecord, Positions};
+use crate::console::state::Console;
 use crate::metadata::Topic;
 use crate::node::Broker;
 

@@ -8,8 +8,8 @@ use serde::Deserialize;
 
 use super::layout::{in_path, layout, starting};
 use super::numbers;
-use crate::console::state::Console;
 use crate::console::history::{History, Rates};
+use crate::console::state::Console;
 use crate::node::Broker;
 
 /// A row in the list of topics.

@@ -23,7 +23,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use super::{Answer, Controller, Input, Reply, Request, SubmitError};
-use crate::machine::{Instant, Machine, Now, Ticket, Effects};
+use crate::machine::{Effects, Instant, Machine, Now, Ticket};
 use crate::metadata::Image;
 use entries::Entries;
 

@@ -13,8 +13,8 @@ use protocol::ids::{PartitionIndex, TimestampMs, TopicId};
 use uuid::Uuid;
 
 use super::*;
-use crate::metadata::Partition;
 use crate::machine::Effects;
+use crate::metadata::Partition;
 
 /// A controller with its log, as a host would run it.
 pub(super) struct Stage {

@@ -232,7 +232,10 @@ fn a_coordinator_that_cannot_write_fails_pending_requests_and_reloads_its_log() 
         }
     }
     let not_available = (ErrorCode::CoordinatorNotAvailable, -1);
-    assert!(released.len() > 1 && told(&released).iter().all(|told| *told == not_available), "{released:?}");
+    assert!(
+        released.len() > 1 && told(&released).iter().all(|told| *told == not_available),
+        "{released:?}"
+    );
     assert!(matches!(driver.next().0, Next::Wait(Some(_))), "it pauses before it tries again");
 
     driver.disk.set_capacity(None);

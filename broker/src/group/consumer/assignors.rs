@@ -227,7 +227,11 @@ fn range(subscribers: &[Subscriber<'_>], offer: &Offer) -> Vec<Places> {
     for (mut takers, topics) in topics_by_subscribers(subscribers) {
         // Static members are sorted by instance id, so they get the same partitions after a restart.
         takers.sort_by_key(|at| {
-            (subscribers[*at].instance_id.is_none(), subscribers[*at].instance_id, subscribers[*at].id)
+            (
+                subscribers[*at].instance_id.is_none(),
+                subscribers[*at].instance_id,
+                subscribers[*at].id,
+            )
         });
         for topic in topics {
             assign_ranges(&takers, topic, offer[&topic].len(), &mut shares);
@@ -269,13 +273,14 @@ mod tests {
         let ids: Vec<MemberId> = (0..wants.len()).map(|at| at.to_string().into()).collect();
         let topics = |wants: &u8| (0..3).filter(|bit| wants & (1 << bit) != 0).map(topic).collect();
         let topics: Vec<BTreeSet<TopicId>> = wants.iter().map(topics).collect();
-        let subscribers = ids.iter().zip(&topics).enumerate().map(|(at, (id, topics))| Subscriber {
-            id,
-            instance_id: None,
-            rack: [None, Some("a"), Some("b")][at % 3],
-            topics,
-            before: before.get(at),
-        });
+        let subscribers =
+            ids.iter().zip(&topics).enumerate().map(|(at, (id, topics))| Subscriber {
+                id,
+                instance_id: None,
+                rack: [None, Some("a"), Some("b")][at % 3],
+                topics,
+                before: before.get(at),
+            });
         assignor(&subscribers.collect::<Vec<_>>(), offer)
     }
 

@@ -10,12 +10,15 @@ use std::sync::Arc;
 use protocol::ErrorCode;
 use protocol::consumer as embedded;
 
-use super::conversion::{share, places};
-use crate::group::messages::{JoinGroupReply, LeftMember, SyncGroupReply, ConsumerHeartbeat, Heartbeat, JoinGroup, LeavingMember, SyncGroup};
+use super::conversion::{places, share};
 use super::{ConsumerGroup, JOINS, Place};
 use crate::group::ids::{Generation, GroupId, InstanceId, MemberId};
 use crate::group::input::{Output, Reply};
 use crate::group::machine::Coordinator;
+use crate::group::messages::{
+    ConsumerHeartbeat, Heartbeat, JoinGroup, JoinGroupReply, LeavingMember, LeftMember, SyncGroup,
+    SyncGroupReply,
+};
 use crate::group::records::{ClassicMember, Current, MemberState};
 use crate::group::subscription::CONSUMER;
 use crate::group::timers::Timer;
@@ -126,7 +129,8 @@ impl Coordinator {
                 protocols: request.protocols.clone(),
             }),
         };
-        let reply = self.consumer_joins_or_stays(now, &heartbeat, out).map_err(|refused| refused.error)?;
+        let reply =
+            self.consumer_joins_or_stays(now, &heartbeat, out).map_err(|refused| refused.error)?;
         Ok(JoinGroupReply {
             generation: Generation(reply.epoch),
             protocol_type: Some(CONSUMER.into()),

@@ -3,8 +3,8 @@
 use protocol::ErrorCode;
 
 use super::ConsumerGroup;
-use crate::group::messages::OffsetCommit;
 use crate::group::ids::MemberId;
+use crate::group::messages::OffsetCommit;
 
 impl ConsumerGroup {
     /// Accepts a member's current epoch, or an older one if it has owned all the partitions since then (KIP-1251). A

@@ -13,7 +13,6 @@ use protocol::consumer as embedded;
 use protocol::ids::{TimestampMs, TopicPartition};
 
 use super::draft::FRAME;
-use crate::group::messages::{JoinGroupReply, Refused, SyncGroupReply, ConsumerHeartbeat, JoinGroup};
 use super::heartbeat::{no_such_group, no_such_member};
 use super::{ConsumerGroup, JOINS, Place, Places};
 use crate::group::classic::ClassicGroup;
@@ -22,6 +21,9 @@ use crate::group::ids::{Generation, GroupId, MemberId};
 use crate::group::input::{Output, Reply};
 use crate::group::machine::Coordinator;
 use crate::group::member::Member;
+use crate::group::messages::{
+    ConsumerHeartbeat, JoinGroup, JoinGroupReply, Refused, SyncGroupReply,
+};
 use crate::group::protocols::Support;
 use crate::group::records::{
     ClassicMember, Current, Fact, GroupEpoch, GroupMetadata, MemberMetadata, Record, Subscription,

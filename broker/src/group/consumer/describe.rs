@@ -3,9 +3,9 @@
 use protocol::ErrorCode;
 
 use super::draft::assignor;
-use crate::group::messages::{DescribedConsumer, DescribedConsumerGroup};
 use crate::group::ids::GroupId;
 use crate::group::machine::Coordinator;
+use crate::group::messages::{DescribedConsumer, DescribedConsumerGroup};
 
 impl Coordinator {
     /// Describes the group. The error is set if there is no group of this kind.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use protocol::ids::TopicId;
 
 use super::Places;
-use super::assignors::{ASSIGNORS, Subscriber, Assignor, Offer};
+use super::assignors::{ASSIGNORS, Assignor, Offer, Subscriber};
 use super::group::{ConsumerGroup, SubscriptionKey, gone};
 use super::reconcile::{self, Goal};
 use crate::group::ids::{GroupId, MemberId};

@@ -104,7 +104,8 @@ impl ConsumerGroup {
     /// Returns a hash of the subscribed topics and their numbers of partitions. If another release computes it
     /// differently, the targets are computed once more, with the same result.
     pub(super) fn fingerprint(&self, image: &Image) -> i64 {
-        let wanted = self.distinct_subscriptions().into_iter().flat_map(|key| self.topics_of(key, image));
+        let wanted =
+            self.distinct_subscriptions().into_iter().flat_map(|key| self.topics_of(key, image));
         let topics: BTreeSet<(TopicId, usize)> =
             wanted.map(|topic| (topic.id, topic.partitions.len())).collect();
         let mut hasher = DefaultHasher::new();

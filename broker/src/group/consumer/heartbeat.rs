@@ -5,14 +5,14 @@ use std::sync::Arc;
 use protocol::ErrorCode;
 
 use super::assignors::ASSIGNORS;
-use crate::group::messages::{ConsumerHeartbeatReply, Refused, ConsumerHeartbeat};
-use super::seen::Seen;
 use super::draft::Draft;
 use super::group::gone;
+use super::seen::Seen;
 use super::{AWAY, ConsumerGroup, JOINS, LEAVES, Places};
 use crate::group::ids::{GroupId, MemberId};
 use crate::group::input::{Output, Reply};
 use crate::group::machine::Coordinator;
+use crate::group::messages::{ConsumerHeartbeat, ConsumerHeartbeatReply, Refused};
 use crate::group::records::{Current, Fact, MemberState, Subscription};
 use crate::group::timers::Timer;
 use crate::machine::fields::TEXT_BYTES_MAX;

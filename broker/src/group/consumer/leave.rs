@@ -3,11 +3,11 @@
 use protocol::ErrorCode;
 
 use super::draft::Draft;
-use crate::group::messages::{ConsumerHeartbeatReply, Refused, ConsumerHeartbeat};
 use super::heartbeat::no_such_group;
 use super::{AWAY, Places};
 use crate::group::ids::{GroupId, MemberId};
 use crate::group::machine::Coordinator;
+use crate::group::messages::{ConsumerHeartbeat, ConsumerHeartbeatReply, Refused};
 use crate::group::records::{Fact, MemberState};
 use crate::group::timers::Timer;
 use crate::machine::{Now, Out};

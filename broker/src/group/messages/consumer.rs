@@ -1,16 +1,16 @@
 //! The requests and replies of the consumer protocol.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 use std::sync::Arc;
+use std::time::Duration;
 
-use protocol::ids::TopicName;
 use protocol::ErrorCode;
+use protocol::ids::TopicName;
 
-use crate::group::consumer::{Found, Places, ConsumerGroupState};
-use crate::metadata::Image;
-use crate::group::records::{ClassicMember, Current, Subscription};
+use crate::group::consumer::{ConsumerGroupState, Found, Places};
 use crate::group::ids::{GroupId, InstanceId, MemberId};
+use crate::group::records::{ClassicMember, Current, Subscription};
+use crate::metadata::Image;
 
 /// ConsumerGroupHeartbeat, versions 0 and 1. Fields that are missing have not changed.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use protocol::control::EndTransactionMarker;
 use protocol::ErrorCode;
+use protocol::control::EndTransactionMarker;
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
 
 use crate::group::ids::{Generation, GroupId, InstanceId, MemberId};

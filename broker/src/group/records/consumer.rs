@@ -14,8 +14,8 @@ use protocol::fields::{FieldError, Reader, text};
 use protocol::ids::{PartitionIndex, TimestampMs, TopicId, TopicName};
 
 use crate::group::consumer::{Place, Places};
-use crate::group::messages::classic::Protocol;
 use crate::group::ids::{GroupId, InstanceId, MemberId};
+use crate::group::messages::classic::Protocol;
 use crate::machine::fields::{Encoded, decode, duration, millis};
 
 /// One fact about a group of the consumer protocol. `None` is a tombstone.

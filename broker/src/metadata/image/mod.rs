@@ -23,8 +23,8 @@ use std::sync::Arc;
 
 use protocol::ids::{NodeId, PartitionIndex, ProducerId, TopicPartition};
 
-use super::record::{ClusterRecord, FeatureRecord, ProducerIdsRecord, Record};
 use super::feature::Features;
+use super::record::{ClusterRecord, FeatureRecord, ProducerIdsRecord, Record};
 use crate::machine::place_of;
 
 pub use acls::{Acls, Entries};

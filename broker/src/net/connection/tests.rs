@@ -70,7 +70,7 @@ pub(crate) fn serve_with(
         user: PrincipalCell::default(),
         certified: PrincipalCell::default(),
     };
-    let queue = TenantQueue::new(&FairScheduler::new(1), origin);
+    let queue = SchedulerHandle::new(&FairScheduler::new(1), origin);
     let (shutdown, stopping) = watch::channel(false);
     let connection = Connection::new(server, requests, limits, permit, share, Arc::default());
     let closed = tokio::spawn(connection.serve(queue, stopping));

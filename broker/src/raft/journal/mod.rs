@@ -34,7 +34,7 @@ use std::path::{Path, PathBuf};
 
 use storage::disk::{Disk, DiskFile, OpenMode, WriteFileError, has_run_out, write_file};
 
-use super::types::{Entry, LogId, Vote, Confirmed};
+use super::types::{Confirmed, Entry, LogId, Vote};
 use frame::Frame;
 
 pub(super) use record::JournalRecord;

@@ -53,10 +53,11 @@ impl LogFormat {
 /// Starts the log. `usual` is the broker's level if the environment sets none.
 pub(super) fn begin(format: LogFormat, usual: &str) {
     let variable = std::env::var(VARIABLE).ok();
-    let levels = variable.as_deref().map(str::parse::<Targets>).transpose().unwrap_or_else(|error| {
-        eprintln!("warning: invalid {VARIABLE}, using the default levels: {error}");
-        None
-    });
+    let levels =
+        variable.as_deref().map(str::parse::<Targets>).transpose().unwrap_or_else(|error| {
+            eprintln!("warning: invalid {VARIABLE}, using the default levels: {error}");
+            None
+        });
     let levels = levels
         .unwrap_or_else(|| usual_levels(usual).parse().expect("the default levels are valid"));
     let (filter, handle) = reload::Layer::new(levels.clone());

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker::controller::{AnyConfig, Ask, Controller, CreateTopics, Input, NewTopic, Options};
-use broker::machine::{Instant, Machine, Now, Ticket, Effects};
+use broker::machine::{Effects, Instant, Machine, Now, Ticket};
 use broker::metadata::{Image, Partition};
 use protocol::ids::{NodeId, PartitionIndex, TimestampMs, TopicId};
 use uuid::Uuid;

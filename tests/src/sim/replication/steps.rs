@@ -6,7 +6,9 @@ use broker::controller::{
     AlterPartition, AlterReassignments, BrokerGone, ElectLeaders, Heartbeat, IsrChange, Reassign,
     RegisterBroker, ReplicasLost, UnregisterBroker,
 };
-use broker::partition::{Cut, ProposalStatus, Fetch, IsrProposal, LeaderOffsets, Offsets, Reader, Wanted};
+use broker::partition::{
+    Cut, Fetch, IsrProposal, LeaderOffsets, Offsets, ProposalStatus, Reader, Wanted,
+};
 use protocol::ErrorCode;
 use protocol::batch::{BatchBuilder, BatchOptions};
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs};

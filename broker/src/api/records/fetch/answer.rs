@@ -12,8 +12,8 @@ use protocol::messages::{BrokerId, FetchResponse, ProducerId, TopicName};
 use protocol::{ErrorCode, StrBytes, replication};
 use uuid::Uuid;
 
-use super::taken::{Records, PartitionResult};
-use crate::node::fetch_sessions::{Key, Opened, Session, SentState, TopicKey};
+use super::taken::{PartitionResult, Records};
+use crate::node::fetch_sessions::{Key, Opened, SentState, Session, TopicKey};
 use crate::partition::{Reader, Wanted};
 
 /// Returns the size of each topic's records, with the topic's name and id.
@@ -70,8 +70,9 @@ impl Responder {
             let data = partition(reader, key.1.get(), outcome);
             let diverges = data.diverging_epoch.epoch >= 0;
             let says_more = has_records(&data) || diverges || data.preferred_read_replica.0 >= 0;
-            let must_send =
-                session.as_mut().is_none_or(|session| session.record_sent(&key, sent_state(&data), says_more));
+            let must_send = session
+                .as_mut()
+                .is_none_or(|session| session.record_sent(&key, sent_state(&data), says_more));
             if !must_send && incremental {
                 continue;
             }

@@ -24,15 +24,14 @@ use protocol::messages::{FetchRequest, FetchResponse};
 use self::answer::Responder;
 use self::readable::Readable;
 use self::reader::{near, reader};
-use self::request::{limits, opening};
-use self::taken::{Records, PartitionResult, joined};
+use self::request::{is_valid, limits, opening};
+use self::taken::{PartitionResult, Records, joined};
 use super::leader_hints;
 use crate::api::meter::Meter;
 use crate::api::prelude::*;
 use crate::api::shape::keep_first_parts;
 use crate::metadata::QuotaKey;
 use crate::node::Broker;
-use crate::node::fetch_sessions::{EPOCH_FINAL, EPOCH_INITIAL};
 use crate::node::hosted::{Hosted, Partition, Topics};
 use crate::node::signal::Signal;
 use crate::partition::{self, FetchLimits, Fetched, Look, Reader, WaiterId, Wanted};
@@ -84,18 +83,13 @@ impl Api for FetchRequest {
         let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
         let mut readable = Readable::new(&call.rights, reader);
         let mut opening = opening(request, version, reader, call.peer.principal());
-        // A session takes memory and a slot, so a client only gets one for topics that it may read.
-        if opening.epoch == EPOCH_INITIAL
-            && !opening.wanted.iter().all(|((topic, _), _)| readable.check(topic).is_ok())
-        {
-            opening.epoch = EPOCH_FINAL;
-        }
-        let opened = match call
-            .broker
-            .partitions
-            .fetch_sessions
-            .open(call.broker.platform.clock.instant(), opening)
-        {
+        // A session takes memory and a slot, so it only accepts valid topics that the client may read.
+        opening.may_keep = opening
+            .wanted
+            .iter()
+            .all(|((topic, _), _)| is_valid(topic) && readable.check(topic).is_ok());
+        let Broker { partitions, platform, .. } = &**call.broker;
+        let opened = match partitions.fetch_sessions.open(platform.clock.instant(), opening) {
             Ok(opened) => opened,
             Err(code) => return Stage::Ready(answer::failed(code)),
         };
@@ -109,7 +103,8 @@ impl Api for FetchRequest {
         let responder = Responder::new(version, opened);
         let listener = Arc::clone(&call.peer.listener);
         let broker = Arc::clone(call.broker);
-        let redirects_clients = matches!(reader, Reader::Consumer(_)) && broker.peers.redirects_clients();
+        let redirects_clients =
+            matches!(reader, Reader::Consumer(_)) && broker.peers.redirects_clients();
         let fetching = Fetching {
             broker,
             readable,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId};
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName};
 use protocol::messages::FetchRequest;
 use protocol::replication;
 use uuid::Uuid;
@@ -26,6 +26,11 @@ pub(super) fn limits(
 
 fn bytes(count: i32) -> usize {
     usize::try_from(count).unwrap_or(0)
+}
+
+/// Returns whether a topic could exist. An invalid name may be a megabyte long.
+pub(super) fn is_valid(topic: &TopicKey) -> bool {
+    !matches!(topic, TopicKey::Name(name) if name.len() > TopicName::LENGTH_MAX)
 }
 
 fn topic_key(version: i16, name: &str, id: Uuid) -> TopicKey {
@@ -68,6 +73,7 @@ pub(super) fn opening(
         wanted,
         forgotten,
         principal,
+        may_keep: true,
         is_replica: matches!(reader, Reader::Replica { .. }),
     }
 }

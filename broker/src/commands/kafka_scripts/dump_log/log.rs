@@ -9,8 +9,8 @@ use protocol::control::ControlKind;
 use super::batches::{Batches, Framed};
 use super::decoder::Decoder;
 use super::mismatches::Mismatches;
-use super::paths::{absolute, base_offset};
 use super::options;
+use super::paths::{absolute, base_offset};
 
 pub(super) fn dump(
     path: &Path,

@@ -71,12 +71,20 @@ impl Mismatches {
         print_section(screen, index.collect(), "Mismatches in :", |indexed, found| {
             format!("  Index offset: {indexed}, log offset: {found}")
         });
-        print_section(screen, self.timestamps.0, "Found timestamp mismatch in :", |indexed, found| {
-            format!("  Index timestamp: {indexed}, log timestamp: {found}")
-        });
-        print_section(screen, self.disorder.0, "Found out of order timestamp in :", |indexed, before| {
-            format!("  Index timestamp: {indexed}, Previously indexed timestamp: {before}")
-        });
+        print_section(
+            screen,
+            self.timestamps.0,
+            "Found timestamp mismatch in :",
+            |indexed, found| format!("  Index timestamp: {indexed}, log timestamp: {found}"),
+        );
+        print_section(
+            screen,
+            self.disorder.0,
+            "Found out of order timestamp in :",
+            |indexed, before| {
+                format!("  Index timestamp: {indexed}, Previously indexed timestamp: {before}")
+            },
+        );
         let missing = "The following indexed offsets are not found in :";
         print_section(screen, self.missing.0, missing, |indexed, found| {
             format!("Indexed offset: {indexed}, found log offset: {found}")

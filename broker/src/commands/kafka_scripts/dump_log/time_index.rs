@@ -7,8 +7,8 @@ use cli::kafka_scripts::{Parsed, Screen, Thrown};
 use super::batches::{Batches, Framed};
 use super::index::{OffsetEntries, corrupt, segment_of};
 use super::mismatches::Mismatches;
-use super::paths::{absolute, base_offset, cannot_read};
 use super::options;
+use super::paths::{absolute, base_offset, cannot_read};
 
 const ENTRY: usize = 12;
 

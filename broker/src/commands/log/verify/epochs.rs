@@ -24,13 +24,16 @@ pub(super) fn verify(folder: &Path, first_offsets: &[FirstOffset]) -> io::Result
         read => Some(read?),
     };
     let Some(bytes) = bytes else {
-        let needed = first_offsets.iter().any(|first_offsets| first_offsets.epoch >= LeaderEpoch(0));
+        let needed =
+            first_offsets.iter().any(|first_offsets| first_offsets.epoch >= LeaderEpoch(0));
         let what = "the file is missing, so the start offsets of the leader epochs are unknown";
         return Ok(needed.then(|| Problem::of(&path, what)));
     };
     Ok(match EpochCache::parse(&bytes) {
         Err(error) => Some(Problem::of(&path, error.to_string())),
-        Ok(known) => first_offsets.iter().find_map(|first_offsets| wrong(&known, *first_offsets, &path)),
+        Ok(known) => {
+            first_offsets.iter().find_map(|first_offsets| wrong(&known, *first_offsets, &path))
+        }
     })
 }
 
@@ -42,6 +45,7 @@ fn wrong(known: &EpochCache, first_offsets: FirstOffset, path: &Path) -> Option<
         return None;
     }
     let cached = cached.map_or_else(|| "none".into(), |cached| cached.to_string());
-    let what = format!("it has leader epoch {cached} for offset {offset}, but the batch has {epoch}");
+    let what =
+        format!("it has leader epoch {cached} for offset {offset}, but the batch has {epoch}");
     Some(Problem::of(path, what).offset(offset))
 }

@@ -9,7 +9,7 @@ use storage::segment::sparse::Entry;
 use storage::segment::time_index::TimeEntry;
 
 use super::report::Problem;
-use super::scan::{Scan, BatchSummary};
+use super::scan::{BatchSummary, Scan};
 use crate::commands::log::entries::Entries;
 
 /// The indexes of a segment. They are read before its batches, so that a running broker cannot have

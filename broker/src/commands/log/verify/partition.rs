@@ -11,7 +11,7 @@ use storage::segment::name::{Fate, FileKind, FileName};
 use super::epochs::{self, FirstOffset};
 use super::progress::Progress;
 use super::report::{PartitionReport, Problem};
-use super::scan::{ScanState, Scan, pause};
+use super::scan::{Scan, ScanState, pause};
 use super::segment;
 
 /// The time after which the epoch checkpoint is read again, if it does not match the log.
@@ -34,7 +34,9 @@ pub(super) fn verify(
         if let Some(scan) = segment::verify(folder, *base, state, newest, progress)? {
             state = scan.state;
             let epochs = scan.epochs.iter();
-            first_offsets.extend(epochs.map(|(epoch, offset, _)| FirstOffset { epoch: *epoch, offset: *offset }));
+            first_offsets.extend(
+                epochs.map(|(epoch, offset, _)| FirstOffset { epoch: *epoch, offset: *offset }),
+            );
             report.add(scan);
         }
     }

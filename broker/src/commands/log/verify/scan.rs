@@ -153,7 +153,9 @@ fn content(batch: &RecordBatch, counted: &mut u64) -> Option<String> {
             Ok(record) => record.offset,
             Err(error) => return Some(error.to_string()),
         };
-        if previous.is_some_and(|previous| offset <= previous) || offset > batch.header().last_offset() {
+        if previous.is_some_and(|previous| offset <= previous)
+            || offset > batch.header().last_offset()
+        {
             return Some(format!("record {count} of the batch has invalid offset {offset}"));
         }
         (count, previous) = (count + 1, Some(offset));

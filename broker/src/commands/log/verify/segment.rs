@@ -12,7 +12,7 @@ use storage::segment::txn_index::TxnIndex;
 use super::indexes::Indexes;
 use super::progress::Progress;
 use super::report::Problem;
-use super::scan::{ScanState, Scan, scan};
+use super::scan::{Scan, ScanState, scan};
 
 /// Checks the segment in `folder` with this base offset. Returns `None` if it is gone.
 pub(super) fn verify(

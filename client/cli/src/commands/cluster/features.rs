@@ -80,7 +80,9 @@ impl Upgrade {
             admin.update_features(&changes, UpgradeType::Upgrade, true).await?;
             return Ok(writeln!(out, "would upgrade these features")?);
         }
-        self.confirm.ask("upgrade these features? Older releases cannot join the cluster then")?;
+        self.confirm.ask(
+            "upgrade these features? Older releases will no longer be able to join the cluster",
+        )?;
         admin.update_features(&changes, UpgradeType::Upgrade, false).await?;
         Ok(writeln!(out, "upgraded")?)
     }

@@ -70,7 +70,7 @@ pub(super) async fn grow(
     }
     admin.create_partitions(name, to).await?;
     writeln!(out, "grew topic \"{name}\" from {from} to {to} partitions")?;
-    Ok(writeln!(out, "from now on, records with keys may go to other partitions than before")?)
+    Ok(writeln!(out, "from now on, a key may map to a different partition than before")?)
 }
 
 fn count(topic: &Topic) -> i32 {
