@@ -1,7 +1,9 @@
 //! Checks rules that the compiler cannot, for the whole workspace.
 
 use sapwood_tests::tidy::source::{files, sources, workspace};
-use sapwood_tests::tidy::{assert_none, documents, imports, rings, sizes, uncalled, unread, words};
+use sapwood_tests::tidy::{
+    assert_none, cycles, documents, imports, rings, sizes, uncalled, unread, words,
+};
 
 #[test]
 fn rings_1_and_2_use_no_clock_randomness_sockets_or_threads() {
@@ -11,6 +13,11 @@ fn rings_1_and_2_use_no_clock_randomness_sockets_or_threads() {
 #[test]
 fn modules_import_only_what_the_table_allows() {
     assert_none(&imports::findings(&sources()));
+}
+
+#[test]
+fn the_modules_of_the_broker_have_no_import_cycles() {
+    assert_eq!(cycles::files_in_cycles(&sources()), [].into());
 }
 
 #[test]

@@ -6,6 +6,7 @@
 //!
 //! A finding names the file, the line and the rule.
 
+pub mod cycles;
 pub mod documents;
 pub mod imports;
 pub mod rings;
