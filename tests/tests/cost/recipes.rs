@@ -34,7 +34,14 @@ fn group() -> GroupId {
 
 /// Users, ACLs and quotas.
 fn security(sender: &mut impl Sender) {
-    sender.every::<DescribeAclsRequest>(|_, _| DescribeAclsRequest::default());
+    sender.every::<DescribeAclsRequest>(|_, _| {
+        const ANY: i8 = 1;
+        DescribeAclsRequest::default()
+            .with_resource_type_filter(ANY)
+            .with_pattern_type_filter(ANY)
+            .with_operation(ANY)
+            .with_permission_type(ANY)
+    });
     sender.every::<CreateAclsRequest>(|_, crowd| {
         let entry = |name| create_acls_request::AclCreation::default().with_resource_name(name);
         CreateAclsRequest::default().with_creations(crowd.things(entry))
