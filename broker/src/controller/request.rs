@@ -118,9 +118,7 @@ impl Controller {
             Request::CreateTopics(request) => {
                 Reply::CreateTopics(self.create_topics(request, draft))
             }
-            Request::DeleteTopics(request) => {
-                Reply::DeleteTopics(self.delete_topics(&request, draft))
-            }
+            Request::DeleteTopics(ask) => Reply::DeleteTopics(self.delete_topics(&ask, draft)),
             Request::CreatePartitions(request) => {
                 Reply::CreatePartitions(self.create_partitions(request, draft))
             }

@@ -79,7 +79,7 @@ fn three_hosts_replicate_their_topics_and_a_fourth_can_join() {
         assert!(doctor().contains("replication,ok"), "{}", doctor());
         sapwood(&format!("{admin} topic create single -r 1"));
         sapwood(&format!("{admin} topic create strict -r 2"));
-        let warnings = ["lost with its disk: single", "while one broker is down: strict"];
+        let warnings = ["replica's disk fails: single", "while one broker is down: strict"];
         let warned = wait::until("the warnings", LIMIT, || {
             let findings = doctor();
             warnings.iter().all(|warning| findings.contains(warning)).then_some(())

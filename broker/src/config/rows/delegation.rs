@@ -19,7 +19,7 @@ section! {
     /// The time after which a token expires if it is not renewed, in milliseconds.
     delegation_token_expiry_time: Ms<i64> = "delegation.token.expiry.time.ms", "86400000", at_least(1), READ_ONLY;
     /// The maximum number of tokens that one user may own. Requests for more fail with `POLICY_VIOLATION` until a token has expired.
-    /// Kafka has no such limit.
+    /// Sapwood-specific.
     delegation_token_max_per_owner: Count<i32> = "delegation.token.max.per.owner", "1000", at_least(1), READ_ONLY;
 
     no_effect {

@@ -33,7 +33,7 @@ pub(super) async fn all(admin: &Admin) -> Result<Vec<Finding>, Error> {
     let warnings = [
         warning(
             single,
-            "topics with a single replica are lost if its disk fails",
+            "topics with a single replica are lost if that replica's disk fails",
             "add replicas with kafka-reassign-partitions.sh, and set default.replication.factor",
         ),
         warning(
