@@ -1,6 +1,6 @@
 //! The broker.
 //!
-//! It consists of three rings (docs/architecture.md): `machine`, `metadata`, `controller` and `group` are pure; `partition`
+//! It consists of three rings (docs/architecture.md): `machine`, `metadata`, `controller`, `group`, `txn` and `auth` are pure; `partition`
 //! and `coordinator` are deterministic over an injected disk; the rest is the shell, with sockets, threads and clocks.
 
 pub mod api;

@@ -10,7 +10,7 @@ use crate::node::Broker;
 use crate::node::audit::Interface;
 
 /// The broker that answers administrators. It exists once its node is part of a cluster, and ends with the
-/// node. Other controllers are answered earlier, or there would be no cluster. Clones share the broker.
+/// node. Raft messages do not need it, or the cluster could never form. Clones share the broker.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BrokerHandle(Arc<OnceLock<Weak<Broker>>>);
 
@@ -20,7 +20,7 @@ impl BrokerHandle {
         self.0.set(Arc::downgrade(broker)).expect("a node joins once");
     }
 
-    /// Records that a peer may not send the messages of a node. The audit log only exists once the node has joined.
+    /// Audits the denial of an inter-node message. The audit log only exists once the node has joined.
     pub(crate) fn audit_denial(&self, peer: &Peer) {
         let Some(broker) = self.0.get().and_then(Weak::upgrade) else { return };
         let (client, cluster) =

@@ -16,7 +16,7 @@ use crate::node::rights::{Denial, Rights};
 
 /// An API, implemented for its request.
 ///
-/// Most APIs get the methods about their messages from [`shape!`](super::shape::shape), and their authorization from
+/// Most APIs get their message-related methods from [`shape!`](super::shape::shape), and their authorization from
 /// [`needs!`](super::access::needs). Irregular ones write those methods by hand.
 pub(super) trait Api:
     RequestBody<Response: Default + Send> + Default + Send + 'static
@@ -33,7 +33,7 @@ pub(super) trait Api:
     /// The required permissions, as `docs/protocol.md` lists them.
     const NEEDS: &str;
 
-    /// Drops repeated items from a query. A change keeps them, because it is unclear which one is meant, and fails later.
+    /// Drops repeated items from a query. Requests that change state keep them, and reject them later as ambiguous.
     fn deduplicate(&mut self) {}
 
     /// Returns the response that refuses the whole request. By default, each item gets the error.
@@ -58,11 +58,11 @@ pub(super) trait Api:
     fn handle(call: Call<'_>, request: Self) -> Stage<Self::Response>;
 }
 
-/// The limit on items for a request to the controller, which decides on it as a whole and delays all others meanwhile.
+/// The limit on items for a request to the controller, which handles it in one step while all other requests wait.
 pub(super) const CHANGES_MAX: usize = 20_000;
 /// The limit on items whose results are about a page long.
 pub(super) const DESCRIPTIONS_MAX: usize = 20_000;
-/// The limit on states, types, assignors and the like. Only a handful exist, and each is compared with many things.
+/// The limit on filter values, such as states and types. Only a handful are valid, and each is compared with many items.
 pub(super) const FILTERS_MAX: usize = 100;
 
 /// The state of a request after a stage.

@@ -34,7 +34,7 @@ pub(crate) use self::call::Answer;
 pub(crate) use self::peer::{Origin, Peer};
 pub(crate) use self::pipeline::Dispatcher;
 
-/// The names that the file of an API needs.
+/// The imports that all API files share.
 mod prelude {
     pub(super) use std::ops::RangeInclusive;
 

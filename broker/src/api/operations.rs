@@ -34,7 +34,7 @@ pub(super) const CLUSTER: Operations = Operations(
 );
 
 impl Operations {
-    /// The value for a client that has not asked.
+    /// The value if the client did not request the operations.
     pub(super) const NOT_ASKED: Self = Self(i32::MIN);
 
     /// Returns the operations if the client has asked for them.

@@ -99,7 +99,7 @@ impl Peer {
         }
     }
 
-    /// Returns the principal that its rights depend on: that of the login, or else that of the certificate.
+    /// Returns the principal that it is authorized as: that of the login, or else that of the certificate.
     pub(crate) fn principal(&self) -> Arc<str> {
         match &self.login {
             Login::Known { session, .. } => Arc::clone(&session.principal),
@@ -112,7 +112,7 @@ impl Peer {
         Client::new(self.principal(), self.address.ip(), id, interface)
     }
 
-    /// Returns the identity by which it shares turns with others. It is updated when the client logs in.
+    /// Returns its identity for the fair scheduler. It is updated when the client logs in.
     pub(crate) fn origin(&self) -> Origin {
         let (user, certified) = (Arc::clone(&self.user), Arc::clone(&self.certified));
         Origin { address: self.address.ip(), user, certified }

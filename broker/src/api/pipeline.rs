@@ -25,7 +25,7 @@ use crate::node::rights::{Denial, Rights};
 use crate::platform::{Clock, Workers};
 use crate::telemetry::Metrics;
 
-/// The maximum number of items that are handled among other connections. More take a millisecond or longer.
+/// The maximum number of items to handle on a thread shared with other connections. More take a millisecond or longer.
 const ITEMS_AMONG_OTHERS_MAX: usize = 1_000;
 
 /// An entry in the list of APIs.
@@ -115,7 +115,7 @@ impl Dispatcher {
         answer
     }
 
-    /// Returns the reason why the client is not authenticated, or no longer.
+    /// Returns why the client is not authenticated, or why its session has ended.
     fn why_unauthenticated(&self, peer: &Peer) -> Option<&'static str> {
         match peer.login.session() {
             Some(session) => {

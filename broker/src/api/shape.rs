@@ -172,7 +172,7 @@ pub(super) fn keep_first<T, K: Eq + Hash>(items: &mut Vec<T>, name: impl Fn(&T) 
     }
 }
 
-/// Keeps the first of each partition, even if its topic is named more than once.
+/// Keeps only the first occurrence of each partition, even if its topic is named more than once.
 pub(super) fn keep_first_parts<T, K: Eq + Hash, P>(
     topics: &mut Vec<T>,
     name: impl Fn(&T) -> K,

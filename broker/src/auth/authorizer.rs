@@ -22,7 +22,7 @@ pub struct Requester<'a> {
     pub host: IpAddr,
 }
 
-/// See the module.
+/// See the module documentation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Authorizer {
     super_users: BTreeSet<String>,
@@ -65,7 +65,7 @@ impl Authorizer {
         is_allowed || (!has_acl && self.allows_without_acl)
     }
 
-    /// Returns whether `requester` may send the messages of a node, with which it can change any metadata. That requires an explicit right: a
+    /// Returns whether `requester` may send inter-node messages, which can change any metadata. That requires an explicit permission: a
     /// starting node has not loaded the ACLs yet, so `allow.everyone.if.no.acl.found` would let everyone in.
     pub fn allows_node(&self, acls: &Acls, requester: Requester<'_>) -> bool {
         let cluster = (ResourceType::Cluster, CLUSTER_NAME);

@@ -24,7 +24,7 @@ const ALGORITHMS: &[Algorithm] = &[
     Algorithm::EdDSA,
 ];
 
-/// See the module.
+/// See the module documentation.
 #[derive(Debug)]
 pub struct Issuer {
     options: Oauth,

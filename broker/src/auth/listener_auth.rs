@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::issuer::Issuer;
 use crate::config::Logins;
 
-/// See the module.
+/// See the module documentation.
 #[derive(Debug)]
 pub struct ListenerAuth {
     /// The enabled mechanisms, and the users from the configuration.

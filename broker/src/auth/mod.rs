@@ -43,7 +43,7 @@ use step::Step;
 /// The principal of a connection, set once it has authenticated.
 pub type PrincipalCell = Arc<OnceLock<Arc<str>>>;
 
-/// The login state of a connection. See the module.
+/// The login state of a connection. See the module documentation.
 #[derive(Debug, Default)]
 pub enum Login {
     /// The listener requires no authentication.
@@ -160,7 +160,7 @@ impl Login {
             return None;
         };
         let user = match exchange {
-            // A malformed token may have the password in the place of the user.
+            // A malformed token may have the password in place of the user name.
             Exchange::Plain => match token.split(|byte| *byte == 0).take(4).collect::<Vec<_>>()[..]
             {
                 [_, user, _] => Some(String::from_utf8_lossy(user).into_owned()),

@@ -10,7 +10,7 @@ use super::ListenerAuth;
 use crate::machine::{Instant, Now};
 use crate::metadata::Image;
 
-/// See the module.
+/// See the module documentation.
 #[derive(Clone, Debug)]
 pub struct Session {
     /// The principal, such as `User:ada`.

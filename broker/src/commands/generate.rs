@@ -1,6 +1,6 @@
 //! `sapwood generate`: writes files for the programs that monitor a broker, for the metrics of this binary.
 //!
-//! They are the files in `packaging/`, which a test checks against a running broker. So they come with every binary.
+//! The files from `packaging/` are embedded in the binary. A test checks them against a running broker.
 
 use std::fs;
 use std::path::PathBuf;

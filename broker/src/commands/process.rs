@@ -88,7 +88,7 @@ impl Process {
         self.words.iter().skip(1).map(String::as_str).collect()
     }
 
-    /// Returns the sources of the broker's settings, read like the broker reads them, or `None` if its file is gone.
+    /// Returns the sources of the broker's settings, read the way the broker reads them, or `None` if its file is gone.
     pub(super) fn sources(&self) -> Option<Sources> {
         let (file, overrides) = self.typed()?;
         let read = |file: PathBuf| {
@@ -152,7 +152,7 @@ mod tests {
 
     #[test]
     fn a_brokers_settings_are_read_from_the_same_sources() {
-        // `--node-id=2` was ignored if the file had id 1, so a command to stop broker 1 stopped this one.
+        // Regression: `--node-id=2` was ignored if the file had id 1, so a command to stop broker 1 stopped this one.
         let home = tempfile::tempdir().expect("a directory");
         fs::write(home.path().join("one"), "node.id=1\n").expect("a file is written");
         let node = |line: &str, environment: &[(&str, &str)]| {

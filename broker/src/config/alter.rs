@@ -124,7 +124,7 @@ pub fn check_together(overrides: &impl Overrides) -> Result<(), AlterError> {
     Ok(())
 }
 
-/// Does the same for a group of the consumer protocol. Keys that are not overridden have their value from `all`.
+/// Checks the overrides of a consumer protocol group for contradictions. Other keys take their value from `all`.
 pub fn check_group_together(overrides: &impl Overrides, all: &Groups) -> Result<(), AlterError> {
     let time = |key: &str, of_all: Duration| {
         let own = overrides.value(key).and_then(|text| text.trim().parse().ok());
@@ -313,7 +313,7 @@ mod tests {
             check_group_together(&overrides, &all)
         };
         assert_eq!(with("consumer.session.timeout.ms", "6000"), Ok(()));
-        // An operator might take the unit for seconds.
+        // An operator might assume that the unit is seconds.
         let refused = with("consumer.session.timeout.ms", "45")
             .expect_err("the heartbeat interval is 5,000 ms");
         assert_eq!(refused.code(), ErrorCode::InvalidConfig);

@@ -20,8 +20,8 @@ const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.Standard
 
 /// All keys that the broker supports, typed and validated, by chapter. It is resolved again when a dynamic layer changes.
 ///
-/// Durations and sizes have types of their own. Only values that topics inherit stay numbers in Kafka's unit, which is part
-/// of the field's name, because logs calculate with timestamps. Where several keys form one setting
+/// Durations and sizes have types of their own. Values that topics inherit remain plain numbers, because logs compute
+/// with timestamps; the field's name gives the unit. Where several keys form one setting
 /// (`log.retention.{ms,minutes,hours}`, the listeners), use the method or [`Cluster`] instead of the fields.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BrokerConfig {
@@ -125,7 +125,7 @@ impl BrokerConfig {
     fn check_loopback(&self, reader: &mut Reader<'_>) {
         let cluster = &self.cluster;
         let hosts: BTreeSet<&str> = cluster.controllers().map(|at| at.host.as_str()).collect();
-        // If a controller names a single host, that may be its own.
+        // If a controller's configuration names only one host, it may be the controller's own.
         let is_spread = hosts.len() > 1 || !self.node.process_roles.controller;
         if !is_spread || hosts.iter().all(|host| is_loopback(host)) {
             return;

@@ -147,7 +147,7 @@ fn inherited(
 }
 
 fn broker_key(layers: &Layers, row: &'static Row) -> Described {
-    // As in Kafka: leave out synonyms stronger than the key itself, and all of them if the key itself has no value.
+    // As in Kafka: leave out synonyms that take precedence over the key itself, and all of them if the key itself has no value.
     let mut synonyms = behind(layers, row.key);
     let own = synonyms.iter().position(|synonym| synonym.name == row.key);
     synonyms.drain(..own.unwrap_or(synonyms.len()));

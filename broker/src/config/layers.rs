@@ -1,6 +1,6 @@
 //! Configuration layers, and their precedence.
 //!
-//! From the weakest to the strongest: the row's default, the file, the environment, `--override`, the cluster-wide
+//! From lowest to highest precedence: the row's default, the file, the environment, `--override`, the cluster-wide
 //! dynamic value, and the dynamic value of this broker. The first four are fixed when the process starts; the last two
 //! come from the metadata log and change while it runs.
 
@@ -69,13 +69,13 @@ pub struct Layers {
 }
 
 impl Layers {
-    /// Creates the layers that are fixed at start. `statics` holds the strongest value of each key.
+    /// Creates the layers that are fixed at start. `statics` holds the effective value of each key.
     /// Logs go to `data_directory` if no key sets another place.
     pub fn new(statics: BTreeMap<String, Setting>, data_directory: PathBuf) -> Self {
         Self { statics, data_directory, ..Self::default() }
     }
 
-    /// Returns the same static layers with other dynamic ones.
+    /// Returns the same static layers with new dynamic ones.
     pub fn with_dynamic(&self, default: &impl Overrides, broker: &impl Overrides) -> Self {
         Self {
             statics: self.statics.clone(),
@@ -90,12 +90,12 @@ impl Layers {
         &self.statics
     }
 
-    /// Returns the strongest value of this key, if it is set. Synonyms and defaults do not count.
+    /// Returns the effective value of this key, if it is set. Synonyms and defaults do not count.
     pub fn get(&self, key: &str) -> Option<(&str, ConfigSource)> {
         self.all(key).next()
     }
 
-    /// Returns all values of this key, the strongest first. Synonyms and defaults are not included.
+    /// Returns all values of this key, in order of precedence. Synonyms and defaults are not included.
     pub fn all(&self, key: &str) -> impl Iterator<Item = (&str, ConfigSource)> {
         let broker = self.dynamic_broker.get(key).map(|text| (text.as_str(), ConfigSource::Broker));
         let default =

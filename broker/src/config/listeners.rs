@@ -89,7 +89,7 @@ pub struct HttpListener {
 }
 
 impl HttpListener {
-    /// The port that Redpanda and later brokers use for this purpose.
+    /// The port that Redpanda and other newer brokers use for this purpose.
     pub const DEFAULT: &str = "127.0.0.1:9644";
 
     /// Returns whether this is the default address.

@@ -146,7 +146,7 @@ pub fn load(sources: &Sources) -> Loaded {
     Loaded { layers, config, report }
 }
 
-/// Returns the strongest value of each key. From weakest to strongest: file, `KAFKA_*`, `SAPWOOD_*`, `--override`.
+/// Returns the effective value of each key. In increasing precedence: file, `KAFKA_*`, `SAPWOOD_*`, `--override`.
 fn written(sources: &Sources, problems: &mut Vec<Problem>) -> BTreeMap<String, Setting> {
     let mut settings = BTreeMap::new();
     from_file(sources, &mut settings, problems);
@@ -303,8 +303,8 @@ fn of_a_topic(broker_key: Option<&str>, place: String) -> Problem {
     Problem::error(place, "it is a topic key, not a broker key", remedy)
 }
 
-/// Returns the problem of an unknown key. It is an error, since the operator relies on the key. Only `KAFKA_*` variables are
-/// warnings, because all kinds of programs use them.
+/// Returns the problem of an unknown key. It is an error, since the operator relies on the key. Unknown `KAFKA_*`
+/// variables are only warnings, because all kinds of programs use them.
 fn unknown(key: &str, setting: &Setting, place: String, lenient: bool) -> Problem {
     let is_anybodys = matches!(&setting.origin, Origin::Environment(name) if name.starts_with(environment::KAFKA_PREFIX));
     let severity = if lenient || is_anybodys { Severity::Warning } else { Severity::Error };

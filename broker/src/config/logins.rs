@@ -14,7 +14,7 @@ use super::problem::{Problem, Severity};
 use super::reader::Reader;
 use super::rows::{Oauth, Sasl};
 
-/// See the module.
+/// See the module documentation.
 #[derive(Clone, PartialEq, Default)]
 pub struct Logins {
     /// The enabled mechanisms.

@@ -40,8 +40,8 @@ pub(super) fn check(
     }
 }
 
-/// Rejects controller listeners that other machines can use without a certificate. Beside an authorizer, their peers would all be
-/// `User:ANONYMOUS`, and the right that the nodes need would be everyone's.
+/// Rejects controller listeners that other machines can use without a certificate. With an authorizer, all their peers
+/// would be `User:ANONYMOUS`, so everyone would get the permission that the nodes need.
 pub(super) fn check_controllers(reader: &mut Reader<'_>, listeners: &[Listener]) {
     for Listener { name, bind, tls, .. } in listeners.iter().filter(|one| one.for_controllers) {
         let is_open = tls.as_ref().is_none_or(|tls| tls.ssl_client_auth != ClientAuth::Required);

@@ -1,6 +1,6 @@
 //! The settings of a running broker: static values, and changes since the start.
 //!
-//! Settings are immutable: a change creates new ones, and the shell swaps them in. Changes are stored in the metadata log; a
+//! Settings are immutable: a change creates new ones, and the broker swaps them in. Changes are stored in the metadata log; a
 //! broker gets both dynamic layers whenever they change.
 
 use std::sync::Arc;
@@ -39,7 +39,7 @@ impl Settings {
         TopicConfig::resolve(&self.broker, overrides)
     }
 
-    /// Returns these settings with other dynamic layers: the cluster-wide defaults, and the values for this broker.
+    /// Returns these settings with new dynamic layers: the cluster-wide defaults, and the values for this broker.
     ///
     /// The layers were validated when they were altered, but maybe by another release. Values that are invalid for this one
     /// are left out and reported. If the others contradict each other, the typed values stay as they were.

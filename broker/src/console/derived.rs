@@ -1,7 +1,7 @@
-//! Derived metrics: quantiles, ratios and rates over the last minutes, for dashboards made for Kafka.
+//! Derived metrics: quantiles, ratios and rates over the last few minutes, for dashboards made for Kafka.
 //!
 //! Native metrics are histograms and counters, from which the reader derives such values. Kafka derives them itself, over a
-//! window of its own. Sapwood does the same, but only if those names are enabled.
+//! window of its own. Sapwood does the same, but only if Kafka's metric names are enabled.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

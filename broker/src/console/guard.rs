@@ -21,7 +21,7 @@ use crate::node::Broker;
 use crate::node::audit::{ANONYMOUS, Client, Interface};
 use crate::node::rights::Rights;
 
-/// Prevents DNS rebinding. A loopback port is only for this machine, but a foreign page could point its own host name to it,
+/// Prevents DNS rebinding. A loopback port is only for this machine, but a malicious web page could point its own host name to it,
 /// and the browser would allow access. Browsers always send that name in the `Host` header; simple probes may omit the header.
 pub(super) async fn own_name_only(
     State(console): State<Console>,

@@ -58,7 +58,7 @@ impl Health {
         }
     }
 
-    /// Returns the status as text for people, with a line for each check that needs attention.
+    /// Returns the status as readable text, with a line for each check that needs attention.
     fn text(&self) -> String {
         let notable = self.checks.iter().filter(|check| !check.ok || check.is_notable);
         let lines = notable.map(|check| format!("{}: {}\n", check.name, check.detail));

@@ -1,4 +1,4 @@
-//! The HTTP port: metrics, health checks, and pages for people.
+//! The HTTP port: metrics, health checks, and the web console.
 //!
 //! The port is bound before the log directories are opened, so that a supervisor can follow a long recovery. The broker does not depend on
 //! it: the console only reads the broker's state, holds locks briefly, and serves a limited number of connections. It only requires

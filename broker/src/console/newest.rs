@@ -1,4 +1,4 @@
-//! Reads the newest records of a topic like a consumer, and formats them for people.
+//! Reads the newest records of a topic like a consumer, and formats them for display.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -23,7 +23,7 @@ const SHOWN_CHARS: usize = 2000;
 /// The maximum number of bytes shown of binary data.
 const SHOWN_BYTES: usize = 64;
 
-/// A record, formatted for people.
+/// A record, formatted for display.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct DisplayRecord {
     pub(super) partition: i32,

@@ -22,7 +22,7 @@ use crate::config::{HostPort, HttpListener};
 use crate::net::tls::Certified;
 use crate::platform::watch;
 
-/// The maximum number of connections. A further one replaces an old one, so that health checks never wait in the backlog.
+/// The maximum number of connections. Beyond it, a new one replaces an old one, so that health checks never wait in the backlog.
 const CONNECTIONS_MAX: usize = 128;
 
 /// The time within which a client must send the head of its request.

@@ -1,4 +1,4 @@
-//! The rules of configuration keys, which the host gives to the controller.
+//! The validation rules for configuration keys, which the host passes to the controller.
 
 use std::fmt;
 use std::sync::Arc;

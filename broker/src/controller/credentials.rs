@@ -13,7 +13,7 @@ use crate::metadata::{MetadataVersion, ScramCredential, ScramCredentialRecord};
 /// A request to change the credentials of users.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AlterCredentials {
-    /// The changes by user. Those of one user are applied all or none.
+    /// The changes by user. Each user's changes are applied atomically.
     pub users: Vec<UserChange>,
 }
 

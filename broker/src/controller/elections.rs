@@ -1,4 +1,4 @@
-//! Elections: on request of an operator, for balancing leaders, and unclean ones.
+//! Leader elections: requested by an operator, automatic for leader balancing, or unclean.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::metadata::{Partition, Topic};
 /// A request to elect leaders.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ElectLeaders {
-    /// Only set by brokers of the first release. Later ones send [`UncleanElections`], which considers how far each replica's log goes.
+    /// Only set by brokers of the first release. Later ones send [`UncleanElections`], which considers each replica's log end.
     pub unclean: bool,
     /// The partitions; `None` for all.
     pub partitions: Option<Vec<(String, PartitionIndex)>>,
@@ -37,7 +37,7 @@ pub struct UncleanElection {
     pub topic: String,
     /// The partition.
     pub partition: PartitionIndex,
-    /// The replicas that reported how far their logs go, best first.
+    /// The replicas that reported their log ends, best first.
     pub replicas: Vec<NodeId>,
 }
 
@@ -204,7 +204,7 @@ fn elect_unclean(
         let message = "no live replica has reported its log end offset";
         return Err(Refusal::new(ErrorCode::EligibleLeadersNotAvailable, message));
     };
-    // The records that the new leader lacks are given up, so having them makes no replica eligible.
+    // The records that the new leader lacks are abandoned, so replicas that have them are no longer eligible.
     Ok(Settled {
         isr: [leader].into(),
         leader: Some(leader),

@@ -22,7 +22,7 @@ pub struct Bootstrap {
     pub fresh_cluster_id: Arc<str>,
 }
 
-/// The same for a node that was formatted with users, which a new cluster gets from the start. An existing cluster
+/// Like `Bootstrap`, for a node that was formatted with users, which a new cluster gets from the start. An existing cluster
 /// ignores them, since they may have been deleted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FoundCluster {

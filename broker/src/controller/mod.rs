@@ -14,7 +14,7 @@
 //! # Soft state
 //!
 //! The time of each broker's last heartbeat ([`sessions`]). A new active controller starts without it and gives every
-//! broker a full session. That a broker is *fenced*, on the other hand, is in a record. The reassignments that wait for a
+//! broker a full session. *Fencing*, on the other hand, is stored in a record. The reassignments that wait for a
 //! heartbeat are soft state too: a new controller looks at all of them.
 //!
 //! # Not in this module
@@ -88,8 +88,8 @@ use sessions::Sessions;
 /// The controller's configuration.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// The broker in the controller's own process, if any. It is never fenced for missing heartbeats: if it were
-    /// silent, so would be the controller.
+    /// The broker in the controller's own process, if any. It is never fenced for missing heartbeats: it cannot fail
+    /// unless the controller does too.
     pub local: Option<NodeId>,
     /// `num.partitions`: the default number of partitions of a new topic. At least 1.
     pub partitions_default: i32,

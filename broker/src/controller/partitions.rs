@@ -1,4 +1,4 @@
-//! Partitions: added to topics, and changed by ISR proposals.
+//! Adds partitions to topics, and decides on ISR proposals.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -207,7 +207,7 @@ fn alter_one(
         partition_epoch: record.partition_epoch,
     };
     draft.add(record);
-    // They have just fetched from the leader.
+    // The joining replicas have just fetched from the leader, so they are alive.
     change.joining.iter().for_each(|(id, _)| draft.heard_of(*id));
     completion::finish(topic.id, change.partition, draft);
     Ok(state)

@@ -11,7 +11,7 @@ use crate::metadata::{Quota, QuotaEntity, QuotaKey, QuotaRecord};
 /// A request to change quotas.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AlterQuotas {
-    /// The changes by entity. Those of one entity are applied all or none.
+    /// The changes by entity. Each entity's changes are applied atomically.
     pub entities: Vec<QuotaChange>,
     /// True to validate the request without applying it.
     pub validate_only: bool,

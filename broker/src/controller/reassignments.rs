@@ -70,7 +70,7 @@ impl Controller {
         request.partitions.into_iter().zip(&names).map(reassign).collect()
     }
 
-    /// Adds replicas to the coordinators' topics that they could not have while there were fewer brokers. Otherwise a
+    /// Adds replicas to the coordinators' topics if they were created with too few brokers. Otherwise a
     /// cluster that started with one broker would lose all committed offsets and transactions with that broker.
     pub(super) fn grow_internal_topics(&self, draft: &mut Draft) {
         let options = &self.options;
@@ -91,7 +91,7 @@ fn grow(topic: &str, factor: i16, draft: &mut Draft) {
         if held.len() >= wanted || !partition.reassignment.removing.is_empty() {
             continue;
         }
-        // Each partition starts with another broker, which spreads the replicas evenly.
+        // Each partition starts with a different broker, which spreads the replicas evenly.
         let first = usize::try_from(index.get()).unwrap_or(0) % alive.len();
         let in_turn = alive[first..].iter().chain(&alive[..first]).copied();
         let more = in_turn.filter(|id| !held.contains(id)).take(wanted - held.len());

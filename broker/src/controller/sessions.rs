@@ -31,9 +31,9 @@ impl Sessions {
         self.before = Some((id, heard));
     }
 
-    /// Starts the sessions under a new controller. Does nothing after the first call. Returns whether this was the first call. Every broker
-    /// that is not fenced gets a full session, because its last heartbeats went to the previous controller. Only the node of that
-    /// controller, if it is silent, gets a session from when it was last heard from, with at least half a session left.
+    /// Starts the sessions under a new controller. Does nothing after the first call. Returns whether this was the first call.
+    /// Every broker that is not fenced gets a full session, because its last heartbeats went to the previous controller. If
+    /// that controller's node is silent, its session counts from its last message, but at least half of it remains.
     pub fn begin(&mut self, now: Instant, brokers: &Brokers) -> bool {
         let begins = !std::mem::replace(&mut self.begun, true);
         if begins {

@@ -1,8 +1,8 @@
 //! A host: runs a machine on its partition.
 //!
 //! Each call of [`Host::handle`] is one decision: the machine handles the input, its records are appended in one piece
-//! and applied, and its outputs either leave at once or are parked until the log is acknowledged. The output of a mere
-//! read is parked, too, up to the log end that it saw: it may depend on records that are not safe yet.
+//! and applied, and its outputs either leave at once or are parked until the log is acknowledged. The output of a read
+//! is parked, too, up to the log end that it saw: it may depend on records that are not safe yet.
 
 use std::time::Duration;
 

@@ -79,7 +79,7 @@ pub trait PartitionMachine:
     /// Returns the ticket that this output answers. `None`: it answers no request.
     fn addressee(output: &Self::Output) -> Option<Ticket>;
 
-    /// Returns the reply with `error` to an input that no machine has seen, if a client waits for one.
+    /// Returns the reply with `error` to an input that never reached a machine, if a client waits for one.
     fn refusal(input: Self::Input, error: ErrorCode) -> Option<Self::Output>;
 
     /// Replaces a successful output with `error`. `None`: nothing is sent, because its records were not stored.

@@ -1,4 +1,4 @@
-//! Parked outputs: they must not leave yet.
+//! Parked outputs, which are held back until the log is acknowledged.
 
 use std::collections::VecDeque;
 
@@ -15,7 +15,7 @@ pub(super) struct Parked<O> {
 #[derive(Debug)]
 struct Waiting<O> {
     end: Offset,
-    /// When the client is told that this takes too long.
+    /// The time at which the client gets a timeout error.
     deadline: Instant,
     output: O,
 }
@@ -26,7 +26,7 @@ impl<O> Parked<O> {
     }
 
     /// Parks `output` until everything before `end` is acknowledged, or until `deadline`. Neither ever decreases,
-    /// because the log only grows, and all outputs may wait for the same time.
+    /// because the log only grows, and all outputs have the same timeout.
     pub(super) fn park(&mut self, end: Offset, deadline: Instant, output: O) {
         let last = self.queue.back();
         let in_order = last.is_none_or(|last| last.end <= end && last.deadline <= deadline);

@@ -73,7 +73,7 @@ pub enum Next<M> {
     Load(Box<Loader<M>>),
     /// Call again when the partition has acknowledged [`CoordinatorTerm::waits_for`], or at this time.
     Wait(Option<Instant>),
-    /// Drop the term.
+    /// Drop the `CoordinatorTerm`.
     End,
 }
 
@@ -134,7 +134,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
 
     /// Handles the result of loading the partition.
     pub fn loaded(&mut self, now: Now, loaded: Result<Loader<M>, LoadError>) {
-        // The coordinator may have been given up in the meantime.
+        // The coordinator may have resigned in the meantime.
         let Stage::Loading(began) = self.stage else { return };
         let partition = &self.partition;
         self.stage = match loaded {
@@ -164,7 +164,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         };
     }
 
-    /// Gives the coordinator up. Clients that wait are told to look for another one.
+    /// Resigns as coordinator. Waiting clients are told to look up the new one.
     pub fn give_up(&mut self, released: &mut Vec<M::Output>) {
         self.leave_stage(Stage::Gone, ErrorCode::NotCoordinator, released);
     }
@@ -203,7 +203,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         }
     }
 
-    /// Returns the partition if this broker still leads it in our epoch, and gives the coordinator up otherwise. If all
+    /// Returns the partition if this broker still leads it in our epoch, and resigns otherwise. If all
     /// that was loaded is acknowledged by now, requests are answered from here on.
     fn led<'a, D: Disk, W: Waiter>(
         &mut self,

@@ -10,7 +10,7 @@ use super::timers::{Timer, Timers};
 use crate::machine::{Effects, Instant, Now, Ticket};
 use std::time::Duration;
 
-/// See the module.
+/// See the module documentation.
 pub(super) struct Context<'a> {
     pub(super) now: Now,
     pub(super) config: &'a GroupConfig,

@@ -28,8 +28,8 @@ use super::timers::Timer;
 use crate::machine::{Now, Out};
 
 impl Coordinator {
-    /// Deletes offsets in deleted topics, and those that have expired at `date`. Without a date, none expires. What
-    /// does not fit into one batch is left to another sweep, which follows at once.
+    /// Deletes offsets in deleted topics, and those that have expired at `date`. Without a date, none expires.
+    /// Tombstones that do not fit into one batch are left to another sweep, which follows at once.
     pub(super) fn sweep(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
         if let Some(date) = date {
             self.track_empty_groups(date);
@@ -56,7 +56,7 @@ impl Coordinator {
         self.timers.set(Timer::Sweep, now.instant.after(wait));
     }
 
-    /// Updates since when groups of the consumer protocol are empty. A failover starts the time over, which only keeps offsets longer.
+    /// Tracks when groups of the consumer protocol became empty. A failover resets this time, which only keeps offsets longer.
     fn track_empty_groups(&mut self, wall: TimestampMs) {
         let is_deserted = |group: &StoredGroup| group.consumer.is_some() && !group.has_consumers();
         let empty_since = self.stored.groups().filter(|(_, group)| is_deserted(group));
@@ -100,7 +100,7 @@ impl Coordinator {
         }
     }
 
-    /// Finds offsets that a transaction would commit in a deleted topic: a new topic of that name would be read from there.
+    /// Finds offsets that a transaction would commit in a deleted topic: they would apply to a new topic with that name.
     fn staged_in_gone_topics(&self, due: &mut Vec<Record>) {
         for (group, topic, partition) in self.stored.staged() {
             let kept = self.stored.group(group).and_then(|group| group.offset(topic, partition));
@@ -110,7 +110,7 @@ impl Coordinator {
         }
     }
 
-    /// Returns whether an offset that has not been needed since then has expired.
+    /// Returns whether an offset that was last needed at `since` has expired.
     fn is_expired(&self, wall: TimestampMs, since: TimestampMs, kept: &CommittedOffset) -> bool {
         if kept.expires != TimestampMs::NONE {
             return wall >= kept.expires;
@@ -121,7 +121,7 @@ impl Coordinator {
     }
 }
 
-/// Returns since when the offset has not been needed, or `None` if it may be.
+/// Returns when the offset stopped being needed, or `None` if it may still be needed.
 fn unneeded_since(
     group: &StoredGroup,
     live: Option<&ClassicGroup>,

@@ -1,6 +1,6 @@
 //! The inputs of the coordinator, and the outputs that answer them.
 //!
-//! The table of requests is here, with the group and the refusal of each. A request is refused if no coordinator has seen it
+//! This file lists the requests, with the group id and the error response of each. A request is refused if it reached no coordinator
 //! ([`Request::refused`]), if the records behind its reply were not stored ([`Reply::refused`]), or if the coordinator is
 //! dropped while the request is parked ([`Coordinator::abandon`](super::Coordinator::abandon)).
 
@@ -188,7 +188,7 @@ impl Reply {
     }
 }
 
-/// Returns an error without a message, because its name says it all.
+/// Returns an error without a message, because the error code is self-explanatory.
 fn without_message(error: ErrorCode) -> Refused {
     Refused { error, message: String::new() }
 }

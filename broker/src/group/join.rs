@@ -31,7 +31,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Returns whether there is room. While joins are parked, only those count, so that a group above its limit loses
+    /// Returns whether the group has room. During a rebalance only parked joins count, so that a group above its limit loses
     /// the members that join last.
     fn has_room_for(&self, id: &MemberId, size_max: usize) -> bool {
         let member = self.members.get(id);

@@ -182,7 +182,7 @@ impl Coordinator {
         self.config = config;
     }
 
-    /// Checks the invariants that hold between inputs, for tests and cautious hosts. The error names the one that is violated.
+    /// Checks the invariants that hold between inputs, for tests and debugging. The error names the one that is violated.
     pub fn check(&self) -> Result<(), String> {
         for (id, group) in &self.live {
             group.check()?;

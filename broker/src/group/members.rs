@@ -89,7 +89,7 @@ impl Members {
     }
 
     /// Adds a member; the first one becomes the leader. If another member has the same instance id, that one is
-    /// removed: it happens only with records that no coordinator wrote.
+    /// removed: this only happens with records that no valid coordinator would write.
     pub(super) fn add(&mut self, member: Member) {
         if let Some(holder) = member.instance_id.as_ref().and_then(|id| self.by_instance.get(id)) {
             self.remove(&holder.clone());

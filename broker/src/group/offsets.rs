@@ -39,7 +39,7 @@ impl Coordinator {
         reply
     }
 
-    /// Returns an error for offsets that an open transaction may change (KIP-447): a consumer would read records again from there.
+    /// Returns an error for offsets that an open transaction may change (KIP-447): a consumer would process records twice.
     fn hide_staged(&self, reply: &mut OffsetFetchReply) {
         for topic in &mut reply.topics {
             for kept in &mut topic.partitions {

@@ -1,4 +1,4 @@
-//! A rebalance: from the first change of the membership to the responses to all joins.
+//! The join phase of a rebalance: from the first membership change until all JoinGroup requests are answered.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use super::state::GroupState;
 use super::timers::Timer;
 
 impl ClassicGroup {
-    /// Handles a change of the membership: starts a rebalance, or completes the current one if all have joined.
+    /// Handles a membership change: starts a rebalance, or completes the current one if all have joined.
     pub(super) fn rebalance(&mut self, context: &mut Context<'_>, why: &str) {
         if self.state == GroupState::PreparingRebalance {
             self.try_complete_joins(context);
@@ -66,14 +66,14 @@ impl ClassicGroup {
         context.timers.set(Timer::Join(self.id.clone()), deadline);
     }
 
-    /// Waits again, because only static members are left and none has joined. One that returns waits for the others for one more rebalance
-    /// timeout at most; if none returns, their sessions end. A timeout of zero is legal, but must not keep us busy.
+    /// Waits again, because only static members are left and none has joined. A member that returns waits at most one more rebalance
+    /// timeout for the others; if none returns, their sessions expire. A timeout of zero is legal, but must not cause a busy loop.
     fn wait_for_joins_again(&mut self, context: &mut Context<'_>) {
         let deadline = context.after(self.members.rebalance_timeout().max(Duration::from_secs(1)));
         context.timers.set(Timer::Join(self.id.clone()), deadline);
     }
 
-    /// Completes the joins if all members are here. Not during the initial delay, which is for members that we do not know yet.
+    /// Completes the join phase if all members have joined, except during the initial delay, which waits for unknown members.
     pub(super) fn try_complete_joins(&mut self, context: &mut Context<'_>) {
         let preparing = self.state == GroupState::PreparingRebalance;
         if preparing && self.initial_delay.is_none() && self.all_members_joined() {
@@ -81,7 +81,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Handles the end of the time to join, or of a round of the initial delay.
+    /// Handles the rebalance timeout, or the end of a round of the initial delay.
     pub(super) fn handle_join_timeout(&mut self, context: &mut Context<'_>) {
         if self.state != GroupState::PreparingRebalance {
             return;

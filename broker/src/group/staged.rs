@@ -16,7 +16,7 @@ pub(super) type Position = (GroupId, TopicName, PartitionIndex);
 pub(super) struct Staged {
     /// By group, then by partition. No inner map is empty.
     groups: BTreeMap<GroupId, BTreeMap<(TopicName, PartitionIndex), Waiting>>,
-    /// The open transactions, and what each has an offset for.
+    /// The open transactions, and the partitions for which each has staged an offset.
     open: BTreeMap<ProducerId, Open>,
     /// The number of offsets staged so far.
     count: u64,

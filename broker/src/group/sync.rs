@@ -84,7 +84,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Refuses an assignment that is too large for a record, now and later. All members get an error, and a rebalance starts.
+    /// Refuses an assignment that is too large to store in a record. All members get an error, and a rebalance starts.
     fn refuse_assignment(&mut self, context: &mut Context<'_>) {
         tracing::warn!(group = %self.id, generation = %self.generation, "the assignment is too large for a record");
         for id in self.members.ids() {

@@ -2,16 +2,16 @@
 
 use super::ids::{GroupId, MemberId};
 
-/// An event that happens unless it is postponed.
+/// The purpose of a timer.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Timer {
     /// A member, or a pending member id, has been silent for too long.
     Session(GroupId, MemberId),
     /// A member of a group of the consumer protocol took too long to revoke partitions, or to join again if it is a classic one.
     Revoke(GroupId, MemberId),
-    /// The time to join is over, or a round of the initial delay.
+    /// The rebalance timeout has expired, or a round of the initial delay has ended.
     Join(GroupId),
-    /// The time for the members' syncs is over.
+    /// The deadline for the members' SyncGroup requests has passed.
     Sync(GroupId),
     /// The next search for expired offsets is due.
     Sweep,

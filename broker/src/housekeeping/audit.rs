@@ -54,7 +54,7 @@ async fn append(file: &str, text: &str) -> std::io::Result<()> {
     file.flush().await
 }
 
-/// Creates the producer for the topic. It logs in as this broker does at other brokers.
+/// Creates the producer for the topic. It authenticates with this broker's inter-broker credentials.
 fn producer(broker: &Broker, topic: &str) -> Option<(Producer, TopicName)> {
     let (config, image) = (broker.config(), broker.image());
     let own = image.brokers().get(broker.node_id)?;

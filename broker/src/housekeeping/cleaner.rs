@@ -38,7 +38,7 @@ const NAP: Duration = Duration::from_millis(50);
 /// The shortest time that a round sleeps to get back to its rate.
 const NAP_MIN: Duration = Duration::from_millis(1);
 
-/// See the module.
+/// See the module documentation.
 #[derive(Debug)]
 pub(crate) struct Cleaner {
     broker: Arc<Broker>,
@@ -49,7 +49,7 @@ pub(crate) struct Cleaner {
     damaged: Mutex<HashSet<LogId>>,
 }
 
-/// Prevents the compaction of a log for as long as it lives.
+/// A guard that prevents the compaction of a log until it is dropped.
 #[derive(Debug)]
 pub(super) struct Reserved<'a> {
     cleaner: &'a Cleaner,
@@ -63,10 +63,10 @@ impl Drop for Reserved<'_> {
     }
 }
 
-/// A log. A topic that is created again under the same name has new ones.
+/// Identifies a log. A topic that is recreated under the same name has different keys.
 type LogId = (TopicId, PartitionIndex);
 
-/// A log that is worth a round.
+/// A log that is due for compaction.
 struct Job {
     hosted: Arc<Hosted>,
     config: Arc<TopicConfig>,

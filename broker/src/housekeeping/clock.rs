@@ -14,7 +14,7 @@ use crate::node::clock_check::Skew;
 /// The pause between two comparisons.
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// The number of consecutive wrong comparisons before a warning is logged. After a suspension, the first ones use old readings.
+/// The number of consecutive mismatches before a warning is logged. After a system suspend, the first comparisons use stale readings.
 const WRONG_MAX: u32 = 3;
 
 /// Runs until it is aborted.

@@ -5,7 +5,7 @@
 //! Appends during a sync put the partition back into the queue when it is done, so the next sync starts when the
 //! previous one returns: there is no timer, and an acknowledgement takes two syncs at most. The threads sync several
 //! partitions in parallel, and the file system's journal commits them together. Each log dir has its own threads: a
-//! disk that hangs blocks all threads that write to it.
+//! hung disk blocks all threads that write to it.
 
 use std::io;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use crate::node::hosted::Hosted;
 use crate::partition::Following;
 
 /// Starts `count` flushers for each log dir. They end after
-/// [`FlushQueue::close`](crate::node::flush_queue::FlushQueue::close). Each one reports its end through its receiver.
+/// [`FlushQueue::close`](crate::node::flush_queue::FlushQueue::close). Returns a receiver for each that fires when it has ended.
 pub(crate) fn start(broker: &Arc<Broker>, count: usize) -> io::Result<Vec<oneshot::Receiver<()>>> {
     let start = |number| {
         let (ended, has_ended) = oneshot::channel();

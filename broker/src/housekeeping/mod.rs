@@ -5,7 +5,7 @@
 //! failure loses seconds of them, and not the half minute that the kernel allows (with `write.caching`: a minute). It deletes old segments,
 //! writes checkpoints, so that a restart knows what is safe, and watches the free space.
 //!
-//! Each log dir has its own loop, so that a disk that hangs does not delay the others.
+//! Each log dir has its own loop, so that a hung disk does not delay the others.
 
 pub(crate) mod audit;
 pub(crate) mod cleaner;
@@ -36,7 +36,7 @@ const COOLING: Duration = Duration::from_secs(30);
 /// The maximum number of producers that one partition tracks. Ids cost a client nothing, so there has to be a limit.
 const PRODUCERS_MAX: usize = 100_000;
 
-/// The interval between the generations of a log dir. After a crash, a copy is recognized if it is older than two of them.
+/// The interval between the generations of a log dir. After a crash, a restored copy is detected if it is over two generations old.
 const GENERATION: Duration = Duration::from_secs(5);
 
 /// The interval at which the free space is checked.

@@ -1,6 +1,6 @@
-//! The pulse of the disks: checks whether they still respond.
+//! A health check for the disks: tests whether they still respond.
 //!
-//! A disk that hangs blocks everything and reports nothing. In a cluster, other brokers can take over the partitions
+//! A hung disk blocks everything and reports nothing. In a cluster, other brokers can take over the partitions
 //! that this broker cannot write. A single broker does not check its disks, because no other one could take over.
 
 use std::sync::Arc;

@@ -25,7 +25,7 @@ const LOOK: Duration = Duration::from_secs(60);
 /// The number of bytes that are read at once.
 const PIECE: u64 = 1 << 20;
 
-/// See the module.
+/// See the module documentation.
 #[derive(Debug)]
 struct Scrubber {
     broker: Arc<Broker>,

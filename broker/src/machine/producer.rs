@@ -31,7 +31,7 @@ impl Producer {
         }
     }
 
-    /// Returns the epoch that is used to end a transaction in place of its producer.
+    /// Returns the epoch with which the coordinator aborts a transaction and fences its producer.
     pub(crate) fn fencing(self) -> Self {
         Self { epoch: ProducerEpoch(self.epoch.get().saturating_add(1)), ..self }
     }

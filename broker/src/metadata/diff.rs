@@ -14,7 +14,7 @@ use super::map::Change;
 /// The changes between two images.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Diff {
-    /// The topics that were added, removed or changed, sorted by name. A topic that was created again is first removed, then added.
+    /// The topics that were added, removed or changed, sorted by name. A topic that was recreated is first removed, then added.
     pub topics: Vec<TopicDiff>,
     /// The resources whose configuration has changed.
     pub configs: Vec<ConfigResource>,

@@ -1,4 +1,4 @@
-//! Quotas, as records contain them.
+//! Quotas, as stored in metadata records.
 
 use std::sync::Arc;
 

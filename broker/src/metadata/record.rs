@@ -1,7 +1,7 @@
 //! Metadata records: durable facts about the cluster.
 //!
 //! Each row below defines a record: its name, its number and version on disk, and its fields in the order in which they
-//! are written ([`super::codec`] uses the rows). A record contains the complete new value, never "one more". So it can
+//! are written ([`super::codec`] uses the rows). A record contains the complete new value, never a delta. So it can
 //! be applied without further rules, and an old release can apply the decisions of a newer one.
 //!
 //! To add a field, add the first level of `metadata.version` with the new layout to the row, and read the old layout as
@@ -252,7 +252,7 @@ records! {
 
     /// A delegation token, or its removal (KIP-48).
     DelegationToken(DelegationTokenRecord) = 16, since [33] {
-        /// The token id, with which clients log in as with a user name.
+        /// The token id, which clients use as their user name.
         id: Arc<str>,
         /// `None` removes the token.
         token: Option<DelegationToken>,

@@ -1,4 +1,4 @@
-//! Users and their permissions, as records contain them.
+//! Users and their permissions, as stored in metadata records.
 
 use std::fmt;
 use std::sync::Arc;
@@ -27,7 +27,7 @@ impl fmt::Debug for ScramCredential {
     }
 }
 
-/// A delegation token (KIP-48), which authenticates as its owner for a while. Its secret is not stored: it follows from the id and a key.
+/// A delegation token (KIP-48), which authenticates as its owner for a while. Its secret is derived from the id and a key, not stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DelegationToken {
     /// The principal that the token authenticates, such as `User:ada`.

@@ -24,7 +24,7 @@ impl<N: Deref<Target = str>> TopicRef<N> {
         }
     }
 
-    /// Returns the error for the case that the topic does not exist.
+    /// Returns the error to report if the topic does not exist.
     pub fn unknown(&self) -> ErrorCode {
         match self {
             Self::Name(_) => ErrorCode::UnknownTopicOrPartition,

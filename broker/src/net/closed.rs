@@ -31,13 +31,13 @@ pub(crate) enum Closed {
     /// No request for `connections.max.idle.ms`.
     #[error("idle for too long")]
     Idle,
-    /// The first request did not arrive, and others needed the place.
+    /// The first request did not arrive, and other clients needed the connection slot.
     #[error("the first request did not arrive in time, and connection slots are running out")]
     Unspoken,
     /// The listener requires a login, and there was none in time.
     #[error("the client did not authenticate in time")]
     Nameless,
-    /// A request was left half sent, and others needed the place or the memory.
+    /// A request was left half sent, and other clients needed the connection slot or the memory.
     #[error("a request did not arrive in time, and connection slots or memory are running out")]
     TooSlow,
     /// The broker is shutting down.

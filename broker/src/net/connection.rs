@@ -12,7 +12,7 @@
 //! - Reading also pauses at [`IN_FLIGHT_MAX`] unanswered requests or [`OUTBOX_MAX`] unsent bytes,
 //!   so a client that never reads costs one bounded outbox.
 //! - Silence ends a connection after `connections.max.idle.ms`, as in Kafka. A connection without a first request, or
-//!   with a half-sent one, has a shorter deadline only while places for connections or memory for requests are scarce.
+//!   with a half-sent one, has a shorter deadline only while connection slots or memory for requests are scarce.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -64,7 +64,7 @@ pub(crate) struct Connection<S, R> {
     frames: FrameDecoder,
     permit: ConnectionPermit,
     share: Share,
-    /// The end of this turn, when other connections are to be served.
+    /// The time at which this connection must yield to others.
     turn_ends: Instant,
     /// The responses to earlier requests, in their order.
     in_flight: VecDeque<Answer>,
@@ -134,7 +134,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin, R: Requests> Connection<S, R> {
         let closed = poll_fn(|cx| queue.poll_turn(cx, &mut turn));
         let closed = closed.await;
         // With TLS the end must be announced, or the client cannot know that it has read
-        // everything. A client that does not read is not waited for.
+        // everything. The broker does not wait for a client that does not read.
         let closing = poll_fn(|cx| Poll::Ready(Pin::new(&mut self.stream).poll_shutdown(cx)));
         let _ = closing.await;
         closed
@@ -367,7 +367,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin, R: Requests> Connection<S, R> {
             Some(_) if self.permit.is_wanted() || self.share.is_wanted() => {
                 Err(if self.spoken { Closed::TooSlow } else { Closed::Unspoken })
             }
-            // No other connection needs its place yet.
+            // No other connection needs its slot yet.
             Some(_) => Ok(idle_at.min(now + self.limits.first_request)),
         }
     }

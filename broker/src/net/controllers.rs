@@ -1,7 +1,7 @@
 //! The requests on a controller listener: messages from other controllers, and requests from
 //! administrators (KIP-919). Clients that produce and consume are referred to the other listeners.
 //!
-//! Requests of administrators are authorized like those on any other listener. Messages of nodes need `CLUSTER_ACTION`, like Kafka's
+//! Admin requests are authorized like those on any other listener. Inter-node messages need `CLUSTER_ACTION`, like Kafka's
 //! Vote, Fetch and Envelope: with them, a peer can write to the metadata log.
 
 use std::sync::Arc;

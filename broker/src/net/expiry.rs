@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use tracing::warn;
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
-/// The remaining time from which on warnings are logged. Certificates for 90 days are usually renewed when a third of that is left.
+/// The remaining validity at which warnings begin. A 90-day certificate is usually renewed with 30 days left.
 const SOON: Duration = Duration::from_secs(29 * DAY.as_secs());
 
 /// The expiry of a listener's certificate.
@@ -20,7 +20,7 @@ pub(super) struct Expiry {
 }
 
 impl Expiry {
-    /// Returns the expiry of the first certificate in a chain to expire.
+    /// Returns the earliest expiry of the certificates in a chain.
     pub(super) fn of(chain: &[CertificateDer<'_>]) -> Option<Self> {
         Some(Self { ends: ends(chain)?, warned_at: None })
     }

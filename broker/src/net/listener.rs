@@ -68,7 +68,7 @@ pub(crate) fn bind(address: SocketAddr, options: &SocketOptions) -> io::Result<T
     socket.set_nonblocking(true)?;
     #[cfg(target_os = "linux")]
     // If the system's default is BBR, its pacing costs a third of the throughput on a fast network,
-    // and half as much processor time again. A kernel without cubic keeps its default.
+    // and 50% more processor time. A kernel without cubic keeps its default.
     let _ = socket.set_tcp_congestion(b"cubic");
     if let Some(bytes) = options.send_buffer {
         socket.set_send_buffer_size(bytes)?;

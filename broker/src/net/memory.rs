@@ -4,8 +4,8 @@
 //! When the budget is used up, a connection stops reading until another one releases memory; its client sees that as TCP
 //! backpressure. While the budget is scarce, a half-sent request has a deadline, so that stalled clients cannot hold memory forever.
 //!
-//! Many clients that have each sent half a request could use up the whole budget together, and none could finish. So one at a time of
-//! those that hold memory may exceed it: the total is limited to the budget and one request.
+//! Many clients that have each sent half a request could use up the whole budget together, and none could finish. So
+//! one connection at a time may exceed it: the total is limited to the budget plus one request.
 //!
 //! Connections that have not authenticated have a small budget of their own, so that they cannot make the others wait.
 
@@ -36,7 +36,7 @@ impl MemoryBudget {
     }
 }
 
-/// The memory for one kind of connections.
+/// The memory for one kind of connection.
 #[derive(Debug)]
 struct Pool {
     limit: usize,

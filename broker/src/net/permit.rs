@@ -63,7 +63,7 @@ pub(crate) struct ConnectionPermit {
 }
 
 impl ConnectionPermit {
-    /// Returns whether places are scarce for others, in total or for the same address.
+    /// Returns whether connection slots are scarce, in total or for the same address.
     pub(super) fn is_wanted(&self) -> bool {
         let limits = (self.counts.limits)(self.ip);
         let counts = self.counts.counts.lock();

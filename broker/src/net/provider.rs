@@ -1,4 +1,4 @@
-//! An OAuth provider: reads its keys again and again.
+//! Fetches the keys of an OAuth provider, and refreshes them periodically.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -44,7 +44,7 @@ pub(crate) async fn open(options: &Oauth) -> Result<Arc<Issuer>, NoKeys> {
     Ok(issuer)
 }
 
-/// Reads the keys again until the issuer is dropped, and sooner if one is missing.
+/// Refreshes the keys until the issuer is dropped. A missing key triggers an early refresh.
 async fn renew(issuer: Weak<Issuer>, url: Url, often: Duration, mut is_wanted: bool) {
     let mut read_at = Instant::now();
     loop {

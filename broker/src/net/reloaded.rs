@@ -1,4 +1,4 @@
-//! Values that are loaded from files, above all certificates, and reloaded when the files are replaced while the broker runs.
+//! Values that are loaded from files, mainly certificates, and reloaded when the files are replaced while the broker runs.
 
 use std::fs;
 use std::path::PathBuf;

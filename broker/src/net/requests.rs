@@ -11,12 +11,12 @@ pub(crate) trait Requests {
     /// Runs the ordered part of one request.
     fn dispatch(&mut self, request: Bytes) -> Answer;
 
-    /// Returns whether the client is authenticated, if it has to be. Until then it may hold little memory, and not for long.
+    /// Returns whether the client is authenticated, if it has to be. Until then, it has tight memory and time limits.
     fn knows_peer(&self) -> bool {
         true
     }
 
-    /// Returns how long nothing more is read, because the client has exceeded a quota.
+    /// Returns how long to pause reading because the client has exceeded a quota.
     fn take_pause(&mut self) -> Option<Duration> {
         None
     }

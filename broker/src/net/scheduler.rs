@@ -91,7 +91,7 @@ impl State {
         self.waiting.entry(Tenant::from(&member.origin)).or_default().push_back(member);
     }
 
-    /// Passes a free place on to the next tenant with a waiting connection, or keeps it free.
+    /// Passes a free slot on to the next tenant with a waiting connection, or keeps it free.
     fn next(&mut self) -> Option<Arc<Member>> {
         loop {
             let after = self.last.take().map_or(Unbounded, Excluded);
@@ -115,7 +115,7 @@ impl State {
     }
 }
 
-/// A connection in the scheduler. Its events wake it through this.
+/// A connection in the scheduler. This is the waker for its events.
 struct Member {
     scheduler: Arc<FairScheduler>,
     origin: Origin,

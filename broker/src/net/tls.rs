@@ -163,7 +163,7 @@ pub(crate) fn connector(
             identity: identity(&settings)?,
             checks_host: !settings.ssl_endpoint_identification_algorithm.is_empty(),
         };
-        // The listener with the same certificate warns before it expires.
+        // The listener that uses the same certificate already logs the expiry warnings.
         Ok((options.over(Arc::clone(&under))?, None))
     };
     Ok(Arc::new(Outgoing(Reloaded::new(files, make)?)))

@@ -1,7 +1,7 @@
 //! The audit log: which principal did what to which resource from where, and whether it was allowed.
 //!
 //! Requests add lines without waiting. The lines are written elsewhere. If that cannot keep up, lines
-//! are dropped, and the next one has their number.
+//! are dropped, and the next line reports how many.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -38,7 +38,7 @@ pub(crate) struct Audit {
     left_out: AtomicU64,
     lines: mpsc::Sender<String>,
     waiting: Mutex<Option<mpsc::Receiver<String>>>,
-    /// The number of lines that are noted, but not written yet.
+    /// The number of lines that are queued but not written yet.
     unwritten: watch::Sender<usize>,
 }
 

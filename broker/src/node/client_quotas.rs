@@ -1,8 +1,8 @@
 //! Client quotas: how much clients have used of this broker in excess of their quotas (KIP-13).
 //!
 //! A client that exceeds a quota is throttled until the rate has made up for it. It gets its response first
-//! and waits afterwards, so that it does not take the wait for a broker that does not respond (KIP-219).
-//! What cannot be undone, partitions and connections, is refused instead if the excess is too large.
+//! and waits afterwards, so that it does not mistake the delay for an unresponsive broker (KIP-219).
+//! Partition changes and new connections cannot be undone, so they are refused if the excess is too large.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -22,13 +22,13 @@ const PAUSE_MAX: Duration = Duration::from_secs(11);
 /// The maximum throttle time for the quota on request time: clients must be able to send heartbeats.
 const PAUSE_FOR_TIME_MAX: Duration = Duration::from_secs(1);
 
-/// The burst of partition changes that is allowed beyond their rate, as in Kafka. Every quota allows a second more.
+/// The burst of partition changes that is allowed beyond their rate, as in Kafka. Every throttle adds one second to this.
 const MUTATIONS_AHEAD: Duration = Duration::from_secs(10);
 
 /// The maximum time that a new connection waits for its turn.
 const TURN_MAX: Duration = Duration::from_secs(10);
 
-/// The number of tracked clients from which on idle ones are forgotten.
+/// The number of tracked clients above which idle ones are forgotten.
 const SWEEP_FROM: usize = 10_000;
 
 #[derive(Debug, Default)]

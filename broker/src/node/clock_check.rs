@@ -24,7 +24,7 @@ use protocol::ids::TimestampMs;
 use crate::machine::{Instant, Now};
 use crate::raft::ClocksCompared;
 
-/// The maximum difference of a trusted clock. Synchronized clocks differ by milliseconds, and a delayed message can turn them into seconds.
+/// The maximum difference of a trusted clock. Synchronized clocks differ by milliseconds, and a delayed message can add seconds.
 pub(crate) const SKEW_MAX: Duration = Duration::from_secs(120);
 
 /// The time after which a comparison has no more readings from before a clock was set.

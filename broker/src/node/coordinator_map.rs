@@ -36,7 +36,7 @@ pub(crate) struct CoordinatorMap<M: PartitionMachine> {
     config: M::Config,
     flush_queue: Arc<FlushQueue>,
     metrics: Arc<Metrics>,
-    /// Has the image that shows which topics exist.
+    /// Provides the metadata image, to check which topics exist.
     controller: Arc<RaftHost>,
     coordinators: RwLock<BTreeMap<PartitionIndex, Arc<RunningCoordinator<M>>>>,
     /// Incremented when a coordinator has become available, or may no longer be.
@@ -77,7 +77,7 @@ pub(super) struct RunningCoordinator<M: PartitionMachine> {
 struct State<M: PartitionMachine> {
     term: CoordinatorTerm<M>,
     reply_senders: BTreeMap<Ticket, oneshot::Sender<M::Output>>,
-    /// The offset up to which the partition reports acknowledgements, and the registration for that.
+    /// The offset whose acknowledgement the coordinator waits for, and its waiter at the partition.
     watched: Option<(Offset, WaiterId)>,
 }
 
@@ -166,8 +166,8 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         receiver
     }
 
-    /// Makes the coordinators forget topics that were deleted from the cluster. These do not include
-    /// topics that have only moved to other brokers, but they do include those that had no replica here.
+    /// Makes the coordinators forget topics that were deleted from the cluster. This includes topics that had no
+    /// replica here, but not topics that have only moved to other brokers.
     pub(crate) fn forget_topics(&self, names: Vec<TopicName>) {
         let deletion = Some(names).filter(|names| !names.is_empty()).and_then(M::topics_deleted);
         let Some(input) = deletion else { return };
@@ -213,7 +213,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         }
     }
 
-    /// Does what the coordinator asks for, until it ends.
+    /// Runs the coordinator's steps until its term ends.
     async fn drive(&self, coordinator: &Arc<RunningCoordinator<M>>) {
         loop {
             match coordinator.next(self.clock) {

@@ -69,7 +69,7 @@ impl Broker {
         for (name, outcome) in names.iter().zip(outcomes) {
             match outcome {
                 Ok(_) => created.push(name),
-                // Another client was faster.
+                // Another client created it first.
                 Err(refusal) if refusal.code == ErrorCode::TopicAlreadyExists => {}
                 Err(refusal) => refused.push((name, refusal)),
             }

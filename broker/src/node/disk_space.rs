@@ -2,9 +2,9 @@
 //!
 //! Below `storage.min.free.bytes` produce requests are refused, with an error that clients retry. The
 //! rest is reserved for offsets, metadata and deletions, which free space again. Produce requests are
-//! accepted again once there is a quarter more, since the limit would otherwise soon be reached again.
+//! accepted again once free space is 25% above the limit, to avoid flapping.
 //!
-//! A disk that hangs reports no error. So a small file is written to each log dir from time to time,
+//! A hung disk reports no error. So a small file is written to each log dir from time to time,
 //! and the time that this takes shows whether the disk responds.
 
 use std::io::{self, IoSlice};

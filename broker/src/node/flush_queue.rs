@@ -1,5 +1,5 @@
 //! The flush queue: the partitions that have something to sync, each of them once. Every log dir
-//! has its own queue and flushers, so that a disk that hangs does not delay the others.
+//! has its own queue and flushers, so that a hung disk does not delay the others.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -14,7 +14,7 @@ use tokio::sync::Notify;
 use super::hosted::Hosted;
 use crate::platform::watch;
 
-/// A partition, identified by its topic's id: a topic that is created again has other keys.
+/// A partition, identified by its topic's id: a topic that is recreated has different keys.
 pub(crate) type Key = (TopicId, PartitionIndex);
 
 impl Hosted {

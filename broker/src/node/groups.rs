@@ -35,7 +35,7 @@ impl Groups {
         self.all().into_iter().map(ask).collect()
     }
 
-    /// Has the group coordinator in this partition commit or abort the offsets that a transaction has staged there.
+    /// Asks the group coordinator in this partition to commit or abort the offsets that a transaction has staged there.
     pub(crate) fn end_staged(
         &self,
         partition: PartitionIndex,

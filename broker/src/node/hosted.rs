@@ -18,7 +18,7 @@ use crate::telemetry::TopicMetrics;
 /// The pause between two attempts to take a lock.
 const LOCK_NAP: Duration = Duration::from_millis(1);
 
-/// A partition on the real disk, whose waiters are tasks.
+/// A partition on the platform's disk, whose waiters are tasks.
 pub(crate) type Partition = partition::Partition<AnyDisk, Waker>;
 
 /// One partition of this broker, as shared by all tasks.
@@ -80,7 +80,7 @@ impl Hosted {
         self.in_service(self.partition.lock().map_err(|_| ErrorCode::KafkaStorageError)?)
     }
 
-    /// Like [`Self::lock`], but waits at most `patience`, since an append to a disk that hangs holds the lock. Returns `None` on a timeout.
+    /// Like [`Self::lock`], but waits at most `patience`, since an append to a hung disk holds the lock. Returns `None` on a timeout.
     #[expect(clippy::disallowed_methods, reason = "the caller's thread may block")]
     pub(crate) fn lock_within(
         &self,
@@ -346,7 +346,7 @@ pub(super) mod tests {
     }
 
     /// A log dir went offline when a topic was deleted during the first sync of one of its logs:
-    /// the sync did not find the folder, which was taken for a disk failure.
+    /// the sync did not find the folder, which was mistaken for a disk failure.
     #[tokio::test]
     async fn a_partition_is_retired_after_its_sync_and_has_no_more_work_then() {
         let dir = TempDir::new().expect("a directory");

@@ -46,7 +46,7 @@ pub(crate) struct Partitions {
 }
 
 impl Partitions {
-    /// Creates the part with an empty registry.
+    /// Starts with an empty registry.
     pub(crate) fn new(
         platform: &Platform,
         settings: &Arc<ArcSwap<Settings>>,
@@ -132,7 +132,7 @@ impl Partitions {
     }
 
     /// Returns which records each log dir accepts, in the order of the configuration. A dir that is full or hangs is only
-    /// closed while another one accepts records: a broker without any tells the controller so, and keeps its place in the ISR.
+    /// closed while another one accepts records: a broker with no writable dir tells the controller so, and keeps its place in the ISR.
     pub(crate) fn intakes(&self) -> Vec<Intake> {
         let takes_records = self.takes_records();
         let intake = |number| match number {
@@ -156,7 +156,7 @@ impl Partitions {
         all
     }
 
-    /// Returns how long a disk may be silent: as long as a broker.
+    /// Returns how long a disk may be unresponsive: the broker session timeout.
     fn patience(&self) -> Duration {
         self.settings.load().broker().node.broker_session_timeout
     }

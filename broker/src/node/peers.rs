@@ -166,7 +166,7 @@ impl Peers {
         true
     }
 
-    /// Returns when a broker is fenced or removed, according to the metadata.
+    /// Waits until a broker is fenced or removed, according to the metadata.
     async fn gone(&self, peer: NodeId) {
         let mut images = self.controller.subscribe();
         drop(images.wait_for(|image| !image.brokers().is_active(peer)).await);

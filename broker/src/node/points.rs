@@ -1,4 +1,4 @@
-//! Points: the offsets of partitions in the checkpoints of one log dir.
+//! The offsets of partitions in the checkpoints of one log dir.
 
 use protocol::ids::{Offset, TopicPartition};
 use storage::checkpoint::{Checkpoint, Offsets};

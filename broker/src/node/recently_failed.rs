@@ -1,8 +1,8 @@
 //! The brokers that seem to have just died.
 //!
-//! A client whose leader dies asks another broker for the new leader within a millisecond, but the controllers need some
-//! ten to elect it. A client that gets the dead leader again only asks once more when its own timer expires: after up to
-//! a second in librdkafka. So a response that would name such a broker waits until there is a successor.
+//! A client whose leader dies asks another broker for the new leader within a millisecond, but the controllers need about
+//! ten milliseconds to elect it. A client that gets the dead leader again only asks once more when its own timer expires:
+//! after up to a second in librdkafka. So a response that would name such a broker waits until there is a successor.
 //!
 //! A dead broker also stays in the list of brokers for a while, fenced or not. If it is missing there, librdkafka removes
 //! it while it moves partitions to the new leader, loses track of them, and needs another second to find them again.

@@ -1,4 +1,4 @@
-//! The rights of a client. Every authorization decision is made here, so every one reaches the audit log.
+//! The permissions of a client. Every authorization decision is made here, so every one reaches the audit log.
 
 use std::fmt;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use super::audit::Client;
 use crate::auth::{Authorizer, Requester};
 use crate::metadata::Image;
 
-/// The rights of a client at the time of its request. `None` if there is neither an authorizer nor an audit log.
+/// The permissions of a client at the time of its request. `None` if there is neither an authorizer nor an audit log.
 #[derive(Clone, Debug)]
 pub(crate) struct Rights(Option<Arc<Checker>>);
 
@@ -37,7 +37,7 @@ pub(crate) enum Denial {
 }
 
 impl Rights {
-    /// Returns the rights of a client. `client` is only called if they are checked.
+    /// Returns the permissions of a client. `client` is only called if they are checked.
     pub(crate) fn new(broker: &Broker, client: impl FnOnce() -> Client) -> Self {
         let access = &broker.access;
         let are_checked = access.authorizer.is_some() || access.audit.is_some();
@@ -51,7 +51,7 @@ impl Rights {
         self.0.is_none()
     }
 
-    /// Returns the client's principal, if its rights are checked.
+    /// Returns the client's principal, if its permissions are checked.
     pub(crate) fn principal(&self) -> Option<&str> {
         self.0.as_ref().map(|checker| &*checker.client.principal)
     }

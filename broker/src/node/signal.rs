@@ -16,7 +16,7 @@ impl Waiter for Waker {
     }
 }
 
-/// A signal that is given after a number of wakes. One task waits for it; any thread can wake it through [`Signal::waker`].
+/// A signal that fires after a number of wakes. One task waits for it; any thread can wake it through [`Signal::waker`].
 #[derive(Debug)]
 pub(crate) struct Signal {
     left: AtomicUsize,
@@ -24,7 +24,7 @@ pub(crate) struct Signal {
 }
 
 impl Signal {
-    /// Returns a signal that is given after `wakes` calls of [`Waiter::wake`].
+    /// Returns a signal that fires after `wakes` calls of [`Waiter::wake`].
     pub(crate) fn after(wakes: usize) -> Arc<Self> {
         Arc::new(Self { left: AtomicUsize::new(wakes), waker: AtomicWaker::new() })
     }
@@ -39,7 +39,7 @@ impl Signal {
         self.wake_by_ref();
     }
 
-    /// Waits until the signal is given.
+    /// Waits until the signal fires.
     pub(crate) async fn given(&self) {
         poll_fn(|cx| {
             if self.is_given() {

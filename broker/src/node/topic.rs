@@ -35,7 +35,7 @@ pub(crate) const COMPACTED_BATCH_MAX: usize = 256 << 20;
 /// Returns the configuration for the log of a partition.
 pub(crate) fn log_config(topic: &TopicConfig, id: &TopicPartition) -> LogConfig {
     let size = |bytes: usize| u32::try_from(bytes).expect("Kafka's limit has 31 bits");
-    // A record is not compacted before its segment has ended.
+    // A record is not compacted until its segment has been rolled.
     let segment_ms = match topic.cleanup_policy.compact {
         true => topic.segment_ms.min(topic.max_compaction_lag_ms),
         false => topic.segment_ms,
@@ -43,7 +43,7 @@ pub(crate) fn log_config(topic: &TopicConfig, id: &TopicPartition) -> LogConfig 
     LogConfig {
         segment_bytes: size(topic.segment_bytes),
         segment_ms,
-        // Otherwise a segment might end before it began, and every record would start a new one.
+        // Otherwise the roll time could be negative, and every record would start a new segment.
         roll_jitter_ms: jitter(topic.segment_jitter_ms.min(segment_ms), id),
         retention_ms: topic.retention_ms,
         retention_bytes: topic.retention_bytes,

@@ -13,7 +13,7 @@ use std::task::Waker;
 use tokio::io::AsyncReadExt;
 use tokio::net::unix::pipe;
 
-/// The side of the flushers.
+/// The flushers' end of the queue.
 #[derive(Debug)]
 pub(crate) struct WakeQueue {
     due: Mutex<Vec<Waker>>,
@@ -39,7 +39,7 @@ impl WakeQueue {
         Self { due: Mutex::default(), bell: None }
     }
 
-    /// Has the runtime wake these tasks soon.
+    /// Asks the runtime to wake these tasks.
     pub(crate) fn hand_over(&self, wakers: Vec<Waker>) {
         if wakers.is_empty() {
             return;

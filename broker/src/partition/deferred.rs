@@ -22,7 +22,7 @@ use protocol::batch::RecordBatch;
 use protocol::ids::{ProducerEpoch, ProducerId, Sequence, TimestampMs};
 use storage::producer::{ProducerState, Producers, Rejected};
 
-/// Limits the memory spent on producers with a gap. Old gaps make room; further producers get Kafka's standard response.
+/// Limits the memory spent on producers with a gap. Old gaps are evicted; further producers get Kafka's standard response.
 const PRODUCERS_MAX: usize = 10_000;
 
 /// The time for which a rejected batch blocks a producer without records in the log. By then its client has retried or
@@ -230,7 +230,7 @@ fn last_sequence(producer: Producer, known: &Producers) -> Sequence {
 /// The producer of some batches, and the sequence of their first record.
 pub(super) type First = (Producer, Sequence);
 
-/// Returns it for these batches, if they have a producer id.
+/// Returns the producer and the first sequence of these batches, if they have a producer id.
 pub(super) fn first(batches: &[RecordBatch]) -> Option<First> {
     let header = batches.first()?.header();
     let is_numbered = header.producer_id != ProducerId::NONE;

@@ -40,7 +40,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         }
     }
 
-    /// Returns the log start after a crash.
+    /// Returns the log start offset that would survive a crash.
     pub(super) fn start_on_disk(&self) -> Offset {
         self.start_on_disk.min(self.log.start_offset())
     }

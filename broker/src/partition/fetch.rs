@@ -1,13 +1,13 @@
 //! Fetches: which records a reader gets from its partitions, and whether it waits for more.
 //!
-//! A fetch names many partitions, and the minimum of bytes worth a response. A [`Look`] visits them in the reader's
-//! order and divides the allowed bytes among them; [`Partition::fetch`] plans the read of one. If a look finds too
+//! A fetch names many partitions, and the minimum size of a response. Each pass ([`Look`]) visits them in the reader's
+//! order and divides the allowed bytes among them; [`Partition::fetch`] plans the read of one. If a pass finds too
 //! little, the reader is parked at its partitions ([`Partition::park_reader`]) and looks again when one of them
 //! advances. It is answered at once if waiting would not help:
 //!
-//! | the look found | the reader does not wait because |
+//! | the pass found | the reader does not wait because |
 //! |---|---|
-//! | at least the minimum of bytes | it has what it asked for |
+//! | at least `min_bytes` | it has what it asked for |
 //! | a partition that fails, or whose log diverges from the reader's | it has to react to that |
 //! | a read cut short by a limit or the end of a segment | more records are available to the next fetch |
 //! | no partition to wait at | nothing could wake it |
@@ -35,7 +35,7 @@ pub struct Wanted {
     pub synced: Offset,
     /// The start of a follower's log. `None` for consumers, and for brokers of releases that do not send it.
     pub start: Option<Offset>,
-    /// The start of a follower's log after a crash.
+    /// The follower's log start offset that would survive a crash.
     pub start_on_disk: Option<Offset>,
 }
 
@@ -56,7 +56,7 @@ pub enum Reader {
 /// The part of a fetch that concerns all its partitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FetchLimits {
-    /// The minimum of bytes to answer with before the time is up.
+    /// The minimum number of bytes for a response before the timeout (`min_bytes`).
     pub bytes_min: usize,
     /// The maximum number of bytes. A larger first batch is returned anyway, so that the reader makes progress.
     pub bytes_max: usize,
@@ -116,7 +116,7 @@ pub struct Look {
 }
 
 impl Look {
-    /// Creates a look that has visited no partition yet.
+    /// Creates a pass that has visited no partition yet.
     pub fn new(limits: FetchLimits) -> Self {
         Self { limits, bytes: 0, may_wait: false, is_urgent: false }
     }

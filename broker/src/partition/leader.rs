@@ -46,7 +46,7 @@ impl Leadership {
 /// The state of a partition's leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Leader {
-    /// The leader epoch. Requests with another one are fenced (KIP-320).
+    /// The leader epoch. Requests with a different epoch are fenced (KIP-320).
     epoch: LeaderEpoch,
     /// The first epoch of this broker's uninterrupted leadership. Since then its log has only grown.
     first_epoch: LeaderEpoch,
@@ -58,7 +58,7 @@ pub struct Leader {
     eligible_synced: Offset,
     /// The log start that they are known to have on disk.
     eligible_start: Offset,
-    /// The highest offset that was acknowledged. The progress of the followers can go back, for example if one loses its disk.
+    /// The highest offset that was acknowledged. The progress of the followers can regress, for example if one loses its disk.
     pub(super) acknowledged: Offset,
     pub(super) replicas: Replicas,
 }
@@ -93,7 +93,7 @@ impl Leader {
     pub(super) fn change_replicas(&mut self, given: Leadership, now: Instant) {
         let Leadership { partition_epoch, assigned, settled, in_sync, has_eligible, .. } = given;
         if partition_epoch > self.replicas.partition_epoch() {
-            // Replicas become eligible by leaving the ISR, so they have counted until now.
+            // Replicas become eligible by leaving the ISR, so the current minimums still include them.
             self.eligible_synced = self.lowest_synced(Offset(i64::MAX));
             self.eligible_start = self.lowest_start(Offset(i64::MAX));
             (self.settled, self.has_eligible) = (settled, has_eligible);
@@ -156,13 +156,13 @@ impl Leader {
         }
     }
 
-    /// Returns the offset up to which every replica that may be elected has synced its log. The leader's is `own`.
+    /// Returns the offset up to which every replica that may be elected has synced its log. `own` is the leader's.
     pub fn lowest_synced(&self, own: Offset) -> Offset {
         let in_sync = self.replicas.lowest_synced(own);
         if self.has_eligible { in_sync.min(self.eligible_synced) } else { in_sync }
     }
 
-    /// Returns the lowest log start on the disk of any replica that may be elected. The leader's is `own`.
+    /// Returns the lowest log start on the disk of any replica that may be elected. `own` is the leader's.
     pub fn lowest_start(&self, own: Offset) -> Offset {
         let in_sync = self.replicas.lowest_start(own);
         if self.has_eligible { in_sync.min(self.eligible_start) } else { in_sync }

@@ -1,6 +1,6 @@
 //! A partition: its log, this broker's role for it, and the requests that wait for it.
 //!
-//! The shell keeps each partition behind a lock, which a connection's task holds only to append or to plan a read. An
+//! The broker keeps each partition behind a lock, which a connection's task holds only to append or to plan a read. An
 //! append is a copy in memory; nothing that blocks (a sync, a cold read, a slow replica) happens under the lock.
 //!
 //! # The offsets
@@ -70,7 +70,7 @@ pub struct Partition<D: Disk, W: Waiter> {
     high_watermark: Offset,
     /// The latest log start offset in a checkpoint.
     start_on_disk: Offset,
-    /// The last [`LeaderOffsets::synced`] that this replica was told.
+    /// The last [`LeaderOffsets::synced`] that this replica received from its leader.
     synced_by_all: Offset,
     waiters: Waiters<W>,
     deferred: DeferredBatches,
@@ -277,7 +277,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     }
 
     /// Returns the largest known epoch that is not above `epoch`, and its end offset (KIP-101, KIP-279). A leader's own
-    /// epoch ends at the log end even if it has no records yet; until it has, the epoch before it ends there too. Later
+    /// epoch ends at the log end even if it has no records yet; in that case, the previous epoch ends there too. Later
     /// epochs are unknown.
     pub fn end_of_epoch(&self, epoch: LeaderEpoch) -> Option<(LeaderEpoch, Offset)> {
         let (end, epochs) = (self.log.end_offset(), self.log.epochs());
@@ -351,8 +351,8 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         self.log.unflushed()
     }
 
-    /// Notes a completed sync. Returns the waiters to wake after the partition's lock is released: they take it first
-    /// thing.
+    /// Notes a completed sync. Returns the waiters to wake after the partition's lock is released: they lock the
+    /// partition as soon as they run.
     #[must_use = "the waiters must be woken"]
     pub fn flushed(&mut self, flushed: Flushed) -> Vec<W> {
         self.log.flushed(flushed);

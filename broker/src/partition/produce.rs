@@ -8,7 +8,7 @@
 //! cannot be acknowledged soon are rejected *before* they are appended. After the append, the response waits as long as
 //! the request allows: replicas may come back and acknowledge the records.
 //!
-//! An idempotent producer relies on the order of responses. It takes an acknowledged batch as proof that all earlier
+//! An idempotent producer relies on the order of responses. It treats an acknowledged batch as proof that all earlier
 //! batches are stored, and reports those that failed as delivered without an offset. So [`Partition::conclude`]
 //! acknowledges nothing after a failure, but still acknowledges what was on all replicas when a leadership ended.
 //!
@@ -148,7 +148,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         }
     }
 
-    /// Returns the result of a produce, or `None` if it is open. `late` is the error if replicas still lack the records at the timeout.
+    /// Returns the result of a produce, or `None` if it is pending. `late` is the error if replicas still lack the records at the timeout.
     pub fn conclude(
         &mut self,
         awaited: &Awaited,
@@ -162,7 +162,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         Some(self.deferred.in_order(awaited.first, outcome?, self.log.producers(), now))
     }
 
-    /// Returns the result for appended records, or `None` if it is still open.
+    /// Returns the result for appended records, or `None` if it is still pending.
     fn outcome(&self, awaited: &Awaited) -> Option<Result<(), ErrorCode>> {
         let write_caching = self.log().config().write_caching;
         let code = match self.leader() {
@@ -183,7 +183,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         }
     }
 
-    /// Returns the result after the timeout. Records that only wait for this broker's own disk stay open.
+    /// Returns the result after the timeout. Records that only wait for this broker's own disk stay pending.
     fn late_outcome(&self, awaited: &Awaited, late: ErrorCode) -> Option<Result<(), ErrorCode>> {
         let is_on_replicas = self.leader().is_ok_and(|leader| {
             let copied = self.offsets().high_watermark;

@@ -1,11 +1,11 @@
 //! The replicas of a partition as seen by its leader: their progress, and which are in sync.
 //!
 //! With each fetch a follower reports its log end offset and how much of its log is on disk. It is *in sync* if both
-//! have reached a leader's log end offset that is not older than `replica.lag.time.max.ms`. A record is visible once
+//! have reached a log end offset that the leader had within the last `replica.lag.time.max.ms`. A record is visible once
 //! every in-sync replica has it, and acknowledged to `acks=all` once they all have it on disk.
 //!
 //! The controller decides on the ISR. The leader proposes a change, and until it knows the result both sets count
-//! (KIP-497): a joining replica holds back the high watermark from the proposal on, a leaving one until the answer.
+//! (KIP-497): a joining replica holds back the high watermark as soon as it is proposed, and a leaving one until the controller answers.
 //!
 //! A replica that has lost its disk returns under the same id, and the progress that its previous process reported no
 //! longer holds. So progress and proposals carry the broker epoch of the process (KIP-903).
@@ -24,7 +24,7 @@ pub struct Progress {
     pub end: Offset,
     /// The offset up to which the log is on disk.
     pub synced: Offset,
-    /// The log start offset after a crash.
+    /// The log start offset that would survive a crash.
     pub start: Offset,
 }
 
@@ -179,17 +179,17 @@ impl Replicas {
         self.followers.values().map(|follower| follower.progress.end)
     }
 
-    /// Returns the lowest log end offset of the replicas that count as in sync. The leader's is `own`.
+    /// Returns the lowest log end offset of the replicas that count as in sync. `own` is the leader's.
     pub fn lowest_end(&self, own: Offset) -> Offset {
         self.lowest(own, |progress| progress.end)
     }
 
-    /// Returns the offset up to which all replicas that count as in sync have synced their logs. The leader's is `own`.
+    /// Returns the offset up to which all replicas that count as in sync have synced their logs. `own` is the leader's.
     pub fn lowest_synced(&self, own: Offset) -> Offset {
         self.lowest(own, |progress| progress.synced)
     }
 
-    /// Returns the lowest log start on the disks of the replicas that count as in sync. The leader's is `own`.
+    /// Returns the lowest log start on the disks of the replicas that count as in sync. `own` is the leader's.
     pub fn lowest_start(&self, own: Offset) -> Offset {
         self.lowest(own, |progress| progress.start)
     }

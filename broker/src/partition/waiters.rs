@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use protocol::ids::Offset;
 
-/// A parked request. The shell parks a waker, the simulator a ticket.
+/// A parked request. The broker parks a waker, the simulator a ticket.
 pub trait Waiter {
     /// Signals that the wait is over or can no longer be satisfied, so that the request checks again.
     fn wake(&self);

@@ -12,7 +12,7 @@ use super::watch;
 pub struct Vital(watch::Sender<Option<&'static str>>);
 
 impl Vital {
-    /// Creates it without any task.
+    /// Creates an empty set of vital tasks.
     pub fn new() -> Self {
         Self(watch::Sender::new(None))
     }

@@ -1,4 +1,4 @@
-//! Arrival: how a node joins its cluster, or creates one together with others.
+//! Startup discovery: how a node joins its cluster, or creates one together with others.
 //!
 //! The log identifies its members by directory ids, which a configuration cannot contain before the directories exist.
 //! So a node that is not a member yet asks the controllers in its configuration who they are.
@@ -32,7 +32,7 @@ use crate::metadata::Endpoint;
 /// The timeout for another controller's introduction.
 const ANSWER_WAIT_MAX: Duration = Duration::from_secs(2);
 
-/// The timeout for joining, in which the active controller sends the whole log.
+/// The timeout for joining, during which the active controller sends the whole log.
 const JOIN_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// The delay before a member repeats a request to the active controller.

@@ -28,7 +28,7 @@ pub(super) struct ClockReading {
 pub(super) struct ClocksHeard {
     /// The reading of its own clock.
     pub(super) wall_ms: i64,
-    /// The lead of each other node's clock over its own, without the node that asked.
+    /// How far each other node's clock is ahead of the controller's, excluding the node that asked.
     pub(super) ahead_ms: Vec<i64>,
 }
 
@@ -46,7 +46,7 @@ pub enum ClocksCompared {
     Unheard,
     /// No active controller has responded.
     Unanswered,
-    /// The lead of each other node's clock over this node's, in milliseconds.
+    /// How far each other node's clock is ahead of this node's, in milliseconds.
     Ahead(Vec<i64>),
 }
 
@@ -62,7 +62,7 @@ impl Clocks {
         ClocksHeard { wall_ms: now.wall.get(), ahead_ms: self.ahead_of_us(now, node) }
     }
 
-    /// Returns the lead over our clock for all nodes except `asking`. Our clock may have jumped since we heard of them.
+    /// Returns how far each node except `asking` is ahead of our clock, which may have jumped since their readings arrived.
     pub(super) fn ahead_of_us(&self, now: Now, asking: NodeId) -> Vec<i64> {
         let mut heard = self.0.lock();
         heard.retain(|_, (_, at)| now.instant.since(*at) <= FRESH);

@@ -25,7 +25,7 @@ pub struct NamedController {
 pub struct Arrival {
     /// The controllers in the configuration.
     pub controllers: Vec<NamedController>,
-    /// True if it creates a cluster with them if there is none.
+    /// True if this node may create a new cluster with these controllers.
     pub founds: bool,
     /// The role that it wants in the quorum.
     pub role: QuorumRole,

@@ -98,7 +98,7 @@ impl ControllerConnections {
     }
 }
 
-/// A message without a response yet. Dropping it counts as silence of the connection.
+/// A message without a response yet. If it is dropped, the connection counts as silent.
 struct Awaited<'a> {
     connections: &'a ControllerConnections,
     key: &'a (Address, Lane),

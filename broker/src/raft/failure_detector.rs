@@ -31,7 +31,7 @@ const TRIES: [Duration; 5] = [
     Duration::from_millis(1_000),
 ];
 
-/// The delay between candidates. Two at a time would split the vote.
+/// The delay between two nodes standing for election. Simultaneous candidates would split the vote.
 const TURN: Duration = Duration::from_millis(100);
 
 /// See the module documentation. Clones share their state.
@@ -46,7 +46,7 @@ pub(super) struct FailureDetector {
 }
 
 impl FailureDetector {
-    /// Handles the end of a connection from this node.
+    /// Handles the end of a connection from `node`.
     pub(super) async fn connection_closed(&self, node: NodeId) {
         let leader = self.quorum.borrow().leader;
         if leader == Some(self.node) {

@@ -36,11 +36,11 @@ pub struct RaftHost {
     pub(super) has_joined: AtomicBool,
     /// Stops the controller when set or dropped.
     pub(super) close: watch::Sender<bool>,
-    /// The result of the controller, once its directory can be opened again.
+    /// The controller's exit result, set once it has released its directory.
     pub(super) closed: watch::Receiver<Option<Result<(), String>>>,
 }
 
-/// The default timeout of a request to the controller, as long as that of Kafka's clients.
+/// The default timeout of a request to the controller, the same as in Kafka's clients.
 const WAIT: Duration = Duration::from_secs(30);
 
 /// The timeout for the leader's description of the quorum.

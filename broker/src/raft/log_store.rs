@@ -24,7 +24,7 @@ use super::snapshot::Saved;
 use super::types::{Entry, LogId, Types, Vote};
 use super::writer::{Done, Writer};
 
-/// The timeout for making a vote durable. A disk that hangs for longer disables this voter, but not the quorum.
+/// The timeout for making a vote durable. A hung disk for longer disables this voter, but not the quorum.
 const VOTE_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// The maximum size of the entries in a message to another controller, unless a single entry is larger.
@@ -85,7 +85,7 @@ impl RaftLogReader<Types> for LogStore {
         let mut taken = 0;
         let fits = |(_, entry): &(&u64, &Entry)| {
             let first = taken == 0;
-            // Count entries without records too, so that only one entry is the first.
+            // Count entries without records too, so that only the first entry sees a total of zero.
             taken += bytes(entry).max(1);
             first || taken <= MESSAGE_BYTES
         };

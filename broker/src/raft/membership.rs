@@ -32,7 +32,7 @@ const CANDIDACY_HOLDS: Duration = Duration::from_secs(10);
 /// The time after which the active controller completes a pending change of voters by itself.
 const CHANGE_MAX: Duration = Duration::from_secs(3);
 
-/// The nodes that will get a vote when this makes the number of voters odd, and when they last asked.
+/// The nodes that will get a vote once that makes the number of voters odd, and when they last asked.
 #[derive(Debug)]
 pub(super) struct VoterCandidates {
     pub(super) clock: Clock,

@@ -62,7 +62,7 @@ async fn begin<D: Disk>(
         }
     } else if !founders.is_empty() {
         match raft.initialize(founders.clone()).await {
-            // Another founder was faster and has requested a vote. Its log starts with the same entry.
+            // Another founder has already requested a vote. Its log starts with the same entry.
             Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {}
             Err(error) => return Err(failed(error)),
         }

@@ -1,4 +1,4 @@
-//! The pulse: checks the disk of the metadata log while this node leads.
+//! A health check for the disk of the metadata log while this node leads.
 //!
 //! A hung disk reports no error, and Raft's heartbeats do not use it. Without this check the node would lead forever
 //! and nothing could be decided, not even that others take over this broker's partitions.

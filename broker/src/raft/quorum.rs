@@ -51,7 +51,7 @@ pub struct ReplicaInfo {
     pub log_end_offset: Offset,
     /// The time of its last response to the leader. Only known to the leader, and not for itself.
     last_heard: Option<Instant>,
-    /// The last time at which it had everything that the leader had. Likewise.
+    /// The last time at which it had everything that the leader had. Only known to the leader.
     last_caught_up: Option<Instant>,
 }
 

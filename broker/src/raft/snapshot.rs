@@ -113,7 +113,7 @@ pub(super) enum DecodeError {
 pub(super) struct SnapshotBytes(Box<dyn FnOnce() -> io::Result<Vec<u8>> + Send>);
 
 impl SnapshotBytes {
-    /// Creates it from bytes that another node has sent.
+    /// Wraps the bytes that another node has sent.
     pub(super) fn received(bytes: Vec<u8>) -> Self {
         Self(Box::new(|| Ok(bytes)))
     }
@@ -228,7 +228,7 @@ impl<D: Disk> Snapshots<D> {
         }
         self.disk.rename(&unfinished, &path)?;
         self.disk.sync_dir(&self.dir)?;
-        // Never go back behind a newer snapshot: the log may have been purged up to it.
+        // Never replace a newer snapshot with an older one: the log may have been purged up to it.
         let names = self.names()?;
         let snapshots = || names.iter().filter(|other| other.ends_with(SUFFIX));
         if snapshots().all(|other| *other <= name) {

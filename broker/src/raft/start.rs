@@ -185,7 +185,7 @@ pub(super) async fn open<D: Disk>(
     Ok(ControllerLoop::new(parts, options, deps))
 }
 
-/// The heartbeat interval of a leader, and the range of the election timeout. A sync of an ordinary disk takes less.
+/// The heartbeat interval of a leader, and the range of the election timeout. Both exceed an ordinary disk's sync time.
 const HEARTBEAT_MS: u64 = 250;
 const ELECTION_MS: (u64, u64) = (1_000, 2_000);
 

@@ -23,7 +23,7 @@ pub(super) fn deps() -> Deps {
     deps_with(Arc::new(AtomicU64::new(1)))
 }
 
-/// The same, with a disk that takes twice this many milliseconds.
+/// Like `deps`, but each disk operation sleeps for `delay` milliseconds before and after it takes effect.
 pub(super) fn deps_with(delay: Arc<AtomicU64>) -> Deps {
     let options = controller::Options { local: Some(ME), ..controller::Options::default() };
     let platform = Platform {

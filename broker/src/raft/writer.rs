@@ -33,7 +33,7 @@ enum Task {
     Close(oneshot::Sender<()>),
 }
 
-/// The receiver of the result of a write.
+/// The recipient of a write's result.
 pub(super) enum Done {
     /// None. Later writes are only durable together with these records.
     Nobody,

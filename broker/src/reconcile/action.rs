@@ -21,7 +21,7 @@ pub enum Action {
     Delete {
         /// The partition.
         partition: TopicPartition,
-        /// The topic id. A topic that was created again under the same name has another one.
+        /// The topic id. A topic that was recreated under the same name has a different id.
         topic_id: TopicId,
     },
     /// Moves the partition's data out of the way, and keeps it for the operator: no image that this process has seen
@@ -102,7 +102,7 @@ pub struct Leadership {
 }
 
 impl Leadership {
-    /// Returns the leadership as the partition on this broker takes it.
+    /// Converts the leadership to the type that a partition accepts.
     pub fn of(&self, me: NodeId) -> partition::Leadership {
         partition::Leadership {
             me,

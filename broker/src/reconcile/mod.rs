@@ -12,7 +12,7 @@
 //! # The order of actions
 //!
 //! 1. unload the coordinators whose partitions are led elsewhere, before clients can learn about the new ones from us;
-//! 2. remove data that no longer belongs here, so that the folders are free for topics that were created again;
+//! 2. remove data that no longer belongs here, so that the folders are free for topics that were recreated;
 //! 3. apply configurations, before a leader accepts records under the old ones;
 //! 4. create logs, follow partitions, and then lead partitions;
 //! 5. load the coordinators whose partitions are now led here.
@@ -20,7 +20,7 @@
 //! # Data that is never deleted
 //!
 //! Data that was found at the start and is not in the image is *set aside*, not deleted: if the metadata of a broker is
-//! lost or exchanged, its records must not be lost with it (KIP-858 does the same).
+//! lost or replaced, its records must not be lost with it (KIP-858 does the same).
 
 mod action;
 mod local;

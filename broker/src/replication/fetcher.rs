@@ -1,8 +1,8 @@
 //! A fetcher: copies all partitions that this broker follows from one leader, over one connection.
 //!
-//! A long fetch is always in flight, which the leader answers when there are new records. News for the leader goes in a
-//! short fetch, which requests no records and does not wait: more is on disk, or another partition is followed. Both share
-//! a session (KIP-227), so the long fetch continues with what the short one reported, and an idle partition costs nothing.
+//! A long fetch is always in flight, which the leader answers when there are new records. A short fetch, which requests no
+//! records and does not wait, tells the leader about a completed sync or a newly followed partition. Both share a session
+//! (KIP-227), so the long fetch continues with what the short one reported, and an idle partition costs nothing.
 
 use std::sync::Arc;
 use std::time::Duration;

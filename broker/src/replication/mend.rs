@@ -1,4 +1,4 @@
-//! Mending: rewrites a sealed segment that the disk has damaged, with the records of another replica.
+//! Segment repair: rewrites a sealed segment that the disk has damaged, with the records of another replica.
 //!
 //! A follower asks its leader as a consumer would, so that its reported progress does not change. A leader asks an
 //! in-sync follower, which serves only replicas.
@@ -22,7 +22,7 @@ use crate::node::hosted::Hosted;
 /// The maximum size of one fetch.
 const PIECE_BYTES: i32 = 1 << 20;
 
-/// The reason why a segment was not mended.
+/// The reason why a segment was not repaired.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum MendFailure {
     #[error("no other replica is in sync")]

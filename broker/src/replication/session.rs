@@ -59,9 +59,9 @@ pub(super) struct Session {
     pub(super) asked: HashMap<Key, Asked>,
     /// The fetches in flight, in the order of their responses.
     pub(super) under_way: VecDeque<InFlight>,
-    /// The partitions that are not fetched before some time.
+    /// The paused partitions, each with the time at which it resumes.
     paused: BTreeSet<(Instant, Key)>,
-    /// The same partitions. Their progress is not reported either.
+    /// The keys of the paused partitions. Their progress is not reported either.
     resting: HashSet<Key>,
     forgotten: Vec<Key>,
     /// The records that each log dir accepted at the last fetch.
@@ -190,7 +190,7 @@ impl Session {
         self.asked.retain(|key, _| !gone.contains(key));
         let mut wanted: IndexMap<TopicId, Vec<FetchPartition>> = IndexMap::new();
         for hosted in changed {
-            // The reconciler handles partitions that are no longer followers.
+            // The reconciler handles partitions that this broker no longer follows.
             let held = hosted.lock().ok();
             let wants = held.and_then(|held| held.wants(limits.replica_fetch_max_bytes));
             let Some(wants) = wants else { continue };

@@ -1,4 +1,4 @@
-//! Arrival: how this node joins its cluster, according to the configuration.
+//! Determines how this node joins its cluster, according to the configuration.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

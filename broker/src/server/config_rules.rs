@@ -14,7 +14,7 @@ use crate::metadata::{ConfigResource, ConfigValues, ResourceKind};
 #[derive(Debug)]
 pub(super) struct Rows(pub(super) Arc<ArcSwap<Settings>>);
 
-/// Returns the section of the rows that applies to a resource.
+/// Returns the kind of configuration that a resource has.
 pub(crate) fn target(resource: &ConfigResource) -> Target {
     match resource.kind {
         ResourceKind::Topic => Target::Topic,

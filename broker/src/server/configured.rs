@@ -1,4 +1,4 @@
-//! The part of the reconciler that applies changed settings: those of all brokers, of this one, and of topics.
+//! The part of the reconciler that applies changed settings: cluster-wide, per-broker and topic settings.
 
 use std::sync::Arc;
 
@@ -47,7 +47,7 @@ impl Reconciler {
                         partition.log_mut().set_config(log_config(&config, &hosted.id));
                     }
                     Err(why) if self.hanging.contains(&hosted.log_dir) => configured = Err(why),
-                    // It is out of service.
+                    // The partition is out of service.
                     Err(_) => {}
                 }
             }

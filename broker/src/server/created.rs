@@ -1,4 +1,4 @@
-//! Created partitions: new ones that are not in the registry yet.
+//! Newly created partitions that are not in the registry yet.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

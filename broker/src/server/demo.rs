@@ -50,7 +50,7 @@ async fn feed(address: Address) -> Result<(), Error> {
     let producer = Producer::new(cluster, ProducerOptions::default())?;
     let topic = TopicName::new(TOPIC).expect("the name is legal");
     let mut ticks = tokio::time::interval(INTERVAL);
-    // After a pause (a laptop that slept), the records come as slowly as before.
+    // After a pause (a laptop that slept), continue at the normal rate instead of catching up.
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     for number in 0.. {
         ticks.tick().await;

@@ -1,6 +1,6 @@
 //! `sapwood dev`: a broker for a laptop.
 //!
-//! It is the same broker as any other, with settings for its user: it only listens on the loopback address, keeps
+//! It is the same broker as any other, with settings for development: it only listens on the loopback address, keeps
 //! its data in the user's data directory (never in a temporary one, unless asked), and prints what to type next.
 
 use std::io;

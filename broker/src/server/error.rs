@@ -1,4 +1,4 @@
-//! The errors for which a broker does not start, or has to stop. Each says what failed, and where.
+//! The errors that keep a broker from starting, or force it to stop. Each says what failed, and where.
 
 use std::io;
 

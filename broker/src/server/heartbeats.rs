@@ -22,10 +22,10 @@ const SOON: Duration = Duration::from_millis(100);
 /// The maximum time that a stopping broker waits until others lead. Without a majority of controllers, this never happens.
 const HAND_OVER_MAX: Duration = Duration::from_secs(5);
 
-/// The maximum time that the controller may take to say whether they do. It may be about to stop itself.
+/// The maximum time that the controller may take to report on the handover. It may be about to stop itself.
 const HAND_OVER_ANSWER_MAX: Duration = Duration::from_millis(500);
 
-/// The interval at which a stopping broker asks whether they do.
+/// The interval at which a stopping broker asks whether the handover is complete.
 const HAND_OVER_LOOK: Duration = Duration::from_millis(20);
 
 /// The time for which it still responds after that, so that its clients learn the new leaders from
@@ -139,7 +139,7 @@ pub(super) async fn register_again(broker: &Broker, registration: &RegisterBroke
     }
 }
 
-/// Has other brokers take over the leadership of this broker's partitions, as far as they can.
+/// Hands over the leadership of this broker's partitions to other brokers, where possible.
 pub(super) async fn hand_over(broker: &Broker) {
     if broker.controller.is_alone() {
         return;

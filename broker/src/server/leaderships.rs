@@ -1,4 +1,4 @@
-//! Leaderships: counts the changes to the replicas of partitions that this broker leads, for metrics.
+//! Metrics about replica changes in the partitions that this broker leads.
 
 use protocol::ids::NodeId;
 

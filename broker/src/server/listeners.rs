@@ -147,7 +147,7 @@ fn serve(
     bound.into_iter().map(serve).collect()
 }
 
-/// Returns turns without any wait.
+/// Returns a connection rate limit that never delays.
 fn at_once() -> Turns {
     Arc::new(|_| Some(Duration::ZERO))
 }
@@ -237,7 +237,7 @@ struct SharedResources {
     budget: Arc<MemoryBudget>,
     scheduler: Arc<FairScheduler>,
     counts: Arc<ConnectionCounts>,
-    /// The wait for new connections of clients.
+    /// The rate limit for new client connections.
     turns: Turns,
 }
 

@@ -1,4 +1,4 @@
-//! The metadata dir: the folder that has, or will have, this broker's metadata log. No other process can use it meanwhile.
+//! The metadata dir: the directory for this node's metadata log. It is locked against other processes.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -26,7 +26,7 @@ pub(super) struct MetadataDir {
 }
 
 impl MetadataDir {
-    /// Opens `metadata.log.dir`. If that is not set, opens the log dir that has the log, so that their order may change, or else the first.
+    /// Opens `metadata.log.dir`. The default is the log dir that holds the log, wherever it is in `log.dirs`, or else the first one.
     pub(super) fn take(platform: &Platform, config: &BrokerConfig) -> Result<Self, OpenError> {
         let Platform { disk, chance, .. } = platform;
         let log_dirs = &config.cluster.log_dirs;
@@ -67,7 +67,7 @@ impl MetadataDir {
         id.expect("the metadata dir is open, and an open dir has an id")
     }
 
-    /// Adds the dir to the cluster, with all log dirs.
+    /// Marks this dir and all log dirs as belonging to the cluster.
     pub(super) fn join(&mut self, logs: &mut Logs, cluster_id: &str) -> Result<(), LogsError> {
         logs.join(cluster_id)?;
         match (&mut self.own, ClusterId::new(cluster_id)) {

@@ -203,7 +203,7 @@ impl Node {
         drop(images.wait_for(|image| image.brokers().is_active(me)).await);
     }
 
-    /// Has other brokers take over this broker's partitions before it stops, as far as they can. Takes a few seconds at most.
+    /// Hands over this broker's partitions to other brokers before it stops, where possible. Takes a few seconds at most.
     pub async fn hand_over(&self) {
         if self.is_broker() && self.broker.config().node.controlled_shutdown_enable {
             heartbeats::hand_over(&self.broker).await;

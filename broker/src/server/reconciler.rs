@@ -1,7 +1,7 @@
 //! The reconciler: brings this broker into the state that the metadata requires.
 //!
 //! It waits for a new image, asks `reconcile` for the missing actions, and performs them one after the other, on a thread
-//! that may wait for the disk. A failure is logged and retried by the next pass. Partitions on a disk that hangs are left
+//! that may wait for the disk. A failure is logged and retried by the next pass. Partitions on a hung disk are left
 //! for later too, and do not delay the others. Only the reconciler adds partitions to the registry and removes them.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -28,7 +28,7 @@ use crate::reconcile::{
 };
 
 /// The maximum wait for a partition's lock, which is held for a copy in memory. If it takes longer,
-/// an append to a disk that hangs holds it.
+/// an append to a hung disk holds it.
 const LOCK_PATIENCE: Duration = Duration::from_secs(1);
 
 /// The time after a failure until everything is checked again.
@@ -146,7 +146,7 @@ impl Reconciler {
         broker.blocking(work).await
     }
 
-    /// Takes the partitions out of service that are to be removed, and waits until no flusher works in their folders.
+    /// Takes the partitions that are to be removed out of service, and waits until no flusher works in their folders.
     async fn retire_all(&self, actions: &[Action]) {
         for action in actions {
             if let Action::Delete { partition, topic_id } | Action::SetAside { partition, topic_id } =
@@ -311,7 +311,7 @@ impl Reconciler {
         }
     }
 
-    /// Locks a partition, unless its disk hangs. In that case the others in the same log dir are not waited for.
+    /// Locks a partition, unless its disk hangs. In that case the pass does not wait for others in the same log dir.
     pub(super) fn lock<'a>(
         &mut self,
         hosted: &'a Hosted,

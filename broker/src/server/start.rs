@@ -162,7 +162,7 @@ fn name_keytab(settings: &Settings) {
     let listeners = &settings.broker().cluster.listeners;
     let logins = listeners.iter().filter_map(|listener| listener.logins.as_ref());
     if let Some(keytab) = logins.filter_map(|logins| logins.kerberos.keytab.as_ref()).next() {
-        // SAFETY: there is only one thread yet, so no other one reads the environment.
+        // SAFETY: there is only one thread so far, so no other one reads the environment.
         unsafe { std::env::set_var("KRB5_KTNAME", keytab) };
     }
 }

@@ -1,4 +1,4 @@
-//! The monitoring of the broker: the HTTP port and Graphite. Both start before the log dirs are opened.
+//! Monitoring: the HTTP port and Graphite. Both start before the log dirs are opened.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use crate::net::tls::Certified;
 use crate::platform::watch;
 use crate::telemetry::Compat;
 
-/// Serves the HTTP port and pushes to Graphite, each if it is configured. Returns `None` if neither is.
+/// Starts the HTTP port and the Graphite reporter, if they are configured. Returns `None` if neither is.
 pub(super) async fn serve_console(
     config: &BrokerConfig,
     shutdown: &watch::Sender<bool>,

@@ -1,4 +1,4 @@
-//! Calculates differences to a few minutes ago, for metrics that are not counters.
+//! Calculates the change over the last few minutes, for metrics that are not counters.
 //!
 //! The reader of such a metric also stores its current value now and then. Differences are relative to the oldest stored
 //! value. So the code that is measured has no extra work, and nothing is stored if the metric is not read.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-/// The maximum number of names. Further ones share the nameless metrics, so that a client that creates topics without end
+/// The maximum number of names. Further ones share the nameless metrics, so that a client that keeps creating topics
 /// cannot fill up the memory.
 const NAMES_MAX: usize = 20_000;
 

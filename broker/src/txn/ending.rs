@@ -60,7 +60,7 @@ impl Coordinator {
         }
     }
 
-    /// Returns the response for a producer that has missed it, or whose transaction was aborted in its place. `None`: neither applies.
+    /// Returns the response for a producer that has missed it, or whose transaction the coordinator has aborted. Otherwise returns `None`.
     fn end_again(&self, request: &EndTransaction) -> Option<Result<Producer, ErrorCode>> {
         let known = self.stored.get(&request.id)?;
         if request.next.is_none() || known.ended_by != Some(request.producer) {
@@ -78,7 +78,7 @@ impl Coordinator {
         }
     }
 
-    /// Aborts a transaction in place of its producer, and fences the producer.
+    /// Aborts a transaction on the coordinator's initiative, and fences the producer.
     pub(super) fn abort(&mut self, now: Now, id: TransactionalId, out: &mut Out<Self>) {
         let Some(known) = self.stored.get(&id).filter(|known| known.state == State::Ongoing) else {
             return;

@@ -187,7 +187,7 @@ impl Coordinator {
                 Answer::Later
             }
             State::Preparing(_) => Answer::Later,
-            // The producer has missed a response, or its transaction was ended in its place. Its next epoch is already stored.
+            // The producer has missed a response, or its transaction was ended by the coordinator. Its next epoch is already stored.
             State::Empty | State::Complete(_)
                 if expected.is_some_and(|it| it != known.producer) =>
             {

@@ -2,14 +2,14 @@
 
 use super::ids::TransactionalId;
 
-/// An event that happens unless it is postponed.
+/// The purpose of a timer.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Timer {
     /// A transaction has reached its timeout.
     Open(TransactionalId),
-    /// Markers have to be requested, maybe not for the first time.
+    /// The markers of a transaction are due to be requested, or requested again.
     Markers(TransactionalId),
-    /// The first request that waits for an id has to be checked.
+    /// The first request that is parked on this transactional id may be ready, or may have timed out.
     Waiting(TransactionalId),
     /// The next search for unused ids is due.
     Sweep,

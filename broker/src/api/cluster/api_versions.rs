@@ -56,7 +56,7 @@ fn refused(code: ErrorCode) -> Stage<ApiVersionsResponse> {
     Stage::Ready(ApiVersionsResponse::default().with_error_code(code.code()))
 }
 
-/// Adds the features that this node supports and the levels that the cluster has (KIP-584). Clients
+/// Adds the features that this node supports, and the cluster's finalized levels (KIP-584). Clients
 /// use the response with the highest epoch.
 fn with_features(response: ApiVersionsResponse, controller: &RaftHost) -> ApiVersionsResponse {
     let supported = KNOWN_FEATURES.iter().map(|known| {

@@ -1,5 +1,5 @@
 //! DescribeLogDirs (key 35): returns the log dirs of this broker, with their partitions and free space (KIP-827). For
-//! Sapwood's own clients it adds the end of each log, the records that are missing, and the error of the broker's clock.
+//! Sapwood's own clients it adds the end of each log, the records that are missing, and the skew of the broker's clock.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,7 +26,7 @@ impl Api for DescribeLogDirsRequest {
     errors!(error_code, results.error_code);
     needs!(Describe on Cluster);
 
-    /// Before version 3 the response has no error code, and clients take an empty list for a denial.
+    /// Before version 3 the response has no error code, and clients interpret an empty list as a denial.
     fn refuse(self, rejection: &Rejection) -> Stage<DescribeLogDirsResponse> {
         let response = DescribeLogDirsResponse::default();
         Stage::Ready(if rejection.version >= 3 {

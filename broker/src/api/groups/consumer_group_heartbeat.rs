@@ -2,7 +2,7 @@
 //! its assignment (KIP-848).
 //!
 //! A regular expression subscribes to the topics whose whole name matches and that the member may describe, except internal
-//! topics. It is resolved here, with the member's rights, when it is new and when topics have been created or deleted.
+//! topics. It is resolved here, with the member's permissions, when it is new and when topics have been created or deleted.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -58,7 +58,7 @@ fn ask<A: Ask, R: Send + 'static>(
     Stage::waiting(async move { respond(reply.await) })
 }
 
-/// The maximum number of groups to ask for at once, which limits the memory in use.
+/// The maximum number of coordinator requests in flight for one client request, to limit memory use.
 const ASKED_AT_ONCE_MAX: usize = 1_000;
 
 /// Asks the coordinators of many groups at once, so that they share one sync. `respond` gets the replies in the order of the requests.
@@ -85,7 +85,7 @@ where
         }
         respond(replies)
     };
-    // The client's next request must not overtake the groups that are still to be asked.
+    // The client's next request must not overtake the group requests that have not been sent yet.
     if are_all_asked { Stage::waiting(work) } else { Stage::running(work) }
 }
 

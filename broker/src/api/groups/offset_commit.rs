@@ -65,7 +65,7 @@ fn commit(
         topics
             .extend(known.ok().filter(|_| !there.is_empty()).map(|topic| positions(topic, &there)));
     }
-    // Versions 2 to 4 may request a retention; −1 means none.
+    // Versions 2 to 4 may request a retention time; −1 means none.
     let retention = u64::try_from(request.retention_time_ms).ok().filter(|_| version <= 4);
     let commit = group::OffsetCommit {
         group: kept(&request.group_id),

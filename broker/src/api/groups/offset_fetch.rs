@@ -205,7 +205,7 @@ fn fetch(
     (fetch, refused)
 }
 
-/// Returns the name and id of a topic. A name without a topic is not an error: nothing is committed for it.
+/// Returns the name and id of a topic. An unknown name is not an error: nothing is committed for it.
 fn identify(topic: By<'_>, image: &Image) -> Result<(TopicName, TopicId), ErrorCode> {
     match (find(image, topic), topic) {
         (Ok(known), _) => Ok((known.name.clone(), known.id)),

@@ -1,4 +1,4 @@
-//! Leader hints: an error for the wrong broker names the right one, so that the client need not refresh its metadata (KIP-951).
+//! Leader hints: an error from the wrong broker names the current leader, so that the client need not refresh its metadata (KIP-951).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -116,7 +116,7 @@ fn listed(
                 leader_epoch: found.leader_epoch,
             }),
             Ok(_) => Ok(NOTHING),
-            // Retention or compaction was faster, and has replaced the segment.
+            // Retention or compaction has removed the segment in the meantime.
             Err(error) if error.kind() == ErrorKind::NotFound => {
                 listed(broker, topic, wanted, isolation)
             }
@@ -144,7 +144,7 @@ fn before(
         0.. => {
             let at_time = wanted.clone().with_current_leader_epoch(LeaderEpoch::NONE.get());
             let first = listed(broker, topic, &at_time, Isolation::ReadUncommitted)?.offset;
-            // A segment counts if all of its records are older: the next one starts at or before the first that is not.
+            // A segment counts if all of its records are older: the next one starts at or before the first newer record.
             let later = places.iter().skip(1).filter(|place| **place <= first).count();
             if first == NOTHING.offset { places.len() } else { later }
         }

@@ -17,7 +17,7 @@ use crate::api::shape::push;
 use crate::controller::{AlterCredentials, Refusal, UserChange};
 use crate::metadata::ScramCredential;
 
-/// The accepted numbers of iterations: fewer protect a password badly, more would keep brokers busy. Kafka's bounds.
+/// The accepted iteration counts, as in Kafka: fewer would be too weak, and more would keep brokers busy.
 const ITERATIONS: RangeInclusive<i32> = 4_096..=16_384;
 
 /// The changes to one user's credentials; `None` deletes a credential.

@@ -34,7 +34,7 @@ impl Api for DescribeDelegationTokenRequest {
         if !may_have_tokens(call.peer) {
             return refused(ErrorCode::DelegationTokenRequestNotAllowed);
         }
-        // Kafka's own script names no owner to list the tokens of the current user.
+        // Kafka's own script sends no owners when it lists the current user's tokens.
         let asked = request.owners.unwrap_or_default();
         let asked: Vec<String> = asked
             .iter()

@@ -26,7 +26,7 @@ impl Api for ExpireDelegationTokenRequest {
 }
 
 /// Sets the lifetime of the token with this secret to `period` milliseconds from now, or expires
-/// it. Only its owner, requester and renewers may.
+/// it. Restricted to its owner, requester and renewers.
 pub(super) fn hold_for<R: Send + 'static>(
     call: &Call<'_>,
     secret: &[u8],

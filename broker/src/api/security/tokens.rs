@@ -11,7 +11,7 @@ pub(super) fn may_have_tokens(peer: &Peer) -> bool {
     peer.is_known() && !peer.login.session().is_some_and(|session| session.is_by_token())
 }
 
-/// Has the controller change a token. Returns its expiry timestamp.
+/// Asks the controller to change a token. Returns its expiry timestamp.
 pub(super) async fn change_token(broker: &Broker, change: ChangeToken) -> Result<i64, ErrorCode> {
     let decided = broker.controller.submit(change).await;
     decided.map_err(|error| Refusal::from(error).code)?.map_err(|refusal| refusal.code)

@@ -14,7 +14,7 @@ use crate::api::prelude::*;
 use crate::api::shape::once;
 use crate::controller::{self, MorePartitions};
 
-/// The first version whose clients know the error for an exceeded quota (KIP-599).
+/// The first version whose clients understand THROTTLING_QUOTA_EXCEEDED (KIP-599).
 const KNOW_REFUSAL_SINCE: i16 = 3;
 
 impl Api for CreatePartitionsRequest {

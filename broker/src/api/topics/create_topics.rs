@@ -22,7 +22,7 @@ use crate::metadata::ConfigValues;
 use crate::node::Broker;
 use crate::node::rights::Rights;
 
-/// The first version whose clients know the error for an exceeded quota (KIP-599).
+/// The first version whose clients understand THROTTLING_QUOTA_EXCEEDED (KIP-599).
 const KNOW_REFUSAL_SINCE: i16 = 6;
 
 /// The first version whose response describes the new topics (KIP-525).

@@ -16,7 +16,7 @@ use crate::api::shape::{once, push};
 use crate::controller::{self, DeletedTopic, Refusal, TopicRef};
 use crate::node::rights::Rights;
 
-/// The first version whose clients know the error for an exceeded quota (KIP-599).
+/// The first version whose clients understand THROTTLING_QUOTA_EXCEEDED (KIP-599).
 const KNOW_REFUSAL_SINCE: i16 = 5;
 
 impl Api for DeleteTopicsRequest {

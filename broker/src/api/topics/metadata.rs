@@ -61,7 +61,7 @@ impl Api for MetadataRequest {
                 },
             );
         }
-        // In version 0 the handler takes an empty list for all topics.
+        // In version 0, an empty list means all topics to the handler.
         let are_all_denied = !lists_all && named(self, gate.version).is_none();
         gate.redact(move |rights, response| {
             let may_see =
@@ -88,7 +88,7 @@ impl Api for MetadataRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<MetadataResponse> {
         let version = call.version();
         let (mut asked, image) = (asked(&request, version), call.broker.image());
-        // Up to version 3 there is no field to forbid it.
+        // Up to version 3 there is no field to forbid auto-creation.
         let may_create = (version < 4 || request.allow_auto_topic_creation)
             && call.broker.config().topics.auto_create_topics_enable;
         let creatable = asked.iter_mut().flatten().filter(|_| may_create);
@@ -116,7 +116,7 @@ impl Api for MetadataRequest {
     }
 }
 
-/// Waits until these brokers lead no partition any more, or the suspicion has proved wrong.
+/// Waits until these brokers no longer lead any partition, or turn out to be alive.
 async fn await_successors(broker: &Broker, suspected: &[NodeId]) {
     let mut images = broker.controller.subscribe();
     let is_settled = |image: &Arc<Image>| {

@@ -1,5 +1,5 @@
 //! AddPartitionsToTxn (key 24): adds partitions to a transaction before it writes to them. Before version 4 the
-//! producer sends it. Since then brokers do, to add partitions or to verify that the producer has (KIP-890).
+//! producer sends it. Later versions come from brokers, which add partitions or verify that the producer has added them (KIP-890).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -190,7 +190,7 @@ fn of_broker(
             };
             missing.map(move |missing| results(&topics, |one| code(one, &missing))).boxed()
         }
-        // A coordinator that does not know a topic yet would later take it for deleted, and write no marker.
+        // A coordinator that does not know a topic yet would later treat it as deleted, and write no marker.
         false => match partitions(&topics, &broker.image()) {
             Ok(partitions) => {
                 let added = broker.coordinators.transactions.ask(AddPartitions {

@@ -44,8 +44,8 @@ impl Api for TxnOffsetCommitRequest {
 /// The first version whose producers do not announce that they commit offsets (KIP-890).
 const ADDING: i16 = 5;
 
-/// Makes sure that the transaction includes the partition that stores the group's offsets. Returns
-/// the moment since which it may have ended again.
+/// Makes sure that the transaction includes the partition that stores the group's offsets. Returns a marker cursor, to
+/// detect whether the transaction ends afterwards.
 async fn enlist(
     broker: &Broker,
     request: &TxnOffsetCommitRequest,
@@ -60,7 +60,7 @@ async fn enlist(
         producer: producer(request.producer_id, request.producer_epoch),
         partitions: BTreeSet::from([place]),
     };
-    // Clients that commit offsets know another retriable error than those that produce records.
+    // Clients expect a different retriable error for offset commits than for produce requests.
     broker.enlist(asked, adds).await.map_err(|error| match error {
         ErrorCode::NotEnoughReplicas => ErrorCode::CoordinatorLoadInProgress,
         other => other,
@@ -68,7 +68,7 @@ async fn enlist(
     Ok(now)
 }
 
-/// Returns the current moment in the partition that stores the offsets.
+/// Returns the current marker cursor of the partition that stores the offsets.
 fn moment(broker: &Broker, partition: PartitionIndex) -> Result<MarkerCursor, ErrorCode> {
     let topics = broker.partitions.registry.topics();
     let hosted = broker.find(&topics, By::Name(TopicName::CONSUMER_OFFSETS), partition);

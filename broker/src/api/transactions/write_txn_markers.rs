@@ -1,5 +1,5 @@
 //! WriteTxnMarkers (key 27): writes the outcome of a transaction to its partitions. A marker is appended like records
-//! with `acks=all`, and acknowledged once all replicas have it on disk: a completed transaction is never open again.
+//! with `acks=all`, and acknowledged once all replicas have it on disk: a completed transaction can never reopen.
 
 use std::sync::Arc;
 use std::time::Duration;

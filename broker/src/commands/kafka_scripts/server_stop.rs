@@ -3,7 +3,7 @@
 //! Kafka's script looks for Java processes with a certain name on their command line. This one looks for processes of
 //! this user that run this binary as a broker, and stops all of them. `--node-id` and `--process-role` select some of
 //! them, by the settings that they were started with. The role is compared with the whole of `process.roles`, and
-//! ignored if there is a node id, as in Kafka's script. `SIGNAL` in the environment selects another signal than TERM.
+//! ignored if there is a node id, as in Kafka's script. `SIGNAL` in the environment selects a signal other than TERM.
 
 use std::process::ExitCode;
 
@@ -94,7 +94,7 @@ impl Chosen {
         chosen
     }
 
-    /// Returns whether this broker is selected. It is not if its configuration file is gone, or no longer valid.
+    /// Returns whether this broker is selected. A broker whose configuration file is missing or invalid is not.
     fn means(&self, broker: &Process) -> bool {
         if *self == Self::default() {
             return true;

@@ -1,4 +1,4 @@
-//! Decodes records for people: keys and values are text, or records of coordinators.
+//! Decodes records for display: keys and values are text, or records of coordinators.
 
 use bytes::Bytes;
 use cli::coordinator_topics::CoordinatorTopic;

@@ -1,4 +1,4 @@
-//! Files and folders: finds out by their names what the paths on the command line are.
+//! Files and folders: classifies the paths on the command line by their names.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use storage::log::epoch;
 use storage::segment::Batches;
 use storage::segment::name::{FileKind, FileName};
 
-/// The content of a file in a log dir.
+/// The kind of a file in a log dir.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Content {
     /// A segment's batches, one of its indexes, or a producer snapshot.
@@ -28,7 +28,7 @@ pub(super) enum Content {
 }
 
 impl Content {
-    /// Returns the content of a file, by its name; `None` if the name is unknown.
+    /// Classifies a file by its name; `None` if the name is unknown.
     pub(super) fn of(path: &Path) -> Option<Self> {
         let name = path.file_name()?.to_str()?;
         let checkpoint = Checkpoint::ALL.into_iter().find(|kind| kind.file_name() == name);
@@ -48,7 +48,7 @@ impl Content {
 pub(super) enum FolderKind {
     /// One partition: its segments and the files that belong to them.
     Partition,
-    /// A log dir: partitions, and files about all of them.
+    /// A log dir: partitions, and the files that they share.
     LogDir,
 }
 

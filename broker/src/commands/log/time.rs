@@ -1,4 +1,4 @@
-//! Timestamps for people: `2026-11-21T19:43:33.120Z`.
+//! Human-readable timestamps: `2026-11-21T19:43:33.120Z`.
 
 use protocol::ids::TimestampMs;
 

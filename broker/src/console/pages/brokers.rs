@@ -38,7 +38,7 @@ pub(super) async fn page(State(console): State<Console>) -> Response {
     layout("Brokers", "/brokers", &content).into_response()
 }
 
-/// The role of a broker for partitions.
+/// The numbers of partitions that a broker leads and replicates.
 #[derive(Clone, Copy, Default)]
 struct Share {
     leads: usize,

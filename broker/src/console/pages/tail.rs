@@ -24,7 +24,7 @@ use crate::node::Broker;
 
 /// The pause between reads.
 const PAUSE: Duration = Duration::from_millis(500);
-/// The maximum number of records in an event, if there are not more partitions than that.
+/// The maximum number of records in an event, unless the topic has more partitions than that.
 const RECORDS: usize = 50;
 
 struct Tail {

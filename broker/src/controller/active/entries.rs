@@ -1,4 +1,4 @@
-//! The log entries of a proposal: its records, split only where the cluster can cope with having just the first part.
+//! The log entries of a proposal: its records, split only where the cluster stays consistent if only the first part is committed.
 //!
 //! An entry is sent between controllers in one message and written in one piece, so its size must not grow with the
 //! cluster. The records of a request stay together, except for partition changes: a failed broker may lead very many
@@ -7,7 +7,7 @@
 
 use crate::metadata::{MetadataVersion, Record, framing};
 
-/// The size in bytes from which an entry is split at the next possible record.
+/// The size in bytes above which an entry is split at the next possible record.
 const ENTRY_BYTES: usize = 1 << 20;
 
 /// See the module documentation.

@@ -44,7 +44,7 @@ pub struct Submission<T> {
     pub reply_to: T,
 }
 
-/// A reply and its client.
+/// A reply and its recipient.
 pub type Answered<T> = (T, Result<Reply, SubmitError>);
 
 /// The active controller. See the module documentation.

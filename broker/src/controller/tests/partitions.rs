@@ -179,7 +179,7 @@ fn heartbeat(stage: &Stage, id: i32) -> Heartbeat {
     }
 }
 
-/// Sends a heartbeat of a broker that is well.
+/// Sends a heartbeat of a healthy broker.
 pub(super) fn hear_from(stage: &mut Stage, id: i32) {
     let request = heartbeat(stage, id);
     assert!(!stage.ask(request).expect("a current epoch").fenced);
@@ -290,7 +290,7 @@ fn elect_preferred(stage: &mut Stage) -> Result<(), Refusal> {
     stage.ask(ElectLeaders { unclean: false, partitions }).remove(0).outcome
 }
 
-/// `replicas` are those that have reported how far their logs go, best first.
+/// `replicas` are those that have reported their log ends, best first.
 fn elect_unclean(
     stage: &mut Stage,
     replicas: &[i32],

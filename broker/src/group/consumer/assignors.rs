@@ -20,7 +20,7 @@ pub(super) struct Subscriber<'a> {
     pub(super) id: &'a MemberId,
     pub(super) instance_id: Option<&'a InstanceId>,
     pub(super) rack: Option<&'a str>,
-    /// The topics that it subscribes to. All of them are in the offer.
+    /// The topics that it subscribes to. All of them exist in the `Offer`.
     pub(super) topics: &'a BTreeSet<TopicId>,
     /// Its previous target.
     pub(super) before: Option<&'a Places>,
@@ -46,7 +46,7 @@ pub fn known_assignor(name: &str) -> Option<&'static str> {
 fn uniform(subscribers: &[Subscriber<'_>], offer: &Offer) -> Vec<Places> {
     let mut sharing = Sharing::of(subscribers, kept(subscribers, offer));
     let topics_by_subscribers = topics_by_subscribers(subscribers);
-    // Each move lowers the sum of the squares, so this ends. Members with the most partitions give first, which avoids needless moves.
+    // Each move lowers the sum of the squares, so this ends. Members with the most partitions donate first, which avoids needless moves.
     for from in [Donors::Nobody, Donors::Richest, Donors::Richer] {
         let mut has_moved = true;
         while std::mem::take(&mut has_moved) {

@@ -2,7 +2,7 @@
 //! protocol without downtime, one client after the other, and in either direction.
 //!
 //! Such a member sends JoinGroup, SyncGroup and Heartbeat as usual. Its generation is its member epoch, there is no leader, and the
-//! coordinator computes its assignment. It gives up partitions by joining again, and is told to do so whenever there is a change for it.
+//! coordinator computes its assignment. It gives up partitions by joining again, and is told to do so whenever its assignment changes.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -43,7 +43,7 @@ impl ConsumerGroup {
         if is_replaced { Err(ErrorCode::FencedInstanceId) } else { Ok(()) }
     }
 
-    /// Returns whether there is a change for a member, which it learns by joining again.
+    /// Returns whether a member must rejoin to learn of a change.
     fn needs_rejoin(&self, id: &MemberId, current: &Current) -> bool {
         let is_free = |place: &Place| !self.is_taken(place, id);
         let target = self.targets.get(id).into_iter().flatten();

@@ -24,7 +24,7 @@ impl ConsumerGroup {
         let member = self.members.get(&request.member_id);
         let is_classic = member.is_some_and(|member| member.classic.is_some());
         if !is_staged && !is_classic && !request.knows_group_id_not_found {
-            // The client does not know the errors that it might get.
+            // The client is too old to understand the errors that it might get.
             return Err(ErrorCode::UnsupportedVersion);
         }
         let epoch = request.generation.0;

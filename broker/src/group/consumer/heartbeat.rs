@@ -184,7 +184,7 @@ fn admit(
         None => known.cloned(),
         Some(instance) => draft.group.holder(instance).cloned(),
     };
-    // A static member that uses the classic protocol, before or now, need not announce that it leaves.
+    // If the old or the new static member uses the classic protocol, the old one need not have sent a leave request.
     let changes = |holder: &MemberId| {
         request.classic.is_some() || draft.group.members[holder].classic.is_some()
     };
@@ -227,7 +227,7 @@ fn replace(draft: &mut Draft<'_>, old: &MemberId, new: &MemberId) {
     draft.add(Fact::Target(new.clone(), target));
 }
 
-/// Fences a member with another epoch than its own: its partitions may have new owners.
+/// Fences a member that sends the wrong epoch: its partitions may have new owners.
 fn check_epoch(current: &Current, request: &ConsumerHeartbeat) -> Result<(), Refused> {
     let reads_only_its_own = || {
         let reads = request.reads.as_ref();

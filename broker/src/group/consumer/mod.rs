@@ -12,7 +12,7 @@
 //! | assignment epoch | targets are computed for the group epoch |
 //! | member epoch | the member has revoked everything outside its target; it becomes the assignment epoch |
 //!
-//! A member that sends another epoch than its own is fenced: it gives up all partitions, and joins again with epoch 0.
+//! A member that sends an epoch other than its own is fenced: it gives up all partitions, and joins again with epoch 0.
 //!
 //! # The states of a member
 //!
@@ -59,9 +59,9 @@ pub type Places = BTreeSet<Place>;
 
 /// The member epoch in the heartbeat of a member that joins.
 pub(super) const JOINS: i32 = 0;
-/// The same, for a member that leaves.
+/// The member epoch in the heartbeat of a member that leaves.
 pub(super) const LEAVES: i32 = -1;
-/// The same, for a static member that leaves and will soon be back.
+/// The member epoch in the heartbeat of a static member that leaves temporarily.
 pub(super) const AWAY: i32 = -2;
 
 /// A pattern, and the topics that match it.

@@ -97,7 +97,7 @@ pub struct Current {
     pub previous: i32,
     /// The state of the member.
     pub state: MemberState,
-    /// The partitions that it owns, each with the epoch since which it owns it. Commits from that epoch on are accepted (KIP-1251).
+    /// The partitions that it owns, each with the epoch in which it was assigned. Commits from that epoch on are accepted (KIP-1251).
     pub assigned: BTreeMap<Place, i32>,
     /// The partitions that it has to revoke.
     pub revoking: Places,

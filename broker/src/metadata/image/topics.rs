@@ -121,7 +121,7 @@ impl Topics {
 /// A topic and its partitions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topic {
-    /// The topic id. A topic that is created again under the same name has another one.
+    /// The topic id. A topic that is recreated under the same name has a different id.
     pub id: TopicId,
     /// The name.
     pub name: TopicName,

@@ -17,7 +17,7 @@ const ORDER: [Checkpoint; 4] = [
     Checkpoint::Cleaner,
 ];
 
-/// The right to write the checkpoints of a log dir. It is acquired before a partition's lock.
+/// The lock for writing the checkpoints of a log dir. It is acquired before a partition's lock.
 #[derive(Debug)]
 pub(crate) struct Turn<'a> {
     log_dir: usize,
@@ -72,7 +72,7 @@ impl Logs {
         self.dirs[log_dir].checkpoints_wanted.notified().await;
     }
 
-    /// Waits for the right to read the offsets of the logs in a dir and write them to its checkpoints.
+    /// Acquires the lock needed to read the offsets of the logs in a dir and write them to its checkpoints.
     pub(crate) fn turn(&self, log_dir: usize) -> Turn<'_> {
         Turn { log_dir, _held: self.dirs[log_dir].turn.lock() }
     }

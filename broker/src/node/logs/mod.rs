@@ -49,10 +49,10 @@ struct Dir {
     dir: LogDir<AnyDisk>,
     /// Held while its checkpoints are written.
     turn: Mutex<()>,
-    /// The offsets in its checkpoints, or those about to be written. Only the holder of the turn ([`Logs::turn`]) changes and
-    /// writes them. The lock itself is never held across a write, since a partition's lock may be held at the same time.
+    /// The offsets in its checkpoints, or those about to be written. Only the holder of [`Logs::turn`] changes and
+    /// writes them. This mutex is never held across a write, since a partition's lock may be held at the same time.
     points: Mutex<Points>,
-    /// The checkpoints whose files may differ from `points`, because a write has failed. Only the holder of the turn uses them.
+    /// The checkpoints whose files may differ from `points`, because a write has failed. Only the holder of `turn` uses them.
     unsaved: Mutex<BTreeSet<Checkpoint>>,
     /// Notified when its checkpoints should be written early.
     checkpoints_wanted: Notify,
@@ -236,7 +236,7 @@ impl Logs {
         .flatten()
     }
 
-    /// Creates a log in the working dir with the lowest `rank`, or where an earlier attempt has started to.
+    /// Creates a log in the working dir with the lowest `rank`, or in the dir of an earlier, unfinished attempt.
     pub(crate) fn create(
         &self,
         partition: &TopicPartition,

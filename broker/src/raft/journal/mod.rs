@@ -19,8 +19,8 @@
 //!
 //! # Failure
 //!
-//! An error of a write or a sync is final: the journal rejects everything from then on. Unreadable data at the start is
-//! dropped if it was never acknowledged. Otherwise the start fails ([`super::journal::OpenError`]).
+//! A failed write or sync is final: the journal rejects everything from then on. At startup, unreadable data is dropped
+//! if it was never acknowledged. Otherwise startup fails ([`super::journal::OpenError`]).
 
 mod frame;
 mod record;
@@ -43,7 +43,7 @@ pub(super) use recover::OpenError;
 /// The disk usage of a journal.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct JournalOptions {
-    /// The size from which a segment is followed by a new one.
+    /// The size at which a segment is rolled.
     pub(super) segment_bytes: u64,
     /// The step in which space is allocated.
     pub(super) step_bytes: u64,
@@ -209,7 +209,7 @@ impl<D: Disk> Journal<D> {
         let wanted = self.active.end + bytes + self.options.headroom_bytes;
         if wanted > self.active.allocated {
             let target = wanted.next_multiple_of(self.options.step_bytes);
-            // A full disk is no failure here: the caller learns how much room there is, and decides.
+            // A full disk is not an error here: the caller learns how much room there is, and decides.
             if self.active.file.allocate(target).is_ok() {
                 self.active.allocated = target;
             }

@@ -1,4 +1,4 @@
-//! The log of the process: its format depends on the reader, and each part of the program has a level.
+//! Logging: the format depends on where the output goes, and each module has its own level.
 //!
 //! On a terminal it is text. Anywhere else (a pipe, a file, the journal) it is JSON, one object per line ([`JsonLines`]), which
 //! log shippers can read without a pattern. It is written to standard error, so that the output of commands stays clean.
@@ -19,8 +19,8 @@ use crate::telemetry::loggers::Loggers;
 /// The environment variable that sets the levels: `info`, or `warn,broker::net=debug`.
 pub(super) const VARIABLE: &str = "SAPWOOD_LOG";
 
-/// The levels of openraft, whatever those of the broker are. It logs its decisions, which we do as
-/// well, and reports an error when others still contact a controller that is stopping.
+/// The log levels of openraft, independent of the broker's. It logs decisions that the broker also logs, and reports an
+/// error when others still contact a controller that is stopping.
 const OPENRAFT: &str = "openraft=error,openraft::raft::raft_inner=off";
 
 /// Returns the default levels, with this one for the broker.

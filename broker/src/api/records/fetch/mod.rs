@@ -39,7 +39,7 @@ use crate::platform::Workers;
 use storage::disk::AnyDisk;
 use storage::log::ReadPlan;
 
-/// The number of partitions up to which it is cheaper to fetch repeated ones than to look for them.
+/// Fetches with at most this many partitions are not deduplicated: reading a partition twice is cheaper than the check.
 const REPEATS_MAX: usize = 1_000;
 
 impl Api for FetchRequest {
@@ -341,7 +341,7 @@ impl Attempt {
             let Some(plan) = records.cold.take() else { continue };
             match workers.run(move || plan.load()).await {
                 Ok(Ok(pieces)) => records.bytes = joined(pieces),
-                // Retention was faster. The next fetch learns the new log start offset.
+                // Retention deleted the segment first. The next fetch learns the new log start offset.
                 Ok(Err(error)) if error.kind() == std::io::ErrorKind::NotFound => {}
                 Ok(Err(error)) => {
                     failed.push((records.hosted.id.clone(), error));

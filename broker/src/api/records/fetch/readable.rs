@@ -18,7 +18,7 @@ pub(super) struct Readable {
 }
 
 impl Readable {
-    /// Followers need no permission for single topics. They were authorized when their request arrived.
+    /// Followers need no per-topic permissions. They were authorized when their request arrived.
     pub(super) fn new(rights: &Rights, reader: Reader) -> Self {
         let is_checked = matches!(reader, Reader::Consumer(_)) && !rights.are_unchecked();
         Self { rights: is_checked.then(|| rights.clone()), checked: HashMap::new() }

@@ -13,7 +13,7 @@ use crate::node::Broker;
 use crate::partition::Reader;
 
 /// Returns the reader. A client that poses as a follower must not move a high watermark (CVE-2018-1288). A follower therefore
-/// needs the rights of a broker, if an authorizer is configured, and the epoch that the controller gave its process (KIP-903).
+/// needs a broker's permissions, if an authorizer is configured, and the epoch that the controller gave its process (KIP-903).
 /// It may use any listener: while the inter-broker listener is being changed, some brokers already use the new one.
 pub(super) fn reader(call: &Call<'_>, request: &FetchRequest) -> Result<Reader, ErrorCode> {
     let state = &request.replica_state;

@@ -35,7 +35,7 @@ pub(super) struct Records {
     pub(super) cold: Option<Box<ReadPlan<AnyDisk>>>,
 }
 
-/// Joins the pieces of a read. There is usually one; a read that spans two segments is copied together.
+/// Joins the pieces of a read. There is usually one; a read that spans two segments is copied into one buffer.
 pub(super) fn joined(mut pieces: Vec<Bytes>) -> Bytes {
     match pieces.len() {
         0 => Bytes::new(),

@@ -73,7 +73,7 @@ impl Api for ProduceRequest {
             rights.require_topic(Operation::Write, &topic.name, topic.topic_id)
         };
         if self.acks == 0 {
-            // There is no response that could report single topics.
+            // There is no response in which to report per-topic errors.
             return self.topic_data.iter().try_for_each(|topic| check(gate.rights, topic));
         }
         gate.each(self, |request| &mut request.topic_data, check);
@@ -178,8 +178,8 @@ struct AcceptedTopic {
 struct Accepted {
     hosted: Arc<Hosted>,
     records: Records,
-    /// The moment at which the coordinator was asked whether the transaction includes this
-    /// partition, as it may have ended since. Or the error, if it does not.
+    /// The marker cursor from when the coordinator verified this partition, since the transaction may end afterwards.
+    /// An error if the verification failed.
     verified_at: Option<Result<MarkerCursor, ErrorCode>>,
 }
 
@@ -237,7 +237,7 @@ impl Producing {
         let rules = produce_rules(&topic.config, self.version, self.broker.date());
         let records = Records::read_here(data.records.unwrap_or_default(), rules, unpacked_left)?;
         if self.transaction.is_none() && records.transaction().is_some() {
-            // It was not checked whether the producer may write in that transaction, which may belong to another client (CVE-2018-17196).
+            // The producer was not authorized for that transaction, which may belong to another client (CVE-2018-17196).
             return Err(ErrorCode::TransactionalIdAuthorizationFailed.into());
         }
         Ok(Accepted { hosted, records, verified_at: None })

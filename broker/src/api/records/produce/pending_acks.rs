@@ -33,7 +33,7 @@ struct PendingAck {
 }
 
 impl PendingAck {
-    /// Returns the result, or `None` if it is pending. `late` is the error if the replicas are no longer waited for.
+    /// Returns the result, or `None` if it is pending. `late` is the error to report once the wait for replicas is over.
     fn outcome(&self, late: Option<ErrorCode>, now: TimestampMs) -> Option<Result<(), ErrorCode>> {
         match self.hosted.lock() {
             Ok(mut partition) => partition.conclude(&self.awaited, late, now),
@@ -43,7 +43,7 @@ impl PendingAck {
 }
 
 impl PendingAcks {
-    /// Returns an empty list for at most this many partitions.
+    /// Creates an empty list for at most this many partitions.
     pub(in crate::api) fn by(partitions: usize) -> Self {
         Self { signal: Signal::after(partitions), expected: partitions, acks: Vec::new() }
     }
@@ -126,7 +126,7 @@ impl PendingAcks {
     }
 }
 
-/// Returns the error for slow replicas, if they have been waited for long enough.
+/// Returns the error for slow replicas, once it is time to stop waiting for them.
 fn why_late(broker: &Broker, deadline: Instant) -> Option<ErrorCode> {
     let is_over = (Instant::now() >= deadline).then_some(ErrorCode::RequestTimedOut);
     if broker.peers.is_cut_off() { Some(ErrorCode::NotLeaderOrFollower) } else { is_over }

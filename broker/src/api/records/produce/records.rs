@@ -1,9 +1,7 @@
 //! The records of one partition, from the bytes of a request to a batch that can be appended.
 //!
 //! Every record is checked, and a kilobyte can decompress to gigabytes. Work that would delay the other connections of a thread
-//! is therefore left to the blocking pool, for which only few requests at a time have a permit ([`Broker::unpacking`]).
-//!
-//! [`Broker::unpacking`]: crate::node::Broker
+//! is therefore moved to the blocking pool. A semaphore (`Partitions::decompressions`) admits only a few such requests at a time.
 
 use bytes::Bytes;
 use protocol::ErrorCode;

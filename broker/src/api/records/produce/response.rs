@@ -9,7 +9,7 @@ use crate::api::call::Stage;
 
 /// Returns the result for a partition whose records are refused.
 pub(super) fn refusal(version: i16, index: i32, refused: Refused) -> PartitionProduceResponse {
-    // Errors for single records exist since version 8 (KIP-467).
+    // Per-record errors exist since version 8 (KIP-467).
     let records = refused.records.into_iter().filter(|_| version >= 8).map(|record| {
         BatchIndexAndErrorMessage::default()
             .with_batch_index(record.batch_index)

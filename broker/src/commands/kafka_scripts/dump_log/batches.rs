@@ -10,7 +10,7 @@ use protocol::batch::{LOG_OVERHEAD, MAGIC, RecordBatch};
 
 use super::paths::cannot_read;
 
-/// The number of bytes up to the magic byte, including it. Kafka's reader stops where fewer are left.
+/// The number of bytes up to and including the magic byte. Kafka's reader stops where fewer are left.
 const UP_TO_MAGIC: u64 = 17;
 /// The smallest size that the header of a batch may have in the oldest format.
 const OVERHEAD_MIN: i32 = 14;

@@ -5,7 +5,7 @@ use cli::kafka_scripts::Thrown;
 use super::releases::{self, FEATURES, LATEST, Release, terse};
 use crate::metadata::{KNOWN_FEATURES, METADATA_VERSION, MetadataVersion};
 
-/// Features of Kafka that cannot be switched here, and the levels that describe the behavior. Both kinds of quorum work at all times.
+/// Features of Kafka whose level is fixed in Sapwood, with that level. Static and dynamic quorums are always supported.
 const FIXED: [(&str, &[i16]); 4] = [
     ("kraft.version", &[0, 1]),
     ("eligible.leader.replicas.version", &[1]),

@@ -32,7 +32,7 @@ pub(super) fn dump(path: &Path, wanted: &Wanted, printer: &mut Printer<'_>) -> i
                 || format!("{length} bytes preallocated"),
                 || json!({"position": file.end() - length, "length": length}),
             )?,
-            // The limit has cut off the last batch, not the writer.
+            // The last batch is incomplete because of the byte limit, not because of a torn write.
             Piece::Damage { .. } if wanted.bytes_max == file.end() => {}
             Piece::Damage { position, left, problem } => {
                 let what = format!("{problem}; {left} bytes cannot be read");
@@ -138,7 +138,7 @@ fn print_record(
     wanted: &Wanted,
     printer: &mut Printer<'_>,
 ) -> io::Result<()> {
-    // The content of a marker is for brokers; its batch shows what it is.
+    // The content of a marker is internal, and the line for its batch already describes it.
     let data = wanted.data.filter(|_| !header.is_control()).map(|decoder| decoder.json(record));
     if data.is_none() && !wanted.metadata {
         return Ok(());

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 /// The format of the output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Style {
-    /// Text for people, with the name of each file before its items.
+    /// Text for humans, with the name of each file before its items.
     Words {
         /// True if the names are printed.
         headings: bool,

@@ -1,4 +1,4 @@
-//! Checks the files of a log dir that are about all of its partitions.
+//! Checks the files of a log dir that cover all of its partitions.
 
 use std::io;
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! Checks a partition: its segments in order, and the files about all of them.
+//! Checks a partition: its segments in order, and the files that cover the whole log.
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -35,7 +35,7 @@ impl Progress {
         (self.shown, self.wrote) = (Some(now()), true);
         let percent = self.done.saturating_mul(100) / self.total.max(1);
         let name = folder.file_name().unwrap_or_default().to_string_lossy();
-        // It is no reason to stop if the terminal is gone.
+        // Keep going even if the terminal is gone.
         let _ = write!(io::stderr(), "\r\x1b[K{:3} %  {name}", percent.min(100));
     }
 }

@@ -137,7 +137,7 @@ impl Report {
         self.problems.len() + inside.sum::<usize>()
     }
 
-    /// Prints the report. Problems are sentences, so people get lines instead of columns.
+    /// Prints the report. Problems are sentences, so the text format uses lines instead of columns.
     pub(super) fn print(&self, out: &mut (dyn Write + Send), output: OutputArgs) -> io::Result<()> {
         match output.format {
             OutputFormat::Table | OutputFormat::Wide => self.print_words(out),
@@ -157,7 +157,7 @@ impl Report {
         })
     }
 
-    /// Returns the whole report for programs.
+    /// Returns the whole report in machine-readable form.
     fn document(&self) -> Value {
         json!({
             "ok": self.problems() == 0,

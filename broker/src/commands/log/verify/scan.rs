@@ -121,7 +121,7 @@ impl Scan {
     }
 }
 
-/// Returns what is wrong with the place of a batch, if anything.
+/// Returns what is wrong with the position of a batch in the log, if anything.
 fn order(header: &BatchHeader, base: Offset, state: ScanState) -> Option<String> {
     let offset = header.base_offset;
     if offset < base {
