@@ -1,5 +1,10 @@
 //! Sends signals to processes by pid, and only to those that the test started.
 
+use std::fs;
+use std::time::Duration;
+
+use super::wait;
+
 /// Asks the process to shut down gracefully (SIGTERM).
 pub fn terminate(pid: u32) {
     send(pid, libc::SIGTERM);
@@ -16,8 +21,20 @@ pub fn kill(pid: u32) {
 }
 
 /// Stops the process where it is, like a virtual machine that is being migrated (SIGSTOP). Its connections stay open.
+///
+/// One thread receives the signal, and the others keep running until that thread is scheduled. So this waits until they have stopped.
 pub fn freeze(pid: u32) {
     send(pid, libc::SIGSTOP);
+    let is_active = |thread: fs::DirEntry| {
+        let stat = fs::read_to_string(thread.path().join("stat")).unwrap_or_default();
+        stat.rsplit_once(") ").is_some_and(|(_, state)| state.starts_with(['R', 'S']))
+    };
+    let stopped = wait::until("the threads to stop", Duration::from_secs(5), || {
+        let mut threads = fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
+        (!threads.any(is_active)).then_some(())
+    });
+    // The thread that receives the signal may be blocked on a disk that hangs. The process then stops later.
+    drop(stopped);
 }
 
 /// Resumes a stopped process, which is unaware of the pause (SIGCONT).
