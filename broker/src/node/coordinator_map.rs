@@ -147,7 +147,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         drop(available.await.expect("self holds the sender"));
     }
 
-    /// Asks a coordinator. The reply comes once it is safe to send. There is always a reply: if there is no coordinator, it is an error.
+    /// Asks a coordinator. The reply comes once it is safe to send, and is an error if the coordinator is missing.
     pub(super) fn ask_at(
         &self,
         coordinator: Option<Arc<RunningCoordinator<M>>>,

@@ -15,7 +15,7 @@ use tokio::time::timeout;
 
 use super::message::RelayedMessage;
 
-/// The time for which a fetch waits if there is no message. The member repeats it at once.
+/// The maximum time that a fetch waits for a message. The member then fetches again.
 const WAIT: Duration = Duration::from_secs(10);
 
 /// The waiting messages and pending answers of all members. Clones share their state.

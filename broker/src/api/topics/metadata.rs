@@ -88,7 +88,7 @@ impl Api for MetadataRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<MetadataResponse> {
         let version = call.version();
         let (mut asked, image) = (asked(&request, version), call.broker.image());
-        // Up to version 3 there is no field to forbid auto-creation.
+        // Clients cannot disable auto-creation before version 4.
         let may_create = (version < 4 || request.allow_auto_topic_creation)
             && call.broker.config().topics.auto_create_topics_enable;
         let creatable = asked.iter_mut().flatten().filter(|_| may_create);

@@ -81,7 +81,7 @@ pub struct DescribeConsumers {
 /// The description of a group of the consumer protocol.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DescribedConsumerGroup {
-    /// GROUP_ID_NOT_FOUND if there is no group of this kind.
+    /// GROUP_ID_NOT_FOUND if no such consumer group exists.
     pub error: ErrorCode,
     /// The group.
     pub group: GroupId,

@@ -210,6 +210,6 @@ pub struct OffsetDelete {
 pub struct OffsetDeleteReply {
     /// The error for the request as a whole. If it is set, there are no topics.
     pub error: ErrorCode,
-    /// The results in the order of the request. NONE: there is no committed offset any more.
+    /// The results in the order of the request. NONE means that the offset is deleted.
     pub topics: Vec<(TopicName, Vec<(PartitionIndex, ErrorCode)>)>,
 }

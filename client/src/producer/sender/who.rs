@@ -13,7 +13,7 @@ use crate::producer::txn::Transaction;
 
 /// The state of the producer's identity.
 pub(super) enum Who {
-    /// There is no identity: the producer is not idempotent.
+    /// The producer is not idempotent, so it has no producer id.
     Anonymous,
     /// The transaction has it.
     Transactional,
