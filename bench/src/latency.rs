@@ -60,7 +60,7 @@ impl Latencies {
         self.longest
     }
 
-    /// Returns the duration that this share of the durations does not exceed.
+    /// Returns the duration at this quantile, from 0 to 1.
     pub fn quantile(&self, share: f64) -> Duration {
         Duration::from_micros(self.microseconds.value_at_quantile(share)).min(self.longest)
     }

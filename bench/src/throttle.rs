@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use crate::clock;
 
-/// Shorter pauses are accumulated.
+/// The shortest sleep. Smaller delays accumulate until they reach it.
 const PAUSE_MIN: Duration = Duration::from_millis(2);
 
 /// Limits a loop to a rate.

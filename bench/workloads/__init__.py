@@ -1,1 +1,1 @@
-"""What bench/compare runs: the brokers, and a module for each kind of workload."""
+"""The brokers and workloads of bench/compare, with one module for each kind of workload."""

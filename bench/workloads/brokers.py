@@ -1,4 +1,4 @@
-"""The brokers that are compared, each built or installed below cargo's target directory and started on loopback."""
+"""The brokers under test. Each is built or installed in cargo's target directory, and listens on loopback."""
 
 import json
 import mmap
@@ -18,12 +18,12 @@ TARGET = ROOT / os.environ.get("CARGO_TARGET_DIR", "target")
 KAFKA = "4.4.0"
 TICKS = os.sysconf("SC_CLK_TCK")
 GB = 1e9
-# More than any of W1 to W6 writes before the next is let at it.
+# The memory that `level_ground` touches: more than any of W1 to W6 writes between two calls.
 TOUCHED = 3 << 30
 
 
 def run(*command, **options):
-    """Runs a command that must succeed; what it says is shown only when it does not."""
+    """Runs a command that must succeed, and returns its output. Prints the output only if the command fails."""
     done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, **options)
     if done.returncode != 0:
         sys.exit(f"{' '.join(map(str, command))} ended with {done.returncode}\n{done.stdout}")
@@ -31,13 +31,13 @@ def run(*command, **options):
 
 
 def built(name, package="sapwood", kind="bin"):
-    """Builds a program of ours as it is shipped, and says where it is."""
+    """Builds one of our programs in the release profile, and returns its path."""
     run("cargo", "build", "--release", "--locked", "--package", package, f"--{kind}", name, cwd=ROOT)
     return TARGET / "release" / ("examples" if kind == "example" else "") / name
 
 
 def load_generator():
-    """rdkafka_performance from the crate's sources, configured and made as its makers say."""
+    """Builds rdkafka_performance from the sources in the rdkafka-sys crate, and returns its path."""
     build = TARGET / "bench" / "librdkafka"
     program = build / "examples" / "rdkafka_performance"
     if not program.exists():
@@ -54,7 +54,7 @@ def load_generator():
 
 
 def kafka_jars():
-    """The same directory that the tests install."""
+    """Returns the directory with Kafka's jars, which the tests share. Downloads them if necessary."""
     jars = TARGET / "peers" / "apache-kafka"
     if not any(jars.glob(f"kafka_2.13-{KAFKA}.jar")):
         names = [("org.apache.kafka", "kafka_2.13", KAFKA), ("org.apache.kafka", "kafka-tools", KAFKA)]
@@ -73,10 +73,12 @@ def kafka_jars():
 
 
 def level_ground():
-    """Brings disk and memory into the same state for whoever comes next.
+    """Puts disk and memory into the same state before each measurement.
 
-    What somebody else has left to write would be paid for by the next. And a virtual machine's host gives memory only when it is touched first, at
-    ten times the price of a copy into it (2.4 against 0.3 CPU seconds a GB, seen here): so a piece of it is touched, and left for the page cache."""
+    Otherwise, a measurement would pay for the dirty pages of the previous one. Also, the host of a virtual machine provides memory
+    only when it is first touched, at nearly ten times the cost of a copy (measured: 2.4 instead of 0.3 CPU seconds per GB). So this
+    touches some memory, and frees it for the page cache.
+    """
     os.sync()
     flags = mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | mmap.MAP_POPULATE
     mmap.mmap(-1, TOUCHED, flags=flags).close()
@@ -89,8 +91,7 @@ def free_port():
 
 
 class Broker:
-    """A broker that can be started and stopped. `sync` and `nosync` are the topic settings with which an ack waits for the disk,
-    and does not."""
+    """A broker process. With the topic settings `sync`, acknowledgements wait for the disk; with `nosync`, they do not."""
 
     sync, nosync = {}, {}
     reads = True
@@ -103,12 +104,12 @@ class Broker:
         self.made = self.command()
 
     def start(self):
-        """Starts it, and waits until it answers."""
+        """Starts the broker, and waits until it responds."""
         self.begin(self.await_answer)
         return self
 
     def begin(self, wait):
-        """Starts it, and says how many seconds `wait` took from then on."""
+        """Starts the broker, and returns the seconds until `wait` has returned."""
         started = time.monotonic()
         with (self.directory / "broker.log").open("ab") as log:
             self.process = subprocess.Popen(self.made, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
@@ -140,23 +141,23 @@ class Broker:
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n"
             f"log.dirs={self.directory / 'data'}\noffsets.topic.replication.factor=1\n"
             "transaction.state.log.replication.factor=1\ntransaction.state.log.min.isr=1\n"
-            # Kafka's own 50 are soon full, and whoever finds them so knocks again after a second.
+            # Kafka's default of 50 overflows quickly, and a dropped connection attempt is only retried after a second.
             "socket.listen.backlog.size=4096\n"
         )
         return path
 
     def cpu(self):
-        """Seconds of processor time so far."""
+        """Returns the CPU time so far, in seconds."""
         fields = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
         return (int(fields[11]) + int(fields[12])) / TICKS
 
     def resident(self):
-        """Bytes of memory in use."""
+        """Returns the resident memory, in bytes."""
         status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
         return int(re.search(r"VmRSS:\s+(\d+)", status).group(1)) * 1024
 
     def size(self):
-        """Bytes of the program as it is packaged, where that is one file."""
+        """Returns the size of the packaged binary, or None if the broker is not a single file."""
         return None
 
     def create(self, topic, settings):
@@ -193,7 +194,7 @@ class Sapwood(Broker):
 
 
 class Earlier(Sapwood):
-    """Another build of ours, to compare with: EARLIER_SAPWOOD names the program."""
+    """Another Sapwood binary to compare with, named by EARLIER_SAPWOOD."""
 
     name = "earlier"
 
@@ -212,7 +213,7 @@ class Kafka(Broker):
         java, file = ["java", "-cp", f"{kafka_jars()}/*"], self.properties()
         identity = run(*java, "kafka.tools.StorageTool", "random-uuid").split()[-1]
         run(*java, "kafka.tools.StorageTool", "format", "--standalone", "-t", identity, "-c", file)
-        # The heap that Kafka's own start script asks for.
+        # The heap settings of Kafka's own start script.
         return ["java", "-Xmx1G", "-Xms1G", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", *java[1:], "kafka.Kafka", file]
 
 

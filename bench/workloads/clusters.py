@@ -1,5 +1,5 @@
-"""C1 to C5: three brokers, each record on all of them before it is acknowledged; how long nobody is answered when one dies; what partitions
-cost that nobody uses; and who notices that a topic gets more replicas."""
+"""C1 to C5, on three brokers: replicated throughput and latency, failover time, the cost of idle partitions, and the latency while a
+topic gets more replicas."""
 
 import pathlib
 import signal
@@ -12,7 +12,7 @@ from .throughput import Load
 
 NODES = 3
 CLIENT = "confluent-kafka==2.16.1"
-# What a broker of ours and Kafka's share: each topic on all three, and two of them are enough.
+# Settings for both Sapwood and Kafka: three replicas, of which two must be in sync.
 SHARED = (
     f"default.replication.factor={NODES}\nmin.insync.replicas=2\noffsets.topic.replication.factor={NODES}\n"
     "broker.session.timeout.ms=9000\n"
@@ -20,7 +20,7 @@ SHARED = (
 
 
 def client():
-    """librdkafka's own binding, below cargo's target directory."""
+    """Imports librdkafka's Python binding. Installs it in cargo's target directory if necessary."""
     place = TARGET / "bench" / "python"
     if not (place / "confluent_kafka").exists():
         run(sys.executable, "-m", "pip", "install", "--quiet", "--target", place, CLIENT)
@@ -33,7 +33,7 @@ def client():
 
 
 def node(kind, number, voters, directory, identity):
-    """One broker and controller of several."""
+    """Returns one node of a cluster, which is both broker and controller."""
 
     class Node(BROKERS[kind]):
         def properties(self):
@@ -58,7 +58,7 @@ def node(kind, number, voters, directory, identity):
 
 
 class Cluster:
-    """Three brokers, for whoever wants one."""
+    """A cluster of three brokers, with the interface of a single one."""
 
     reads = True
 
@@ -67,7 +67,7 @@ class Cluster:
         directory.mkdir()
         kind, voters = BROKERS[name], [free_port() for _ in range(NODES)]
         self.sync, self.nosync = kind.sync, kind.nosync
-        # Any 16 bytes in Kafka's writing will do; only its own tool wants to be told.
+        # Any 16 bytes in base64 will do. Only Kafka's format tool needs a cluster id.
         identity = "MkU3OEVBNTcwNTJENDM2Qk"
         self.nodes = [node(name, number, voters, directory / str(number), identity) for number in range(1, NODES + 1)]
 
@@ -106,7 +106,7 @@ class Cluster:
         self.admin.delete_topics([topic])[topic].result()
 
     def leader(self, topic):
-        """The broker that leads the one partition."""
+        """Returns the leader of the topic's only partition."""
         while (leader := self.admin.list_topics(topic, timeout=30).topics[topic].partitions[0].leader) < 1:
             time.sleep(0.05)
         return self.nodes[leader - 1]
@@ -120,9 +120,9 @@ class Cluster:
 
 
 def c1(cluster, program, scale):
-    """Records of 1 KB as fast as they go, and 200 a second, acknowledged by all that are in sync."""
+    """C1 and C2: produces records of 1 KB with acks=all, at full speed and at 200 per second."""
     load = Load(program, cluster, scale)
-    load.produce(load.topic(cluster.nosync), 1000, load.counted(50_000), -1, "linger.ms=5")  # The JVM compiles.
+    load.produce(load.topic(cluster.nosync), 1000, load.counted(50_000), -1, "linger.ms=5")  # Warms up the JVM.
     figures = {}
     for label, config in (("synced", cluster.sync), ("unsynced", cluster.nosync)):
         topic, count = load.topic(config), load.counted(300_000)
@@ -138,7 +138,7 @@ def c1(cluster, program, scale):
 
 
 def steady_latencies(cluster, topic, count):
-    """Seconds to the acknowledgement of each record, at 200 a second."""
+    """Returns the sorted acknowledgement latencies in seconds, at 200 records per second."""
     shipper = Shipper(cluster, topic)
     for _ in range(count):
         shipper.send()
@@ -154,7 +154,7 @@ class Shipper:
         self.topic, self.acked = topic, []
         settings = {"bootstrap.servers": cluster.bootstrap(), "acks": "all", "linger.ms": 0, "message.timeout.ms": 120_000}
         backoff = {"retry.backoff.ms": 10, "retry.backoff.max.ms": 50, "reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 50}
-        # Who is frozen is only given up by somebody who does not wait a minute for him, as librdkafka does by itself.
+        # By default, librdkafka waits a minute before it gives up on a frozen broker.
         patience = {"socket.timeout.ms": 5000, "topic.metadata.refresh.interval.ms": 1000}
         self.producer = cluster.kafka.Producer(settings | backoff | patience | {"log_level": 2})
 
@@ -164,18 +164,18 @@ class Shipper:
         self.producer.produce(self.topic, b"x" * 1000, on_delivery=note)
 
     def wait(self, seconds):
-        """Takes in acknowledgements for so long."""
+        """Polls for acknowledgements for this many seconds."""
         end = time.monotonic() + seconds
         while (left := end - time.monotonic()) > 0:
             self.producer.poll(left)
 
 
 def c3(cluster, scale):
-    """The longest that a record waits which is sent after the leader was killed, told to stop, or frozen: then it is only silent."""
+    """Measures the longest latency of the records sent after the leader was killed, stopped cleanly, or frozen ("silent")."""
     ends = {"killed": signal.SIGKILL, "stopped": signal.SIGTERM, "silent": signal.SIGSTOP}
     figures = {}
     for label, end in ends.items():
-        # Somebody silent is only given up after his session, which takes as long as ten others.
+        # A frozen broker is only fenced when its session expires. That is slow, so this case gets fewer runs.
         pauses, count = [], max(int((10 if label == "silent" else 50) * scale), 3)
         for turn in range(count):
             topic = f"failover-{label}-{turn}"
@@ -202,7 +202,7 @@ def c3(cluster, scale):
 
 
 def is_whole(cluster, topic):
-    """Whether all three are in sync."""
+    """Returns whether all three replicas of every partition are in sync."""
     partitions = cluster.admin.list_topics(topic, timeout=30).topics[topic].partitions.values()
     return all(len(partition.isrs) == NODES for partition in partitions)
 
@@ -216,7 +216,7 @@ def wait_until_whole(cluster, topic):
 
 
 def at_rest(cluster, seconds=30):
-    """Memory, processor time a second, and bytes a second that the brokers say to one another, when nothing is to be done."""
+    """Returns the memory, the CPU time per second, and the inter-broker bytes per second of an idle cluster."""
     sent = lambda: int(pathlib.Path("/proc/net/dev").read_text().split("lo:")[1].split()[8])
     time.sleep(10)
     cpu, said = cluster.cpu(), sent()
@@ -225,7 +225,7 @@ def at_rest(cluster, seconds=30):
 
 
 def c4(cluster, _, count=3000):
-    """What partitions cost that nobody uses: as many on each broker."""
+    """Measures the cost of `count` idle partitions, each with a replica on every broker."""
     empty = at_rest(cluster)
     cluster.create("idle", cluster.nosync, partitions=count)
     wait_until_whole(cluster, "idle")
@@ -240,7 +240,7 @@ def c4(cluster, _, count=3000):
 
 
 def c5(cluster, program, scale):
-    """200 records of 1 KB a second to a topic that gets two more replicas meanwhile."""
+    """Produces 200 records of 1 KB per second while the topic gets two more replicas."""
     topic, load = "growing", Load(program, cluster, scale)
     cluster.create(topic, cluster.nosync | {"min.insync.replicas": "1"}, replicas=1)
     load.produce(topic, 1000, load.counted(2_000_000), -1, "linger.ms=5", "queue.buffering.max.messages=100000")
@@ -248,7 +248,7 @@ def c5(cluster, program, scale):
     began = time.monotonic()
     run(built("sapwood"), "-b", cluster.bootstrap(), "topic", "alter", topic, "--replicas", str(NODES))
     while not is_whole(cluster, topic):
-        # To look takes some milliseconds, in which no acknowledgement is taken in.
+        # Check rarely: a check takes a few milliseconds, during which no acknowledgements are polled.
         for _ in range(400):
             shipper.send()
             shipper.wait(0.005)

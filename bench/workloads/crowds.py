@@ -14,7 +14,7 @@ SESSION_MS, REBALANCE_MS = 10_000, 60_000
 
 
 def w7(broker, scale):
-    """Connections that say nothing: what each costs to accept, and to keep."""
+    """Measures the cost of accepting idle connections, and of keeping them open."""
     broker.begin(lambda: wait_for(broker, 0))
     time.sleep(2)
     count = max(int(CONNECTIONS * scale), 100)
@@ -34,7 +34,7 @@ def w7(broker, scale):
 
 
 class Member:
-    """One of a group: what it asks, and which answer it waits for. Classic protocol, versions 1 and 0."""
+    """A member of a classic group. `state` names the response that it waits for. Uses JoinGroup v1 and SyncGroup v0."""
 
     def __init__(self, port, group):
         self.group = group
@@ -63,7 +63,7 @@ class Member:
         self.connection.sendall(wire.frame(key, version, body))
 
     def hear(self):
-        """One answer, and what follows from it."""
+        """Reads one response, and sends the next request if one is due."""
         answer = wire.receive(self.connection)
         if self.state == "joining":
             error, self.generation = answer.int16(), answer.int32()
@@ -85,7 +85,7 @@ class Member:
 
 
 def shared(members):
-    """Every partition to a member in turn, as an assignment of a consumer."""
+    """Assigns the partitions round-robin, and encodes the assignment of each member."""
     shares = []
     for place, member in enumerate(members):
         own = range(place, PARTITIONS, len(members))
@@ -95,7 +95,7 @@ def shared(members):
 
 
 def settle(members, generation):
-    """Serves all members until each has its share of a generation beyond `generation`."""
+    """Runs all members until each has an assignment in a generation after `generation`."""
     with selectors.DefaultSelector() as selector:
         for member in members:
             selector.register(member.connection, selectors.EVENT_READ, member)
@@ -108,7 +108,7 @@ def settle(members, generation):
 
 
 def w8(broker, scale):
-    """A classic group: from the last join until all have their share, and from the death of one until all have theirs again."""
+    """Measures the rebalance of a classic group: after the last member has joined, and after one member has died."""
     broker.begin(lambda: wait_for(broker, 0))
     wire.create_topic(broker.port, "crowd", {}, PARTITIONS)
     wait_for(broker, PARTITIONS)
@@ -131,13 +131,13 @@ def w8(broker, scale):
 
 
 def await_coordinator(broker, group):
-    """The first question makes the broker create the topic of the offsets."""
+    """Waits for the coordinator. The first FindCoordinator request makes the broker create the offsets topic."""
     while True:
         with wire.connect(broker.port) as connection:
             if wire.ask(connection, wire.FIND_COORDINATOR, 0, wire.text(group)).int16() == 0:
                 break
         time.sleep(0.05)
-    # A coordinator that still loads says so to the first join.
+    # A coordinator that is still loading would reject the first join.
     with wire.connect(broker.port) as connection:
         body = wire.text(group) + struct.pack(">i", -1) + wire.text("nobody")
         while wire.ask(connection, wire.HEARTBEAT, 0, body).int16() in (14, 15, 16):

@@ -1,4 +1,4 @@
-"""W6 and W11: how long a start takes, and what a broker costs that does nothing."""
+"""W6 and W11: startup time, and the cost of an idle broker."""
 
 import time
 
@@ -9,14 +9,14 @@ PARTITIONS = 2000
 
 
 def wait_for(broker, count):
-    """Seconds until so many partitions have a leader, looked at every millisecond."""
+    """Waits until `count` partitions have a leader. Polls every millisecond."""
     while (known := wire.leaders(broker.port)) is None or known < count:
         broker.check_alive()
         time.sleep(0.001)
 
 
 def w6(broker, scale):
-    """Start on an empty directory until the first Metadata answer; start after kill -9 with partitions of 5 KB each."""
+    """Measures the time to the first Metadata response with an empty directory, and the restart after kill -9 with 5 KB per partition."""
     count = max(int(PARTITIONS * scale), 10)
     level_ground()
     figures = {"W6 empty start ms": broker.begin(lambda: wait_for(broker, 0)) * 1000}
@@ -32,7 +32,7 @@ def w6(broker, scale):
 
 
 def w11(broker, scale):
-    """A broker that nobody asks anything: memory, and its share of one CPU over a minute."""
+    """Measures the memory of an idle broker, and its CPU usage over a minute."""
     broker.begin(lambda: wait_for(broker, 0))
     time.sleep(10)
     before, seconds = broker.cpu(), max(60 * scale, 5)

@@ -1,4 +1,4 @@
-"""What log pipelines ask for: very many topics, and readers who come back after an hour. Sent and read by `sapwood bench`."""
+"""Workloads of log pipelines, run with `sapwood bench`: very many topics, and a consumer that returns after an hour."""
 
 import json
 import os
@@ -21,14 +21,14 @@ def begin(broker):
 
 
 def measured(broker, name, *words):
-    """Runs `sapwood bench` to its end: what it wrote down, and the broker's processor time meanwhile."""
+    """Runs `sapwood bench`. Returns its result, and the broker's CPU time during the run."""
     result, before = broker.directory / f"{name}.json", broker.cpu()
     run(SAPWOOD, "bench", *map(str, words), "-b", f"127.0.0.1:{broker.port}", "--json", result, *OFTEN)
     return json.loads(result.read_text()), broker.cpu() - before
 
 
 def topics(broker, scale):
-    """A thousand topics of one partition: a record a second each, then as fast as it goes; acknowledged with and without the sync."""
+    """Produces to 1,000 single-partition topics: one record per second each, then at full speed; with and without syncs."""
     begin(broker)
     figures = {}
     for label, settings in (("synced", broker.sync), ("unsynced", broker.nosync)):
@@ -41,7 +41,7 @@ def topics(broker, scale):
                 f"name: {TOPICS} topics\ntopics: {TOPICS}\npartitionsPerTopic: 1\nmessageSize: {SIZE}\nproducersPerTopic: 1\n"
                 f"producerRate: {rate}\nwarmupDurationMinutes: 0.1\ntestDurationMinutes: {minutes * scale}\n"
             )
-            # A thousand producers with the usual buffers would lie in each other's way.
+            # A thousand producers with the default buffer size would compete for memory.
             words = ["run", workload, "--driver", driver, "--acks", "all", "--linger", "0ms", "--buffer", "256KiB"]
             result, _ = measured(broker, "topics", *words)
             cpu, name = result["broker"]["cpuSeconds"], f"{TOPICS} topics {label}, {what}"
@@ -56,8 +56,7 @@ def topics(broker, scale):
 
 
 def day(broker, scale):
-    """Shippers send 5,000 records a second; then an indexer that was away for an hour comes back, and reads from a disk that nobody has
-    looked at since."""
+    """Produces 5,000 records per second. Then an indexer that was away for an hour catches up, with a cold page cache."""
     begin(broker)
     broker.create("logs", broker.nosync)
     count = int(RATE * BACKLOG_SECONDS * scale)
@@ -77,7 +76,7 @@ def day(broker, scale):
     try:
         read, _ = measured(broker, "read", "consume", "-t", "logs", "--assign", "-n", count)
     finally:
-        shipper.send_signal(signal.SIGINT)  # It ends with what it has measured.
+        shipper.send_signal(signal.SIGINT)  # It writes its results so far, and exits.
         shipper.wait(60)
     busy, cpu = json.loads(result.read_text()), broker.cpu() - before
     figures["pipeline, an hour read back: p50 ms"] = busy["aggregatedResponseLatency50pct"]
@@ -88,8 +87,8 @@ def day(broker, scale):
 
 
 def forget():
-    """Drops the page cache, which takes root."""
-    os.sync()  # Pages that are not written yet would stay.
+    """Drops the page cache. Requires root."""
+    os.sync()  # Dirty pages cannot be dropped.
     with open("/proc/sys/vm/drop_caches", "w") as caches:
         caches.write("3")
     level_ground()

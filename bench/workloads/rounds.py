@@ -1,4 +1,4 @@
-"""Rounds: brokers take turns at the same measurements with `sapwood bench`, and the medians stand side by side."""
+"""Runs the same `sapwood bench` measurements on several brokers in turn, and prints their medians side by side."""
 
 import argparse
 import json
@@ -10,7 +10,7 @@ from . import brokers
 
 
 def options(description):
-    """What every such script is asked for."""
+    """Parses the options that these scripts share."""
     parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--brokers", default="sapwood,kafka")
@@ -29,7 +29,7 @@ def bench(program, reached, what, *arguments):
 
 
 def play(given, kinds, measured):
-    """Lets each kind of broker be `measured` in a directory of its own, round after round, and prints the table."""
+    """Calls `measured` for each kind of broker in each round, with a new directory, and prints the table."""
     names, rows = given.brokers.split(","), {}
     for _ in range(given.rounds):
         for name in names:

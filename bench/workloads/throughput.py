@@ -1,4 +1,4 @@
-"""W1 to W5: what a fixed load costs, sent by librdkafka's rdkafka_performance."""
+"""W1 to W5: the cost of a fixed load from librdkafka's rdkafka_performance."""
 
 import os
 import re
@@ -9,7 +9,7 @@ from .brokers import GB, level_ground, run
 
 
 class Load:
-    """Runs rdkafka_performance against one broker and says what it cost."""
+    """Runs rdkafka_performance against one broker, and measures the cost."""
 
     def __init__(self, program, broker, scale):
         self.program, self.broker, self.scale = program, broker, scale
@@ -31,7 +31,7 @@ class Load:
         extra = [word for setting in settings for word in ("-X", setting)]
         command = ["-P", "-t", topic, "-p", 0, "-s", size, "-c", count, "-a", acks, *extra]
         cpu, seconds, said = self.perform(*command)
-        # Its own clock starts with the first record, ours with the process.
+        # Prefer the tool's own time, which starts with the first record. Ours includes the start of the process.
         found = re.findall(r"(\d+) messages produced \(\d+ bytes\).*?(\d+) ms", said.replace("\n", " "))
         rate = re.findall(r"in (\d+)ms", said)
         if rate:
@@ -51,7 +51,7 @@ class Load:
         return {"W1 CPU-s/GB": cpu / (count * 100 / GB), "W1 records/s": count / seconds}
 
     def w2(self):
-        """Leaves its topic for W4 to read."""
+        """Also runs W4, which reads the topic before it is deleted."""
         figures, count = {}, self.counted(600_000)
         for label, config in (("", self.broker.sync), (" unsynced", self.broker.nosync)):
             if label and config == self.broker.sync:
@@ -78,7 +78,7 @@ class Load:
         return figures
 
     def w4(self, topic, count):
-        """A catch-up read of what W2 has just written: it lies in the page cache."""
+        """Reads the records that W2 has just written, which are still in the page cache."""
         if not self.broker.reads:
             return {}
         cpu, seconds, _ = self.perform("-C", "-t", topic, "-p", 0, "-o", "beginning", "-c", count)

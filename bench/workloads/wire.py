@@ -1,4 +1,4 @@
-"""Requests by hand, for what no load generator asks: few bytes, oldest versions, one connection each."""
+"""Hand-written requests that no load generator sends. They use old protocol versions, which are the simplest."""
 
 import socket
 import struct
@@ -30,7 +30,7 @@ def connect(port, timeout=60):
 
 
 def receive(connection):
-    """One answer, without its correlation id."""
+    """Reads one response, and strips its correlation id."""
     answer = b""
     while len(answer) < 4:
         piece = connection.recv(4 - len(answer))
@@ -52,7 +52,7 @@ def ask(connection, key, version, body):
 
 
 class Reader:
-    """Reads an answer from its front."""
+    """Reads the fields of a response in order."""
 
     def __init__(self, rest):
         self.rest = rest
@@ -86,7 +86,7 @@ class Reader:
 
 
 def serves(port):
-    """Whether the broker answers ApiVersions."""
+    """Returns whether the broker responds to ApiVersions."""
     try:
         with connect(port, 5) as connection:
             ask(connection, API_VERSIONS, 0, b"")
@@ -96,7 +96,7 @@ def serves(port):
 
 
 def leaders(port, timeout=5):
-    """How many partitions have a leader and no error, by Metadata version 1; None while nobody answers."""
+    """Returns the number of partitions with a leader and no error (Metadata v1), or None if the broker does not respond."""
     try:
         with connect(port, timeout) as connection:
             answer = ask(connection, METADATA, 1, struct.pack(">i", -1))
@@ -136,8 +136,7 @@ def delete_topic(port, topic):
 
 
 def produce(connection, topic, partitions, batch):
-    """The same batch into each of these partitions, by Produce version 3, acknowledged by the leader. A new partition may not be
-    open yet, whatever Metadata says; those are written to again."""
+    """Writes the same batch to each partition (Produce v3, acks=1). Retries partitions that Metadata lists but that are not open yet."""
     each = b"".join(struct.pack(">i", index) + data(batch) for index in partitions)
     body = struct.pack(">hhii", -1, 1, 60_000, 1) + text(topic) + struct.pack(">i", len(partitions)) + each
     answer = ask(connection, PRODUCE, 3, body)
@@ -160,7 +159,7 @@ def produce(connection, topic, partitions, batch):
 
 
 def batch(value):
-    """A batch of one record without a key."""
+    """Encodes a batch with one record and no key."""
     varint = lambda number: _varint(number << 1 if number >= 0 else (-number << 1) - 1)
     record = b"\0" + varint(0) + varint(0) + varint(-1) + varint(len(value)) + value + varint(0)
     record = varint(len(record)) + record

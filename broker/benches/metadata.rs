@@ -13,7 +13,7 @@ use broker::controller::{
     self, AnyConfig, BrokerGone, CreateTopics, Heartbeat, NewTopic, RegisterBroker,
 };
 use broker::metadata::{Endpoint, Image, KNOWN_FEATURES, framing};
-use broker::platform::{Chance, Clock, Platform};
+use broker::platform::{Clock, Platform, Random};
 use broker::raft::{Deps, Lane, Member, RaftHost, RaftOptions, Transport};
 use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
@@ -156,9 +156,9 @@ async fn measure(size: usize) {
     let seconds = |since| clock.instant().since(since).as_secs_f64();
     let hosts = Hosts::default();
     let all: Vec<_> = join_all(CONTROLLERS.map(|id| open(home.path(), id, &hosts))).await;
-    let chance = Chance::system();
+    let random = Random::system();
     let joined =
-        join_all(all.iter().map(|host| host.join_cluster(None, Vec::new(), &chance))).await;
+        join_all(all.iter().map(|host| host.join_cluster(None, Vec::new(), &random))).await;
     joined.into_iter().for_each(|joined| joined.expect("they are a majority"));
     let (first, last) = (&all[0], &all[2]);
     let mut brokers = Vec::new();

@@ -6,7 +6,7 @@ use broker::commands::install_shims::InstallShims;
 use broker::commands::kafka_scripts;
 use broker::commands::log::LogCommand;
 use broker::commands::{CheckConfig, Completion, ConfigCommand, Generate, Manual, Probe, Secure};
-use broker::server::start;
+use broker::server::{DevOptions, start};
 use clap::{CommandFactory, FromArgMatches, Parser};
 use clap_complete::CompleteEnv;
 use cli::terminal::{self, TerminalArgs};
@@ -16,7 +16,7 @@ use cli::terminal::{self, TerminalArgs};
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// The first steps for new users, who would not find them in the list of commands.
-const BEGIN_HERE: &str = "\
+const GETTING_STARTED: &str = "\
 Getting started:
   sapwood dev                              Start a broker on 127.0.0.1:9092, without configuration
   echo hello | sapwood topic produce logs  Write a record
@@ -34,7 +34,7 @@ Getting started:
     version,
     disable_help_subcommand = true,
     max_term_width = 100,
-    after_help = BEGIN_HERE
+    after_help = GETTING_STARTED
 )]
 struct Arguments {
     #[command(flatten)]
@@ -47,7 +47,7 @@ struct Arguments {
 #[expect(clippy::large_enum_variant, reason = "there is only one per process")]
 enum Command {
     /// Run a broker for development: nothing to configure, topics are created on first use
-    Dev(start::DevArguments),
+    Dev(DevOptions),
     /// Run a broker from a configuration file
     #[command(subcommand)]
     Server(ServerCommand),
@@ -104,18 +104,18 @@ fn main() -> ExitCode {
 
 /// Prevents the kernel from backing small allocations with huge pages of 2 MB.
 ///
-/// A broker's memory consists of small pieces in the heaps of many threads: when idle it took 29 MB with huge pages,
-/// and takes 18 MB without (bench/RESULTS.md, W11), at the same processor time under load. The allocator is built not
+/// A broker's memory consists of small pieces in the heaps of many threads: when idle it uses 29 MB with huge pages
+/// and 18 MB without (bench/RESULTS.md, W11), with the same CPU time under load. The allocator is built not
 /// to ask for them (`no_thp`), which suffices where the system leaves the choice to programs. This call is for
 /// systems that give them to every process. It must come first, since memory that has been used keeps its pages.
 fn use_small_pages() {
     #[cfg(target_os = "linux")]
-    // If an old kernel does not support this, the broker runs all the same.
+    // If an old kernel does not support this, the broker still runs.
     let _ = rustix::thread::disable_transparent_huge_pages(true);
 }
 
 fn sapwood() -> ExitCode {
-    // If the shell asks how a line can be completed, this responds and ends the process.
+    // If the shell requests completions, this prints them and exits.
     CompleteEnv::with_factory(Arguments::command).complete();
     let arguments = arguments();
     arguments.terminal.choose();
@@ -132,13 +132,13 @@ fn sapwood() -> ExitCode {
     }
 }
 
-/// Parses the command line. Ends the process on wrong usage, and after a request for help.
+/// Parses the command line. Exits on invalid usage, and after printing help.
 fn arguments() -> Arguments {
     let color = terminal::color_of(std::env::args_os());
     let program = Arguments::command().color(color);
-    let words = cli::behind_the_command(&program, std::env::args_os());
-    let typed = program.get_matches_from(words);
-    Arguments::from_arg_matches(&typed).unwrap_or_else(|error| error.exit())
+    let words = cli::move_leading_flags(&program, std::env::args_os());
+    let matches = program.get_matches_from(words);
+    Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
 }
 
 #[cfg(test)]

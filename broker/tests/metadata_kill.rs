@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use broker::controller::{self, AnyConfig, CreateTopics, NewTopic, RegisterBroker};
 use broker::platform::Platform;
-use broker::raft::{Deps, Nowhere, RaftHost, RaftOptions};
+use broker::raft::{Deps, NoTransport, RaftHost, RaftOptions};
 use protocol::ids::{NodeId, TopicId};
 use storage::dir::DirectoryId;
 use storage::disk::OsDisk;
@@ -109,7 +109,7 @@ fn live(dir: PathBuf) {
             controller: Arc::new(local),
             rules: Arc::new(AnyConfig),
             platform: Platform::system(),
-            transport: Arc::new(Nowhere),
+            transport: Arc::new(NoTransport),
         };
         let host = RaftHost::start(OsDisk, options, deps).await.expect("the log opens");
         host.image().topics().iter().for_each(|topic| say(&format!("found {}", topic.name)));

@@ -137,7 +137,7 @@ impl Error {
         match self {
             Self::Refused { code, .. } => code.is_retriable(),
             Self::Unreachable { .. } | Self::Disconnected { .. } | Self::TimedOut { .. } => true,
-            // The address may be corrected some day, but waiting for that is pointless.
+            // Only a change of the broker's configuration can fix this, so waiting does not help.
             Self::Advertised { .. } => false,
             Self::Unsupported { .. }
             | Self::Controller { .. }

@@ -4,33 +4,33 @@
 const SUGGESTIONS_MAX: usize = 3;
 
 /// The similarity, from 0 to 1, of two names when one contains the other.
-const LIKENESS_OF_PART: f64 = 0.7;
+const SUBSTRING_SCORE: f64 = 0.7;
 
 /// Returns the names most similar to `typed`, best first. Returns none if none is similar enough.
 pub fn nearest<'a>(typed: &str, names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
-    as_near_as(0.6, typed, names)
+    nearest_with(0.6, typed, names)
 }
 
 /// Like [`nearest`], with the minimum similarity that a suggestion must have.
-pub fn as_near_as<'a>(
-    least: f64,
+pub fn nearest_with<'a>(
+    min: f64,
     typed: &str,
     names: impl Iterator<Item = &'a str>,
 ) -> Vec<&'a str> {
     let typed = typed.to_ascii_lowercase();
-    let likeness = |name: &str| {
+    let score = |name: &str| {
         let (short, long) = (typed.len().min(name.len()), typed.len().max(name.len()));
         // Names of very different lengths need too many edits, and counting them is slow.
-        let edits = (short as f64 >= least * long as f64)
+        let edits = (short as f64 >= min * long as f64)
             .then(|| strsim::normalized_damerau_levenshtein(&typed, &name.to_ascii_lowercase()));
-        let is_part = least <= LIKENESS_OF_PART && {
+        let is_part = min <= SUBSTRING_SCORE && {
             let name = name.to_ascii_lowercase();
             name.contains(&typed) || typed.contains(&name)
         };
-        edits.unwrap_or(0.0).max(if is_part { LIKENESS_OF_PART } else { 0.0 })
+        edits.unwrap_or(0.0).max(if is_part { SUBSTRING_SCORE } else { 0.0 })
     };
-    let mut ranked: Vec<(f64, &str)> = names.map(|name| (likeness(name), name)).collect();
-    ranked.retain(|(likeness, _)| *likeness >= least);
+    let mut ranked: Vec<(f64, &str)> = names.map(|name| (score(name), name)).collect();
+    ranked.retain(|(score, _)| *score >= min);
     ranked.sort_by(|a, b| b.0.total_cmp(&a.0).then(a.1.cmp(b.1)));
     ranked.into_iter().take(SUGGESTIONS_MAX).map(|(_, name)| name).collect()
 }

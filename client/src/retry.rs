@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::platform::Chance;
+use crate::platform::Random;
 
 /// Exponential backoff from `initial` to `max`. Each delay varies by up to 20 %, so that clients that failed together
 /// do not retry together (Kafka's `retry.backoff.ms` and `retry.backoff.max.ms`, KIP-580).
@@ -23,11 +23,11 @@ impl Default for Backoff {
 }
 
 impl Backoff {
-    /// Returns the delay after this number of consecutive failures, which is at least 1. `chance` is in the range 0..1.
-    pub fn wait(&self, failures: u32, chance: f64) -> Duration {
+    /// Returns the delay after this number of consecutive failures, which is at least 1. `random` is in the range 0..1.
+    pub fn wait(&self, failures: u32, random: f64) -> Duration {
         let doublings = failures.saturating_sub(1).min(20);
         let wait = self.initial.saturating_mul(1 << doublings).min(self.max);
-        wait.mul_f64(0.8 + 0.4 * chance.clamp(0.0, 1.0))
+        wait.mul_f64(0.8 + 0.4 * random.clamp(0.0, 1.0))
     }
 }
 
@@ -37,31 +37,21 @@ pub struct Attempts {
     backoff: Backoff,
     started: Instant,
     limit: Duration,
-    chance: Chance,
+    random: Random,
     failures: u32,
 }
 
 impl Attempts {
     /// Limits attempts to this duration, which begins now.
-    pub fn within(backoff: Backoff, limit: Duration, chance: Chance) -> Self {
-        Self { backoff, started: Instant::now(), limit, chance, failures: 0 }
-    }
-
-    /// The total time limit.
-    pub fn limit(&self) -> Duration {
-        self.limit
-    }
-
-    /// Returns the remaining time.
-    pub fn left(&self) -> Duration {
-        self.limit.saturating_sub(self.started.elapsed())
+    pub fn within(backoff: Backoff, limit: Duration, random: Random) -> Self {
+        Self { backoff, started: Instant::now(), limit, random, failures: 0 }
     }
 
     /// Waits until the next attempt is due. Returns `false` at once if that would exceed the time limit.
     pub async fn again(&mut self) -> bool {
         self.failures += 1;
-        let wait = self.backoff.wait(self.failures, self.chance.fraction());
-        if wait >= self.left() {
+        let wait = self.backoff.wait(self.failures, self.random.fraction());
+        if wait >= self.limit.saturating_sub(self.started.elapsed()) {
             return false;
         }
         tokio::time::sleep(wait).await;
@@ -84,8 +74,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn attempts_end_before_their_limit() {
-        let (backoff, chance) = (Backoff::default(), Chance::seeded(1));
-        let mut attempts = Attempts::within(backoff, Duration::from_secs(2), chance);
+        let (backoff, random) = (Backoff::default(), Random::seeded(1));
+        let mut attempts = Attempts::within(backoff, Duration::from_secs(2), random);
         let mut count = 1;
         while attempts.again().await {
             count += 1;

@@ -18,7 +18,7 @@ use crate::platform::{Connector, Tcp};
 use crate::tls::TlsOptions;
 
 /// The time limit for a response.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The maximum size of a response.
 const BYTES_MAX: usize = 1 << 20;
@@ -86,7 +86,7 @@ impl Url {
 
 async fn ask(uri: &Uri, form: Option<Form<'_>>) -> io::Result<Bytes> {
     let late = || io::Error::new(io::ErrorKind::TimedOut, "no response within ten seconds");
-    tokio::time::timeout(PATIENCE, exchange(uri, form)).await.map_err(|_| late())?
+    tokio::time::timeout(TIMEOUT, exchange(uri, form)).await.map_err(|_| late())?
 }
 
 async fn exchange(uri: &Uri, form: Option<Form<'_>>) -> io::Result<Bytes> {
@@ -112,9 +112,9 @@ async fn exchange(uri: &Uri, form: Option<Form<'_>>) -> io::Result<Bytes> {
     }
     let body = form.map_or(Bytes::new(), |form| Bytes::copy_from_slice(form.body.as_bytes()));
     let request = request.body(Full::new(body)).map_err(io::Error::other)?;
-    let answer = sender.send_request(request).await.map_err(io::Error::other)?;
-    let status = answer.status();
-    let body = Limited::new(answer.into_body(), BYTES_MAX).collect().await;
+    let response = sender.send_request(request).await.map_err(io::Error::other)?;
+    let status = response.status();
+    let body = Limited::new(response.into_body(), BYTES_MAX).collect().await;
     driven.abort();
     let body = body.map_err(io::Error::other)?.to_bytes();
     match status.is_success() {

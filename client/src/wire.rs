@@ -1,10 +1,14 @@
 //! Encoding and decoding messages, and the versions that this client supports.
 
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
+use std::time::Duration;
 
 use bytes::Bytes;
+use protocol::fields::text;
+use protocol::ids::{TopicName, TopicPartition};
 use protocol::message::{self, ApiBody, RequestBody};
-use protocol::{ApiKey, ErrorCode, StrBytes, header, versions};
+use protocol::{ApiKey, ErrorCode, StrBytes, header, messages, versions};
 
 /// The last version of OffsetCommit and OffsetFetch with topic names. Later ones only use topic ids, but a group may
 /// have offsets of deleted topics.
@@ -52,4 +56,21 @@ pub(crate) fn decode<R: Call>(version: i16, mut frame: Bytes) -> Result<R::Respo
 fn is_refusal<R: Call>(body: &[u8]) -> bool {
     let refusal = ErrorCode::UnsupportedVersion.code().to_be_bytes();
     <R as ApiBody>::KEY == ApiKey::ApiVersions && body.starts_with(&refusal)
+}
+
+/// Groups a request's entries for partitions by topic, in the order of the names. `topic` creates the entry for a topic.
+pub(crate) fn by_topic<'a, P, T>(
+    partitions: impl Iterator<Item = (&'a TopicPartition, P)>,
+    topic: impl Fn(messages::TopicName, Vec<P>) -> T,
+) -> Vec<T> {
+    let mut topics: BTreeMap<&TopicName, Vec<P>> = BTreeMap::new();
+    for (of, partition) in partitions {
+        topics.entry(&of.topic).or_default().push(partition);
+    }
+    topics.into_iter().map(|(name, partitions)| topic(text(name).into(), partitions)).collect()
+}
+
+/// Converts a duration to milliseconds for the wire, saturating at the maximum.
+pub(crate) fn millis(duration: Duration) -> i32 {
+    i32::try_from(duration.as_millis()).unwrap_or(i32::MAX)
 }

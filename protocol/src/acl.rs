@@ -55,7 +55,7 @@ wire_enum! {
         DescribeConfigs = 10,
         /// Change the configuration.
         AlterConfigs = 11,
-        /// Write as an idempotent producer. The right to write to any topic implies it (KIP-679).
+        /// Write as an idempotent producer. Permission to write to any topic implies it (KIP-679).
         IdempotentWrite = 12,
         /// Create delegation tokens for a user.
         CreateTokens = 13,

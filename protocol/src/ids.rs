@@ -5,7 +5,14 @@
 use std::fmt;
 use std::sync::Arc;
 
+use base64::Engine;
+use base64::alphabet::URL_SAFE;
+use base64::engine::general_purpose::{GeneralPurpose, NO_PAD};
 use uuid::Uuid;
+
+/// The encoding of topic ids. Like Java's decoder, it ignores the four unused bits of the last digit.
+const BASE64: GeneralPurpose =
+    GeneralPurpose::new(&URL_SAFE, NO_PAD.with_decode_allow_trailing_bits(true));
 
 macro_rules! number {
     ($(#[$doc:meta])* $name:ident($inner:ty)) => {
@@ -124,17 +131,7 @@ impl TopicId {
 impl fmt::Display for TopicId {
     /// Writes URL-safe base64 without padding, like Kafka's tools.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const ALPHABET: &[u8; 64] =
-            b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-        for chunk in self.0.as_bytes().chunks(3) {
-            let bits = chunk.iter().fold(0u32, |bits, byte| (bits << 8) | u32::from(*byte))
-                << (8 * (3 - chunk.len()));
-            for digit in 0..=chunk.len() {
-                let index = (bits >> (18 - 6 * digit)) & 63;
-                write!(f, "{}", ALPHABET[index as usize] as char)?;
-            }
-        }
-        Ok(())
+        f.write_str(&BASE64.encode(self.0.as_bytes()))
     }
 }
 
@@ -148,27 +145,8 @@ impl std::str::FromStr for TopicId {
     type Err = InvalidTopicId;
 
     fn from_str(text: &str) -> Result<Self, InvalidTopicId> {
-        let mut bits = 0u128;
-        if text.len() != 22 {
-            return Err(InvalidTopicId);
-        }
-        for (at, byte) in text.bytes().enumerate() {
-            let digit = match byte {
-                b'A'..=b'Z' => byte - b'A',
-                b'a'..=b'z' => byte - b'a' + 26,
-                b'0'..=b'9' => byte - b'0' + 52,
-                b'-' => 62,
-                b'_' => 63,
-                _ => return Err(InvalidTopicId),
-            };
-            // The last of the 22 digits has two bits of data and four zeros.
-            bits = if at < 21 {
-                (bits << 6) | u128::from(digit)
-            } else {
-                (bits << 2) | u128::from(digit >> 4)
-            };
-        }
-        Ok(Self(Uuid::from_u128(bits)))
+        let bytes = BASE64.decode(text).map_err(|_| InvalidTopicId)?;
+        Uuid::from_slice(&bytes).map(Self).map_err(|_| InvalidTopicId)
     }
 }
 
@@ -306,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn topic_names_that_could_leave_their_folder_are_refused() {
+    fn topic_names_that_could_escape_their_directory_are_rejected() {
         assert_eq!(
             TopicName::new("apache_logs-1.x").map(|name| name.to_string()),
             Ok("apache_logs-1.x".into())

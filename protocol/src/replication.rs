@@ -1,7 +1,7 @@
 //! Tagged fields that Sapwood adds to Kafka's Fetch API for replication. Other software ignores them.
 //!
 //! A follower reports where its log starts and ends on disk, which `acks=all` and DeleteRecords depend on. The leader
-//! reports whether a producer is waiting for records to reach the disk, and up to where all replicas have them there.
+//! reports whether a producer is waiting for records to reach the disk, and the offset up to which all replicas have synced.
 
 use std::collections::BTreeMap;
 
@@ -55,7 +55,7 @@ pub fn with_sync_awaited(partition: PartitionData) -> PartitionData {
     partition.with_unknown_tagged_field(TAG, Bytes::new())
 }
 
-/// Returns whether a producer is waiting for that.
+/// Returns whether a producer is waiting for the followers to sync.
 pub fn is_sync_awaited(partition: &PartitionData) -> bool {
     partition.unknown_tagged_fields.contains_key(&TAG)
 }
@@ -68,7 +68,7 @@ pub fn with_all_synced(partition: PartitionData, synced: Offset) -> PartitionDat
     }
 }
 
-/// Returns that offset, or else the high watermark.
+/// Returns the offset up to which all replicas have synced, or the high watermark if the field is missing.
 pub fn all_synced(partition: &PartitionData) -> Offset {
     let synced = offset(&partition.unknown_tagged_fields, ALL_SYNCED_TAG);
     synced.unwrap_or(Offset(partition.high_watermark))

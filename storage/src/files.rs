@@ -13,9 +13,10 @@ use std::fmt;
 use std::io;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, Weak};
 
 use crate::disk::{Disk, DiskFile, OpenMode};
+use crate::lock;
 
 /// The types of a disk's files and maps.
 type FileOf<D> = <D as Disk>::File;
@@ -96,18 +97,22 @@ impl<D: Disk> OpenFiles<D> {
     fn opened(&self, slot: &Arc<Slot<D>>) {
         let mut clock = lock(&self.0.clock);
         clock.open.push_back(Arc::downgrade(slot));
-        turn(&mut clock.open, self.0.budget.files_max, Slot::close_idle);
+        sweep(&mut clock.open, self.0.budget.files_max, Slot::close_idle);
     }
 
     fn mapped(&self, slot: &Arc<Slot<D>>) {
         let mut clock = lock(&self.0.clock);
         clock.mapped.push_back(Arc::downgrade(slot));
-        turn(&mut clock.mapped, self.0.budget.maps_max, Slot::unmap_idle);
+        sweep(&mut clock.mapped, self.0.budget.maps_max, Slot::unmap_idle);
     }
 }
 
 /// Moves the clock's hand until the circle is within its limit, or the hand has gone round twice.
-fn turn<D: Disk>(circle: &mut VecDeque<Weak<Slot<D>>>, max: usize, empty: fn(&Slot<D>) -> Emptied) {
+fn sweep<D: Disk>(
+    circle: &mut VecDeque<Weak<Slot<D>>>,
+    max: usize,
+    empty: fn(&Slot<D>) -> Emptied,
+) {
     let mut steps = circle.len() * 2;
     while circle.len() > max && steps > 0 {
         steps -= 1;
@@ -216,10 +221,6 @@ impl<D: Disk> Slot<D> {
             }
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl<D: Disk> Clone for OpenFiles<D> {

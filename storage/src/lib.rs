@@ -13,3 +13,10 @@ pub mod log;
 mod map;
 pub mod producer;
 pub mod segment;
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+/// Locks a mutex, and ignores poisoning.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

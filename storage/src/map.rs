@@ -15,12 +15,13 @@ use std::fs::File;
 use std::io::{self, IoSlice};
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use memmap2::{Advice, MmapOptions, MmapRaw, UncheckedAdvice};
 
 use crate::disk::DiskMap;
+use crate::lock;
 
 /// A window into a file of the operating system.
 #[derive(Debug)]
@@ -80,7 +81,7 @@ impl DiskMap for Map {
 
     #[expect(unsafe_code, reason = "writes memory that no slice covers")]
     fn append(&self, at: u64, parts: &[IoSlice<'_>]) {
-        let _appending = self.appending.lock().unwrap_or_else(PoisonError::into_inner);
+        let _appending = lock(&self.appending);
         let len: usize = parts.iter().map(|part| part.len()).sum();
         let end = at + len as u64;
         assert!(at >= self.readable.load(Ordering::Relaxed), "readable data is never overwritten");
@@ -103,7 +104,7 @@ impl DiskMap for Map {
     }
 
     fn publish(&self, end: u64) {
-        let _appending = self.appending.lock().unwrap_or_else(PoisonError::into_inner);
+        let _appending = lock(&self.appending);
         let end = end.min(self.size());
         assert!(
             end <= self.allocated.load(Ordering::Relaxed),
@@ -151,7 +152,7 @@ impl DiskMap for Map {
     }
 
     #[expect(unsafe_code, reason = "it would lose the content of memory without a file")]
-    fn let_go(&self, range: Range<u64>) {
+    fn release(&self, range: Range<u64>) {
         let end = range.end.min(self.size());
         let (Ok(start), Ok(end)) = (usize::try_from(range.start), usize::try_from(end)) else {
             return;

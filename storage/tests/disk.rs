@@ -35,7 +35,7 @@ fn keeps_the_contract<D: Disk>(disk: &D, root: &Path) {
     map.append(10_000, &[IoSlice::new(b"far")]);
     assert_eq!(&map.clone().slice(7..29)[..], b" log!?through the file");
     let far = map.clone().slice(9_999..10_003);
-    map.let_go(0..1 << 16);
+    map.release(0..1 << 16);
     file.forget_cached(0..u64::MAX).expect("forgotten");
     assert_eq!(&map.clone().slice(7..11)[..], b" log", "what was written is not lost");
     file.sync().expect("synced");

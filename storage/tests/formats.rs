@@ -183,9 +183,9 @@ fn compact(log: &mut Log<MemDisk>, to_end: bool) -> Files {
         unpacked_bytes_max: 1 << 20,
     };
     let compaction = log.compaction(log.end_offset());
-    let dirt = compaction.dirt(Offset::ZERO, NOW, &policy).expect("no fault");
+    let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &policy).expect("no fault");
     let mut then = Files::new();
-    let ended = compaction.run(dirt, NOW, rules, Pace::free(), |swap| {
+    let ended = compaction.run(dirty_range, NOW, rules, Pace::free(), |swap| {
         if to_end {
             // Readers may still need the old files, so these stay for a while.
             drop(log.swap_in(swap).expect("no fault").expect("no segment has changed"));

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use broker::metadata::{Image, PartitionRecord, Reassignment, TopicRecord};
-use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
+use broker::metadata::{Image, PartitionRecord, TopicRecord};
+use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 use uuid::Uuid;
 
 /// An image with these topics and partition counts. A topic with no partitions is left out.
@@ -13,17 +13,9 @@ pub(crate) fn image(topics: &[(&str, i32)]) -> Arc<Image> {
         let id = id(name);
         let name = TopicName::new(name).expect("a topic name");
         records.push(TopicRecord { id, name }.into());
-        let partition = |partition| PartitionRecord {
-            topic_id: id,
-            partition: PartitionIndex(partition),
-            replicas: [NodeId(1)].into(),
-            isr: [NodeId(1)].into(),
-            leader: Some(NodeId(1)),
-            leader_epoch: LeaderEpoch(0),
-            partition_epoch: 0,
-            eligible: [].into(),
-            reassignment: Reassignment::none(),
-        };
+        let replicas = [NodeId(1)];
+        let partition =
+            |index| PartitionRecord::new(id, PartitionIndex(index), &replicas, &replicas);
         records.extend((0..*count).map(|index| partition(index).into()));
     }
     Arc::new(Image::default().apply(&records))

@@ -91,7 +91,7 @@ fn lost_duplicated_and_reordered_records_are_reported() {
 #[test]
 fn a_resumed_group_reports_no_loss_but_reading_nothing_is_an_error() {
     let (broker, dir) = stage();
-    let line = ["consume", "-t", "gaps", "-g", "readers", "--verify", "--patience", "1s"];
+    let line = ["consume", "-t", "gaps", "-g", "readers", "--verify", "--idle-timeout", "1s"];
     for (numbers, lost) in [([0, 1], "2 verified, 0 lost"), ([2, 3], "2 verified, lost unknown")] {
         write_numbers(&broker, &numbers);
         let said = bench(&broker, dir.path(), &line);
@@ -131,7 +131,7 @@ fn committed_records_are_read_once_and_aborted_ones_never() {
         "{}",
         said.out
     );
-    let line = ["consume", "-t", "small", "--assign", "--verify", "--patience", "1s"];
+    let line = ["consume", "-t", "small", "--assign", "--verify", "--idle-timeout", "1s"];
     let said = bench(&broker, dir.path(), &line);
     assert_eq!(said.code, Some(0), "{}{}", said.out, said.err);
     assert!(said.out.contains("36 verified, 0 lost, 0 duplicated"), "{}", said.out);

@@ -110,7 +110,7 @@ fn a_silent_broker_is_not_mistaken_for_the_end_of_the_topic() {
     let stage = Stage::set();
     stage.fill();
     stage.network.left.store(1_500_000, Ordering::Relaxed);
-    let line = ["consume", "-t", "t", "--assign", "--verify", "--patience", "2s"];
+    let line = ["consume", "-t", "t", "--assign", "--verify", "--idle-timeout", "2s"];
     let said = stage.bench(&[&line[..], &["--fetch-max", "100KB"]].concat());
     assert_eq!(said.code, Some(1), "{}", said.out);
     assert!(said.err.contains("left unread"), "{}", said.err);
@@ -121,7 +121,7 @@ fn a_silent_broker_is_not_mistaken_for_the_end_of_the_topic() {
 fn waiting_at_the_end_of_a_topic_is_not_measured() {
     let stage = Stage::set();
     stage.fill();
-    let line = ["consume", "-t", "t", "--patience", "3s", "--json", "r.json"];
+    let line = ["consume", "-t", "t", "--idle-timeout", "3s", "--json", "r.json"];
     let began = wait::now();
     let said = stage.bench(&[&line[..], &["--reporting-interval", "500ms"]].concat());
     let took = began.elapsed().as_secs_f64();

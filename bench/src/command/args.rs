@@ -50,7 +50,7 @@ pub(super) struct RecordArgs {
     /// Send random lines of this file
     #[arg(long, value_name = "FILE", conflicts_with = "entropy")]
     payload_file: Option<PathBuf>,
-    /// Share of random bytes, from 0 (compresses to almost nothing) to 1 (does not compress)
+    /// Fraction of random bytes, from 0 (compresses to almost nothing) to 1 (does not compress)
     #[arg(long, value_name = "SHARE", default_value_t = 1.0)]
     entropy: f64,
     /// Random seed: the same number produces the same records
@@ -74,7 +74,7 @@ pub(super) struct ProducerArgs {
     /// Maximum size of a batch [default: 64KiB]
     #[arg(long, value_name = "SIZE")]
     batch: Option<Bytes>,
-    /// Maximum number of unanswered requests per broker [default: 5]
+    /// Maximum number of in-flight requests per broker [default: 5]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     in_flight: Option<u32>,
     /// Size of each producer's buffer [default: 32MiB]
@@ -98,7 +98,7 @@ impl RecordArgs {
             )));
         }
         let content = match &self.payload_file {
-            None => Content::Made { entropy: self.entropy },
+            None => Content::Generated { entropy: self.entropy },
             Some(path) => Content::from_file(path)
                 .map_err(|error| Failure::other(&format!("read {}", path.display()), &error))?,
         };

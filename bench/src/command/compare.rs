@@ -7,8 +7,8 @@ use clap::Args;
 use cli::Failure;
 use cli::output::{Cell, Column, Listing, OutputArgs, OutputFormat};
 
-use crate::compare::{Condition, Difference, circumstances, differences};
-use crate::result::{InvalidResult, Stored};
+use crate::compare::{Condition, Difference, differences, setup_differences};
+use crate::result::StoredResult;
 
 const COLUMNS: &[Column] = &[
     Column::text("figure"),
@@ -42,35 +42,35 @@ impl Compare {
         self.check(&all)?;
         let mut listing = Listing::new(COLUMNS);
         for row in &all {
-            let Difference { figure, before, after } = *row;
+            let Difference { metric, before, after } = *row;
             let (change, verdict) = (row.percent(), verdict(row));
             listing.row([
-                figure.name.into(),
+                metric.name.into(),
                 number(before),
                 number(after),
                 Cell::shown(serde_json::Value::from(change), format!("{change:+.1}%")),
-                figure.unit.into(),
+                metric.unit.into(),
                 verdict.into(),
             ]);
         }
         self.output.print(out, &listing)?;
         if matches!(self.output.format, OutputFormat::Table | OutputFormat::Wide) {
-            for (name, one, two) in circumstances(&before, &after) {
+            for (name, one, two) in setup_differences(&before, &after) {
                 writeln!(out, "note: {name} differs: {one} | {two}")?;
             }
         }
         out.flush()?;
-        self.judge(&all)
+        self.check_limits(&all)
     }
 
-    /// Rejects a condition on a figure that the results do not have, since it could never be met.
+    /// Rejects a condition on a metric that the results do not have, since it could never be met.
     fn check(&self, all: &[Difference]) -> Result<(), Failure> {
         let is_known = |condition: &&Condition| {
-            all.iter().any(|row| row.figure.name == condition.figure().name)
+            all.iter().any(|row| row.metric.name == condition.metric().name)
         };
         match self.conditions.iter().find(|condition| !is_known(condition)) {
             Some(condition) => {
-                let name = condition.figure().name;
+                let name = condition.metric().name;
                 Err(Failure::usage(format!("cannot compare the results by \"{name}\""))
                     .because("one of them does not have it"))
             }
@@ -78,31 +78,31 @@ impl Compare {
         }
     }
 
-    fn judge(&self, all: &[Difference]) -> Result<(), Failure> {
+    fn check_limits(&self, all: &[Difference]) -> Result<(), Failure> {
         let met = |row: &&Difference| {
-            let of_it = |condition: &&Condition| condition.figure().name == row.figure.name;
+            let of_it = |condition: &&Condition| condition.metric().name == row.metric.name;
             self.conditions.iter().filter(of_it).any(|condition| condition.is_met_by(row))
         };
-        let told: Vec<String> = (all.iter().filter(met))
+        let violations: Vec<String> = (all.iter().filter(met))
             .map(|row| {
-                let Difference { figure, before, after } = row;
+                let Difference { metric, before, after } = row;
                 format!(
                     "{} went from {before:.3} to {after:.3} ({:+.1}%)",
-                    figure.name,
+                    metric.name,
                     row.percent()
                 )
             })
             .collect();
-        match told.is_empty() {
+        match violations.is_empty() {
             true => Ok(()),
-            false => Err(Failure::failed("a limit is exceeded").because(told.join("; "))),
+            false => Err(Failure::failed("a limit is exceeded").because(violations.join("; "))),
         }
     }
 }
 
 fn verdict(row: &Difference) -> &'static str {
     let percent = row.percent();
-    match (percent > 0.0) == row.figure.more_is_better {
+    match (percent > 0.0) == row.metric.more_is_better {
         _ if percent.abs() < 1.0 => "same",
         true => "better",
         false => "worse",
@@ -114,9 +114,9 @@ fn number(value: f64) -> Cell {
 }
 
 /// Reads a result whose file was given on the command line.
-pub(super) fn read(path: &std::path::Path) -> Result<Stored, Failure> {
-    let usage = |InvalidResult { what }| {
+pub(super) fn read(path: &std::path::Path) -> Result<StoredResult, Failure> {
+    let usage = |what: String| {
         Failure::usage(what).advise("`sapwood bench produce --json FILE` writes one")
     };
-    Stored::read(path).map_err(usage)
+    StoredResult::read(path).map_err(usage)
 }

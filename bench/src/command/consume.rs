@@ -12,10 +12,9 @@ use protocol::ids::TopicName;
 
 use super::args::Extent;
 use super::outputs::Outputs;
-use super::session::{Session, partitions, run_id};
+use super::session::{Session, run_id};
 use super::topic::TopicArgs;
 use crate::engine::{Plan, Reading, Subscription};
-use crate::result::Subject;
 
 /// The maximum number of records per poll.
 const POLL_RECORDS: usize = 10_000;
@@ -44,8 +43,8 @@ pub struct Consume {
     #[arg(long)]
     verify: bool,
     /// Stop when no records arrive for this time
-    #[arg(long, value_name = "TIME", default_value = "10s")]
-    patience: DurationArg,
+    #[arg(long, alias = "patience", value_name = "TIME", default_value = "10s")]
+    idle_timeout: DurationArg,
     /// Maximum size of a response per partition [default: 1MiB]
     #[arg(long, value_name = "SIZE")]
     fetch_max: Option<crate::quantity::Bytes>,
@@ -84,14 +83,6 @@ impl Consume {
             (Some(group), false) => Subscription::Group(group.clone()),
             (None, false) => Subscription::Group(format!("sapwood-bench-{run:016x}")),
         };
-        let subject = Subject {
-            workload: "consume".into(),
-            driver: "Kafka".into(),
-            topics: 1,
-            partitions: partitions(&session.cluster, &topic),
-            consumers_per_topic: self.clients,
-            ..Subject::default()
-        };
         let plan = Plan {
             run,
             cluster: session.options(),
@@ -104,7 +95,7 @@ impl Consume {
                 options,
                 is_verified: self.verify,
                 is_from_start,
-                patience: self.patience.0.max(Duration::from_millis(500)),
+                idle_timeout: self.idle_timeout.0.max(Duration::from_millis(500)),
             }),
             warmup: self.extent.warmup.0,
             duration: self.extent.duration.map(|span| span.0),
@@ -112,7 +103,7 @@ impl Consume {
             backlog: None,
             phases: Vec::new(),
         };
-        session.play(&plan, &subject, &self.outputs, out).await
+        session.run_plan(&plan, &session.describe("consume", &plan), &self.outputs, out).await
     }
 
     /// Returns whether the group has a committed offset in the topic, and therefore does not start at its beginning.

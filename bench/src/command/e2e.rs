@@ -9,11 +9,10 @@ use client::offsets::OffsetAt;
 use super::args::{DURATION, Extent, ProducerArgs, RecordArgs};
 use super::consume::consumer_options;
 use super::outputs::Outputs;
-use super::session::{Session, partitions, run_id};
+use super::session::{Session, run_id};
 use super::topic::TopicArgs;
 use crate::engine::{Plan, Reading, Subscription, Writing};
 use crate::quantity::Rate;
-use crate::result::Subject;
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -33,8 +32,8 @@ pub struct EndToEnd {
     #[arg(short, long, value_name = "GROUP")]
     group: Option<String>,
     /// Time to wait for records that were written but not read yet
-    #[arg(long, value_name = "TIME", default_value = "10s")]
-    patience: DurationArg,
+    #[arg(long, alias = "patience", value_name = "TIME", default_value = "10s")]
+    idle_timeout: DurationArg,
     #[command(flatten)]
     extent: Extent,
     #[command(flatten)]
@@ -56,16 +55,6 @@ impl EndToEnd {
         session.cluster.require(std::slice::from_ref(&topic)).await?;
         let count = self.extent.num.map(|count| count.0);
         let duration = self.extent.duration.map(|span| span.0);
-        let subject = Subject {
-            workload: "e2e".into(),
-            driver: "Kafka".into(),
-            message_size: workload.mean_size() as u64,
-            topics: 1,
-            partitions: partitions(&session.cluster, &topic),
-            producers_per_topic: self.producers,
-            consumers_per_topic: self.consumers,
-            target_rate: self.rate.per_second(),
-        };
         let plan = Plan {
             run: run_id(),
             cluster: session.options(),
@@ -92,7 +81,7 @@ impl EndToEnd {
                 )?,
                 is_verified: true,
                 is_from_start: false,
-                patience: self.patience.0,
+                idle_timeout: self.idle_timeout.0,
             }),
             warmup: self.extent.warmup.0,
             duration: duration.or(count.is_none().then_some(DURATION)),
@@ -100,6 +89,6 @@ impl EndToEnd {
             backlog: None,
             phases: Vec::new(),
         };
-        session.play(&plan, &subject, &self.outputs, out).await
+        session.run_plan(&plan, &session.describe("e2e", &plan), &self.outputs, out).await
     }
 }

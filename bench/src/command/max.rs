@@ -14,14 +14,14 @@ use serde_json::Value;
 use super::args::{ProducerArgs, RecordArgs};
 use super::outputs::Outputs;
 use super::search::Search;
-use super::session::{Session, partitions, run_id};
+use super::session::{Session, run_id};
 use super::topic::TopicArgs;
 use crate::clock::ms;
 use crate::engine::{self, End, Outcome, Plan, Writing};
 use crate::quantity::Rate;
-use crate::result::{Subject, document};
+use crate::result::document;
 
-/// The share of a rate that must be reached.
+/// The fraction of the target rate that must be reached.
 const REACHED: f64 = 0.98;
 
 /// The arguments.
@@ -63,8 +63,8 @@ impl Max {
         let mut session = Session::open(&self.brokers).await?;
         let topic = self.topic.ensure(&session.cluster).await?;
         session.cluster.require(std::slice::from_ref(&topic)).await?;
-        let mut plan = self.plan(&session, topic.clone())?;
-        let mut subject = self.subject(&plan, partitions(&session.cluster, &topic));
+        let mut plan = self.plan(&session, topic)?;
+        let mut run_info = session.describe("max", &plan);
         let environment = session.environment(&plan).await?;
         let broker = session.broker().cloned();
         let mut files = self.outputs.files()?;
@@ -82,13 +82,13 @@ impl Max {
                 End::Done => {}
             }
             let is_sustained = self.print(out, rate, &outcome)?;
-            search.learn(rate, is_sustained);
+            search.record(rate, is_sustained);
             if is_sustained {
-                subject.target_rate = Some(rate);
-                best = Some(document(&subject, &outcome, &environment));
+                run_info.target_rate = Some(rate);
+                best = Some(document(&run_info, &outcome, &environment));
             }
         }
-        self.tell(out, search.found())?;
+        self.print_result(out, search.found())?;
         best.map_or(Ok(()), |best| self.outputs.write(&best))
     }
 
@@ -129,20 +129,11 @@ impl Max {
         })
     }
 
-    fn subject(&self, plan: &Plan, partitions: usize) -> Subject {
-        let size = plan.writing.as_ref().map_or(0.0, |writing| writing.workload.mean_size());
-        Subject {
-            workload: "max".into(),
-            driver: "Kafka".into(),
-            message_size: size as u64,
-            topics: 1,
-            partitions,
-            producers_per_topic: self.clients,
-            ..Subject::default()
-        }
-    }
-
-    fn tell(&self, out: &mut (dyn Write + Send), found: Option<f64>) -> Result<(), Failure> {
+    fn print_result(
+        &self,
+        out: &mut (dyn Write + Send),
+        found: Option<f64>,
+    ) -> Result<(), Failure> {
         let Some(found) = found else {
             return Err(Failure::failed("not even the lowest rate is sustained")
                 .advise("use a lower --min, or a higher --p99"));

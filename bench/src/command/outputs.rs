@@ -9,10 +9,10 @@ use cli::terminal::shows_progress;
 use cli::{DurationArg, Failure};
 use serde_json::Value;
 
-use crate::engine::Audience;
+use crate::engine::Observer;
 use crate::report::{Page, html};
-use crate::result::Stored;
-use crate::screen::{All, Files, Lines, Panel};
+use crate::result::StoredResult;
+use crate::screen::{Files, Lines, Observers, Panel};
 
 /// The outputs of a run.
 #[derive(Clone, Debug, Args)]
@@ -50,15 +50,15 @@ impl Outputs {
     }
 
     /// Returns everything that shows or records the progress.
-    pub(super) fn audience(&self) -> Result<All, Failure> {
+    pub(super) fn observer(&self) -> Result<Observers, Failure> {
         let files = self.files()?;
-        // The panel is drawn on standard error, and lines would garble it. So there is only one of them.
-        let is_watched = shows_progress() && std::io::stdout().is_terminal();
-        let shown: Box<dyn Audience> = match is_watched && !self.no_panel {
+        // The panel is drawn on standard error, and lines would garble it, so only one of the two is shown.
+        let is_terminal = shows_progress() && std::io::stdout().is_terminal();
+        let shown: Box<dyn Observer> = match is_terminal && !self.no_panel {
             true => Box::new(Panel::new()),
             false => Box::new(Lines),
         };
-        Ok(All(vec![Box::new(files), shown]))
+        Ok(Observers(vec![Box::new(files), shown]))
     }
 
     /// Writes the files that need the whole result.
@@ -68,7 +68,7 @@ impl Outputs {
             write(path, &(text + "\n"))?;
         }
         if let Some(path) = &self.html {
-            write(path, &html(&Page::of(&Stored::new(result.clone()))))?;
+            write(path, &html(&Page::of(&StoredResult::new(result.clone()))))?;
         }
         Ok(())
     }

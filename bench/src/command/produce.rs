@@ -7,11 +7,10 @@ use cli::{BrokerArgs, Failure};
 
 use super::args::{DURATION, Extent, ProducerArgs, RecordArgs};
 use super::outputs::Outputs;
-use super::session::{Session, partitions, run_id};
+use super::session::{Session, run_id};
 use super::topic::TopicArgs;
 use crate::engine::{Plan, Writing};
 use crate::quantity::Rate;
-use crate::result::Subject;
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -49,16 +48,6 @@ impl Produce {
         session.cluster.require(std::slice::from_ref(&topic)).await?;
         let count = self.extent.num.map(|count| count.0);
         let duration = self.extent.duration.map(|span| span.0);
-        let subject = Subject {
-            workload: "produce".into(),
-            driver: "Kafka".into(),
-            message_size: workload.mean_size() as u64,
-            topics: 1,
-            partitions: partitions(&session.cluster, &topic),
-            producers_per_topic: self.clients,
-            consumers_per_topic: 0,
-            target_rate: self.rate.per_second(),
-        };
         let plan = Plan {
             run: run_id(),
             cluster: session.options(),
@@ -79,6 +68,6 @@ impl Produce {
             backlog: None,
             phases: Vec::new(),
         };
-        session.play(&plan, &subject, &self.outputs, out).await
+        session.run_plan(&plan, &session.describe("produce", &plan), &self.outputs, out).await
     }
 }

@@ -1,7 +1,7 @@
 //! `sapwood bench report`: turns a result into a page.
 
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use cli::Failure;
@@ -25,8 +25,8 @@ impl Report {
     pub(super) fn run(&self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let page = Page::of(&read(&self.result)?);
         match self.output.extension().and_then(|ending| ending.to_str()) {
-            Some("html" | "htm") => self.write(out, &self.output, &html(&page)),
-            Some("md") => self.write(out, &self.output, &markdown(&page)),
+            Some("html" | "htm") => save(out, &self.output, &html(&page)),
+            Some("md") => save(out, &self.output, &markdown(&page)),
             Some("svg") => self.write_drawings(out, &page),
             _ => Err(Failure::usage(format!(
                 "{}: unknown report format; use .html, .md or .svg",
@@ -40,18 +40,13 @@ impl Report {
         let stem = self.output.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         for (number, chart) in (1..).zip(&page.charts) {
             let path = self.output.with_file_name(format!("{stem}-{number}.svg"));
-            self.write(out, &path, &svg(chart, true))?;
+            save(out, &path, &svg(chart, true))?;
         }
         Ok(())
     }
+}
 
-    fn write(
-        &self,
-        out: &mut (dyn Write + Send),
-        path: &std::path::Path,
-        text: &str,
-    ) -> Result<(), Failure> {
-        write(path, text)?;
-        Ok(writeln!(out, "wrote {}", path.display())?)
-    }
+fn save(out: &mut (dyn Write + Send), path: &Path, text: &str) -> Result<(), Failure> {
+    write(path, text)?;
+    Ok(writeln!(out, "wrote {}", path.display())?)
 }

@@ -21,12 +21,12 @@ use super::topic::create;
 use crate::engine::{Backlog, Plan, Reading, Subscription, Writing};
 use crate::openmessaging::{Driver, InvalidFile, OmbWorkload};
 use crate::quantity::Rate;
-use crate::result::Subject;
+use crate::result::RunInfo;
 use crate::verify::SEAL_LEN;
 use crate::workload::{Content, Sizes, Workload};
 
 /// The time that readers wait for records that were written but not read yet.
-const PATIENCE: Duration = Duration::from_secs(10);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// A backlog counts as drained when at most this many records are left.
 const BACKLOG_LEFT: f64 = 1000.0;
 
@@ -56,9 +56,9 @@ pub struct Run {
 impl Run {
     pub(super) async fn run(mut self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let text = read(&self.workload)?;
-        let (workload, strange) =
-            OmbWorkload::read(&text, &self.set).map_err(|error| wrong(&self.workload, error))?;
-        warn(&self.workload, &strange);
+        let (workload, unknown_keys) = OmbWorkload::read(&text, &self.set)
+            .map_err(|error| invalid_file(&self.workload, error))?;
+        warn(&self.workload, &unknown_keys);
         self.producer.txn_ms = self.producer.txn_ms.or(workload.transaction_duration_ms);
         let driver = self.driver()?;
         if workload.producer_rate == 0.0 && workload.phases.is_empty() {
@@ -72,22 +72,24 @@ impl Run {
         let topics = topics(&workload, &driver, run)?;
         create(&session.cluster, &topics).await?;
         let plan = self.plan(&session, &workload, records, run, &topics)?;
-        let played = session.play(&plan, &subject(&workload, &driver), &self.outputs, out).await;
+        let result =
+            session.run_plan(&plan, &run_info(&workload, &driver), &self.outputs, out).await;
         if !self.keep_topics {
             let deleted = Admin::new(session.cluster.clone()).delete_topics(&plan.topics).await;
             if let Err(error) = deleted {
                 note(format_args!("warning: {}", Failure::from(error)));
             }
         }
-        played
+        result
     }
 
     /// Reads the driver file. Settings on the command line override those in the file.
     fn driver(&mut self) -> Result<Driver, Failure> {
         let Some(path) = self.driver.clone() else { return Ok(Driver::default()) };
-        let (driver, strange) = Driver::read(&read(&path)?).map_err(|error| wrong(&path, error))?;
-        warn(&path, &strange);
-        let settings = driver.client_settings().map_err(|error| wrong(&path, error))?;
+        let (driver, unknown_keys) =
+            Driver::read(&read(&path)?).map_err(|error| invalid_file(&path, error))?;
+        warn(&path, &unknown_keys);
+        let settings = driver.client_settings().map_err(|error| invalid_file(&path, error))?;
         let mut known = Vec::new();
         for (key, value) in settings {
             match Settings::default().set(&key, &value) {
@@ -96,7 +98,7 @@ impl Run {
                 Ok(()) => known.push((key, value)),
             }
         }
-        self.brokers.set_beneath(known);
+        self.brokers.add_defaults(known);
         Ok(driver)
     }
 
@@ -110,12 +112,12 @@ impl Run {
             }
             Some((file, None)) => {
                 note(format_args!("warning: {file} does not exist; sending random bytes instead"));
-                Content::Made { entropy: 1.0 }
+                Content::Generated { entropy: 1.0 }
             }
             None if workload.use_randomized_payloads => {
-                Content::Made { entropy: workload.random_bytes_ratio }
+                Content::Generated { entropy: workload.random_bytes_ratio }
             }
-            None => Content::Made { entropy: 1.0 },
+            None => Content::Generated { entropy: 1.0 },
         };
         let sizes = Sizes::Fixed(workload.message_size.max(1));
         Ok(Workload { sizes, keys: workload.keys(), content, headers: 0, seed: 1 })
@@ -141,7 +143,7 @@ impl Run {
             options: consumer_options(&self.brokers, OffsetAt::Start, has_transactions)?,
             is_verified: is_sealed,
             is_from_start: true,
-            patience: PATIENCE,
+            idle_timeout: IDLE_TIMEOUT,
         };
         let bytes = workload.consumer_backlog_size_gb * 1024.0 * 1024.0 * 1024.0;
         let left =
@@ -187,9 +189,9 @@ fn topics(workload: &OmbWorkload, driver: &Driver, run: u64) -> Result<Vec<NewTo
     Ok((0..workload.topics).map(topic).collect())
 }
 
-fn subject(workload: &OmbWorkload, driver: &Driver) -> Subject {
+fn run_info(workload: &OmbWorkload, driver: &Driver) -> RunInfo {
     let driver = if driver.name.is_empty() { "Kafka" } else { &driver.name };
-    Subject {
+    RunInfo {
         workload: workload.name.clone(),
         driver: driver.into(),
         message_size: workload.message_size as u64,
@@ -201,10 +203,10 @@ fn subject(workload: &OmbWorkload, driver: &Driver) -> Subject {
     }
 }
 
-/// Finds a payload file. OpenMessaging's workloads give its path from the top of their repository, but are in a subfolder themselves.
+/// Finds a payload file. OpenMessaging's workloads give its path relative to the root of their repository, one level above them.
 fn find(workload: &Path, file: &str) -> Option<PathBuf> {
-    let folder = workload.parent().unwrap_or(Path::new("."));
-    let places = [PathBuf::from(file), folder.join(file), folder.join("..").join(file)];
+    let dir = workload.parent().unwrap_or(Path::new("."));
+    let places = [PathBuf::from(file), dir.join(file), dir.join("..").join(file)];
     places.into_iter().find(|path| path.is_file())
 }
 
@@ -215,12 +217,12 @@ fn read(path: &Path) -> Result<String, Failure> {
     std::fs::read_to_string(path).map_err(why)
 }
 
-fn wrong(path: &Path, InvalidFile(what): InvalidFile) -> Failure {
+fn invalid_file(path: &Path, InvalidFile(what): InvalidFile) -> Failure {
     Failure::usage(format!("{} is not valid", path.display())).because(what)
 }
 
-fn warn(path: &Path, strange: &[String]) {
-    for key in strange {
+fn warn(path: &Path, unknown_keys: &[String]) {
+    for key in unknown_keys {
         note(format_args!("warning: {}: ignoring \"{key}\"", path.display()));
     }
 }

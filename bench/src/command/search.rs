@@ -32,8 +32,8 @@ impl Search {
         }
     }
 
-    /// Notes whether a rate was sustained.
-    pub(super) fn learn(&mut self, rate: f64, is_sustained: bool) {
+    /// Records whether a rate was sustained.
+    pub(super) fn record(&mut self, rate: f64, is_sustained: bool) {
         match is_sustained {
             true => self.sustained = Some(rate),
             false => self.exceeded = Some(rate),
@@ -58,23 +58,23 @@ mod tests {
             let mut search = Search::new(1_000.0, 2_000_000.0, 0.05);
             let mut steps = 0;
             while let Some(rate) = search.next() {
-                search.learn(rate, rate <= limit);
+                search.record(rate, rate <= limit);
                 steps += 1;
             }
-            let found = search.found().expect("the least is sustained");
+            let found = search.found().expect("the lowest rate is sustained");
             prop_assert!(found <= limit && limit <= found * 1.051, "{found} of {limit}");
             prop_assert!(steps < 20, "{steps}");
         }
     }
 
     #[test]
-    fn a_search_ends_where_nothing_or_everything_is_sustained() {
+    fn a_search_ends_if_no_rate_or_every_rate_is_sustained() {
         let mut none = Search::new(1_000.0, 8_000.0, 0.05);
-        none.learn(1_000.0, false);
+        none.record(1_000.0, false);
         assert_eq!((none.next(), none.found()), (None, None));
         let mut all = Search::new(1_000.0, 8_000.0, 0.05);
         while let Some(rate) = all.next() {
-            all.learn(rate, true);
+            all.record(rate, true);
         }
         assert_eq!(all.found(), Some(8_000.0));
     }

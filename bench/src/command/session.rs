@@ -2,18 +2,15 @@
 
 use std::io::Write;
 
-use cli::Signals;
-use cli::{BrokerArgs, Failure};
+use cli::{BrokerArgs, Failure, Signals};
 use client::{Cluster, ClusterOptions};
-use protocol::ids::TopicName;
 use rand::Rng;
-use serde_json::Value;
 
 use super::outputs::Outputs;
 use crate::engine::{self, End, Outcome, Plan};
 use crate::machine::{BrokerProcess, Environment};
-use crate::result::{Subject, document};
-use crate::screen::print_sum;
+use crate::result::{RunInfo, document};
+use crate::screen::print_summary;
 
 /// A connection to the cluster to be measured.
 pub(super) struct Session {
@@ -50,32 +47,47 @@ impl Session {
         Ok(all)
     }
 
+    /// Describes a run of this plan, which has one topic.
+    pub(super) fn describe(&self, workload: &str, plan: &Plan) -> RunInfo {
+        let (view, writing) = (self.cluster.view(), plan.writing.as_ref());
+        let topic = plan.topics.first().and_then(|name| view.topics.get(name));
+        RunInfo {
+            workload: workload.into(),
+            driver: "Kafka".into(),
+            message_size: writing.map_or(0, |writing| writing.workload.mean_size() as u64),
+            topics: 1,
+            partitions: topic.map_or(0, |topic| topic.partitions.len()),
+            producers_per_topic: writing.map_or(0, |writing| writing.producers),
+            consumers_per_topic: plan.reading.as_ref().map_or(0, |reading| reading.consumers),
+            target_rate: writing.and_then(|writing| writing.rate.per_second()),
+        }
+    }
+
     /// Runs a plan, from the first record to the report.
-    pub(super) async fn play(
+    pub(super) async fn run_plan(
         &mut self,
         plan: &Plan,
-        subject: &Subject,
+        run_info: &RunInfo,
         outputs: &Outputs,
         out: &mut (dyn Write + Send),
     ) -> Result<(), Failure> {
         let environment = self.environment(plan).await?;
-        let mut audience = outputs.audience()?;
+        let mut observer = outputs.observer()?;
         let broker = self.broker.as_ref();
-        let outcome = engine::run(plan, broker, &mut self.signals, &mut audience).await?;
-        drop(audience);
+        let outcome = engine::run(plan, broker, &mut self.signals, &mut observer).await?;
+        drop(observer);
         if let End::Aborted(code) = outcome.end {
             std::process::exit(code.into());
         }
-        print_sum(out, &outcome, broker)?;
+        print_summary(out, &outcome, broker)?;
         out.flush()?;
-        let result: Value = document(subject, &outcome, &environment);
-        outputs.write(&result)?;
+        outputs.write(&document(run_info, &outcome, &environment))?;
         verdict(&outcome)
     }
 }
 
 /// Fails if the run lost records, could not write or read some, or found nothing to verify.
-pub(super) fn verdict(outcome: &Outcome) -> Result<(), Failure> {
+fn verdict(outcome: &Outcome) -> Result<(), Failure> {
     let stats = &outcome.total.stats;
     if let Some(verdict) = outcome.verdict.filter(|verdict| !verdict.is_clean()) {
         return Err(
@@ -83,9 +95,9 @@ pub(super) fn verdict(outcome: &Outcome) -> Result<(), Failure> {
         );
     }
     if !stats.errors.is_empty() {
-        let told = stats.errors.iter().map(|(why, count)| format!("{count} x {why}"));
+        let errors = stats.errors.iter().map(|(why, count)| format!("{count} x {why}"));
         return Err(Failure::failed(format!("there were {} errors", stats.error_count()))
-            .because(told.collect::<Vec<_>>().join("; ")));
+            .because(errors.collect::<Vec<_>>().join("; ")));
     }
     match outcome.verdict {
         Some(verdict) if verdict.verified == 0 => Err(Failure::failed("nothing was verified")
@@ -97,9 +109,4 @@ pub(super) fn verdict(outcome: &Outcome) -> Result<(), Failure> {
 /// Returns a random ID for a run, which its records contain.
 pub(super) fn run_id() -> u64 {
     rand::rng().random()
-}
-
-/// Returns the number of partitions of a topic.
-pub(super) fn partitions(cluster: &Cluster, topic: &TopicName) -> usize {
-    cluster.view().topics.get(topic).map_or(0, |topic| topic.partitions.len())
 }

@@ -21,7 +21,7 @@ pub(super) struct TopicArgs {
     /// Replication factor if the topic is created [default: the cluster's default.replication.factor]
     #[arg(long, visible_alias = "replication-factor", value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replicas: Option<i16>,
-    /// Setting of the topic if it is created; may be given more than once
+    /// Topic configuration if the topic is created; may be given more than once
     #[arg(long = "topic-config", value_name = "KEY=VALUE", value_parser = key_value)]
     configs: Vec<(String, String)>,
     /// Do not create the topic

@@ -1,20 +1,19 @@
 //! A condition under which a comparison fails, such as `p99>+10%`.
 //!
 //! ```text
-//! condition = figure ( ">" | "<" ) bound
-//! bound     = [ "+" | "-" ] number "%"      the figure has grown by more (or less) than this
-//!           | number                        the figure itself is more (or less) than this
+//! condition = metric ( ">" | "<" ) bound
+//! bound     = [ "+" | "-" ] number "%"      the metric has grown by more (or less) than this
+//!           | number                        the metric itself is more (or less) than this
 //! ```
 
-use std::fmt;
 use std::str::FromStr;
 
-use super::{Difference, FIGURES, Figure};
+use super::{Difference, METRICS, Metric};
 
 /// A condition under which a comparison fails.
 #[derive(Clone, Copy, Debug)]
 pub struct Condition {
-    figure: &'static Figure,
+    metric: &'static Metric,
     is_above: bool,
     bound: Bound,
 }
@@ -23,26 +22,14 @@ pub struct Condition {
 enum Bound {
     /// A limit on the growth.
     Percent(f64),
-    /// A limit on the figure itself.
+    /// A limit on the value itself.
     Value(f64),
 }
 
-/// An invalid condition.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct InvalidCondition(String);
-
-impl fmt::Display for InvalidCondition {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for InvalidCondition {}
-
 impl Condition {
-    /// Returns the figure that the condition is about.
-    pub fn figure(&self) -> &'static Figure {
-        self.figure
+    /// Returns the metric that the condition tests.
+    pub fn metric(&self) -> &'static Metric {
+        self.metric
     }
 
     /// Returns whether this difference meets the condition.
@@ -56,17 +43,15 @@ impl Condition {
 }
 
 impl FromStr for Condition {
-    type Err = InvalidCondition;
+    type Err = String;
 
-    fn from_str(text: &str) -> Result<Self, InvalidCondition> {
-        let wrong = |why: &str| {
-            InvalidCondition(format!("{text:?} {why}; use p99>+10%, rate<-5% or max>50"))
-        };
+    fn from_str(text: &str) -> Result<Self, String> {
+        let wrong = |why: &str| format!("{text:?} {why}; use p99>+10%, rate<-5% or max>50");
         let at = text.find(['>', '<']).ok_or_else(|| wrong("has neither > nor <"))?;
         let (name, bound) = (text[..at].trim(), text[at + 1..].trim());
-        let figure = Figure::named(name).ok_or_else(|| {
-            let names: Vec<&str> = FIGURES.iter().map(|figure| figure.name).collect();
-            InvalidCondition(format!("unknown figure {name:?}; use one of {}", names.join(", ")))
+        let metric = Metric::named(name).ok_or_else(|| {
+            let names: Vec<&str> = METRICS.iter().map(|metric| metric.name).collect();
+            format!("unknown figure {name:?}; use one of {}", names.join(", "))
         })?;
         let number = |text: &str| match text.parse::<f64>() {
             Ok(number) if number.is_finite() => Ok(number),
@@ -76,7 +61,7 @@ impl FromStr for Condition {
             Some(percent) => Bound::Percent(number(percent.trim())?),
             None => Bound::Value(number(bound)?),
         };
-        Ok(Self { figure, is_above: text[at..].starts_with('>'), bound })
+        Ok(Self { metric, is_above: text[at..].starts_with('>'), bound })
     }
 }
 
@@ -86,7 +71,7 @@ mod tests {
 
     fn is_met(condition: &str, before: f64, after: f64) -> bool {
         let condition: Condition = condition.parse().expect(condition);
-        condition.is_met_by(&Difference { figure: condition.figure(), before, after })
+        condition.is_met_by(&Difference { metric: condition.metric(), before, after })
     }
 
     #[test]

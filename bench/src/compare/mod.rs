@@ -1,27 +1,27 @@
-//! A comparison of two results: which figures differ, by how much, and whether that is too much.
+//! A comparison of two results: which metrics differ, by how much, and whether that is too much.
 
 mod condition;
 
-use crate::result::Stored;
+use crate::result::StoredResult;
 
-pub use condition::{Condition, InvalidCondition};
+pub use condition::Condition;
 
-/// A figure in results.
+/// A metric that results can be compared by.
 #[derive(Clone, Copy, Debug)]
-pub struct Figure {
+pub struct Metric {
     /// The name in conditions and tables.
     pub name: &'static str,
     /// The unit.
     pub unit: &'static str,
     /// True if a higher value is better.
     pub more_is_better: bool,
-    find: fn(&Stored) -> Option<f64>,
+    find: fn(&StoredResult) -> Option<f64>,
 }
 
-/// A figure of the latencies, counted from the due times.
+/// Defines a latency metric, in milliseconds.
 macro_rules! time {
     ($name:literal, $field:literal) => {
-        Figure {
+        Metric {
             name: $name,
             unit: "ms",
             more_is_better: false,
@@ -30,9 +30,9 @@ macro_rules! time {
     };
 }
 
-/// Every figure that can be compared.
-pub const FIGURES: [Figure; 21] = [
-    Figure {
+/// All metrics that can be compared.
+pub const METRICS: [Metric; 21] = [
+    Metric {
         name: "rate",
         unit: "records/s",
         more_is_better: true,
@@ -40,10 +40,10 @@ pub const FIGURES: [Figure; 21] = [
             result
                 .number("recordsPerSecond")
                 .or_else(|| result.mean("publishRate"))
-                .filter(is_there)
+                .filter(is_positive)
         },
     },
-    Figure {
+    Metric {
         name: "read-rate",
         unit: "records/s",
         more_is_better: true,
@@ -51,7 +51,7 @@ pub const FIGURES: [Figure; 21] = [
             result
                 .number("recordsReadPerSecond")
                 .or_else(|| result.mean("consumeRate"))
-                .filter(is_there)
+                .filter(is_positive)
         },
     },
     time!("mean", "aggregatedResponseLatencyAvg"),
@@ -69,20 +69,20 @@ pub const FIGURES: [Figure; 21] = [
     time!("e2e-max", "aggregatedEndToEndLatencyMax"),
     time!("txn-p50", "aggregatedTransactionLatency50pct"),
     time!("txn-p99", "aggregatedTransactionLatency99pct"),
-    Figure { name: "errors", unit: "", more_is_better: false, find: errors },
-    Figure {
+    Metric { name: "errors", unit: "", more_is_better: false, find: errors },
+    Metric {
         name: "lost",
         unit: "",
         more_is_better: false,
         find: |result| result.at("/verified/lost")?.as_f64(),
     },
-    Figure {
+    Metric {
         name: "client-cpu",
         unit: "µs/record",
         more_is_better: false,
         find: |result| cpu(result, "/client/cpuSeconds"),
     },
-    Figure {
+    Metric {
         name: "broker-cpu",
         unit: "µs/record",
         more_is_better: false,
@@ -90,38 +90,38 @@ pub const FIGURES: [Figure; 21] = [
     },
 ];
 
-fn is_there(number: &f64) -> bool {
+fn is_positive(number: &f64) -> bool {
     *number > 0.0
 }
 
-fn errors(result: &Stored) -> Option<f64> {
+fn errors(result: &StoredResult) -> Option<f64> {
     let all = result.at("/errors")?.as_object()?;
     Some(all.values().filter_map(serde_json::Value::as_f64).fold(0.0, |sum, count| sum + count))
 }
 
-fn cpu(result: &Stored, pointer: &str) -> Option<f64> {
+fn cpu(result: &StoredResult, pointer: &str) -> Option<f64> {
     let seconds = result.at(pointer)?.as_f64()?;
     let moved = result.number("records")? + result.number("recordsRead")?;
     (moved > 0.0).then(|| seconds * 1e6 / moved)
 }
 
-impl Figure {
-    /// Returns the figure with this name.
+impl Metric {
+    /// Returns the metric with this name.
     pub fn named(name: &str) -> Option<&'static Self> {
-        FIGURES.iter().find(|figure| figure.name == name)
+        METRICS.iter().find(|metric| metric.name == name)
     }
 
     /// Returns the value in a result.
-    pub fn of(&self, result: &Stored) -> Option<f64> {
+    pub fn of(&self, result: &StoredResult) -> Option<f64> {
         (self.find)(result)
     }
 }
 
-/// A figure that both results have.
+/// A metric that both results have.
 #[derive(Clone, Copy, Debug)]
 pub struct Difference {
-    /// The figure.
-    pub figure: &'static Figure,
+    /// The metric.
+    pub metric: &'static Metric,
     /// The value in the first result, which is the baseline.
     pub before: f64,
     /// The value in the second result.
@@ -129,7 +129,7 @@ pub struct Difference {
 }
 
 impl Difference {
-    /// Returns the growth in percent. It is infinite if the first value is 0.
+    /// Returns the change in percent. It is infinite if the first value is 0.
     pub fn percent(&self) -> f64 {
         match (self.before == self.after, self.before == 0.0) {
             (true, _) => 0.0,
@@ -139,17 +139,20 @@ impl Difference {
     }
 }
 
-/// Returns the differences of all figures that both results have.
-pub fn differences(before: &Stored, after: &Stored) -> Vec<Difference> {
-    let both = |figure: &'static Figure| {
-        Some(Difference { figure, before: figure.of(before)?, after: figure.of(after)? })
+/// Returns the differences of all metrics that both results have.
+pub fn differences(before: &StoredResult, after: &StoredResult) -> Vec<Difference> {
+    let both = |metric: &'static Metric| {
+        Some(Difference { metric, before: metric.of(before)?, after: metric.of(after)? })
     };
-    FIGURES.iter().filter_map(both).collect()
+    METRICS.iter().filter_map(both).collect()
 }
 
-/// Returns the circumstances that differ, each with its name and both values.
-pub fn circumstances(before: &Stored, after: &Stored) -> Vec<(String, String, String)> {
-    const TOLD: [&str; 15] = [
+/// Returns the parameters and environment properties that differ, each with its name and both values.
+pub fn setup_differences(
+    before: &StoredResult,
+    after: &StoredResult,
+) -> Vec<(String, String, String)> {
+    const COMPARED: [&str; 15] = [
         "/loop",
         "/targetRate",
         "/messageSize",
@@ -166,7 +169,7 @@ pub fn circumstances(before: &Stored, after: &Stored) -> Vec<(String, String, St
         "/env/topicConfig",
         "/env/clientConfig",
     ];
-    let text = |result: &Stored, pointer: &str| match result.at(pointer) {
+    let text = |result: &StoredResult, pointer: &str| match result.at(pointer) {
         Some(serde_json::Value::String(text)) => text.clone(),
         Some(other) => other.to_string(),
         None => "-".into(),
@@ -176,7 +179,7 @@ pub fn circumstances(before: &Stored, after: &Stored) -> Vec<(String, String, St
         let name = pointer.rsplit('/').next().unwrap_or_default();
         (one != two).then(|| (name.to_owned(), one, two))
     };
-    TOLD.into_iter().filter_map(row).collect()
+    COMPARED.into_iter().filter_map(row).collect()
 }
 
 #[cfg(test)]
@@ -186,33 +189,33 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_common_figures_are_compared() {
-        let before = Stored::new(
+    fn only_common_metrics_are_compared() {
+        let before = StoredResult::new(
             json!({"publishRate": [100.0, 200.0], "aggregatedPublishLatency99pct": 4.0}),
         );
-        let after = Stored::new(
+        let after = StoredResult::new(
             json!({"recordsPerSecond": 300.0, "aggregatedResponseLatency99pct": 3.0, "errors": {"x": 2}}),
         );
         let all: Vec<_> = differences(&before, &after)
             .iter()
-            .map(|row| (row.figure.name, row.before, row.after, row.percent()))
+            .map(|row| (row.metric.name, row.before, row.after, row.percent()))
             .collect();
         assert_eq!(all, [("rate", 150.0, 300.0, 100.0), ("p99", 4.0, 3.0, -25.0)]);
     }
 
     #[test]
     fn growth_from_zero_is_infinite() {
-        let figure = Figure::named("errors").expect("a figure");
-        let percent = |before, after| Difference { figure, before, after }.percent();
+        let metric = Metric::named("errors").expect("a figure");
+        let percent = |before, after| Difference { metric, before, after }.percent();
         assert_eq!(percent(0.0, 0.0), 0.0);
         assert_eq!(percent(0.0, 3.0), f64::INFINITY);
     }
 
     #[test]
-    fn different_circumstances_are_listed() {
-        let before = Stored::new(json!({"loop": "open", "env": {"cpu": "a", "cpus": 2}}));
-        let after = Stored::new(json!({"loop": "open", "env": {"cpu": "b", "cpus": 2}}));
-        let told = circumstances(&before, &after);
-        assert_eq!(told, [("cpu".to_owned(), "a".to_owned(), "b".to_owned())]);
+    fn differences_in_the_setup_are_listed() {
+        let before = StoredResult::new(json!({"loop": "open", "env": {"cpu": "a", "cpus": 2}}));
+        let after = StoredResult::new(json!({"loop": "open", "env": {"cpu": "b", "cpus": 2}}));
+        let differing = setup_differences(&before, &after);
+        assert_eq!(differing, [("cpu".to_owned(), "a".to_owned(), "b".to_owned())]);
     }
 }

@@ -12,11 +12,11 @@ use std::time::Duration;
 use super::plan::Backlog;
 
 /// The maximum time without progress. Producers take the same time to give up on a broker that is gone.
-const STILL_MAX: Duration = Duration::from_secs(120);
+const STALL_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// An instruction to readers and writers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Order {
+pub(super) enum Action {
     /// Readers stop fetching.
     Pause,
     /// Readers continue.
@@ -29,7 +29,7 @@ pub(super) enum Order {
 
 /// The lag of a run's readers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Behind {
+pub(super) struct Lag {
     pub(super) bytes: u64,
     pub(super) records: u64,
 }
@@ -63,37 +63,35 @@ impl BacklogPhases {
     }
 
     /// Updates the phase according to the readers' lag, and returns the resulting instruction.
-    pub(super) fn turn(&mut self, now: Duration, behind: Behind) -> Option<Order> {
-        let is_still = self.stands_still(now, behind);
-        let (phase, order) = match self.phase {
-            Phase::Before if now >= self.begins => (Phase::Building, Order::Pause),
-            Phase::Building if behind.bytes >= self.backlog.bytes => {
-                (Phase::Draining, Order::Resume)
-            }
-            Phase::Draining if behind.records <= self.backlog.records_left => {
+    pub(super) fn advance(&mut self, now: Duration, lag: Lag) -> Option<Action> {
+        let is_stalled = self.is_stalled(now, lag);
+        let (phase, action) = match self.phase {
+            Phase::Before if now >= self.begins => (Phase::Building, Action::Pause),
+            Phase::Building if lag.bytes >= self.backlog.bytes => (Phase::Draining, Action::Resume),
+            Phase::Draining if lag.records <= self.backlog.records_left => {
                 self.phase = Phase::Level(now);
                 return None;
             }
-            Phase::Level(since) if now >= since + self.holds => (Phase::Over, Order::Halt),
-            _ if is_still => (Phase::Over, Order::GiveUp),
+            Phase::Level(since) if now >= since + self.holds => (Phase::Over, Action::Halt),
+            _ if is_stalled => (Phase::Over, Action::GiveUp),
             _ => return None,
         };
         self.phase = phase;
         self.furthest = (0, now);
-        Some(order)
+        Some(action)
     }
 
-    /// Notes the progress. Returns whether there has been none for too long.
-    fn stands_still(&mut self, now: Duration, behind: Behind) -> bool {
-        let far = match self.phase {
-            Phase::Building => behind.bytes,
-            Phase::Draining => u64::MAX - behind.records,
+    /// Records the progress, and returns whether there has been none for too long.
+    fn is_stalled(&mut self, now: Duration, lag: Lag) -> bool {
+        let progress = match self.phase {
+            Phase::Building => lag.bytes,
+            Phase::Draining => u64::MAX - lag.records,
             Phase::Before | Phase::Level(_) | Phase::Over => return false,
         };
-        if far > self.furthest.0 {
-            self.furthest = (far, now);
+        if progress > self.furthest.0 {
+            self.furthest = (progress, now);
         }
-        now >= self.furthest.1 + STILL_MAX
+        now >= self.furthest.1 + STALL_TIMEOUT
     }
 }
 
@@ -106,16 +104,17 @@ mod tests {
         let seconds = Duration::from_secs;
         let backlog = Backlog { bytes: 1000, records_left: 5 };
         let mut phases = BacklogPhases::new(backlog, seconds(10), seconds(60));
-        let mut turn = |now, bytes, records| phases.turn(seconds(now), Behind { bytes, records });
-        assert_eq!(turn(5, 2000, 20), None, "the warm-up is not over");
-        assert_eq!(turn(10, 0, 0), Some(Order::Pause));
-        assert_eq!(turn(11, 999, 9), None);
-        assert_eq!(turn(12, 1000, 10), Some(Order::Resume));
-        assert_eq!(turn(13, 600, 6), None);
-        assert_eq!(turn(14, 500, 5), None, "it is drained now");
-        assert_eq!(turn(15, 5000, 50), None, "it may grow again");
-        assert_eq!(turn(74, 0, 0), Some(Order::Halt));
-        assert_eq!(turn(75, 0, 0), None);
+        let mut advance =
+            |now, bytes, records| phases.advance(seconds(now), Lag { bytes, records });
+        assert_eq!(advance(5, 2000, 20), None, "the warm-up is not over");
+        assert_eq!(advance(10, 0, 0), Some(Action::Pause));
+        assert_eq!(advance(11, 999, 9), None);
+        assert_eq!(advance(12, 1000, 10), Some(Action::Resume));
+        assert_eq!(advance(13, 600, 6), None);
+        assert_eq!(advance(14, 500, 5), None, "it is drained now");
+        assert_eq!(advance(15, 5000, 50), None, "it may grow again");
+        assert_eq!(advance(74, 0, 0), Some(Action::Halt));
+        assert_eq!(advance(75, 0, 0), None);
     }
 
     #[test]
@@ -124,20 +123,20 @@ mod tests {
         let backlog = Backlog { bytes: 1000, records_left: 5 };
         let grown = |bytes| {
             let mut phases = BacklogPhases::new(backlog, seconds(0), seconds(60));
-            assert_eq!(phases.turn(seconds(0), Behind::default()), Some(Order::Pause));
-            assert_eq!(phases.turn(seconds(100), Behind { bytes, records: 50 }), None);
+            assert_eq!(phases.advance(seconds(0), Lag::default()), Some(Action::Pause));
+            assert_eq!(phases.advance(seconds(100), Lag { bytes, records: 50 }), None);
             phases
         };
         let mut dead = grown(500);
-        let mut turn = |now| dead.turn(seconds(now), Behind { bytes: 500, records: 50 });
-        assert_eq!(turn(219), None, "it grew until a moment ago");
-        assert_eq!(turn(220), Some(Order::GiveUp));
-        assert_eq!(turn(500), None);
+        let mut advance = |now| dead.advance(seconds(now), Lag { bytes: 500, records: 50 });
+        assert_eq!(advance(219), None, "it grew until a moment ago");
+        assert_eq!(advance(220), Some(Action::GiveUp));
+        assert_eq!(advance(500), None);
         let mut slow = grown(999);
-        let mut turn = |now, records| slow.turn(seconds(now), Behind { bytes: 1000, records });
-        assert_eq!(turn(101, 100), Some(Order::Resume));
-        assert_eq!((turn(102, 100), turn(200, 99)), (None, None));
-        assert_eq!(turn(319, 150), None, "it shrank until a moment ago");
-        assert_eq!(turn(320, 99), Some(Order::GiveUp));
+        let mut advance = |now, records| slow.advance(seconds(now), Lag { bytes: 1000, records });
+        assert_eq!(advance(101, 100), Some(Action::Resume));
+        assert_eq!((advance(102, 100), advance(200, 99)), (None, None));
+        assert_eq!(advance(319, 150), None, "it shrank until a moment ago");
+        assert_eq!(advance(320, 99), Some(Action::GiveUp));
     }
 }

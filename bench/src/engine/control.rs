@@ -1,4 +1,4 @@
-//! The control of a run: the clock, the start and the stop signals that all of its threads share.
+//! The clock, the start signal and the stop signals that all threads of a run share.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -14,9 +14,9 @@ use crate::measure::Stats;
 #[derive(Debug, Default)]
 pub(super) struct RunControl {
     start: OnceLock<Start>,
-    /// Given when nothing more is to be written. Records in flight are still waited for.
+    /// Raised when writers must stop. They still wait for the records in flight.
     pub(super) writers: StopSignal,
-    /// Given when nothing more is to be read.
+    /// Raised when readers must stop.
     pub(super) readers: StopSignal,
     /// True while readers should fall behind.
     pub(super) are_readers_paused: AtomicBool,
@@ -63,32 +63,32 @@ impl Start {
     }
 }
 
-/// A signal that is given once, for threads that poll it and tasks that wait for it.
+/// A signal that is raised once, for threads that poll it and tasks that wait for it.
 #[derive(Debug)]
 pub(super) struct StopSignal {
-    is_given: AtomicBool,
-    word: watch::Sender<bool>,
+    is_raised: AtomicBool,
+    sender: watch::Sender<bool>,
 }
 
 impl Default for StopSignal {
     fn default() -> Self {
-        Self { is_given: AtomicBool::new(false), word: watch::Sender::new(false) }
+        Self { is_raised: AtomicBool::new(false), sender: watch::Sender::new(false) }
     }
 }
 
 impl StopSignal {
-    pub(super) fn give(&self) {
-        self.is_given.store(true, Ordering::Release);
-        self.word.send_replace(true);
+    pub(super) fn raise(&self) {
+        self.is_raised.store(true, Ordering::Release);
+        self.sender.send_replace(true);
     }
 
-    pub(super) fn is_given(&self) -> bool {
-        self.is_given.load(Ordering::Acquire)
+    pub(super) fn is_raised(&self) -> bool {
+        self.is_raised.load(Ordering::Acquire)
     }
 
-    pub(super) async fn given(&self) {
+    pub(super) async fn raised(&self) {
         // We own the sender, so the channel cannot be closed.
-        let _ = self.word.subscribe().wait_for(|given| *given).await;
+        let _ = self.sender.subscribe().wait_for(|raised| *raised).await;
     }
 }
 
@@ -101,9 +101,9 @@ pub(super) struct Recorder {
     /// The number of those that are settled.
     pub(super) settled: AtomicU64,
     /// The number of partitions in which its readers have a position.
-    pub(super) placed: AtomicUsize,
+    pub(super) positioned: AtomicUsize,
     /// The number of records between its readers and the ends of their partitions, according to the broker's last responses.
-    pub(super) behind: AtomicU64,
+    pub(super) lag: AtomicU64,
 }
 
 impl Recorder {

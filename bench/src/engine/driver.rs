@@ -12,16 +12,16 @@ use tokio::runtime::Handle;
 
 use super::control::{Recorder, RunControl, Start};
 use super::share::ProducerShare;
+use super::tracker::{RecordContext, name};
 use super::transactions::Transactions;
-use super::watch::{Reminder, name};
 use crate::pace::Pace;
 use crate::verify::Seal;
 use crate::workload::Source;
 
 /// The maximum time that a driver sleeps before it checks whether to continue.
-const NAP_MAX: Duration = Duration::from_millis(50);
+const SLEEP_MAX: Duration = Duration::from_millis(50);
 /// The minimum time that a driver sleeps: a shorter sleep would last more than twice as long as requested.
-const NAP_MIN: Duration = Duration::from_micros(5);
+const SLEEP_MIN: Duration = Duration::from_micros(5);
 /// The error for records that were due but not sent before the end.
 const OMITTED: &str = "due, but not sent";
 
@@ -68,24 +68,24 @@ pub(super) struct Driver {
 impl Driver {
     /// Writes until it is halted or has written its last record. Blocks the thread. Returns its slots, which must be closed.
     pub(super) fn run(mut self) -> Vec<ProducerSlot> {
-        wake_punctually();
+        minimize_timer_slack();
         let start = self.control.started();
         let mut slots = std::mem::take(&mut self.slots);
         for at in (0..slots.len()).cycle() {
             let slot = &mut slots[at];
-            let goes_on = match self.wait(start, slot) {
+            let continues = match self.wait(start, slot) {
                 Step::Write { due, now } => self.write(start, slot, due, now),
                 Step::EndTransaction => self.end_transaction(slot),
                 Step::Stop => false,
             };
-            if !goes_on {
+            if !continues {
                 break;
             }
         }
         for slot in &mut slots {
             self.end_transaction(slot);
         }
-        self.tell_omitted(start, &slots);
+        self.report_omitted(start, &slots);
         slots
     }
 
@@ -106,7 +106,7 @@ impl Driver {
         match taken {
             Ok(true) => true,
             Ok(false) => {
-                slot.take_back();
+                slot.withdraw();
                 false
             }
             Err(error) => {
@@ -126,7 +126,7 @@ impl Driver {
 
     /// Counts records that were due before the end but not sent as failed. Otherwise, a broker that is slower than the rate would be judged
     /// only by the records that it accepted.
-    fn tell_omitted(&self, start: Start, slots: &[ProducerSlot]) {
+    fn report_omitted(&self, start: Start, slots: &[ProducerSlot]) {
         let Some(end) = self.end.filter(|end| start.elapsed() >= *end) else { return };
         let due = self.pace.due_before(end).min(self.count);
         let omitted: u64 =
@@ -146,24 +146,24 @@ impl Driver {
         loop {
             let now = start.elapsed();
             let due = self.pace.due(number).unwrap_or(now);
-            if !self.goes_on(due) {
+            if !self.continues(due) {
                 return Step::Stop;
             }
             if end_due.is_some_and(|end| end <= now) {
                 return Step::EndTransaction;
             }
             match due.saturating_sub(now) {
-                early if early < NAP_MIN => return Step::Write { due, now },
+                early if early < SLEEP_MIN => return Step::Write { due, now },
                 early => {
-                    let until_end = end_due.map_or(NAP_MAX, |end| end.saturating_sub(now));
-                    sleep(early.min(until_end).min(NAP_MAX));
+                    let until_end = end_due.map_or(SLEEP_MAX, |end| end.saturating_sub(now));
+                    sleep(early.min(until_end).min(SLEEP_MAX));
                 }
             }
         }
     }
 
-    fn goes_on(&self, at: Duration) -> bool {
-        self.end.is_none_or(|end| at < end) && !self.control.writers.is_given()
+    fn continues(&self, at: Duration) -> bool {
+        self.end.is_none_or(|end| at < end) && !self.control.writers.is_raised()
     }
 
     /// Waits for room to hand over a record. Returns `false` if the run ended before there was any.
@@ -171,7 +171,7 @@ impl Driver {
         let posted = self.runtime.block_on(async {
             tokio::select! {
                 posted = slot.producer.post(&slot.record, note) => Some(posted),
-                () = self.control.writers.given() => None,
+                () = self.control.writers.raised() => None,
             }
         });
         match posted {
@@ -208,11 +208,11 @@ impl ProducerSlot {
         self.record.value = Some(value);
         self.record.timestamp = Some(TimestampMs(start.wall_ms(now)));
         let (bytes, delay) = (u32::try_from(bytes).unwrap_or(u32::MAX), now.saturating_sub(due));
-        Reminder { due, delay, bytes, sequence }.note()
+        RecordContext { due, delay, bytes, sequence }.note()
     }
 
     /// Withdraws the last record, which was not accepted.
-    fn take_back(&mut self) {
+    fn withdraw(&mut self) {
         self.next -= 1;
         self.transactions.iter_mut().for_each(Transactions::leave);
     }
@@ -225,7 +225,7 @@ impl ProducerSlot {
 }
 
 /// Asks the kernel to end this thread's sleeps on time, instead of up to 50 µs later to save a wake-up.
-fn wake_punctually() {
+fn minimize_timer_slack() {
     // Without this, the figures are less precise, but not wrong.
     let _ = rustix::thread::set_current_timer_slack(NonZeroU64::new(1));
 }
@@ -248,7 +248,7 @@ mod tests {
     /// A slot that never writes.
     fn slot(share: ProducerShare) -> ProducerSlot {
         let nowhere = ClusterOptions::new(vec![Address::new("127.0.0.1", 1)]);
-        let content = Content::Made { entropy: 0.0 };
+        let content = Content::Generated { entropy: 0.0 };
         let workload =
             Workload { sizes: Sizes::Fixed(1), keys: Keys::None, content, headers: 0, seed: 1 };
         let topic = TopicName::new("t").expect("a valid name");
@@ -266,10 +266,10 @@ mod tests {
     }
 
     /// Returns the failures of two out of three producers that are halted a millisecond after the start, at a record per microsecond.
-    async fn failed_by_the_halt(end: Option<Duration>) -> Vec<(String, u64)> {
+    async fn failures_after_halt(end: Option<Duration>) -> Vec<(String, u64)> {
         let (control, recorder) = (Arc::new(RunControl::default()), Arc::<Recorder>::default());
         control.go();
-        control.writers.give();
+        control.writers.raise();
         tokio::time::sleep(Duration::from_millis(1)).await;
         let driver = Driver {
             control,
@@ -287,9 +287,9 @@ mod tests {
     #[tokio::test]
     async fn records_that_were_due_but_not_sent_have_failed() {
         let over = Some(Duration::from_micros(100));
-        assert_eq!(failed_by_the_halt(over).await, [(OMITTED.to_owned(), 34 + 33)]);
+        assert_eq!(failures_after_halt(over).await, [(OMITTED.to_owned(), 34 + 33)]);
         let interrupted = Some(Duration::from_secs(3600));
-        assert_eq!(failed_by_the_halt(interrupted).await, [], "the rest was not due");
-        assert_eq!(failed_by_the_halt(None).await, []);
+        assert_eq!(failures_after_halt(interrupted).await, [], "the rest was not due");
+        assert_eq!(failures_after_halt(None).await, []);
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Producers and consumers are distributed over lanes, each with its own threads ([`writer`](self), [`reader`](self)). Once they are ready,
 //! all start at the same moment, from which everything is measured. They record their measurements in [`Stats`](crate::measure::Stats). The
-//! run's [`RunMonitor`] collects these four times a second on the calling thread, and reports them to its [`Audience`]. It also decides
+//! run's [`RunMonitor`] collects these four times a second on the calling thread, and reports them to its [`Observer`]. It also decides
 //! when a run is over:
 //!
 //! | a run that | is over when |
@@ -21,18 +21,17 @@ mod monitor;
 mod phase;
 mod plan;
 mod reader;
-mod readership;
+mod reader_pool;
 mod share;
+mod tracker;
 mod transactions;
-mod watch;
 mod writer;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cli::Failure;
-use cli::Signals;
+use cli::{Failure, Signals};
 use client::Cluster;
 use protocol::ids::{TopicName, TopicPartition};
 use tokio::sync::{mpsc, oneshot};
@@ -43,18 +42,18 @@ use crate::result::Row;
 use crate::verify::Verdict;
 use control::RunControl;
 use monitor::RunMonitor;
-use readership::Readership;
+use reader_pool::ReaderPool;
 
 pub use phase::Phase;
 pub use plan::{Backlog, Plan, Reading, Subscription, Writing};
 
 /// The maximum time for consumers to find their positions before anything is written.
-const PLACES_WAIT_MAX: Duration = Duration::from_secs(60);
+const POSITIONS_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// An observer of a run in progress.
-pub trait Audience {
+pub trait Observer {
     /// Called four times a second with the current interval, which is not over yet.
-    fn glance(&mut self, interval: &Interval, total: &Total);
+    fn update(&mut self, interval: &Interval, total: &Total);
 
     /// Called when an interval is over.
     ///
@@ -63,7 +62,7 @@ pub trait Audience {
     fn interval(&mut self, interval: &Interval) -> Result<(), Failure>;
 }
 
-/// The way in which a run ended.
+/// The reason why a run ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
     /// The plan is complete, or its time is over.
@@ -77,7 +76,7 @@ pub enum End {
 /// The result of a run.
 #[derive(Clone, Debug)]
 pub struct Outcome {
-    /// The way in which it ended. The measurements until then are valid in any case.
+    /// The reason why it ended. The measurements up to that point are valid either way.
     pub end: End,
     /// True if latencies count from due times that were fixed in advance.
     pub is_open: bool,
@@ -101,17 +100,17 @@ pub async fn run(
     plan: &Plan,
     broker: Option<&BrokerProcess>,
     signals: &mut Signals,
-    audience: &mut dyn Audience,
+    observer: &mut dyn Observer,
 ) -> Result<Outcome, Failure> {
     let control = Arc::new(RunControl::default());
     let (readers_work, readers_done) = mpsc::channel(1);
     let (writers_work, writers_done) = mpsc::channel(1);
-    let readership = match &plan.reading {
+    let reader_pool = match &plan.reading {
         Some(reading) => read(plan, reading, &control, readers_work, signals).await?,
         None => {
             // Without readers, reading is already done.
             drop(readers_work);
-            Readership::default()
+            ReaderPool::default()
         }
     };
     let writers = match &plan.writing {
@@ -124,15 +123,15 @@ pub async fn run(
     let writers = match writers {
         Ok(writers) => writers,
         Err(failure) => {
-            control.readers.give();
-            control.writers.give();
+            control.readers.raise();
+            control.writers.raise();
             control.go();
             return Err(failure);
         }
     };
-    let mut monitor = RunMonitor::new(plan, &control, broker, writers, readership);
+    let mut monitor = RunMonitor::new(plan, &control, broker, writers, reader_pool);
     control.go();
-    let end = monitor.follow(writers_done, readers_done, signals, audience).await?;
+    let end = monitor.follow(writers_done, readers_done, signals, observer).await?;
     Ok(monitor.outcome(end))
 }
 
@@ -160,32 +159,32 @@ async fn read(
     control: &Arc<RunControl>,
     work: mpsc::Sender<()>,
     signals: &mut Signals,
-) -> Result<Readership, Failure> {
+) -> Result<ReaderPool, Failure> {
     let partitions = partitions(plan).await?;
     let (lanes, verifiers) = reader::lanes(plan, reading, &partitions, control);
     let lanes: Result<Vec<_>, _> = lanes.into_iter().map(|lane| lane.start(work.clone())).collect();
     drop(work);
     let expected = reading.subscriptions.len() * partitions.values().map(Vec::len).sum::<usize>();
-    let readership = Readership { lanes: lanes?, verifiers, partitions: expected };
+    let reader_pool = ReaderPool { lanes: lanes?, verifiers, partitions: expected };
     if plan.writing.is_some() {
         // A reader that starts at the end would miss records that are written before it has found its position.
-        let places = async {
-            while readership.placed() < expected {
+        let positions = async {
+            while reader_pool.positioned() < expected {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }
         };
         let found = tokio::select! {
-            found = tokio::time::timeout(PLACES_WAIT_MAX, places) => found.is_ok(),
+            found = tokio::time::timeout(POSITIONS_TIMEOUT, positions) => found.is_ok(),
             _ = signals.next() => false,
         };
         if !found {
-            control.readers.give();
-            let found = readership.placed();
+            control.readers.raise();
+            let found = reader_pool.positioned();
             return Err(Failure::failed("the consumers were not ready in time")
                 .because(format!("{found} of {expected} partitions have a reader")));
         }
     }
-    Ok(readership)
+    Ok(reader_pool)
 }
 
 /// Returns the partitions of each topic.

@@ -4,24 +4,23 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use cli::Failure;
-use cli::Signals;
+use cli::{Failure, Signals};
 use tokio::sync::mpsc;
 
-use super::backlog::{BacklogPhases, Behind, Order};
+use super::backlog::{Action, BacklogPhases, Lag};
 use super::control::RunControl;
 use super::phase::Phase;
 use super::plan::Plan;
-use super::readership::Readership;
+use super::reader_pool::ReaderPool;
 use super::writer;
-use super::{Audience, End, Outcome};
+use super::{End, Observer, Outcome};
 use crate::machine::{BrokerProcess, Usage};
 use crate::measure::{Interval, Stats, Tally, Total};
 use crate::result::Row;
 
 /// The time between two collections.
-const BEAT: Duration = Duration::from_millis(250);
-/// The time after the end in which writers may still send records that were due before it.
+const COLLECTION_INTERVAL: Duration = Duration::from_millis(250);
+/// The grace period after the end of a run, in which writers may still send overdue records.
 const GRACE: Duration = Duration::from_secs(10);
 
 /// A run in progress.
@@ -30,7 +29,7 @@ pub(super) struct RunMonitor<'a> {
     control: Arc<RunControl>,
     broker: Option<&'a BrokerProcess>,
     writers: Vec<writer::Running>,
-    readership: Readership,
+    reader_pool: ReaderPool,
     phases: Option<BacklogPhases>,
     /// The current interval.
     current: Interval,
@@ -45,7 +44,7 @@ pub(super) struct RunMonitor<'a> {
     /// The number of those records that were aborted, and are never read.
     aborted: Tally,
     read: Tally,
-    /// The time since which nothing has arrived, although readers could have received something.
+    /// The start of the current period in which readers were waiting but received nothing.
     silent_since: Duration,
     is_interrupted: bool,
 }
@@ -56,7 +55,7 @@ impl<'a> RunMonitor<'a> {
         control: &Arc<RunControl>,
         broker: Option<&'a BrokerProcess>,
         writers: Vec<writer::Running>,
-        readership: Readership,
+        reader_pool: ReaderPool,
     ) -> Self {
         let used = (Usage::of("self").unwrap_or_default(), broker.and_then(BrokerProcess::usage));
         let holds = plan.duration.unwrap_or_default();
@@ -65,7 +64,7 @@ impl<'a> RunMonitor<'a> {
             control: Arc::clone(control),
             broker,
             writers,
-            readership,
+            reader_pool,
             phases: plan.backlog.map(|backlog| BacklogPhases::new(backlog, plan.warmup, holds)),
             current: Interval::after(Duration::ZERO, !plan.warmup.is_zero()),
             used,
@@ -86,7 +85,7 @@ impl<'a> RunMonitor<'a> {
         mut writers: mpsc::Receiver<()>,
         mut readers: mpsc::Receiver<()>,
         signals: &mut Signals,
-        audience: &mut dyn Audience,
+        observer: &mut dyn Observer,
     ) -> Result<End, Failure> {
         let (mut written, mut read) = (false, false);
         while !(written && read) {
@@ -99,14 +98,14 @@ impl<'a> RunMonitor<'a> {
                         return Ok(End::Aborted(code));
                     }
                     self.is_interrupted = true;
-                    self.control.writers.give();
+                    self.control.writers.raise();
                 }
             }
-            self.take_in(self.control.elapsed());
+            self.collect(self.control.elapsed());
             self.decide(written);
-            audience.glance(&self.current, &self.total);
+            observer.update(&self.current, &self.total);
             if self.is_interval_over() || (written && read) {
-                self.close_interval(audience, written && read)?;
+                self.close_interval(observer, written && read)?;
             }
         }
         Ok(if self.is_interrupted { End::Interrupted } else { End::Done })
@@ -115,10 +114,10 @@ impl<'a> RunMonitor<'a> {
     /// Returns the time until the next collection. It is shorter if an interval or the warm-up ends before that.
     fn until_next(&self) -> Duration {
         if !self.has_begun() {
-            return BEAT.min(self.plan.interval);
+            return COLLECTION_INTERVAL.min(self.plan.interval);
         }
         let left = self.interval_end().saturating_sub(self.control.elapsed());
-        BEAT.min(left.max(Duration::from_millis(1)))
+        COLLECTION_INTERVAL.min(left.max(Duration::from_millis(1)))
     }
 
     fn interval_end(&self) -> Duration {
@@ -144,9 +143,9 @@ impl<'a> RunMonitor<'a> {
     }
 
     /// Collects the lanes' measurements since the last call. The time is `now`.
-    fn take_in(&mut self, now: Duration) {
+    fn collect(&mut self, now: Duration) {
         let recorders = (self.writers.iter().map(|lane| &lane.recorder))
-            .chain(self.readership.lanes.iter().map(|lane| &lane.recorder));
+            .chain(self.reader_pool.lanes.iter().map(|lane| &lane.recorder));
         let mut stats = Stats::default();
         let mut in_flight = 0;
         for recorder in recorders {
@@ -177,18 +176,18 @@ impl<'a> RunMonitor<'a> {
     /// Returns the number of records that readers have left, out of those that this run wrote or those that the broker has.
     fn left_to_read(&self) -> Option<u64> {
         match self.only_reads() {
-            true => Some(self.readership.behind()),
-            false => self.behind().map(|behind| behind.records),
+            true => Some(self.reader_pool.lag()),
+            false => self.lag().map(|lag| lag.records),
         }
     }
 
     /// Returns how far all subscriptions together are behind the writers.
-    fn behind(&self) -> Option<Behind> {
+    fn lag(&self) -> Option<Lag> {
         let readers = self.plan.reading.as_ref()?.subscriptions.len() as u64;
         let left = |written: u64, aborted: u64, read: u64| {
             (written.saturating_sub(aborted) * readers).saturating_sub(read)
         };
-        Some(Behind {
+        Some(Lag {
             bytes: left(self.written.bytes, self.aborted.bytes, self.read.bytes),
             records: left(self.written.records, self.aborted.records, self.read.records),
         })
@@ -196,14 +195,14 @@ impl<'a> RunMonitor<'a> {
 
     fn decide(&mut self, is_written: bool) {
         let now = self.current.ended;
-        let behind = self.behind().unwrap_or_default();
-        match self.phases.as_mut().and_then(|phases| phases.turn(now, behind)) {
-            Some(Order::Pause) => self.control.are_readers_paused.store(true, Ordering::Relaxed),
-            Some(Order::Resume) => self.control.are_readers_paused.store(false, Ordering::Relaxed),
-            Some(Order::Halt) => self.control.writers.give(),
-            Some(Order::GiveUp) => {
+        let lag = self.lag().unwrap_or_default();
+        match self.phases.as_mut().and_then(|phases| phases.advance(now, lag)) {
+            Some(Action::Pause) => self.control.are_readers_paused.store(true, Ordering::Relaxed),
+            Some(Action::Resume) => self.control.are_readers_paused.store(false, Ordering::Relaxed),
+            Some(Action::Halt) => self.control.writers.raise(),
+            Some(Action::GiveUp) => {
                 self.total.stats.failed("the backlog stalled", 1);
-                self.control.writers.give();
+                self.control.writers.raise();
                 self.control.are_readers_paused.store(false, Ordering::Relaxed);
             }
             None => {}
@@ -214,22 +213,22 @@ impl<'a> RunMonitor<'a> {
             self.control.are_readers_paused.store(is_paused, Ordering::Relaxed);
         }
         if self.plan.end().is_some_and(|end| now >= end + GRACE) {
-            self.control.writers.give();
+            self.control.writers.raise();
         }
         if self.is_interrupted {
             // Everything written must be read, even if readers were supposed to fall behind.
             self.control.are_readers_paused.store(false, Ordering::Relaxed);
         }
         if !is_written {
-            // The records that readers wait for may not be written yet.
+            // The records that readers are waiting for may not have been written yet.
             self.silent_since = now;
-        } else if !self.control.readers.is_given() {
-            self.decide_for_readers(now, behind);
+        } else if !self.control.readers.is_raised() {
+            self.decide_for_readers(now, lag);
         }
     }
 
     /// Stops the readers when they have read enough, or waited long enough.
-    fn decide_for_readers(&mut self, now: Duration, behind: Behind) {
+    fn decide_for_readers(&mut self, now: Duration, lag: Lag) {
         let Some(reading) = &self.plan.reading else { return };
         let is_enough = match self.only_reads() {
             true => {
@@ -237,22 +236,22 @@ impl<'a> RunMonitor<'a> {
                 let is_late = self.plan.end().is_some_and(|end| now >= end);
                 self.is_interrupted || is_counted || is_late
             }
-            false => behind.records == 0,
+            false => lag.records == 0,
         };
-        let is_silent = now.saturating_sub(self.silent_since) >= reading.patience;
+        let is_silent = now.saturating_sub(self.silent_since) >= reading.idle_timeout;
         if is_enough || is_silent {
-            self.control.readers.give();
+            self.control.readers.raise();
         }
         if !is_enough && is_silent {
-            self.tell_unread();
+            self.report_unread();
         }
     }
 
     /// Reports unread records: silence is the end of a topic only if nothing is left.
-    fn tell_unread(&mut self) {
+    fn report_unread(&mut self) {
         let left = self.left_to_read().unwrap_or(0);
         let errors = &mut self.total.stats;
-        if self.readership.placed() == 0 {
+        if self.reader_pool.positioned() == 0 {
             errors.failed("no partition was assigned to a reader in time", 1);
         } else if left > 0 {
             errors.failed("left unread, since no more records arrived", left);
@@ -261,7 +260,7 @@ impl<'a> RunMonitor<'a> {
 
     fn close_interval(
         &mut self,
-        audience: &mut dyn Audience,
+        observer: &mut dyn Observer,
         is_last: bool,
     ) -> Result<(), Failure> {
         if self.only_reads() && !self.current.is_warmup {
@@ -279,7 +278,7 @@ impl<'a> RunMonitor<'a> {
         if is_last && is_empty && interval.took < self.plan.interval {
             return Ok(());
         }
-        audience.interval(&interval)?;
+        observer.interval(&interval)?;
         self.total.add(&interval);
         let phase = self.plan.phase_at(interval.began());
         if let Some(total) = phase.and_then(|at| self.of_phases.get_mut(at)) {
@@ -298,7 +297,7 @@ impl<'a> RunMonitor<'a> {
         if !matches!(end, End::Aborted(_)) {
             let written: Vec<_> =
                 self.writers.into_iter().flat_map(writer::Running::join).collect();
-            (verdict, gaps) = self.readership.judge(self.plan, &written);
+            (verdict, gaps) = self.reader_pool.verify(self.plan, &written);
         }
         let is_open = self.plan.is_open();
         let names = self.plan.phases.iter().map(|phase| phase.name.clone());

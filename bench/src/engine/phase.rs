@@ -18,11 +18,11 @@ pub struct Phase {
 impl Phase {
     /// Returns the phase at this time after the warm-up, or `None` after the last one.
     pub(super) fn at(phases: &[Self], time: Duration) -> Option<usize> {
-        let ends = phases.iter().scan(Duration::ZERO, |end, phase| {
+        let mut ends = phases.iter().scan(Duration::ZERO, |end, phase| {
             *end += phase.stretch.lasts;
             Some(*end)
         });
-        ends.into_iter().position(|end| time < end)
+        ends.position(|end| time < end)
     }
 
     /// Returns the end of a phase, as a time after the warm-up.

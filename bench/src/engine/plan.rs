@@ -82,7 +82,7 @@ pub struct Reading {
     /// True if every partition is read from its start. Otherwise, it is impossible to tell what is missing.
     pub is_from_start: bool,
     /// The time without records after which reading ends.
-    pub patience: Duration,
+    pub idle_timeout: Duration,
 }
 
 /// A subscription, which determines how consumers get their partitions.
@@ -95,7 +95,7 @@ pub enum Subscription {
 }
 
 impl Plan {
-    /// Returns the time after the start at which writing ends, or `None` if a number of records or the end of a backlog ends it.
+    /// Returns the time after the start at which writing ends, or `None` if it depends on a record count or a backlog.
     pub fn end(&self) -> Option<Duration> {
         match self.backlog {
             Some(_) => None,

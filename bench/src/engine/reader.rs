@@ -17,16 +17,16 @@ use tokio::sync::mpsc;
 
 use super::control::{Recorder, RunControl};
 use super::plan::{Plan, Reading, Subscription};
-use super::watch::name;
+use super::tracker::name;
 use crate::measure::Period;
 use crate::verify::Verifier;
 
 /// The maximum time that a poll waits.
 const POLL: Duration = Duration::from_millis(100);
 /// The poll timeout while the consumer has no position yet. The measurement begins with the poll that returns the first records.
-const POLL_FOR_A_PLACE: Duration = Duration::from_millis(10);
+const POLL_WITHOUT_POSITION: Duration = Duration::from_millis(10);
 /// The pause after an error that will not clear up immediately.
-const REST: Duration = Duration::from_millis(250);
+const ERROR_BACKOFF: Duration = Duration::from_millis(250);
 
 /// The verifiers of all subscriptions.
 pub(super) type Verifiers = Vec<Arc<Mutex<Verifier>>>;
@@ -49,7 +49,7 @@ pub(super) struct ReadingLane {
     recorder: Arc<Recorder>,
     cluster: ClusterOptions,
     /// True if only records with this run's seal count. The seal is also used to measure the latency.
-    reads_its_own: bool,
+    only_this_run: bool,
     slots: Vec<ConsumerSlot>,
 }
 
@@ -74,8 +74,8 @@ pub(super) fn lanes(
     partitions: &BTreeMap<TopicName, Vec<TopicPartition>>,
     control: &Arc<RunControl>,
 ) -> (Vec<ReadingLane>, Verifiers) {
-    let reads_its_own = reading.is_verified && plan.writing.is_some();
-    let verifier = || match reads_its_own {
+    let only_this_run = reading.is_verified && plan.writing.is_some();
+    let verifier = || match only_this_run {
         true => Verifier::of_run(plan.run),
         false => Verifier::default(),
     };
@@ -85,10 +85,11 @@ pub(super) fn lanes(
         verifiers.extend(verifier.clone());
         for (topic, partitions) in partitions {
             for number in 0..reading.consumers {
-                let dealt = partitions.iter().skip(number).step_by(reading.consumers).cloned();
+                let own_partitions =
+                    partitions.iter().skip(number).step_by(reading.consumers).cloned();
                 let (group, assigned) = match subscription {
                     Subscription::Group(group) => (Some(group.clone()), Vec::new()),
-                    Subscription::Assigned => (None, dealt.collect()),
+                    Subscription::Assigned => (None, own_partitions.collect()),
                 };
                 let options = ConsumerOptions { group, ..reading.options.clone() };
                 let (topic, verifier) = (topic.clone(), verifier.clone());
@@ -102,7 +103,7 @@ pub(super) fn lanes(
             control: Arc::clone(control),
             recorder: Arc::default(),
             cluster: plan.cluster.clone(),
-            reads_its_own,
+            only_this_run,
             slots: Vec::new(),
         })
         .collect();
@@ -149,41 +150,41 @@ impl ReadingLane {
             let place = slot.options.reset.unwrap_or(OffsetAt::Start);
             slot.assigned.iter().for_each(|partition| consumer.seek_to(partition, place));
         }
-        let (mut placed, mut behind, mut is_paused) = (0, 0, false);
-        while !self.control.readers.is_given() {
+        let (mut positioned, mut lag, mut is_paused) = (0, 0, false);
+        while !self.control.readers.is_raised() {
             self.pause(&mut consumer, &mut is_paused);
-            let asked = self.control.elapsed();
-            let patience = if placed == 0 { POLL_FOR_A_PLACE } else { POLL };
+            let began = self.control.elapsed();
+            let timeout = if positioned == 0 { POLL_WITHOUT_POSITION } else { POLL };
             tokio::select! {
-                polled = consumer.poll(patience) => match polled {
-                    Ok(records) => self.take_in(asked, &records, slot.verifier.as_deref()),
+                polled = consumer.poll(timeout) => match polled {
+                    Ok(records) => self.process(began, &records, slot.verifier.as_deref()),
                     Err(error) => {
                         self.recorder.note(|stats| stats.failed(&name(&error), 1));
-                        tokio::time::sleep(REST).await;
+                        tokio::time::sleep(ERROR_BACKOFF).await;
                     }
                 },
-                () = self.control.readers.given() => {}
+                () = self.control.readers.raised() => {}
             }
-            placed = self.tell_place(&consumer, placed);
-            behind = self.tell_lag(&consumer, behind);
+            positioned = self.report_positions(&consumer, positioned);
+            lag = self.report_lag(&consumer, lag);
         }
         consumer.close().await
     }
 
-    /// Processes the records of a poll that began at `asked`.
-    fn take_in(&self, asked: Duration, records: &[Record], verifier: Option<&Mutex<Verifier>>) {
+    /// Processes the records of a poll that started at `began`.
+    fn process(&self, began: Duration, records: &[Record], verifier: Option<&Mutex<Verifier>>) {
         if records.is_empty() {
             return;
         }
         let now = self.control.elapsed();
         self.recorder.note(|stats| {
-            stats.heard(Period { began: asked, ended: now });
+            stats.received(Period { began, ended: now });
             let mut verifier = verifier.map(Mutex::lock);
             for record in records {
                 let seal = verifier.as_mut().and_then(|verifier| verifier.read(record));
-                match seal.filter(|_| self.reads_its_own) {
+                match seal.filter(|_| self.only_this_run) {
                     Some(seal) => stats.end_to_end.record(now.saturating_sub(seal.due)),
-                    None if self.reads_its_own => continue,
+                    None if self.only_this_run => continue,
                     None => {}
                 }
                 stats.read.add(size(record));
@@ -206,26 +207,26 @@ impl ReadingLane {
         }
     }
 
-    /// Reports the number of partitions that have a position. `told` is the number reported before.
-    fn tell_place(&self, consumer: &Consumer, told: usize) -> usize {
+    /// Reports the number of partitions that have a position. `reported` is the number reported before.
+    fn report_positions(&self, consumer: &Consumer, reported: usize) -> usize {
         let assignment = consumer.assignment();
         let now = assignment.iter().filter(|p| consumer.position(p).is_some()).count();
         // In this order, the sum never exceeds the actual number.
-        self.recorder.placed.fetch_sub(told, Ordering::Relaxed);
-        self.recorder.placed.fetch_add(now, Ordering::Relaxed);
+        self.recorder.positioned.fetch_sub(reported, Ordering::Relaxed);
+        self.recorder.positioned.fetch_add(now, Ordering::Relaxed);
         now
     }
 
-    /// Reports the consumer's lag in records. `told` is the lag reported before.
-    fn tell_lag(&self, consumer: &Consumer, told: u64) -> u64 {
+    /// Reports the consumer's lag in records. `reported` is the lag reported before.
+    fn report_lag(&self, consumer: &Consumer, reported: u64) -> u64 {
         let left = |partition| match (consumer.end(partition), consumer.position(partition)) {
             (Some(end), Some(at)) => u64::try_from(end.get() - at.get()).unwrap_or(0),
             // A partition counts as unread until there is a response for it.
             _ => 1,
         };
         let now = consumer.assignment().iter().map(left).sum();
-        self.recorder.behind.fetch_add(now, Ordering::Relaxed);
-        self.recorder.behind.fetch_sub(told, Ordering::Relaxed);
+        self.recorder.lag.fetch_add(now, Ordering::Relaxed);
+        self.recorder.lag.fetch_sub(reported, Ordering::Relaxed);
         now
     }
 }
@@ -264,12 +265,12 @@ mod tests {
             control: Arc::default(),
             recorder: Arc::default(),
             cluster: ClusterOptions::new(Vec::new()),
-            reads_its_own: true,
+            only_this_run: true,
             slots: Vec::new(),
         };
         let verifier = Mutex::new(Verifier::of_run(1));
         let records = [record(1, 0), record(2, 5), record(2, 7), record(1, 1)];
-        lane.take_in(Duration::ZERO, &records, Some(&verifier));
+        lane.process(Duration::ZERO, &records, Some(&verifier));
         let stats = lane.recorder.take();
         assert_eq!((stats.read.records, stats.end_to_end.count()), (2, 2));
         let verdict = verifier.lock().verdict();

@@ -15,10 +15,10 @@ use client::Error;
 use client::producer::Producer;
 
 use super::control::{Recorder, RunControl};
-use super::watch::{Watch, name};
+use super::tracker::{DeliveryTracker, name};
 use crate::verify::NumberSet;
 
-/// One transaction in this many is aborted. The first to be aborted is the second transaction, so that short runs have an abort, too.
+/// One transaction in this many is aborted, starting with the second, so that even short runs include an abort.
 const ABORT_EVERY: u64 = 10;
 const FIRST_ABORT: u64 = 1;
 
@@ -29,7 +29,7 @@ pub(super) struct Transactions {
     length: Duration,
     /// True if some transactions are aborted on purpose.
     aborts_some: bool,
-    watch: Arc<Watch>,
+    tracker: Arc<DeliveryTracker>,
     /// The number of transactions that have ended.
     ended: u64,
     /// The number of committed records.
@@ -57,8 +57,8 @@ enum Ended {
 }
 
 impl Transactions {
-    pub(super) fn new(length: Duration, aborts_some: bool, watch: Arc<Watch>) -> Self {
-        Self { length, aborts_some, watch, ended: 0, committed: 0, open: None }
+    pub(super) fn new(length: Duration, aborts_some: bool, tracker: Arc<DeliveryTracker>) -> Self {
+        Self { length, aborts_some, tracker, ended: 0, committed: 0, open: None }
     }
 
     /// Returns the time at which the open transaction must end, or `None` if none is open.
@@ -87,7 +87,7 @@ impl Transactions {
         self.open.iter_mut().for_each(|open| open.is_spoiled = true);
     }
 
-    /// Returns the number that the last record has among all committed ones if its transaction is committed.
+    /// Returns the sequence number that the last record will have if its transaction commits.
     pub(super) fn sequence(&self) -> u64 {
         self.committed + self.open.map_or(0, |open| open.records.saturating_sub(1))
     }
@@ -116,7 +116,7 @@ impl Transactions {
         let task = runtime.spawn(end(Arc::clone(producer), commits));
         let ended = runtime.block_on(task).unwrap_or(Ended::Unknown(Error::Closed));
         let took = control.elapsed().saturating_sub(open.began);
-        let acknowledged = self.watch.take_acknowledged();
+        let acknowledged = self.tracker.take_acknowledged();
         self.ended += 1;
         recorder.note(|stats| match &ended {
             // The run ended before the first record was accepted.

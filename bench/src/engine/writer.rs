@@ -26,8 +26,8 @@ use super::control::{Recorder, RunControl};
 use super::driver::{Driver, ProducerSlot};
 use super::plan::{Plan, Writing};
 use super::share::ProducerShare;
+use super::tracker::DeliveryTracker;
 use super::transactions::Transactions;
-use super::watch::Watch;
 use crate::pace::Pace;
 use crate::verify::{NumberSet, ProducerKey};
 use crate::workload::Pool;
@@ -129,7 +129,7 @@ impl WritingLane {
         self,
         ready: oneshot::Sender<Result<(), Failure>>,
     ) -> Vec<(ProducerKey, NumberSet)> {
-        let (slots, watches) = match self.slots().await {
+        let (slots, trackers) = match self.slots().await {
             Ok(made) => made,
             Err(error) => {
                 let _ = ready.send(Err(error.into()));
@@ -149,11 +149,11 @@ impl WritingLane {
         let thread = Builder::new().name("bench-driver".into()).spawn(move || {
             let _ = finished.send(driver.run());
         });
-        let told = match thread {
+        let started = match thread {
             Ok(_) => Ok(()),
             Err(error) => Err(Failure::other("start a thread", &error)),
         };
-        let _ = ready.send(told);
+        let _ = ready.send(started);
         let mut written = Vec::new();
         let producer_key = |producer| ProducerKey { run: self.run, producer };
         for slot in at_the_end.await.unwrap_or_default() {
@@ -162,21 +162,21 @@ impl WritingLane {
             }
             slot.close().await;
         }
-        written.extend(watches.into_iter().filter_map(|(producer, watch)| {
-            let numbers = std::mem::take(&mut *watch.written.as_ref()?.lock());
+        written.extend(trackers.into_iter().filter_map(|(producer, tracker)| {
+            let numbers = std::mem::take(&mut *tracker.written.as_ref()?.lock());
             Some((producer_key(producer), numbers))
         }));
         written
     }
 
     /// Creates a slot for each producer, and connects it to its leaders, so that the first record does not have to wait for that.
-    async fn slots(&self) -> Result<(Vec<ProducerSlot>, Vec<(u32, Arc<Watch>)>), Error> {
-        let (mut slots, mut watches) = (Vec::new(), Vec::new());
+    async fn slots(&self) -> Result<(Vec<ProducerSlot>, Vec<(u32, Arc<DeliveryTracker>)>), Error> {
+        let (mut slots, mut trackers) = (Vec::new(), Vec::new());
         let length = self.writing.transaction_length;
         for (share, topic) in &self.producers {
             let cluster = Cluster::lazily(self.cluster.clone());
             connect(&cluster, topic).await?;
-            let watch = Arc::new(Watch {
+            let tracker = Arc::new(DeliveryTracker {
                 control: Arc::clone(&self.control),
                 recorder: Arc::clone(&self.recorder),
                 is_open: self.pace != Pace::Closed,
@@ -184,11 +184,11 @@ impl WritingLane {
                 in_transaction: length.map(|_| Mutex::default()),
             });
             let options = self.options(share.producer);
-            let producer = Producer::watched(cluster, options, Arc::clone(&watch) as _)?;
+            let producer = Producer::watched(cluster, options, Arc::clone(&tracker) as _)?;
             if length.is_some() {
                 producer.init_transactions().await?;
             }
-            let (is_sealed, of_producer) = (self.writing.is_sealed, Arc::clone(&watch));
+            let (is_sealed, of_producer) = (self.writing.is_sealed, Arc::clone(&tracker));
             let workload = &self.writing.workload;
             let headers = workload.headers();
             slots.push(ProducerSlot {
@@ -200,9 +200,9 @@ impl WritingLane {
                 next: 0,
                 transactions: length.map(|len| Transactions::new(len, is_sealed, of_producer)),
             });
-            watches.push((share.producer, watch));
+            trackers.push((share.producer, tracker));
         }
-        Ok((slots, watches))
+        Ok((slots, trackers))
     }
 
     /// Returns the options of a producer. Each has its own `transactional.id`, since two with the same one would fence each other.

@@ -1,6 +1,6 @@
 //! Kafka's own load tools and the verifiable clients of its system tests, based on our client: with the same flags and the same output.
 //!
-//! There is one folder or file per tool. The rest of this crate does the measuring.
+//! Each tool has its own module. The rest of this crate does the measuring.
 
 mod consumer_perf;
 mod dates;
@@ -11,8 +11,9 @@ mod verifiable;
 mod verifiable_consumer;
 mod verifiable_producer;
 
-use cli::kafka_scripts::{Link, Properties, Script, Thrown};
+use cli::kafka_scripts::{Link, Parser, Properties, Screen, Script, Stop, Thrown};
 use client::Cluster;
+use protocol::ids::TopicName;
 
 /// The load tools.
 pub const SCRIPTS: &[Script] = &[
@@ -28,7 +29,17 @@ fn cluster(config: &Properties) -> Result<Cluster, Thrown> {
     Ok(Link::new(None, config)?.admin.cluster().clone())
 }
 
-/// Formats an uncaught exception as Java does.
-fn uncaught(thrown: &Thrown) -> String {
-    format!("Exception in thread \"main\" {thrown}")
+/// Parses a topic name, and fails like Java's client if it is invalid.
+fn topic_name(name: &str) -> Result<TopicName, Thrown> {
+    TopicName::new(name)
+        .map_err(|_| Thrown::kafka("InvalidTopicException", format!("Invalid topics: [{name}]")))
+}
+
+/// Prints the reason why a tool stopped early, and returns its exit code.
+fn exit_code(stop: Stop, parser: &Parser, screen: &mut Screen) -> u8 {
+    stop.settle(parser, screen).unwrap_or_else(|thrown| {
+        screen.complain(thrown.message());
+        screen.complain(format!("{thrown}\n"));
+        1
+    })
 }

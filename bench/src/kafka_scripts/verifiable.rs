@@ -3,8 +3,6 @@
 use cli::kafka_scripts::argparse::{Arg, Group, Parsed, Parser, Type};
 use cli::kafka_scripts::{Properties, Screen, Thrown, command_config};
 
-use super::uncaught;
-
 /// `--command-config`.
 pub(super) const COMMAND_CONFIG: Arg = Arg::value(
     &["--command-config"],
@@ -53,10 +51,7 @@ pub(super) fn begin<J>(
         parser.complain(thrown.message(), screen);
         1
     })?;
-    job(&parsed, &config).map_err(|thrown| {
-        screen.complain(uncaught(&thrown));
-        1
-    })
+    job(&parsed, &config).map_err(|thrown| screen.uncaught(&thrown))
 }
 
 /// Reads the file given with [`COMMAND_CONFIG`], or with the deprecated option that it replaces.

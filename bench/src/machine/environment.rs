@@ -21,7 +21,7 @@ pub struct Environment {
     pub started_at: String,
     /// The name and version of this tool.
     pub tool: String,
-    /// The kind of build of the tool. Any other than `release` is so slow that it affects the measurements.
+    /// The build profile of the tool. Anything but `release` is slow enough to affect the measurements.
     pub build: String,
     /// The command line.
     pub command: Vec<String>,
@@ -86,14 +86,16 @@ impl Environment {
         self.cluster_id.clone_from(&view.cluster_id);
         self.brokers = view.brokers.len();
         if let Some(id) = view.brokers.keys().next() {
-            self.broker_config = differing(&admin, Resource::Broker(Some(*id))).await;
+            self.broker_config = non_default_configs(&admin, Resource::Broker(Some(*id))).await;
         }
         if let Some(topic) = topics.first() {
-            self.topic_config = differing(&admin, Resource::Topic(topic.to_string())).await;
+            self.topic_config =
+                non_default_configs(&admin, Resource::Topic(topic.to_string())).await;
         }
         if let Some(broker) = broker {
             self.broker_process = Some(format!("{} ({})", broker.name, broker.pid));
-            self.broker_file_system = beneath(broker, self.broker_config.get("log.dirs"));
+            self.broker_file_system =
+                log_dir_file_system(broker, self.broker_config.get("log.dirs"));
         }
         Ok(self)
     }
@@ -105,14 +107,15 @@ fn now() -> String {
 }
 
 /// Returns the settings that are neither defaults nor secrets.
-async fn differing(admin: &Admin, resource: Resource) -> BTreeMap<String, String> {
+async fn non_default_configs(admin: &Admin, resource: Resource) -> BTreeMap<String, String> {
     let described = admin.describe_configs(&[resource]).await.unwrap_or_default();
     let entries = described.into_iter().filter_map(|(_, entries)| entries.ok()).flatten();
-    let is_told = |entry: &ConfigEntry| entry.source != ConfigSource::Default && !entry.sensitive;
-    entries.filter(is_told).filter_map(|entry| Some((entry.name, entry.value?))).collect()
+    let is_reported =
+        |entry: &ConfigEntry| entry.source != ConfigSource::Default && !entry.sensitive;
+    entries.filter(is_reported).filter_map(|entry| Some((entry.name, entry.value?))).collect()
 }
 
-fn beneath(broker: &BrokerProcess, log_dirs: Option<&String>) -> Option<String> {
+fn log_dir_file_system(broker: &BrokerProcess, log_dirs: Option<&String>) -> Option<String> {
     let mounts = std::fs::read_to_string(format!("/proc/{}/mounts", broker.pid)).ok()?;
     let first = log_dirs?.split(',').next()?.trim();
     let home = std::fs::read_link(format!("/proc/{}/cwd", broker.pid)).ok()?;

@@ -23,7 +23,7 @@ pub(super) fn file_system(mounts: &str, path: &Path) -> Option<String> {
         path.starts_with(at).then(|| (at.len(), format!("{kind} ({options})")))
     });
     // A later mount at the same place hides an earlier one.
-    lines.max_by_key(|(length, _)| *length).map(|(_, said)| said)
+    lines.max_by_key(|(length, _)| *length).map(|(_, description)| description)
 }
 
 #[cfg(test)]

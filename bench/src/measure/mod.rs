@@ -99,13 +99,13 @@ impl Stats {
     }
 
     /// Adds a record that was handed over when it was due, and acknowledged after `took`.
-    pub fn wrote_at_once(&mut self, bytes: u64, took: Duration) {
+    pub fn wrote_without_delay(&mut self, bytes: u64, took: Duration) {
         self.written.add(bytes);
         self.response.record(took);
     }
 
-    /// Notes that records arrived in this period.
-    pub fn heard(&mut self, period: Period) {
+    /// Extends the reading period to include `period`.
+    pub fn received(&mut self, period: Period) {
         self.reading = Some(self.reading.map_or(period, |known| known.and(period)));
     }
 
@@ -131,7 +131,7 @@ impl Stats {
     pub fn merge(&mut self, other: &Self) {
         self.written.merge(other.written);
         self.read.merge(other.read);
-        other.reading.into_iter().for_each(|period| self.heard(period));
+        other.reading.into_iter().for_each(|period| self.received(period));
         other.errors.iter().for_each(|(why, count)| self.failed(why, *count));
         self.response.merge(&other.response);
         self.service.merge(&other.service);

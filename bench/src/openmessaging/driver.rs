@@ -32,15 +32,15 @@ const KNOWN: &[&str] = &[
 ];
 
 impl Driver {
-    /// Parses a driver file. Also returns the keys that have no meaning here.
+    /// Parses a driver file. Also returns the keys that this tool ignores.
     ///
     /// # Errors
     /// If the text is not a driver file, or is not for Kafka.
     pub fn read(text: &str) -> Result<(Self, Vec<String>), InvalidFile> {
-        let (driver, strange): (Self, _) = parse(text, KNOWN, &[])?;
+        let (driver, unknown_keys): (Self, _) = parse(text, KNOWN, &[])?;
         match driver.driver_class.is_empty() || driver.driver_class.to_lowercase().contains("kafka")
         {
-            true => Ok((driver, strange)),
+            true => Ok((driver, unknown_keys)),
             false => Err(InvalidFile(format!("{} is not a driver for Kafka", driver.driver_class))),
         }
     }
@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn settings_are_read_out_of_their_texts() {
+    fn settings_are_parsed_from_their_properties() {
         let file = "\
 name: Kafka
 driverClass: io.openmessaging.benchmark.driver.kafka.KafkaBenchmarkDriver
@@ -91,8 +91,8 @@ producerConfig: |
 consumerConfig: |
   auto.offset.reset=earliest
 ";
-        let (driver, strange) = Driver::read(file).expect("a driver");
-        assert_eq!((driver.replication_factor, strange), (Some(3), vec!["reset".into()]));
+        let (driver, unknown_keys) = Driver::read(file).expect("a driver");
+        assert_eq!((driver.replication_factor, unknown_keys), (Some(3), vec!["reset".into()]));
         assert_eq!(driver.topic_settings(), Ok(vec![("min.insync.replicas".into(), "2".into())]));
         let settings = driver.client_settings().expect("settings");
         let names: Vec<&str> = settings.iter().map(|(name, _)| name.as_str()).collect();

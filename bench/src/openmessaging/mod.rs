@@ -27,23 +27,22 @@ pub fn parse<T: DeserializeOwned>(
     known: &[&str],
     set: &[(String, String)],
 ) -> Result<(T, Vec<String>), InvalidFile> {
-    let wrong = |error: String| InvalidFile(error);
     let Value::Object(mut all) = yaml::read(text).map_err(InvalidFile)? else {
-        return Err(wrong("expected a map of names to values".into()));
+        return Err(InvalidFile("expected a map of names to values".into()));
     };
     for (name, value) in set {
         if !known.contains(&name.as_str()) {
-            return Err(wrong(format!(
+            return Err(InvalidFile(format!(
                 "--set {name}: unknown key; use one of {}",
                 known.join(", ")
             )));
         }
         all.insert(name.clone(), yaml::read(value).unwrap_or_else(|_| value.clone().into()));
     }
-    let (all, strange): (Map<String, Value>, Map<String, Value>) =
+    let (all, unknown_keys): (Map<String, Value>, Map<String, Value>) =
         all.into_iter().partition(|(name, _)| known.contains(&name.as_str()));
-    let strange = strange.into_iter().map(|(name, _)| name).collect();
-    let read =
-        serde_json::from_value(Value::Object(all)).map_err(|error| wrong(error.to_string()))?;
-    Ok((read, strange))
+    let unknown_keys = unknown_keys.into_iter().map(|(name, _)| name).collect();
+    let read = serde_json::from_value(Value::Object(all))
+        .map_err(|error| InvalidFile(error.to_string()))?;
+    Ok((read, unknown_keys))
 }

@@ -30,7 +30,7 @@ pub struct OmbWorkload {
     pub use_randomized_payloads: bool,
     /// The share of random bytes in values.
     pub random_bytes_ratio: f64,
-    /// The number of different values. It is ignored: here there are always many.
+    /// The number of different values. It is ignored, because this tool always uses a large pool.
     pub randomized_payload_pool_size: u64,
     /// A file with the value of all records.
     pub payload_file: Option<String>,
@@ -121,14 +121,14 @@ const KNOWN: &[&str] = &[
 ];
 
 impl OmbWorkload {
-    /// Parses a workload file, with the values in `set` instead of its own. Also returns the keys that have no meaning here.
+    /// Parses a workload file, with the values in `set` instead of its own. Also returns the keys that this tool ignores.
     ///
     /// # Errors
     /// If the text is not a workload file, or its values make no sense.
     pub fn read(text: &str, set: &[(String, String)]) -> Result<(Self, Vec<String>), InvalidFile> {
-        let (workload, strange): (Self, _) = parse(text, KNOWN, set)?;
+        let (workload, unknown_keys): (Self, _) = parse(text, KNOWN, set)?;
         workload.check()?;
-        Ok((workload, strange))
+        Ok((workload, unknown_keys))
     }
 
     fn check(&self) -> Result<(), InvalidFile> {
@@ -221,8 +221,8 @@ testDurationMinutes: 15
 
     #[test]
     fn a_file_is_accepted_as_it_is() {
-        let (workload, strange) = OmbWorkload::read(FILE, &[]).expect("a workload");
-        assert!(strange.is_empty(), "{strange:?}");
+        let (workload, unknown_keys) = OmbWorkload::read(FILE, &[]).expect("a workload");
+        assert!(unknown_keys.is_empty(), "{unknown_keys:?}");
         assert_eq!((workload.partitions_per_topic, workload.producer_rate), (16, 50_000.0));
         assert_eq!(workload.duration(), Duration::from_secs(900));
         assert_eq!(workload.warmup(), Duration::from_secs(60), "OpenMessaging's default");
@@ -248,14 +248,14 @@ testDurationMinutes: 15
 ";
         let (workload, _) = OmbWorkload::read(&format!("{FILE}{phases}"), &[]).expect("phases");
         assert_eq!(workload.duration(), Duration::from_secs(105));
-        let told = workload.phases().into_iter();
-        let told = told.map(|p| (p.name, p.stretch.from, p.stretch.to, p.pauses_readers));
+        let actual = workload.phases().into_iter();
+        let actual = actual.map(|p| (p.name, p.stretch.from, p.stretch.to, p.pauses_readers));
         let expected = [
             ("quiet".into(), 1000.0, 1000.0, false),
             ("2".into(), 1000.0, 3000.0, false),
             ("away".into(), 3000.0, 3000.0, true),
         ];
-        assert_eq!(told.collect::<Vec<_>>(), expected);
+        assert_eq!(actual.collect::<Vec<_>>(), expected);
         for wrong in
             ["{ producerRate: 5 }", "{ durationMinutes: 1, producerRate: 0 }", "{ rate: 1 }"]
         {
@@ -266,9 +266,9 @@ testDurationMinutes: 15
 
     #[test]
     fn unknown_keys_are_reported_and_invalid_values_rejected() {
-        let (_, strange) =
+        let (_, unknown_keys) =
             OmbWorkload::read(&format!("{FILE}producerStartRate: 10\n"), &[]).expect("x");
-        assert_eq!(strange, ["producerStartRate"]);
+        assert_eq!(unknown_keys, ["producerStartRate"]);
         for (name, value) in [
             ("topics", "0"),
             ("producersPerTopic", "0"),

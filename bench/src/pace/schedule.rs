@@ -49,8 +49,8 @@ impl Schedule {
     /// Returns the time when the record with this number is due.
     pub(super) fn due(&self, number: u64) -> Duration {
         let number = number as f64;
-        let behind = self.stretches.partition_point(|stretch| stretch.before <= number);
-        let stretch = self.stretches[behind.saturating_sub(1)];
+        let next = self.stretches.partition_point(|stretch| stretch.before <= number);
+        let stretch = self.stretches[next.saturating_sub(1)];
         let more = number - stretch.before;
         // The time `t` at which `from · t + growth · t² / 2` records are due, in a form that also works without growth.
         let square = stretch.from * stretch.from + 2.0 * stretch.growth * more;
@@ -115,6 +115,10 @@ mod tests {
         assert_eq!(schedule.due(500), seconds(5));
         assert_eq!(schedule.due_before(seconds(10)), 1000);
         assert_eq!(schedule.due_before(seconds(15)), 1000 + 7500);
-        assert_eq!(schedule.due_before(seconds(21)), 1000 + 20_000 + 3000, "the last one lasts");
+        assert_eq!(
+            schedule.due_before(seconds(21)),
+            1000 + 20_000 + 3000,
+            "the last rate continues"
+        );
     }
 }

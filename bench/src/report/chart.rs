@@ -1,27 +1,27 @@
 //! A chart: its lines, and the numbers behind them.
 
 use crate::measure::QUANTILES;
-use crate::result::Stored;
+use crate::result::StoredResult;
 
 /// A line of a chart.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Line {
     /// The name in the legend.
     pub name: String,
-    /// The value at each place of the chart.
+    /// The value at each horizontal position.
     pub points: Vec<f64>,
 }
 
-/// A chart, which answers one question about a run.
+/// A chart of one aspect of a run.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Chart {
     /// The title.
     pub title: String,
     /// The unit of the lines.
     pub unit: &'static str,
-    /// The meaning of the horizontal axis.
-    pub across: &'static str,
-    /// The horizontal positions of the places.
+    /// The title of the horizontal axis.
+    pub x_axis: &'static str,
+    /// The positions of the data points on the horizontal axis.
     pub places: Vec<f64>,
     /// The labels of the positions on the horizontal axis, if they are not simply numbers.
     pub names: Option<Vec<String>>,
@@ -31,7 +31,7 @@ pub struct Chart {
 
 impl Chart {
     /// Returns every chart for which a result has numbers.
-    pub fn all(result: &Stored) -> Vec<Self> {
+    pub fn all(result: &StoredResult) -> Vec<Self> {
         let named = |names: &[(&str, &str)]| -> Vec<(String, String)> {
             names.iter().map(|(name, field)| ((*name).to_owned(), (*field).to_owned())).collect()
         };
@@ -39,8 +39,11 @@ impl Chart {
             let of = |(name, share): &(&str, f64)| {
                 (crate::screen::percent(*share), format!("{field}{name}"))
             };
-            let mut all: Vec<_> =
-                QUANTILES.iter().filter(|(_, share)| TOLD.contains(share)).map(of).collect();
+            let mut all: Vec<_> = QUANTILES
+                .iter()
+                .filter(|(_, share)| CHARTED_QUANTILES.contains(share))
+                .map(of)
+                .collect();
             all.push(("max".into(), format!("{field}Max")));
             all
         };
@@ -76,7 +79,7 @@ impl Chart {
     }
 
     fn over_time(
-        result: &Stored,
+        result: &StoredResult,
         title: &str,
         unit: &'static str,
         lines: &[(String, String)],
@@ -93,11 +96,11 @@ impl Chart {
             places = (1..=count).map(|number| number as f64).collect();
         }
         let title = title.to_owned();
-        Some(Self { title, unit, across: "seconds", places, names: None, lines })
+        Some(Self { title, unit, x_axis: "seconds", places, names: None, lines })
     }
 
     /// Returns the curve of quantiles. Each step to the right adds a nine: 90 %, 99 %, 99.9 %.
-    fn of_curves(result: &Stored) -> Option<Self> {
+    fn of_curves(result: &StoredResult) -> Option<Self> {
         let curves = [
             ("from due to acknowledged", "aggregatedResponseLatencyQuantiles"),
             ("from sent to acknowledged", "aggregatedPublishLatencyQuantiles"),
@@ -117,14 +120,14 @@ impl Chart {
         (!lines.is_empty()).then(|| Self {
             title: "Latency distribution".into(),
             unit: "ms",
-            across: "share of the records (logarithmic)",
+            x_axis: "share of the records (logarithmic)",
             places,
             names: Some(names),
             lines,
         })
     }
 
-    /// Returns the name of a place.
+    /// Returns the label of a horizontal position.
     pub fn name_of(&self, place: usize) -> String {
         match &self.names {
             Some(names) => names.get(place).cloned().unwrap_or_default(),
@@ -134,8 +137,8 @@ impl Chart {
 }
 
 /// The quantiles that have a line over time.
-const TOLD: [f64; 4] = [0.50, 0.95, 0.99, 0.999];
-/// The places on the curve of quantiles.
+const CHARTED_QUANTILES: [f64; 4] = [0.50, 0.95, 0.99, 0.999];
+/// The percentiles that the latency distribution shows.
 const PERCENTS: [f64; 8] = [0.0, 50.0, 75.0, 90.0, 95.0, 99.0, 99.9, 99.99];
 
 fn at(curve: &[(f64, f64)], percent: f64) -> f64 {

@@ -48,14 +48,14 @@ pub fn html(page: &Page) -> String {
         );
     }
     out += "<section><h2>Environment</h2><div class=\"wide\"><table class=\"facts\">\n";
-    for (name, value) in &page.circumstances {
+    for (name, value) in &page.environment {
         let _ = writeln!(out, "<tr><td>{}</td><td>{}</td></tr>", escaped(name), escaped(value));
     }
     out + "</table></div></section>\n</body></html>\n"
 }
 
 fn table(chart: &Chart) -> String {
-    let mut out = format!("<div class=\"wide\"><table><tr><th>{}</th>", escaped(chart.across));
+    let mut out = format!("<div class=\"wide\"><table><tr><th>{}</th>", escaped(chart.x_axis));
     for line in &chart.lines {
         let _ = write!(out, "<th>{}</th>", escaped(&line.name));
     }
@@ -76,10 +76,10 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::result::Stored;
+    use crate::result::StoredResult;
 
     fn page() -> Page {
-        Page::of(&Stored::new(json!({
+        Page::of(&StoredResult::new(json!({
             "workload": "<script>", "loop": "open", "publishRate": [1.0, 2.0], "time": [1.0, 2.0],
             "responseLatency50pct": [1.0, 1.5], "responseLatencyMax": [3.0, 2.0],
             "aggregatedResponseLatencyQuantiles": {"50.0": 1.0, "99.0": 2.0, "100.0": 3.0},

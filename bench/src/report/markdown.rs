@@ -21,7 +21,7 @@ pub fn markdown(page: &Page) -> String {
             "\n## {}, {}\n\n| {} | {} |\n",
             chart.title,
             chart.unit,
-            chart.across,
+            chart.x_axis,
             names.join(" | ")
         );
         let _ = writeln!(out, "|---:|{}", "---:|".repeat(names.len()));
@@ -33,7 +33,7 @@ pub fn markdown(page: &Page) -> String {
         }
     }
     out += "\n## Environment\n\n| | |\n|---|---|\n";
-    for (name, value) in &page.circumstances {
+    for (name, value) in &page.environment {
         let _ = writeln!(out, "| {name} | {} |", value.replace('|', "\\|"));
     }
     out

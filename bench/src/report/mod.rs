@@ -1,6 +1,6 @@
-//! A report: a result as a page for people.
+//! A report: a result as a human-readable page.
 //!
-//! Each question has its own [`Chart`], drawn as SVG by our own code. No script, font or picture is loaded from anywhere, so a report can
+//! Each metric has its own [`Chart`], which this module draws as SVG. A report loads no external scripts, fonts or images, so it can
 //! be mailed, archived and printed, and will look the same in ten years. The numbers of each chart are in a table below it.
 
 mod chart;

@@ -3,8 +3,8 @@
 use serde_json::Value;
 
 use super::chart::Chart;
-use crate::compare::FIGURES;
-use crate::result::Stored;
+use crate::compare::METRICS;
+use crate::result::StoredResult;
 
 /// The content of a report.
 #[derive(Clone, Debug)]
@@ -18,21 +18,21 @@ pub struct Page {
     /// The charts for which the result has numbers.
     pub charts: Vec<Chart>,
     /// The environment of the run: names and values.
-    pub circumstances: Vec<(String, String)>,
+    pub environment: Vec<(String, String)>,
 }
 
 impl Page {
     /// Returns the page for a result.
-    pub fn of(result: &Stored) -> Self {
-        let figures = FIGURES.iter().filter_map(|figure| {
-            Some((figure.name.to_owned(), shown(figure.of(result)?), figure.unit))
+    pub fn of(result: &StoredResult) -> Self {
+        let figures = METRICS.iter().filter_map(|metric| {
+            Some((metric.name.to_owned(), shown(metric.of(result)?), metric.unit))
         });
         Self {
             title: title(result),
             figures: figures.collect(),
             notes: notes(result),
             charts: Chart::all(result),
-            circumstances: circumstances(result),
+            environment: environment(result),
         }
     }
 }
@@ -44,7 +44,7 @@ fn shown(number: f64) -> String {
     }
 }
 
-fn title(result: &Stored) -> String {
+fn title(result: &StoredResult) -> String {
     let workload = result.text("workload");
     let size = result.number("messageSize").filter(|size| *size > 0.0);
     let of = size.map_or_else(String::new, |size| format!(" of {size:.0} bytes"));
@@ -52,7 +52,7 @@ fn title(result: &Stored) -> String {
     format!("{workload}: records{of}, {partitions:.0} partitions")
 }
 
-fn notes(result: &Stored) -> Vec<String> {
+fn notes(result: &StoredResult) -> Vec<String> {
     let mut notes = Vec::new();
     match result.text("loop") {
         "open" => notes.push(
@@ -74,8 +74,8 @@ fn notes(result: &Stored) -> Vec<String> {
     if let Some(verified) = result.at("/verified").and_then(Value::as_object) {
         // The number of lost records is unknown if only a part was read.
         let known = verified.iter().filter(|(_, count)| !count.is_null());
-        let told: Vec<String> = known.map(|(name, count)| format!("{count} {name}")).collect();
-        notes.push(format!("Verification: {}.", told.join(", ")));
+        let counts: Vec<String> = known.map(|(name, count)| format!("{count} {name}")).collect();
+        notes.push(format!("Verification: {}.", counts.join(", ")));
     }
     for (why, count) in result.at("/errors").and_then(Value::as_object).into_iter().flatten() {
         notes.push(format!("{count} records failed: {why}."));
@@ -83,7 +83,7 @@ fn notes(result: &Stored) -> Vec<String> {
     notes
 }
 
-fn circumstances(result: &Stored) -> Vec<(String, String)> {
+fn environment(result: &StoredResult) -> Vec<(String, String)> {
     let mut all = Vec::new();
     for (name, value) in result.at("/env").and_then(Value::as_object).into_iter().flatten() {
         match value {

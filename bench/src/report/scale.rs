@@ -50,7 +50,7 @@ fn step(about: f64) -> f64 {
     factor.unwrap_or(10.0) * power
 }
 
-/// Formats a number for the label of a mark.
+/// Formats a number as a tick label.
 pub(super) fn label(number: f64) -> String {
     let magnitude = number.abs();
     let (scaled, unit) = match magnitude {

@@ -28,14 +28,14 @@ pub(super) fn escaped(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
-/// Returns the drawing. `is_alone` adds the namespace and the styles that a standalone file needs.
-pub fn svg(chart: &Chart, is_alone: bool) -> String {
+/// Returns the drawing. `is_standalone` adds the namespace and the styles that a standalone file needs.
+pub fn svg(chart: &Chart, is_standalone: bool) -> String {
     let points = chart.lines.iter().flat_map(|line| line.points.iter().copied());
-    let (up, across) = (Scale::from_zero(points), Scale::exact(chart.places.iter().copied()));
-    let x = |number| LEFT + across.place(number) * (WIDTH - LEFT - RIGHT);
+    let (up, x_axis) = (Scale::from_zero(points), Scale::exact(chart.places.iter().copied()));
+    let x = |number| LEFT + x_axis.place(number) * (WIDTH - LEFT - RIGHT);
     let y = |number| HEIGHT - BOTTOM - up.place(number) * (HEIGHT - TOP - BOTTOM);
     let mut out = String::new();
-    let (namespace, style) = match is_alone {
+    let (namespace, style) = match is_standalone {
         true => (" xmlns=\"http://www.w3.org/2000/svg\"", format!("<style>{STYLE}</style>")),
         false => ("", String::new()),
     };
@@ -56,7 +56,7 @@ pub fn svg(chart: &Chart, is_alone: bool) -> String {
             at + 4.0
         );
     }
-    for (at, text) in marks_across(chart, across) {
+    for (at, text) in x_ticks(chart, x_axis) {
         let _ = write!(
             out,
             "<text class=\"c-text\" x=\"{:.1}\" y=\"{:.1}\" text-anchor=\"middle\">{}</text>",
@@ -70,7 +70,7 @@ pub fn svg(chart: &Chart, is_alone: bool) -> String {
         "<text class=\"c-text\" x=\"{:.1}\" y=\"{:.1}\" text-anchor=\"end\">{}</text>",
         WIDTH - RIGHT,
         HEIGHT - 4.0,
-        escaped(chart.across)
+        escaped(chart.x_axis)
     );
     draw_lines(&mut out, chart, &x, &y);
     out + "</svg>"
@@ -105,9 +105,9 @@ fn draw_lines(out: &mut String, chart: &Chart, x: &dyn Fn(f64) -> f64, y: &dyn F
 }
 
 /// Returns the positions and the labels of the ticks on the horizontal axis.
-fn marks_across(chart: &Chart, across: Scale) -> Vec<(f64, String)> {
+fn x_ticks(chart: &Chart, x_axis: Scale) -> Vec<(f64, String)> {
     match &chart.names {
         Some(names) => chart.places.iter().copied().zip(names.iter().cloned()).collect(),
-        None => across.marks().into_iter().map(|at| (at, label(at))).collect(),
+        None => x_axis.marks().into_iter().map(|at| (at, label(at))).collect(),
     }
 }

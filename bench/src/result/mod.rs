@@ -18,7 +18,7 @@ use crate::machine::{Environment, Usage};
 use crate::measure::{Digest, QUANTILES, Total};
 
 pub use row::Row;
-pub use stored::{InvalidResult, Stored};
+pub use stored::StoredResult;
 
 /// A kind of latency: its name, its units per millisecond, and its sources.
 struct Kind {
@@ -67,7 +67,7 @@ fn service(run: &Outcome) -> &Latencies {
 /// The description of a run, for the beginning of its result.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Subject {
+pub struct RunInfo {
     /// The name of the workload.
     pub workload: String,
     /// The measured system, as OpenMessaging's driver files name it.
@@ -87,8 +87,8 @@ pub struct Subject {
 }
 
 /// Returns the whole document.
-pub fn document(subject: &Subject, outcome: &Outcome, environment: &Environment) -> Value {
-    let mut all = match serde_json::to_value(subject) {
+pub fn document(run_info: &RunInfo, outcome: &Outcome, environment: &Environment) -> Value {
+    let mut all = match serde_json::to_value(run_info) {
         Ok(Value::Object(all)) => all,
         _ => Map::new(),
     };

@@ -5,23 +5,13 @@ use std::path::Path;
 
 use serde_json::Value;
 
-/// The replacements for names that a result does not have. OpenMessaging's own results have no response times.
-const FALLBACKS: [(&str, &str); 1] = [("ResponseLatency", "PublishLatency")];
-
 /// A result from a file.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Stored {
+pub struct StoredResult {
     all: Value,
 }
 
-/// The error for a file that is not a result.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct InvalidResult {
-    /// The file, and what is wrong with it.
-    pub what: String,
-}
-
-impl Stored {
+impl StoredResult {
     /// Creates a result from a document.
     pub fn new(all: Value) -> Self {
         Self { all }
@@ -31,8 +21,8 @@ impl Stored {
     ///
     /// # Errors
     /// If the file cannot be read, is not JSON, or contains something else.
-    pub fn read(path: &Path) -> Result<Self, InvalidResult> {
-        let wrong = |cause: String| InvalidResult { what: format!("{}: {cause}", path.display()) };
+    pub fn read(path: &Path) -> Result<Self, String> {
+        let wrong = |cause: String| format!("{}: {cause}", path.display());
         let text = fs::read(path).map_err(|error| wrong(error.to_string()))?;
         let all: Value = serde_json::from_slice(&text).map_err(|error| wrong(error.to_string()))?;
         match all.get("publishRate").is_some_and(Value::is_array) {
@@ -51,11 +41,10 @@ impl Stored {
         self.all.pointer(pointer).filter(|value| !value.is_null())
     }
 
-    /// Returns a number for the whole run.
+    /// Returns a number for the whole run. OpenMessaging's own results have no response latency, so the publish latency stands in for it.
     pub fn number(&self, name: &str) -> Option<f64> {
         let found = |name: &str| self.all.get(name).and_then(Value::as_f64);
-        let other = |(ours, theirs)| found(&name.replace(ours, theirs));
-        found(name).or_else(|| FALLBACKS.into_iter().find_map(other))
+        found(name).or_else(|| found(&name.replace("ResponseLatency", "PublishLatency")))
     }
 
     /// Returns the numbers of all intervals. There are none if the array is missing.

@@ -31,9 +31,9 @@ pub(crate) fn outcome() -> Outcome {
     }
 }
 
-fn stored() -> Stored {
-    let subject = Subject { workload: "w".into(), topics: 1, ..Subject::default() };
-    Stored::new(document(&subject, &outcome(), &Environment::default()))
+fn stored() -> StoredResult {
+    let run_info = RunInfo { workload: "w".into(), topics: 1, ..RunInfo::default() };
+    StoredResult::new(document(&run_info, &outcome(), &Environment::default()))
 }
 
 #[test]
@@ -84,6 +84,7 @@ fn a_curve_ends_at_the_maximum() {
 
 #[test]
 fn publish_latency_replaces_a_missing_response_latency() {
-    let stored = Stored::new(json!({"publishRate": [1.0], "aggregatedPublishLatency99pct": 7.0}));
+    let stored =
+        StoredResult::new(json!({"publishRate": [1.0], "aggregatedPublishLatency99pct": 7.0}));
     assert_eq!(stored.number("aggregatedResponseLatency99pct"), Some(7.0));
 }

@@ -11,7 +11,7 @@ use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
 
 use crate::clock;
-use crate::engine::Audience;
+use crate::engine::Observer;
 use crate::latency::Latencies;
 use crate::measure::{Digest, Interval, Period, QUANTILES, Stats, Total};
 
@@ -32,12 +32,12 @@ impl Files {
         let mut files = Self::default();
         if let Some(path) = log {
             let mut file = BufWriter::new(create(path)?);
-            write_head(&mut file).map_err(|error| trouble(&error))?;
+            write_head(&mut file).map_err(|error| write_error(&error))?;
             files.log = Some(file);
         }
         if let Some(path) = csv {
             let mut csv = csv::Writer::from_writer(create(path)?);
-            csv.write_record(headings()).map_err(|error| trouble(&error))?;
+            csv.write_record(headings()).map_err(|error| write_error(&error))?;
             files.csv = Some(csv);
         }
         Ok(files)
@@ -62,21 +62,21 @@ impl Files {
         ] {
             if times.count() > 0 {
                 write_entry(log, period, tag, times.histogram())
-                    .map_err(|error| trouble(error.as_ref()))?;
+                    .map_err(|error| write_error(error.as_ref()))?;
             }
         }
-        log.flush().map_err(|error| trouble(&error))
+        log.flush().map_err(|error| write_error(&error))
     }
 
     fn write_csv(&mut self, interval: &Interval) -> Result<(), Failure> {
         let Some(csv) = &mut self.csv else { return Ok(()) };
-        csv.write_record(cells(interval, self.ended)).map_err(|error| trouble(&error))?;
-        csv.flush().map_err(|error| trouble(&error))
+        csv.write_record(cells(interval, self.ended)).map_err(|error| write_error(&error))?;
+        csv.flush().map_err(|error| write_error(&error))
     }
 }
 
-impl Audience for Files {
-    fn glance(&mut self, _: &Interval, _: &Total) {}
+impl Observer for Files {
+    fn update(&mut self, _: &Interval, _: &Total) {}
 
     fn interval(&mut self, interval: &Interval) -> Result<(), Failure> {
         self.ended = self.began + interval.ended;
@@ -89,7 +89,7 @@ fn create(path: &Path) -> Result<File, Failure> {
     File::create(path).map_err(|error| Failure::other(&format!("write {}", path.display()), &error))
 }
 
-fn trouble(error: &dyn std::error::Error) -> Failure {
+fn write_error(error: &dyn std::error::Error) -> Failure {
     Failure::other("write the measurements", error)
 }
 

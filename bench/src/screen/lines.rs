@@ -6,7 +6,7 @@ use std::time::Duration;
 use cli::Failure;
 
 use crate::clock::ms;
-use crate::engine::Audience;
+use crate::engine::Observer;
 use crate::measure::{Interval, Stats, Tally, Total};
 
 const MEGABYTE: f64 = 1024.0 * 1024.0;
@@ -15,8 +15,8 @@ const MEGABYTE: f64 = 1024.0 * 1024.0;
 #[derive(Debug)]
 pub(crate) struct Lines;
 
-impl Audience for Lines {
-    fn glance(&mut self, _: &Interval, _: &Total) {}
+impl Observer for Lines {
+    fn update(&mut self, _: &Interval, _: &Total) {}
 
     fn interval(&mut self, interval: &Interval) -> Result<(), Failure> {
         let note = if interval.is_warmup { " (warm-up)" } else { "" };
@@ -66,7 +66,7 @@ fn head(tally: Tally, verb: &str, took: Duration, digits: usize) -> String {
 }
 
 /// Returns the lines that summarize the whole run.
-pub(crate) fn last_line(total: &Total) -> Vec<String> {
+pub(crate) fn summary_lines(total: &Total) -> Vec<String> {
     let Stats { written, read, response, end_to_end, .. } = &total.stats;
     let quantiles = |latencies: &crate::latency::Latencies| {
         let [p50, p95, p99, p999] =
@@ -123,7 +123,7 @@ mod tests {
         total.add(&interval());
         let expected = "1000 records sent, 200.000000 records/sec (0.20 MB/sec), 2.00 ms avg latency, \
                         2.00 ms max latency, 2.00 ms 50th, 2.00 ms 95th, 2.00 ms 99th, 2.00 ms 99.9th.";
-        assert_eq!(last_line(&total), [expected]);
+        assert_eq!(summary_lines(&total), [expected]);
     }
 
     #[test]

@@ -3,24 +3,24 @@
 mod files;
 mod lines;
 mod panel;
-mod sum;
+mod summary;
 
 use cli::Failure;
 
-use crate::engine::Audience;
+use crate::engine::Observer;
 use crate::measure::{Interval, Total};
 
 pub(crate) use files::Files;
-pub(crate) use lines::{Lines, last_line};
+pub(crate) use lines::{Lines, summary_lines};
 pub(crate) use panel::Panel;
-pub(crate) use sum::{percent, print_sum};
+pub(crate) use summary::{percent, print_summary};
 
 /// Several observers of a run.
-pub(crate) struct All(pub(crate) Vec<Box<dyn Audience>>);
+pub(crate) struct Observers(pub(crate) Vec<Box<dyn Observer>>);
 
-impl Audience for All {
-    fn glance(&mut self, interval: &Interval, total: &Total) {
-        self.0.iter_mut().for_each(|one| one.glance(interval, total));
+impl Observer for Observers {
+    fn update(&mut self, interval: &Interval, total: &Total) {
+        self.0.iter_mut().for_each(|one| one.update(interval, total));
     }
 
     fn interval(&mut self, interval: &Interval) -> Result<(), Failure> {

@@ -7,7 +7,7 @@ use cli::Failure;
 use indicatif::{ProgressBar, ProgressStyle};
 
 use crate::clock::ms;
-use crate::engine::Audience;
+use crate::engine::Observer;
 use crate::latency::Latencies;
 use crate::measure::{Interval, Tally, Total};
 
@@ -33,7 +33,7 @@ impl Panel {
         Self { bar, history: VecDeque::new(), last: (0.0, 0), errors: 0 }
     }
 
-    fn look(&mut self, interval: &Interval) {
+    fn sample(&mut self, interval: &Interval) {
         let now = interval.ended.as_secs_f64();
         let records = moved(interval).records;
         let (then, before) = self.last;
@@ -49,11 +49,11 @@ impl Panel {
     }
 }
 
-impl Audience for Panel {
-    fn glance(&mut self, interval: &Interval, _: &Total) {
-        self.look(interval);
+impl Observer for Panel {
+    fn update(&mut self, interval: &Interval, _: &Total) {
+        self.sample(interval);
         let errors = self.errors + interval.stats.error_count();
-        self.bar.set_message(picture(interval, errors, &self.history));
+        self.bar.set_message(render(interval, errors, &self.history));
         self.bar.tick();
     }
 
@@ -78,7 +78,7 @@ fn moved(interval: &Interval) -> Tally {
     }
 }
 
-fn picture(interval: &Interval, errors: u64, history: &VecDeque<f64>) -> String {
+fn render(interval: &Interval, errors: u64, history: &VecDeque<f64>) -> String {
     let stats = &interval.stats;
     let seconds = interval.ended.as_secs();
     let note = if interval.is_warmup { "  warm-up" } else { "" };
@@ -134,6 +134,6 @@ mod tests {
         let expected = "01:02  ▁▅█\n\
                         written       1000 records/s      1.0 MB/s  p50 2.00 ms  p99 2.00 ms  max 2.00 ms\n\
                         in flight 7  errors 1  behind 3";
-        assert_eq!(picture(&interval, 1, &history), expected);
+        assert_eq!(render(&interval, 1, &history), expected);
     }
 }

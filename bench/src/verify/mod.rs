@@ -21,7 +21,7 @@ use client::consumer::Record;
 use protocol::ids::TopicPartition;
 
 pub use number_set::NumberSet;
-pub use seal::{Found, SEAL_LEN, Seal};
+pub use seal::{SEAL_LEN, Seal, SealStatus};
 
 /// A producer of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -46,7 +46,7 @@ pub struct Verifier {
 #[derive(Clone, Debug, Default)]
 struct ProducerHistory {
     seen: NumberSet,
-    /// The records that are known to have been written, if this is known.
+    /// The acknowledged records, if they were tracked.
     written: Option<NumberSet>,
     /// The number after the highest one seen, in each partition.
     ends: HashMap<TopicPartition, u64>,
@@ -69,7 +69,7 @@ pub struct Verdict {
     pub corrupt: u64,
     /// The number of records from aborted transactions.
     pub aborted: u64,
-    /// The number of records that others have written.
+    /// The number of records from other programs or runs.
     pub foreign: u64,
 }
 
@@ -119,14 +119,16 @@ impl Verifier {
     /// Processes a record. Returns its seal if the record counts.
     pub fn read(&mut self, record: &Record) -> Option<Seal> {
         match Seal::find(record.value.as_deref().unwrap_or_default()) {
-            Found::Sealed(seal) if self.run.is_some_and(|run| run != seal.run) => self.foreign += 1,
-            Found::Sealed(seal) if seal.is_aborted => self.aborted += 1,
-            Found::Sealed(seal) => {
+            SealStatus::Sealed(seal) if self.run.is_some_and(|run| run != seal.run) => {
+                self.foreign += 1
+            }
+            SealStatus::Sealed(seal) if seal.is_aborted => self.aborted += 1,
+            SealStatus::Sealed(seal) => {
                 self.saw(&record.partition, seal);
                 return Some(seal);
             }
-            Found::Corrupt => self.corrupt += 1,
-            Found::Foreign => self.foreign += 1,
+            SealStatus::Corrupt => self.corrupt += 1,
+            SealStatus::Foreign => self.foreign += 1,
         }
         None
     }
@@ -147,12 +149,12 @@ impl Verifier {
         *end = (*end).max(seal.sequence + 1);
     }
 
-    /// Notes which of a producer's records are known to have been written, whether or not they were seen.
+    /// Sets which of a producer's records are known to have been written, whether or not they were seen.
     pub fn wrote(&mut self, producer_key: ProducerKey, numbers: &NumberSet) {
         self.producers.entry(producer_key).or_default().written = Some(numbers.clone());
     }
 
-    /// Returns the verdict if everything was read. A producer whose writes are unknown has written all numbers below the highest one seen.
+    /// Returns the verdict if everything was read. If its writes are unknown, a producer is assumed to have left no gaps.
     pub fn verdict(&self) -> Verdict {
         let lost = Some(self.producers.values().map(ProducerHistory::lost).sum());
         let Self { corrupt, aborted, foreign, .. } = *self;

@@ -20,8 +20,8 @@ impl NumberSet {
         if before.is_some_and(|(_, end)| number < end) {
             return false;
         }
-        let behind = number.checked_add(1).and_then(|next| self.ranges.remove(&next));
-        let end = behind.unwrap_or(number.saturating_add(1));
+        let after = number.checked_add(1).and_then(|next| self.ranges.remove(&next));
+        let end = after.unwrap_or(number.saturating_add(1));
         match before {
             Some((begin, until)) if until == number => self.ranges.insert(begin, end),
             _ => self.ranges.insert(number, end),

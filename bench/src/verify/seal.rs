@@ -29,18 +29,18 @@ pub struct Seal {
     pub sequence: u64,
     /// The time when the record was due, counted from the start of the run.
     pub due: Duration,
-    /// True if its transaction is aborted on purpose. It must not be read then, and a committed record has the same number.
+    /// True if its transaction is aborted on purpose. Such a record must never be read, and its number is reused.
     pub is_aborted: bool,
 }
 
-/// The data that a reader finds at the start of a value.
+/// The result of looking for a seal at the start of a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Found {
-    /// An intact seal of ours.
+pub enum SealStatus {
+    /// An intact seal.
     Sealed(Seal),
-    /// A seal of ours in a record that was damaged.
+    /// A seal whose checksum does not match the record.
     Corrupt,
-    /// Something else.
+    /// No seal: another program wrote the record.
     Foreign,
 }
 
@@ -61,15 +61,15 @@ impl Seal {
     }
 
     /// Reads the data at the start of a value.
-    pub fn find(value: &[u8]) -> Found {
+    pub fn find(value: &[u8]) -> SealStatus {
         let (fields, is_aborted) = match value.split_first_chunk() {
             Some((&MAGIC, fields)) => (fields, false),
             Some((&MAGIC_ABORTED, fields)) => (fields, true),
-            _ => return Found::Foreign,
+            _ => return SealStatus::Foreign,
         };
         match Self::read(value, fields, is_aborted) {
-            Some(seal) => Found::Sealed(seal),
-            None => Found::Corrupt,
+            Some(seal) => SealStatus::Sealed(seal),
+            None => SealStatus::Corrupt,
         }
     }
 
@@ -109,7 +109,7 @@ mod tests {
         #[test]
         fn seals_round_trip(seal in seals(), value: Vec<u8>) {
             let sealed = seal.put(&value);
-            prop_assert_eq!(Seal::find(&sealed), Found::Sealed(seal));
+            prop_assert_eq!(Seal::find(&sealed), SealStatus::Sealed(seal));
             prop_assert_eq!(sealed.len(), value.len().max(SEAL_LEN), "sealing adds nothing to long values");
         }
 
@@ -118,16 +118,16 @@ mod tests {
             let mut sealed = seal.put(&value).to_vec();
             let at = at.index(sealed.len());
             sealed[at] ^= 1u8 << bit;
-            let expected = if at < MAGIC.len() { Found::Foreign } else { Found::Corrupt };
+            let expected = if at < MAGIC.len() { SealStatus::Foreign } else { SealStatus::Corrupt };
             prop_assert_eq!(Seal::find(&sealed), expected);
         }
 
         #[test]
         fn no_value_causes_a_panic(value: Vec<u8>, cut: prop::sample::Index, seal in seals()) {
-            prop_assert_eq!(Seal::find(&value), Found::Foreign);
+            prop_assert_eq!(Seal::find(&value), SealStatus::Foreign);
             let sealed = seal.put(&value);
             let cut = cut.index(sealed.len());
-            prop_assert_ne!(Seal::find(&sealed[..cut]), Found::Sealed(seal));
+            prop_assert_ne!(Seal::find(&sealed[..cut]), SealStatus::Sealed(seal));
         }
     }
 }

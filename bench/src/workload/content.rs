@@ -11,14 +11,14 @@ use bytes::Bytes;
 use rand::rngs::SmallRng;
 use rand::{Rng, RngCore, SeedableRng};
 
-/// The number of bytes to generate, or four times the longest value if that is more: a codec's window never has the same bytes twice.
+/// The number of bytes to generate, or four times the longest value if that is more: a codec's window never sees the same bytes twice.
 const POOL_BYTES: usize = 4 << 20;
 
 /// The source of the values.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Content {
     /// This fraction of the bytes, from 0 to 1, is random. The rest repeats one letter.
-    Made {
+    Generated {
         /// The share of random bytes.
         entropy: f64,
     },
@@ -26,11 +26,11 @@ pub enum Content {
     Given(Vec<Bytes>),
 }
 
-/// The data from which values are taken. Copies share the bytes: a thousand producers need no more of them than one.
+/// The data from which values are taken. Clones share the bytes, so more producers need no more memory.
 #[derive(Clone, Debug)]
 pub enum Pool {
     /// Consecutive slices of these bytes. At the end, they begin again at another position.
-    Made {
+    Generated {
         /// The bytes.
         all: Bytes,
         /// The start of the next slice.
@@ -59,17 +59,14 @@ impl Content {
     pub fn pool(&self, longest: usize, seed: u64) -> Pool {
         match self {
             Self::Given(values) => Pool::Given(values.clone()),
-            Self::Made { entropy } => {
-                let mut chance = SmallRng::seed_from_u64(seed);
+            Self::Generated { entropy } => {
+                let mut rng = SmallRng::seed_from_u64(seed);
                 let mut bytes = vec![0; POOL_BYTES.max(longest.saturating_mul(4))];
-                chance.fill_bytes(&mut bytes);
+                rng.fill_bytes(&mut bytes);
                 if *entropy < 1.0 {
-                    bytes
-                        .iter_mut()
-                        .filter(|_| !chance.random_bool(*entropy))
-                        .for_each(|b| *b = b'x');
+                    bytes.iter_mut().filter(|_| !rng.random_bool(*entropy)).for_each(|b| *b = b'x');
                 }
-                Pool::Made { all: bytes.into(), next: 0 }
+                Pool::Generated { all: bytes.into(), next: 0 }
             }
         }
     }
@@ -77,29 +74,29 @@ impl Content {
 
 impl Pool {
     /// Returns the same pool for another producer, which begins at a random position.
-    pub fn from_somewhere(&self, chance: &mut impl Rng) -> Self {
+    pub fn at_random_position(&self, rng: &mut impl Rng) -> Self {
         match self {
-            Self::Made { all, .. } => {
-                Self::Made { all: all.clone(), next: chance.random_range(0..=all.len()) }
+            Self::Generated { all, .. } => {
+                Self::Generated { all: all.clone(), next: rng.random_range(0..=all.len()) }
             }
             Self::Given(values) => Self::Given(values.clone()),
         }
     }
 
     /// Returns a value, which has this size unless the values were given.
-    pub fn choose(&mut self, size: usize, chance: &mut impl Rng) -> Bytes {
+    pub fn choose(&mut self, size: usize, rng: &mut impl Rng) -> Bytes {
         match self {
-            Self::Made { all, next } => {
+            Self::Generated { all, next } => {
                 if *next + size > all.len() {
                     // Do not use the same slices again.
-                    *next = chance.random_range(0..=(all.len() - size).min(size));
+                    *next = rng.random_range(0..=(all.len() - size).min(size));
                 }
                 let at = *next;
                 *next += size;
                 all.slice(at..at + size)
             }
             Self::Given(values) => {
-                let at = chance.random_range(0..values.len().max(1));
+                let at = rng.random_range(0..values.len().max(1));
                 values.get(at).cloned().unwrap_or_default()
             }
         }
@@ -113,7 +110,8 @@ mod tests {
     #[test]
     fn entropy_is_the_share_of_bytes_that_are_random() {
         for (entropy, least, most) in [(0.0, 1.0, 1.0), (0.5, 0.45, 0.55), (1.0, 0.0, 0.01)] {
-            let Pool::Made { all: bytes, .. } = (Content::Made { entropy }).pool(100, 1) else {
+            let Pool::Generated { all: bytes, .. } = (Content::Generated { entropy }).pool(100, 1)
+            else {
                 panic!("it is made")
             };
             let same = bytes.iter().filter(|byte| **byte == b'x').count();
@@ -123,11 +121,11 @@ mod tests {
     }
 
     #[test]
-    fn a_value_may_be_as_long_as_was_announced() {
+    fn a_value_can_have_the_maximum_length() {
         let longest = 10 << 20;
-        let mut pool = Content::Made { entropy: 1.0 }.pool(longest, 1);
-        let mut chance = SmallRng::seed_from_u64(1);
-        let lengths: Vec<usize> = (0..9).map(|_| pool.choose(longest, &mut chance).len()).collect();
+        let mut pool = Content::Generated { entropy: 1.0 }.pool(longest, 1);
+        let mut rng = SmallRng::seed_from_u64(1);
+        let lengths: Vec<usize> = (0..9).map(|_| pool.choose(longest, &mut rng).len()).collect();
         assert_eq!(lengths, [longest; 9]);
     }
 }

@@ -40,15 +40,15 @@ impl Keys {
 
 impl Sequence {
     /// Returns the next key.
-    pub fn next(&mut self, chance: &mut impl Rng) -> Option<Bytes> {
+    pub fn next(&mut self, rng: &mut impl Rng) -> Option<Bytes> {
         let number = match self.keys {
             Keys::None => return None,
             Keys::Sequential => self.count(),
             Keys::Cycle(count) => self.count() % count,
-            Keys::Random(count) => chance.random_range(0..count),
+            Keys::Random(count) => rng.random_range(0..count),
             Keys::Zipf(count) => {
-                let law = Zipf::new(count as f64, 1.0).expect("there is at least one key");
-                law.sample(chance) as u64 - 1
+                let distribution = Zipf::new(count as f64, 1.0).expect("there is at least one key");
+                distribution.sample(rng) as u64 - 1
             }
         };
         Some(format!("key-{number}").into())
@@ -94,10 +94,10 @@ mod tests {
 
     fn drawn(text: &str) -> BTreeMap<Bytes, usize> {
         let keys: Keys = text.parse().expect(text);
-        let (mut sequence, mut chance) = (keys.sequence(), SmallRng::seed_from_u64(7));
+        let (mut sequence, mut rng) = (keys.sequence(), SmallRng::seed_from_u64(7));
         let mut counts = BTreeMap::new();
         for _ in 0..10_000 {
-            let key = sequence.next(&mut chance).expect("a key");
+            let key = sequence.next(&mut rng).expect("a key");
             *counts.entry(key).or_default() += 1;
         }
         counts

@@ -33,7 +33,7 @@ pub struct Workload {
 
 /// The key and the value of a record.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Made {
+pub struct Generated {
     /// The key, if there is one.
     pub key: Option<Bytes>,
     /// The value, which has the size that the workload prescribes. A seal replaces its first bytes.
@@ -46,14 +46,14 @@ pub struct Source {
     sizes: Sizes,
     keys: keys::Sequence,
     pool: Pool,
-    chance: SmallRng,
+    rng: SmallRng,
 }
 
 impl Workload {
     /// Returns the mean size of values.
     pub fn mean_size(&self) -> f64 {
         match &self.content {
-            Content::Made { .. } => self.sizes.mean(),
+            Content::Generated { .. } => self.sizes.mean(),
             Content::Given(values) => {
                 values.iter().map(Bytes::len).sum::<usize>() as f64 / values.len().max(1) as f64
             }
@@ -68,9 +68,9 @@ impl Workload {
     /// Returns the source of records for the producer with this number.
     pub fn source(&self, producer: u32, pool: &Pool) -> Source {
         // Adjacent seeds must not produce similar streams; seed_from_u64 mixes them.
-        let mut chance = SmallRng::seed_from_u64(self.seed ^ (u64::from(producer) << 32));
-        let pool = pool.from_somewhere(&mut chance);
-        Source { sizes: self.sizes, keys: self.keys.sequence(), pool, chance }
+        let mut rng = SmallRng::seed_from_u64(self.seed ^ (u64::from(producer) << 32));
+        let pool = pool.at_random_position(&mut rng);
+        Source { sizes: self.sizes, keys: self.keys.sequence(), pool, rng }
     }
 
     /// Returns the headers, which are the same for every record.
@@ -85,10 +85,10 @@ impl Workload {
 
 impl Source {
     /// Returns the next record.
-    pub fn make(&mut self) -> Made {
-        let key = self.keys.next(&mut self.chance);
-        let size = self.sizes.choose(&mut self.chance);
-        Made { key, value: self.pool.choose(size, &mut self.chance) }
+    pub fn make(&mut self) -> Generated {
+        let key = self.keys.next(&mut self.rng);
+        let size = self.sizes.choose(&mut self.rng);
+        Generated { key, value: self.pool.choose(size, &mut self.rng) }
     }
 }
 
@@ -99,10 +99,10 @@ mod tests {
     fn workload(seed: u64) -> Workload {
         let sizes = "10:2000".parse().expect("sizes");
         let keys = "zipf:50".parse().expect("keys");
-        Workload { sizes, keys, content: Content::Made { entropy: 0.5 }, headers: 2, seed }
+        Workload { sizes, keys, content: Content::Generated { entropy: 0.5 }, headers: 2, seed }
     }
 
-    fn first(workload: &Workload, producer: u32) -> Vec<Made> {
+    fn first(workload: &Workload, producer: u32) -> Vec<Generated> {
         let mut source = workload.source(producer, &workload.pool());
         (0..100).map(|_| source.make()).collect()
     }

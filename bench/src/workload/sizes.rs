@@ -56,14 +56,14 @@ impl Sizes {
     }
 
     /// Returns the next size.
-    pub fn choose(self, chance: &mut impl Rng) -> usize {
+    pub fn choose(self, rng: &mut impl Rng) -> usize {
         match self {
             Self::Fixed(size) => size,
-            Self::Between(min, max) => chance.random_range(min..=max),
+            Self::Between(min, max) => rng.random_range(min..=max),
             Self::Zipf(max) => {
                 let ranks = (max / STEP).max(1) as f64;
-                let law = Zipf::new(ranks, 1.0).expect("there is at least one rank");
-                (law.sample(chance) as usize * STEP).min(max)
+                let distribution = Zipf::new(ranks, 1.0).expect("there is at least one rank");
+                (distribution.sample(rng) as usize * STEP).min(max)
             }
         }
     }
@@ -105,10 +105,10 @@ mod tests {
 
     #[test]
     fn sizes_stay_within_their_bounds_and_have_the_stated_mean() {
-        let mut chance = SmallRng::seed_from_u64(1);
+        let mut rng = SmallRng::seed_from_u64(1);
         for text in ["100", "10:1000", "zipf", "zipf:4KiB"] {
             let sizes: Sizes = text.parse().expect(text);
-            let drawn: Vec<usize> = (0..100_000).map(|_| sizes.choose(&mut chance)).collect();
+            let drawn: Vec<usize> = (0..100_000).map(|_| sizes.choose(&mut rng)).collect();
             assert!(drawn.iter().all(|size| (sizes.min()..=sizes.max()).contains(size)), "{text}");
             let mean = drawn.iter().sum::<usize>() as f64 / drawn.len() as f64;
             assert!((mean / sizes.mean() - 1.0).abs() < 0.05, "{text}: {mean} {}", sizes.mean());

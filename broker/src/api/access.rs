@@ -99,7 +99,7 @@ impl<'a, A: RequestBody + Default + 'static> Gate<'a, A> {
         }
     }
 
-    /// Has `redact` remove everything that the client may not see from the handler's response.
+    /// Registers `redact`, which removes everything that the client may not see from the handler's response.
     pub(super) fn redact(
         &mut self,
         redact: impl FnOnce(&Rights, &mut A::Response) + Send + 'static,

@@ -5,11 +5,11 @@ use std::sync::{Arc, OnceLock, Weak};
 use bytes::Bytes;
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 
-use super::{Answer, Dispatcher, Peer};
+use super::{Dispatcher, Peer, RawResponse};
 use crate::node::Broker;
 use crate::node::audit::Interface;
 
-/// The broker that answers administrators. It exists once its node is part of a cluster, and ends with the
+/// The broker that serves admin requests. It exists once its node has joined a cluster, and is dropped with the
 /// node. Raft messages do not need it, or the cluster could never form. Clones share the broker.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BrokerHandle(Arc<OnceLock<Weak<Broker>>>);
@@ -29,11 +29,11 @@ impl BrokerHandle {
     }
 
     /// Runs the ordered part of one request.
-    pub(crate) fn dispatch(&self, peer: &mut Peer, request: Bytes) -> Answer {
+    pub(crate) fn dispatch(&self, peer: &mut Peer, request: Bytes) -> RawResponse {
         match self.0.get().map(Weak::upgrade) {
             Some(Some(broker)) => Dispatcher::new(broker).dispatch(peer, request),
-            Some(None) => Answer::Close("this controller is shutting down".into()),
-            None => Answer::Close("this controller is not part of a cluster yet".into()),
+            Some(None) => RawResponse::Close("this controller is shutting down".into()),
+            None => RawResponse::Close("this controller is not part of a cluster yet".into()),
         }
     }
 }

@@ -80,7 +80,7 @@ pub(crate) enum Stage<R> {
 }
 
 /// The state of a request, with the response encoded as a frame.
-pub(crate) type Answer = Stage<Vec<Bytes>>;
+pub(crate) type RawResponse = Stage<Vec<Bytes>>;
 
 impl<R: Send + 'static> Stage<R> {
     /// Returns a stage whose work must be done before the next request of this connection is handled.

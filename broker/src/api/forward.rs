@@ -5,7 +5,7 @@ use protocol::StrBytes;
 use crate::controller::{Ask, Refusal};
 use crate::node::Broker;
 
-/// Asks the controller about the items that are not refused yet. Returns an outcome for each item, in the order of `asked`.
+/// Submits the items that have not been refused yet to the controller. Returns an outcome for each item, in the order of `asked`.
 pub(super) async fn decide<T, A, R>(
     broker: &Broker,
     asked: Vec<Result<T, Refusal>>,
@@ -30,7 +30,7 @@ where
     refused.into_iter().map(outcome).collect()
 }
 
-/// Asks the controller about a single change.
+/// Submits a single change to the controller.
 pub(super) async fn decide_one<A, R>(broker: &Broker, ask: A) -> Result<R, Refusal>
 where
     A: Ask<Reply = Result<R, Refusal>>,

@@ -21,7 +21,7 @@ pub(super) struct Meter {
     principal: Arc<str>,
     client: String,
     pause: Pause,
-    came: Instant,
+    arrived_at: Instant,
 }
 
 impl Meter {
@@ -34,7 +34,7 @@ impl Meter {
             principal: call.peer.principal(),
             client: call.client_id().to_owned(),
             pause: call.peer.pause.clone(),
-            came: call.broker.platform.clock.instant(),
+            arrived_at: call.broker.platform.clock.instant(),
         })
     }
 
@@ -49,16 +49,16 @@ impl Meter {
         for (name, id, used) in topics {
             all += used;
             let name = self.image.topics().by_id(TopicId(id)).map_or(name, |topic| &topic.name);
-            self.charge(key, quotas.of_one(key, QuotaEntity::Topic, name), used);
+            self.charge(key, quotas.find_named(key, QuotaEntity::Topic, name), used);
         }
-        self.charge(key, self.own(key), all);
+        self.charge(key, self.client_quota(key), all);
     }
 
     /// Charges the time since the request arrived. Heartbeats are exempt, so that clients can show that they are alive.
     pub(super) fn charge_time(&self) {
-        let took = self.broker.platform.clock.instant().since(self.came).as_micros();
+        let took = self.broker.platform.clock.instant().since(self.arrived_at).as_micros();
         let key = QuotaKey::RequestTime;
-        self.charge(key, self.own(key), usize::try_from(took).unwrap_or(usize::MAX));
+        self.charge(key, self.client_quota(key), usize::try_from(took).unwrap_or(usize::MAX));
     }
 
     fn charge(&self, key: QuotaKey, quota: Option<AppliedQuota>, used: usize) {
@@ -67,22 +67,23 @@ impl Meter {
         self.pause.at_least(self.broker.access.quotas.charge(key, quota, used, now));
     }
 
-    /// Charges the creation or deletion of partitions. It is refused above the quota, but clients
-    /// that do not know the error are throttled instead (KIP-599).
+    /// Charges the creation or deletion of partitions. Above the quota this is refused, but clients
+    /// that do not support the error are throttled instead (KIP-599).
     pub(super) fn admit_mutations(
-        &self,
+        meter: Option<&Self>,
         partitions: usize,
-        knows_refusal: bool,
+        supports_error: bool,
     ) -> Result<(), Refusal> {
-        let Some(quota) = self.own(QuotaKey::Mutations) else { return Ok(()) };
-        if !knows_refusal {
-            self.charge(QuotaKey::Mutations, Some(quota), partitions);
+        let Some(meter) = meter else { return Ok(()) };
+        let Some(quota) = meter.client_quota(QuotaKey::Mutations) else { return Ok(()) };
+        if !supports_error {
+            meter.charge(QuotaKey::Mutations, Some(quota), partitions);
             return Ok(());
         }
-        let now = self.broker.platform.clock.instant();
-        let admitted = self.broker.access.quotas.admit_mutations(quota, partitions, now);
+        let now = meter.broker.platform.clock.instant();
+        let admitted = meter.broker.access.quotas.admit_mutations(quota, partitions, now);
         admitted.map_err(|wait| {
-            self.pause.at_least(wait);
+            meter.pause.at_least(wait);
             let message = format!(
                 "the client has exceeded its quota {}; retry in {} ms",
                 QuotaKey::Mutations.name(),
@@ -93,7 +94,7 @@ impl Meter {
     }
 
     /// Returns the quota that applies to the client, and the entity whose clients share it.
-    fn own(&self, key: QuotaKey) -> Option<AppliedQuota> {
+    fn client_quota(&self, key: QuotaKey) -> Option<AppliedQuota> {
         let user = self.principal.strip_prefix("User:").unwrap_or(&self.principal);
         self.image.quotas().find(key, user, &self.client)
     }

@@ -1,7 +1,7 @@
 //! The APIs that the broker serves, one file each.
 //!
 //! A file implements [`Api`] for its request: the versions, the limits, the shape of the messages, the required permissions, and
-//! the handler. The `mod.rs` of its folder lists it. Those lists drive ApiVersions, the [`pipeline`] and `docs/protocol.md`.
+//! the handler. The `mod.rs` of its directory lists it. Those lists drive ApiVersions, the [`pipeline`] and `docs/protocol.md`.
 //!
 //! A version is listed only if its requests decode, its handler does what Kafka documents for that version, and its responses
 //! encode. A test checks every version.
@@ -11,6 +11,7 @@ mod broker_handle;
 mod call;
 mod cluster;
 mod configs;
+mod convert;
 mod forward;
 mod groups;
 mod meter;
@@ -30,7 +31,7 @@ use self::peer::EndpointType;
 use self::pipeline::Row;
 
 pub(crate) use self::broker_handle::BrokerHandle;
-pub(crate) use self::call::Answer;
+pub(crate) use self::call::RawResponse;
 pub(crate) use self::peer::{Origin, Peer};
 pub(crate) use self::pipeline::Dispatcher;
 
@@ -43,7 +44,8 @@ mod prelude {
 
     pub(super) use super::access::{Gate, needs};
     pub(super) use super::call::{Api, Call, Stage};
-    pub(super) use super::shape::{Rejection, errors, shape, with_outcome};
+    pub(super) use super::convert::{duration, wire};
+    pub(super) use super::shape::{Rejection, errors, shape, unique_partitions, with_outcome};
     pub(super) use crate::node::rights::Denial;
 }
 

@@ -35,11 +35,11 @@ pub(super) const CLUSTER: Operations = Operations(
 
 impl Operations {
     /// The value if the client did not request the operations.
-    pub(super) const NOT_ASKED: Self = Self(i32::MIN);
+    pub(super) const NOT_REQUESTED: Self = Self(i32::MIN);
 
-    /// Returns the operations if the client has asked for them.
-    pub(super) const fn if_asked(self, asked: bool) -> Self {
-        if asked { self } else { Self::NOT_ASKED }
+    /// Returns the operations if the client has requested them.
+    pub(super) const fn if_requested(self, asked: bool) -> Self {
+        if asked { self } else { Self::NOT_REQUESTED }
     }
 
     pub(super) const fn bits(self) -> i32 {

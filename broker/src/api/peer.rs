@@ -13,13 +13,13 @@ use crate::telemetry::SoftwareGuard;
 #[derive(Debug)]
 pub(crate) struct Origin {
     pub(crate) address: IpAddr,
-    /// The principal that has logged in.
+    /// The principal that SASL has authenticated.
     pub(crate) user: PrincipalCell,
     /// The principal of the certificate.
-    pub(crate) certified: PrincipalCell,
+    pub(crate) tls_principal: PrincipalCell,
 }
 
-/// The type of nodes that a listener provides access to (KIP-919).
+/// The type of node that a listener provides access to (KIP-919).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum EndpointType {
     /// Brokers, for clients of all kinds.
@@ -67,7 +67,7 @@ pub(crate) struct Peer {
     pub(crate) address: SocketAddr,
     /// The name of the listener that it is connected to.
     pub(crate) listener: Arc<str>,
-    /// The type of nodes behind that listener.
+    /// The type of node behind that listener.
     pub(crate) endpoint_type: EndpointType,
     /// Counts the connection for its client library, if the client has named it in ApiVersions (KIP-511).
     pub(crate) software: Option<SoftwareGuard>,
@@ -78,14 +78,18 @@ pub(crate) struct Peer {
     /// True if it is a follower, which has no quotas.
     pub(crate) is_follower: bool,
     /// The principal of its certificate, if it has presented one.
-    certified: PrincipalCell,
-    /// The principal that has logged in, for the fair scheduler.
+    tls_principal: PrincipalCell,
+    /// The principal that SASL has authenticated, for the fair scheduler.
     user: PrincipalCell,
 }
 
 impl Peer {
-    pub(crate) fn new(address: SocketAddr, listener: Arc<str>, certified: PrincipalCell) -> Self {
-        let (endpoint_type, login) = (EndpointType::Brokers, Login::Needless);
+    pub(crate) fn new(
+        address: SocketAddr,
+        listener: Arc<str>,
+        tls_principal: PrincipalCell,
+    ) -> Self {
+        let (endpoint_type, login) = (EndpointType::Brokers, Login::NotRequired);
         Self {
             address,
             listener,
@@ -94,16 +98,16 @@ impl Peer {
             login,
             pause: Pause::default(),
             is_follower: false,
-            certified,
+            tls_principal,
             user: PrincipalCell::default(),
         }
     }
 
-    /// Returns the principal that it is authorized as: that of the login, or else that of the certificate.
+    /// Returns the principal to authorize: the SASL principal, or else the one from the certificate.
     pub(crate) fn principal(&self) -> Arc<str> {
         match &self.login {
-            Login::Known { session, .. } => Arc::clone(&session.principal),
-            _ => self.certified.get().map_or_else(|| ANONYMOUS.into(), Arc::clone),
+            Login::Authenticated { session, .. } => Arc::clone(&session.principal),
+            _ => self.tls_principal.get().map_or_else(|| ANONYMOUS.into(), Arc::clone),
         }
     }
 
@@ -112,32 +116,32 @@ impl Peer {
         Client::new(self.principal(), self.address.ip(), id, interface)
     }
 
-    /// Returns its identity for the fair scheduler. It is updated when the client logs in.
+    /// Returns its identity for the fair scheduler. It is updated when the client authenticates.
     pub(crate) fn origin(&self) -> Origin {
-        let (user, certified) = (Arc::clone(&self.user), Arc::clone(&self.certified));
-        Origin { address: self.address.ip(), user, certified }
+        let (user, tls_principal) = (Arc::clone(&self.user), Arc::clone(&self.tls_principal));
+        Origin { address: self.address.ip(), user, tls_principal }
     }
 
-    /// Records the principal, if the client has logged in.
-    pub(super) fn note_login(&self) {
+    /// Records the principal, if the client has authenticated.
+    pub(super) fn record_principal(&self) {
         if let Some(session) = self.login.session() {
             // A client that authenticates again keeps its principal.
             self.user.get_or_init(|| Arc::clone(&session.principal));
         }
     }
 
-    /// Returns whether it is authenticated, by a login or a certificate.
-    pub(crate) fn is_known(&self) -> bool {
-        self.login.session().is_some() || self.certified.get().is_some()
+    /// Returns whether it is authenticated, by SASL or a certificate.
+    pub(crate) fn is_authenticated(&self) -> bool {
+        self.login.session().is_some() || self.tls_principal.get().is_some()
     }
 
-    /// Returns the peer for a listener that requires a login.
+    /// Returns the peer for a listener that requires SASL.
     pub(crate) fn requiring_login(self, auth: Arc<ListenerAuth>) -> Self {
-        Self { login: Login::at(auth), ..self }
+        Self { login: Login::required(auth), ..self }
     }
 
     /// Returns the peer for a controller listener.
-    pub(crate) fn of_controllers(self) -> Self {
+    pub(crate) fn on_controller_listener(self) -> Self {
         Self { endpoint_type: EndpointType::Controllers, ..self }
     }
 }

@@ -1,4 +1,4 @@
-//! The pipeline that every request passes: authenticate, decode, limit, authorize, handle, count, encode.
+//! The pipeline that every request passes through: authenticate, decode, limit, authorize, handle, count, encode.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use protocol::{ApiKey, ErrorCode};
 use tracing::warn;
 
 use super::access::{Amendments, Gate};
-use super::call::{Answer, Api, Call};
+use super::call::{Api, Call, RawResponse};
 use super::cluster::api_versions;
 use super::meter::Meter;
 use super::peer::{EndpointType, Peer};
@@ -26,7 +26,7 @@ use crate::platform::{Clock, Workers};
 use crate::telemetry::Metrics;
 
 /// The maximum number of items to handle on a thread shared with other connections. More take a millisecond or longer.
-const ITEMS_AMONG_OTHERS_MAX: usize = 1_000;
+const INLINE_ITEMS_MAX: usize = 1_000;
 
 /// An entry in the list of APIs.
 pub(super) struct Row {
@@ -39,7 +39,7 @@ pub(super) struct Row {
     )]
     pub(super) needs: &'static str,
     before_authentication: bool,
-    serve: fn(Call<'_>, &mut Bytes) -> Result<Answer, DecodeError>,
+    serve: fn(Call<'_>, &mut Bytes) -> Result<RawResponse, DecodeError>,
 }
 
 /// Returns the entry for an API.
@@ -66,27 +66,27 @@ impl Dispatcher {
     }
 
     /// Runs the ordered part of one request.
-    pub(crate) fn dispatch(&self, peer: &mut Peer, mut frame: Bytes) -> Answer {
+    pub(crate) fn dispatch(&self, peer: &mut Peer, mut frame: Bytes) -> RawResponse {
         if peer.login.takes_bare_token() {
             return match sasl_authenticate::log_in(&self.broker, peer, "", &frame) {
                 Ok(token) => {
                     let length = u32::try_from(token.len()).expect("SASL tokens are short");
                     let length = Bytes::copy_from_slice(&length.to_be_bytes());
-                    Answer::Ready(vec![length, token])
+                    RawResponse::Ready(vec![length, token])
                 }
-                Err(code) => Answer::Close(format!("authentication failed: {code}")),
+                Err(code) => RawResponse::Close(format!("authentication failed: {code}")),
             };
         }
         let head = match header::decode_request_head(&mut frame) {
             Ok(head) => head,
             Err(error) => {
-                return Answer::Close(format!("cannot decode the request header: {error}"));
+                return RawResponse::Close(format!("cannot decode the request header: {error}"));
             }
         };
         let key = ApiKey::try_from(head.api_key).ok();
         let row = key.and_then(|key| served(peer.endpoint_type).find(|row| row.key == key));
         let Some(row) = row else {
-            return Answer::Close(match peer.endpoint_type {
+            return RawResponse::Close(match peer.endpoint_type {
                 EndpointType::Brokers => format!("unsupported API key {}", head.api_key),
                 EndpointType::Controllers => format!(
                     "API key {} is not supported on a controller listener; clients must connect to a broker listener",
@@ -97,7 +97,7 @@ impl Dispatcher {
         if !row.before_authentication
             && let Some(why) = self.why_unauthenticated(peer)
         {
-            return Answer::Close(format!("{:?} refused: {why}", row.key));
+            return RawResponse::Close(format!("{:?} refused: {why}", row.key));
         }
         if !row.versions.contains(&head.version) {
             return unsupported(row, &head, &frame);
@@ -107,7 +107,10 @@ impl Dispatcher {
         let call = Call { broker: &self.broker, peer, head: &head, rights };
         let meter = Meter::of(&call).filter(|_| row.key != ApiKey::Heartbeat);
         let answer = (row.serve)(call, &mut frame).unwrap_or_else(|error| {
-            Answer::Close(format!("cannot decode {:?} version {}: {error}", row.key, head.version))
+            RawResponse::Close(format!(
+                "cannot decode {:?} version {}: {error}",
+                row.key, head.version
+            ))
         });
         if let Some(meter) = meter.filter(|_| !peer.is_follower) {
             meter.charge_time();
@@ -119,26 +122,26 @@ impl Dispatcher {
     fn why_unauthenticated(&self, peer: &Peer) -> Option<&'static str> {
         match peer.login.session() {
             Some(session) => {
-                session.over(&self.broker.image(), self.broker.platform.clock.instant())
+                session.why_invalid(&self.broker.image(), self.broker.platform.clock.instant())
             }
             None => (!peer.login.is_accepted()).then_some("the client has not authenticated"),
         }
     }
 }
 
-fn serve<A: Api>(call: Call<'_>, body: &mut Bytes) -> Result<Answer, DecodeError> {
+fn serve<A: Api>(call: Call<'_>, body: &mut Bytes) -> Result<RawResponse, DecodeError> {
     let checked = message::check::<A>(call.version(), body)?;
-    let is_large = checked.elements() > ITEMS_AMONG_OTHERS_MAX;
+    let is_large = checked.elements() > INLINE_ITEMS_MAX;
     let workers = call.broker.platform.workers.clone();
-    workers.clone().aside_if(is_large, || answer(call, checked, is_large, workers))
+    workers.clone().block_in_place_if(is_large, || process(call, checked, is_large, workers))
 }
 
-fn answer<A: Api>(
+fn process<A: Api>(
     call: Call<'_>,
     checked: Checked<'_, A>,
     is_large: bool,
     workers: Workers,
-) -> Result<Answer, DecodeError> {
+) -> Result<RawResponse, DecodeError> {
     let (version, correlation_id) = (call.version(), call.head.correlation_id);
     let items = checked.elements();
     let mut request = checked.decode()?;
@@ -153,7 +156,7 @@ fn answer<A: Api>(
         Err(rejection) => (request.refuse(&rejection), None),
     };
     Ok(stage.map(move |mut response| {
-        workers.aside_if(is_large, || {
+        workers.block_in_place_if(is_large, || {
             if let Some(amendments) = amendments {
                 amend(amendments, version, &mut response);
             }
@@ -199,7 +202,7 @@ fn check_limit(call: &Call<'_>, api: ApiKey, items: usize, most: usize) -> Resul
 fn encode<A: Api>(version: i16, correlation_id: i32, response: &A::Response) -> Vec<Bytes> {
     match message::encode_response(A::KEY, version, correlation_id, response) {
         Ok(chunks) => chunks.into_vec(),
-        // It is a bug if a response does not encode in its own version. The client would wait forever.
+        // A response that does not encode in its own version is a bug. Dropping it would make the client wait forever.
         Err(error) => panic!("cannot encode {:?} version {version}: {error}", A::KEY),
     }
 }
@@ -234,10 +237,10 @@ impl Stopwatch {
 /// Answers a version that we do not serve. ApiVersions is answered in its oldest format, with our real range (KIP-511),
 /// so that the client can retry. A version that Kafka once had is answered with an error in its own format. For any
 /// other version there is no format that the client is sure to understand, so the connection is closed.
-fn unsupported(row: &Row, head: &RequestHead, body: &[u8]) -> Answer {
+fn unsupported(row: &Row, head: &RequestHead, body: &[u8]) -> RawResponse {
     if row.key == ApiKey::ApiVersions {
         let response = api_versions::unsupported_version();
-        return Answer::Ready(encode::<ApiVersionsRequest>(0, head.correlation_id, &response));
+        return RawResponse::Ready(encode::<ApiVersionsRequest>(0, head.correlation_id, &response));
     }
     warn!(
         api = ?row.key,
@@ -249,7 +252,9 @@ fn unsupported(row: &Row, head: &RequestHead, body: &[u8]) -> Answer {
         row.versions.end(),
     );
     match message::refusal(head, body) {
-        Some(frame) => Answer::Ready(vec![frame]),
-        None => Answer::Close(format!("{:?} version {} is not supported", row.key, head.version)),
+        Some(frame) => RawResponse::Ready(vec![frame]),
+        None => {
+            RawResponse::Close(format!("{:?} version {} is not supported", row.key, head.version))
+        }
     }
 }

@@ -45,7 +45,7 @@ impl Rejection {
 /// | `topics(name) => results` | The request lists items. Each result repeats their fields in parentheses. |
 /// | `topics(name).partitions(index) => topics.partitions(index)` | The same for topics, with a result for each partition. |
 ///
-/// `, error_message` after the first three says that the error has a message. `{ offset: -1 }` after the last one sets more fields
+/// `, error_message` after the first three forms says that the error has a message. `{ offset: -1 }` after the last one sets more fields
 /// of a failed result. `; also a.b` names further error codes in the response. `unique` before a list drops repeated items.
 macro_rules! shape {
     (error_code $(, $message:ident)? $(; also $($also:tt)+)?) => {
@@ -75,8 +75,7 @@ macro_rules! shape {
         shape!($list($name).$parts$(($index))? => $($rest)+);
 
         fn deduplicate(&mut self) {
-            let list = &mut self.$list;
-            $crate::api::shape::keep_first_parts(list, |item| item.$name.clone(), |item| &mut item.$parts, |part| (*part)$(.$index)?);
+            unique_partitions!(&mut self.$list, ($name).$parts$(($index))?);
         }
     };
     ($list:ident => $results:ident($name:ident) $(, $message:ident)? $(; also $($also:tt)+)?) => {
@@ -147,7 +146,16 @@ macro_rules! with_outcome {
     }};
 }
 
-pub(super) use {errors, shape, with_outcome};
+/// Drops the repeated partitions from a list of topics, whose fields are given as in `(name).partitions(index)`.
+macro_rules! unique_partitions {
+    ($topics:expr, ($($key:ident),+).$parts:ident$(($index:ident))?) => {
+        $crate::api::shape::keep_first_parts(
+            $topics, |topic| ($(topic.$key.to_owned(),)+), |topic| &mut topic.$parts, |part| (*part)$(.$index)?,
+        )
+    };
+}
+
+pub(super) use {errors, shape, unique_partitions, with_outcome};
 
 /// Appends a default element to a list of a response, and returns it.
 pub(super) fn push<T: Default>(list: &mut Vec<T>) -> &mut T {

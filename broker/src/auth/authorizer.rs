@@ -51,7 +51,7 @@ impl Authorizer {
             return true;
         }
         let (mut has_acl, mut is_allowed) = (false, false);
-        for entry in acls.about(resource, name) {
+        for entry in acls.applicable_to(resource, name) {
             has_acl = true;
             if !applies_to(entry, requester) {
                 continue;
@@ -69,7 +69,7 @@ impl Authorizer {
     /// starting node has not loaded the ACLs yet, so `allow.everyone.if.no.acl.found` would let everyone in.
     pub fn allows_node(&self, acls: &Acls, requester: Requester<'_>) -> bool {
         let cluster = (ResourceType::Cluster, CLUSTER_NAME);
-        let has_acls = || acls.about(cluster.0, cluster.1).next().is_some();
+        let has_acls = || acls.applicable_to(cluster.0, cluster.1).next().is_some();
         self.super_users.contains(requester.principal)
             || has_acls() && self.allows(acls, requester, Operation::ClusterAction, cluster)
     }
@@ -105,7 +105,7 @@ fn applies_to(entry: &AclEntry, requester: Requester<'_>) -> bool {
         && (&*entry.host == ANY || is_within(requester.host, &entry.host))
 }
 
-/// Returns whether an address equals or lies in `range` (KIP-1276).
+/// Returns whether an address matches `range`, which is an address or a CIDR block (KIP-1276).
 fn is_within(host: IpAddr, range: &str) -> bool {
     let (network, bits) =
         range.split_once('/').map_or((range, None), |(at, bits)| (at, Some(bits)));
@@ -155,7 +155,7 @@ mod tests {
                 operation: *operation,
                 permission: *permission,
             };
-            AclRecord { pattern, entry, holds: true }.into()
+            AclRecord { pattern, entry, is_present: true }.into()
         };
         let records: Vec<_> = rows.iter().map(record).collect();
         Image::default().apply(&records).acls().clone()
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_setting_decides_on_resources_without_acls() {
+    fn a_setting_controls_access_to_resources_without_acls() {
         let acls = acls(&[("logs", "User:ada", "*", Operation::Read, Permission::Allow)]);
         let lenient = Authorizer { allows_without_acl: true, ..strict() };
         let requester =
@@ -234,7 +234,7 @@ mod tests {
         let acls = acls(&rows);
         for name in ["abcd", "a", "abz", "c", "éab", "abcdefg", "", "aba"] {
             let mut found: Vec<_> =
-                acls.about(Topic, name).map(|entry| entry.principal.to_string()).collect();
+                acls.applicable_to(Topic, name).map(|entry| entry.principal.to_string()).collect();
             found.sort_unstable();
             let mut expected: Vec<_> = names.iter().filter(|one| name.starts_with(**one)).collect();
             expected.sort_unstable();

@@ -1,6 +1,6 @@
 //! The broker's side of OAUTHBEARER (RFC 7628).
 //!
-//! A client whose token is invalid gets the error as JSON. The login fails when the client has acknowledged it.
+//! A client whose token is invalid gets the error as JSON. Authentication fails once the client acknowledges it.
 
 use bytes::Bytes;
 use serde_json::json;
@@ -9,7 +9,7 @@ use super::issuer::Issuer;
 use super::session::Credential;
 use super::step::Step;
 
-/// A login under way.
+/// An exchange in progress.
 #[derive(Debug, Default)]
 pub struct Exchange {
     /// True if the client has been told that its token is invalid.
@@ -17,20 +17,22 @@ pub struct Exchange {
 }
 
 impl Exchange {
-    /// Handles a message from the client. Returns `None` if the login fails.
-    pub(super) fn take(&mut self, message: &[u8], issuer: Option<&Issuer>) -> Option<Step> {
+    /// Handles a message from the client. Returns `None` if authentication fails.
+    pub(super) fn evaluate(&mut self, message: &[u8], issuer: Option<&Issuer>) -> Option<Step> {
         if self.is_refused {
             return None;
         }
-        let (wanted, token) = parse(message)?;
-        let bearer = issuer?.check(token).and_then(|bearer| match wanted {
+        let (authzid, token) = parse(message)?;
+        let bearer = issuer?.check(token).and_then(|bearer| match authzid {
             Some(other) if other != bearer.user => Err("it belongs to another user".to_owned()),
             _ => Ok(bearer),
         });
         Some(match bearer {
-            Ok(bearer) => {
-                Step::Known(bearer.user.into(), Credential::Token(bearer.until), Bytes::new())
-            }
+            Ok(bearer) => Step::Authenticated(
+                bearer.user.into(),
+                Credential::Token(bearer.until),
+                Bytes::new(),
+            ),
             Err(why) => {
                 tracing::info!(%why, "rejected an OAuth token");
                 self.is_refused = true;
@@ -44,13 +46,13 @@ impl Exchange {
 fn parse(message: &[u8]) -> Option<(Option<&str>, &str)> {
     let message = std::str::from_utf8(message).ok()?;
     let mut header = message.splitn(3, ',');
-    let (binding, wanted, rest) = (header.next()?, header.next()?, header.next()?);
+    let (binding, authzid, rest) = (header.next()?, header.next()?, header.next()?);
     let rest = rest.strip_prefix('\x01').filter(|_| ["n", "y"].contains(&binding))?;
     let token = rest.split('\x01').find_map(|pair| {
         let (scheme, token) = pair.strip_prefix("auth=")?.split_once(' ')?;
         scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
     });
-    Some((wanted.strip_prefix("a="), token?))
+    Some((authzid.strip_prefix("a="), token?))
 }
 
 #[cfg(test)]

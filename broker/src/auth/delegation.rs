@@ -23,7 +23,7 @@ pub(crate) struct TokenIndex {
 }
 
 impl TokenIndex {
-    /// Finds the token with this secret. It first indexes the tokens that have changed since the last call, which must have had the same key.
+    /// Finds the token with this secret. First indexes the tokens that have changed since the last call. `key` must never change.
     pub(crate) fn find(
         &mut self,
         image: &Image,

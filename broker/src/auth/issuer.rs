@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 
 use crate::config::Oauth;
 
-/// The accepted signature algorithms. HMAC is missing because its verification key, which is published, could also sign tokens.
+/// The accepted signature algorithms. HMAC is excluded because its verification key, which is published, could also sign tokens.
 const ALGORITHMS: &[Algorithm] = &[
     Algorithm::RS256,
     Algorithm::RS384,
@@ -30,7 +30,7 @@ pub struct Issuer {
     options: Oauth,
     keys: ArcSwap<JwkSet>,
     /// True if a token was signed with an unknown key.
-    is_wanted: AtomicBool,
+    needs_refresh: AtomicBool,
 }
 
 /// The user that a token identifies, and its expiry time.
@@ -43,19 +43,19 @@ pub(super) struct Bearer {
 impl Issuer {
     /// Creates an issuer with these keys.
     pub fn new(options: Oauth, keys: JwkSet) -> Self {
-        Self { options, keys: ArcSwap::from_pointee(keys), is_wanted: AtomicBool::new(false) }
+        Self { options, keys: ArcSwap::from_pointee(keys), needs_refresh: AtomicBool::new(false) }
     }
 
     /// Replaces the keys. Returns whether they changed.
     pub fn renew(&self, keys: JwkSet) -> bool {
-        let are_others = keys != **self.keys.load();
+        let has_changed = keys != **self.keys.load();
         self.keys.store(Arc::new(keys));
-        are_others
+        has_changed
     }
 
     /// Returns whether a token was signed with an unknown key since the last call.
-    pub fn take_wanted(&self) -> bool {
-        self.is_wanted.swap(false, Ordering::Relaxed)
+    pub fn take_refresh_request(&self) -> bool {
+        self.needs_refresh.swap(false, Ordering::Relaxed)
     }
 
     /// Validates a token (RFC 7519). Returns its bearer, or why it is rejected.
@@ -65,13 +65,13 @@ impl Issuer {
             return Err(format!("unsupported signature algorithm {:?}", header.alg));
         }
         let keys = self.keys.load();
-        let is_meant = |key: &&Jwk| match &header.kid {
+        let matches_id = |key: &&Jwk| match &header.kid {
             Some(id) => key.common.key_id.as_ref() == Some(id),
             None => true,
         };
         let rules = self.rules(header.alg);
         let mut why = None;
-        for key in keys.keys.iter().filter(is_meant) {
+        for key in keys.keys.iter().filter(matches_id) {
             let claims = DecodingKey::from_jwk(key)
                 .and_then(|key| decode::<Map<String, Value>>(token, &key, &rules));
             match claims {
@@ -80,7 +80,7 @@ impl Issuer {
             }
         }
         Err(why.unwrap_or_else(|| {
-            self.is_wanted.store(true, Ordering::Relaxed);
+            self.needs_refresh.store(true, Ordering::Relaxed);
             "unknown signing key; reloading the keys".into()
         }))
     }

@@ -2,11 +2,11 @@
 //!
 //! | state | accepts | next state |
 //! |---|---|---|
-//! | [`Login::Needless`] | everything | the same: the listener requires no authentication |
-//! | [`Login::Awaited`] | the name of a mechanism | the same, with the mechanism chosen |
-//! | [`Login::Awaited`], chosen | a token | the same, with a challenge to answer, [`Login::Known`] or [`Login::Refused`] |
-//! | [`Login::Known`] | everything else | the same; [`Login::Awaited`] when a session that expires is renewed (KIP-368) |
-//! | [`Login::Refused`] | nothing | the connection is closed |
+//! | [`Login::NotRequired`] | everything | the same: the listener requires no authentication |
+//! | [`Login::Pending`] | the name of a mechanism | the same, with the mechanism chosen |
+//! | [`Login::Pending`], chosen | a token | the same, with a challenge to answer, [`Login::Authenticated`] or [`Login::Failed`] |
+//! | [`Login::Authenticated`] | everything else | the same; [`Login::Pending`] when a session that expires is renewed (KIP-368) |
+//! | [`Login::Failed`] | nothing | the connection is closed |
 
 mod authorizer;
 mod bearer;
@@ -48,9 +48,9 @@ pub type PrincipalCell = Arc<OnceLock<Arc<str>>>;
 pub enum Login {
     /// The listener requires no authentication.
     #[default]
-    Needless,
+    NotRequired,
     /// The client must authenticate, or reauthenticate.
-    Awaited {
+    Pending {
         /// The authentication settings of the listener.
         auth: Arc<ListenerAuth>,
         /// The mechanism that the client has chosen, and the state of its exchange.
@@ -59,14 +59,14 @@ pub enum Login {
         before: Option<Session>,
     },
     /// The client has authenticated.
-    Known {
+    Authenticated {
         /// The authentication settings of the listener.
         auth: Arc<ListenerAuth>,
         /// The client's session.
         session: Session,
     },
     /// The client failed to authenticate.
-    Refused,
+    Failed,
 }
 
 /// The framing of SASL tokens.
@@ -74,7 +74,7 @@ pub enum Login {
 pub enum Framing {
     /// In `SaslAuthenticate` requests (KIP-152).
     Requests,
-    /// Without a request around them, after a version 0 `SaslHandshake`.
+    /// As raw frames, after a version 0 `SaslHandshake`.
     Bare,
 }
 
@@ -94,45 +94,47 @@ pub enum Exchange {
 
 impl Login {
     /// Creates the login of a new connection to a listener that requires authentication.
-    pub fn at(auth: Arc<ListenerAuth>) -> Self {
-        Self::Awaited { auth, chosen: None, before: None }
+    pub fn required(auth: Arc<ListenerAuth>) -> Self {
+        Self::Pending { auth, chosen: None, before: None }
     }
 
     /// Returns whether the connection may send requests.
     pub fn is_accepted(&self) -> bool {
-        matches!(self, Self::Needless | Self::Known { .. })
+        matches!(self, Self::NotRequired | Self::Authenticated { .. })
     }
 
     /// Returns the session, if the client has authenticated.
     pub fn session(&self) -> Option<&Session> {
         match self {
-            Self::Known { session, .. } => Some(session),
+            Self::Authenticated { session, .. } => Some(session),
             _ => None,
         }
     }
 
-    /// Returns whether the next frame is a token without a request around it.
+    /// Returns whether the next frame is a raw token rather than a request.
     pub fn takes_bare_token(&self) -> bool {
-        matches!(self, Self::Awaited { chosen: Some((Framing::Bare, ..)), .. })
+        matches!(self, Self::Pending { chosen: Some((Framing::Bare, ..)), .. })
     }
 
     /// Returns the mechanisms that the client may choose from.
     pub fn mechanisms(&self) -> &[Mechanism] {
         match self {
-            Self::Awaited { auth, .. } | Self::Known { auth, .. } => &auth.logins.mechanisms,
+            Self::Pending { auth, .. } | Self::Authenticated { auth, .. } => {
+                &auth.logins.mechanisms
+            }
             _ => &[],
         }
     }
 
     /// Starts a login with this mechanism. A client whose session expires may reauthenticate, with the same mechanism (KIP-368).
     pub fn choose(&mut self, mechanism: &str, framing: Framing) -> Result<(), ErrorCode> {
-        if let Self::Known { auth, session } = self
-            && session.ends()
+        if let Self::Authenticated { auth, session } = self
+            && session.expires()
         {
             let (auth, before) = (Arc::clone(auth), Some(session.clone()));
-            *self = Self::Awaited { auth, chosen: None, before };
+            *self = Self::Pending { auth, chosen: None, before };
         }
-        let Self::Awaited { auth, chosen: chosen @ None, before } = self else {
+        let Self::Pending { auth, chosen: chosen @ None, before } = self else {
             return Err(ErrorCode::IllegalSaslState);
         };
         let is_legal = |mechanism: &Mechanism| {
@@ -156,7 +158,7 @@ impl Login {
 
     /// Returns the mechanism of the exchange that is in progress, and the user that the client claims to be with this token.
     pub fn claim(&self, token: &[u8]) -> Option<(Mechanism, Option<String>)> {
-        let Self::Awaited { chosen: Some((_, mechanism, exchange)), .. } = self else {
+        let Self::Pending { chosen: Some((_, mechanism, exchange)), .. } = self else {
             return None;
         };
         let user = match exchange {
@@ -172,31 +174,35 @@ impl Login {
         Some((*mechanism, user))
     }
 
-    /// Handles a token from the client, and returns the answer. This may hash a password, which takes milliseconds.
-    pub fn take(&mut self, token: &[u8], context: LoginContext<'_>) -> Result<Bytes, ErrorCode> {
-        let Self::Awaited { auth, chosen: Some((_, mechanism, exchange)), before } = self else {
+    /// Handles a token from the client, and returns the server's token. This may hash a password, which takes milliseconds.
+    pub fn evaluate(
+        &mut self,
+        token: &[u8],
+        context: LoginContext<'_>,
+    ) -> Result<Bytes, ErrorCode> {
+        let Self::Pending { auth, chosen: Some((_, mechanism, exchange)), before } = self else {
             return Err(ErrorCode::IllegalSaslState);
         };
         let step = match exchange {
             Exchange::Plain => plain(&auth.logins, context.image.users(), token),
-            Exchange::Scram(exchange) => exchange.take(token, context),
-            Exchange::Bearer(exchange) => exchange.take(token, auth.issuer.as_deref()),
+            Exchange::Scram(exchange) => exchange.evaluate(token, context),
+            Exchange::Bearer(exchange) => exchange.evaluate(token, auth.issuer.as_deref()),
             #[cfg(feature = "gssapi")]
-            Exchange::Kerberos(exchange) => exchange.take(token, &auth.logins.kerberos),
+            Exchange::Kerberos(exchange) => exchange.evaluate(token, &auth.logins.kerberos),
         };
         match step {
             Some(Step::Challenge(challenge)) => return Ok(challenge),
-            Some(Step::Known(user, basis, last)) => {
-                let session = Session::new(auth, &user, *mechanism, basis, context.now);
+            Some(Step::Authenticated(user, source, last)) => {
+                let session = Session::new(auth, &user, *mechanism, source, context.now);
                 // A client must reauthenticate as the same principal.
                 if before.as_ref().is_none_or(|before| before.principal == session.principal) {
-                    *self = Self::Known { auth: Arc::clone(auth), session };
+                    *self = Self::Authenticated { auth: Arc::clone(auth), session };
                     return Ok(last);
                 }
             }
             None => {}
         }
-        *self = Self::Refused;
+        *self = Self::Failed;
         Err(ErrorCode::SaslAuthenticationFailed)
     }
 }
@@ -205,15 +211,16 @@ impl Login {
 /// empty or the user. The password may be in the configuration, or the cluster may have a SCRAM credential for it.
 fn plain(logins: &Logins, users: &Users, token: &[u8]) -> Option<Step> {
     let mut parts = std::str::from_utf8(token).ok()?.split('\0');
-    let (wanted, user, password) = (parts.next()?, parts.next()?, parts.next()?);
-    let is_whole = parts.next().is_none() && !user.is_empty() && !password.is_empty();
-    let is_same_user = wanted.is_empty() || wanted == user;
-    let is_right = is_password(std::iter::once(logins), users, user, password);
-    let basis = match logins.password(user) {
+    let (authzid, user, password) = (parts.next()?, parts.next()?, parts.next()?);
+    let is_well_formed = parts.next().is_none() && !user.is_empty() && !password.is_empty();
+    let is_same_user = authzid.is_empty() || authzid == user;
+    let is_correct = is_password(std::iter::once(logins), users, user, password);
+    let source = match logins.password(user) {
         Some(_) => Credential::Configuration,
         None => Credential::User(user.into()),
     };
-    (is_whole && is_same_user && is_right).then(|| Step::Known(user.into(), basis, Bytes::new()))
+    (is_well_formed && is_same_user && is_correct)
+        .then(|| Step::Authenticated(user.into(), source, Bytes::new()))
 }
 
 /// Returns whether this is the user's password, according to the configuration or the cluster's SCRAM credentials.
@@ -231,10 +238,10 @@ pub fn is_password<'a>(
     // Unknown users take as long to check as known ones, so that timing does not reveal which users exist.
     let missing = || (ScramHash::Sha256, Arc::new(scram::decoy(ScramHash::Sha256, user, users)));
     let (hash, credential) = known.map_or_else(missing, |(hash, known)| (*hash, Arc::clone(known)));
-    recognises(&credential, hash, password) && configured.is_none()
+    matches_password(&credential, hash, password) && configured.is_none()
 }
 
-fn recognises(credential: &ScramCredential, hash: ScramHash, password: &str) -> bool {
+fn matches_password(credential: &ScramCredential, hash: ScramHash, password: &str) -> bool {
     let iterations = NonZeroU32::new(credential.iterations).unwrap_or(NonZeroU32::MIN);
     let keys = Keys::of(hash, &hash.salt(password, &credential.salt, iterations));
     are_equal(&keys.stored, &credential.keys.stored)

@@ -1,6 +1,6 @@
 //! The broker's side of SCRAM ([`protocol::sasl::scram`] has the messages).
 //!
-//! Unknown users get a challenge like everyone else, so that the answer does not reveal which users exist.
+//! Unknown users get a challenge like everyone else, so that the response does not reveal which users exist.
 
 use std::num::NonZeroU32;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use crate::metadata::{ScramCredential, Users};
 /// The iterations reported for unknown users: the number that most clients use for new credentials.
 const ITERATIONS: u32 = 4_096;
 
-/// A login under way.
+/// An exchange in progress.
 #[derive(Debug)]
 pub struct Exchange {
     hash: ScramHash,
@@ -29,7 +29,7 @@ pub struct Exchange {
 #[derive(Debug)]
 struct Challenged {
     user: Arc<str>,
-    basis: Credential,
+    source: Credential,
     credential: Arc<ScramCredential>,
     /// The channel binding that the client's second message must repeat from the first one.
     binding: String,
@@ -49,8 +49,8 @@ impl Exchange {
         self.challenged.as_ref().map(|challenged| &*challenged.user)
     }
 
-    /// Handles a message from the client. Returns `None` if the login fails.
-    pub(super) fn take(&mut self, token: &[u8], context: LoginContext<'_>) -> Option<Step> {
+    /// Handles a message from the client. Returns `None` if authentication fails.
+    pub(super) fn evaluate(&mut self, token: &[u8], context: LoginContext<'_>) -> Option<Step> {
         let message = Message::parse(token)?;
         match self.challenged.take() {
             None => self.challenge(message, context),
@@ -61,11 +61,11 @@ impl Exchange {
     /// Answers `n,,n=ada,r=…`. Channel binding and other authorization identities are not supported.
     fn challenge(&mut self, message: Message<'_>, context: LoginContext<'_>) -> Option<Step> {
         let mut parts = message.text().splitn(3, ',');
-        let (binding, wanted) = (parts.next()?, parts.next()?);
+        let (binding, authzid) = (parts.next()?, parts.next()?);
         let bare = Message::parse(parts.next()?.as_bytes())?;
         let user = unescape(bare.get('n')?);
         let is_same_user =
-            wanted.is_empty() || wanted.strip_prefix("a=").map(unescape) == Some(user.clone());
+            authzid.is_empty() || authzid.strip_prefix("a=").map(unescape) == Some(user.clone());
         if !["n", "y"].contains(&binding) || !is_same_user {
             return None;
         }
@@ -82,17 +82,17 @@ impl Exchange {
                 })
             }
         };
-        let (user, basis, credential) = known.unwrap_or_else(|| {
+        let (user, source, credential) = known.unwrap_or_else(|| {
             let decoy = decoy(self.hash, &user, context.image.users());
             (user.into(), Credential::Configuration, Arc::new(decoy))
         });
         let nonce = format!("{}{}", bare.get('r')?, context.unique.simple());
         let (salt, iterations) = (to_base64(&credential.salt), credential.iterations);
         let challenge = format!("r={nonce},s={salt},i={iterations}");
-        let binding = format!("c={}", to_base64(format!("{binding},{wanted},").as_bytes()));
+        let binding = format!("c={}", to_base64(format!("{binding},{authzid},").as_bytes()));
         let auth_message = format!("{},{challenge}", bare.text());
         self.challenged =
-            Some(Challenged { user, basis, credential, binding, nonce, auth_message });
+            Some(Challenged { user, source, credential, binding, nonce, auth_message });
         Some(Step::Challenge(challenge.into()))
     }
 
@@ -130,7 +130,9 @@ impl Challenged {
         let keys = &self.credential.keys;
         let is_known = keys.accept(hash, &auth_message, &message.bytes('p')?);
         let signature = || format!("v={}", to_base64(&keys.signature(hash, &auth_message)));
-        is_known.then(|| Step::Known(self.user.clone(), self.basis.clone(), signature().into()))
+        is_known.then(|| {
+            Step::Authenticated(self.user.clone(), self.source.clone(), signature().into())
+        })
     }
 }
 

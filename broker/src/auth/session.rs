@@ -16,7 +16,7 @@ pub struct Session {
     /// The principal, such as `User:ada`.
     pub principal: Arc<str>,
     pub(super) mechanism: Mechanism,
-    basis: Credential,
+    source: Credential,
     /// The time by which the client must reauthenticate: after `connections.max.reauth.ms`, or when its token expires (KIP-368).
     until: Option<Instant>,
 }
@@ -39,11 +39,11 @@ impl Session {
         auth: &ListenerAuth,
         user: &str,
         mechanism: Mechanism,
-        basis: Credential,
+        source: Credential,
         now: Now,
     ) -> Self {
-        let lasting = auth.logins.lasting.get(&mechanism).copied();
-        let token_lasts = match &basis {
+        let lasting = auth.logins.reauth_after.get(&mechanism).copied();
+        let token_lasts = match &source {
             Credential::Token(until) | Credential::Delegation(_, until) => {
                 let left = until.get().saturating_sub(now.wall.get());
                 Some(Duration::from_millis(u64::try_from(left).unwrap_or(0)))
@@ -52,20 +52,20 @@ impl Session {
         };
         let until = lasting.into_iter().chain(token_lasts).min();
         let principal = format!("User:{user}").into();
-        Self { principal, mechanism, basis, until: until.map(|left| now.instant.after(left)) }
+        Self { principal, mechanism, source, until: until.map(|left| now.instant.after(left)) }
     }
 
     /// Returns the time until the session expires, if it does.
-    pub(crate) fn left(&self, now: Instant) -> Option<Duration> {
+    pub(crate) fn time_left(&self, now: Instant) -> Option<Duration> {
         self.until.map(|until| until.since(now))
     }
 
-    /// Returns why the session is no longer valid, if so.
-    pub(crate) fn over(&self, image: &Image, now: Instant) -> Option<&'static str> {
+    /// Returns why the session is no longer valid, or `None` if it still is.
+    pub(crate) fn why_invalid(&self, image: &Image, now: Instant) -> Option<&'static str> {
         if self.until.is_some_and(|until| until <= now) {
             return Some("the client has not reauthenticated in time");
         }
-        match &self.basis {
+        match &self.source {
             Credential::User(user) if image.users().get(user).is_none() => Some("user was deleted"),
             Credential::Delegation(id, _) if image.tokens().get(id).is_none() => {
                 Some("delegation token has expired")
@@ -74,13 +74,13 @@ impl Session {
         }
     }
 
-    /// Returns whether the client must reauthenticate at some time.
-    pub(super) fn ends(&self) -> bool {
+    /// Returns whether the client must eventually reauthenticate.
+    pub(super) fn expires(&self) -> bool {
         self.until.is_some()
     }
 
     /// Returns whether the client used a delegation token. Such a client cannot get another token.
-    pub(crate) fn is_by_token(&self) -> bool {
-        matches!(self.basis, Credential::Delegation(..))
+    pub(crate) fn uses_delegation_token(&self) -> bool {
+        matches!(self.source, Credential::Delegation(..))
     }
 }

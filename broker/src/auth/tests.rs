@@ -29,8 +29,8 @@ fn auth() -> Arc<ListenerAuth> {
     Arc::new(ListenerAuth { logins, issuer: None })
 }
 
-fn awaited() -> Login {
-    Login::at(auth())
+fn pending() -> Login {
+    Login::required(auth())
 }
 
 /// Returns the context for a login against these users.
@@ -51,31 +51,31 @@ fn plain_accepts_only_the_right_password() {
         (b"\0ada\0hers\0", false),
         (b"\xff\0ada\0hers", false),
     ];
-    for (token, is_right) in table {
-        let mut login = awaited();
+    for (token, is_correct) in table {
+        let mut login = pending();
         assert_eq!(login.choose("PLAIN", Framing::Requests), Ok(()));
         assert!(!login.is_accepted());
         let expected =
-            if is_right { Ok(Bytes::new()) } else { Err(ErrorCode::SaslAuthenticationFailed) };
-        assert_eq!(login.take(token, context(&Image::default())), expected, "{token:?}");
-        assert_eq!(login.is_accepted(), is_right, "{token:?}");
+            if is_correct { Ok(Bytes::new()) } else { Err(ErrorCode::SaslAuthenticationFailed) };
+        assert_eq!(login.evaluate(token, context(&Image::default())), expected, "{token:?}");
+        assert_eq!(login.is_accepted(), is_correct, "{token:?}");
     }
 }
 
 #[test]
 fn login_steps_out_of_order_are_rejected() {
-    let (mut login, nobody) = (awaited(), Image::default());
-    assert_eq!(login.take(b"\0ada\0hers", context(&nobody)), Err(ErrorCode::IllegalSaslState));
+    let (mut login, nobody) = (pending(), Image::default());
+    assert_eq!(login.evaluate(b"\0ada\0hers", context(&nobody)), Err(ErrorCode::IllegalSaslState));
     let other = login.choose("SCRAM-SHA-512", Framing::Requests);
     assert_eq!(other, Err(ErrorCode::UnsupportedSaslMechanism));
     assert_eq!(login.choose("PLAIN", Framing::Bare), Ok(()));
     assert!(login.takes_bare_token());
     assert_eq!(login.choose("PLAIN", Framing::Bare), Err(ErrorCode::IllegalSaslState));
-    assert_eq!(login.take(b"\0ada\0hers", context(&nobody)), Ok(Bytes::new()));
-    assert_eq!(login.take(b"\0ada\0hers", context(&nobody)), Err(ErrorCode::IllegalSaslState));
+    assert_eq!(login.evaluate(b"\0ada\0hers", context(&nobody)), Ok(Bytes::new()));
+    assert_eq!(login.evaluate(b"\0ada\0hers", context(&nobody)), Err(ErrorCode::IllegalSaslState));
     assert!(login.is_accepted() && !login.takes_bare_token());
     assert_eq!(
-        Login::Needless.choose("PLAIN", Framing::Requests),
+        Login::NotRequired.choose("PLAIN", Framing::Requests),
         Err(ErrorCode::IllegalSaslState)
     );
 }
@@ -92,13 +92,14 @@ fn users() -> Image {
 
 /// Returns whether SCRAM succeeds with this password, including the client's check of the broker's signature.
 fn proves(user: &str, password: &str) -> bool {
-    let (mut login, users) = (awaited(), users());
+    let (mut login, users) = (pending(), users());
     assert_eq!(login.choose("SCRAM-SHA-256", Framing::Requests), Ok(()));
     let user = User { name: user.into(), password: password.into(), is_token: false };
     let mut client = Client::new(ScramHash::Sha256, &user, "nonce".into());
-    let challenge = login.take(client.first().as_bytes(), context(&users)).expect("a challenge");
+    let challenge =
+        login.evaluate(client.first().as_bytes(), context(&users)).expect("a challenge");
     let proof = client.prove(&challenge).expect("it can be answered");
-    match login.take(proof.as_bytes(), context(&users)) {
+    match login.evaluate(proof.as_bytes(), context(&users)) {
         Ok(last) => client.check(&last).is_ok() && login.is_accepted(),
         Err(code) => code != ErrorCode::SaslAuthenticationFailed,
     }
@@ -113,9 +114,9 @@ fn scram_accepts_only_the_right_password() {
 
 /// Returns whether `eve` can log in with the right password when her client repeats the nonce as `nonce_for` returns it.
 fn repeats(nonce_for: impl Fn(&str) -> String) -> bool {
-    let (mut login, hash) = (awaited(), ScramHash::Sha256);
+    let (mut login, hash) = (pending(), ScramHash::Sha256);
     assert_eq!(login.choose("SCRAM-SHA-256", Framing::Requests), Ok(()));
-    let challenge = login.take(b"n,,n=eve,r=mine", context(&users())).expect("a challenge");
+    let challenge = login.evaluate(b"n,,n=eve,r=mine", context(&users())).expect("a challenge");
     let nonce = Message::parse(&challenge).and_then(|message| message.get('r'));
     let unproven = format!("c=biws,r={}", nonce_for(nonce.expect("a nonce")));
     let challenge = std::str::from_utf8(&challenge).expect("it is text");
@@ -128,7 +129,7 @@ fn repeats(nonce_for: impl Fn(&str) -> String) -> bool {
     let key = sign(&salted, "Client Key");
     let proof: Vec<u8> = key.iter().zip(signature).map(|(one, other)| one ^ other).collect();
     let answer = format!("{unproven},p={}", to_base64(&proof));
-    login.take(answer.as_bytes(), context(&users())).is_ok()
+    login.evaluate(answer.as_bytes(), context(&users())).is_ok()
 }
 
 /// Regression test: librdkafka 2.0.2 was rejected with the right password.
@@ -142,12 +143,16 @@ fn a_client_that_repeats_its_nonce_twice_is_accepted() {
 
 #[test]
 fn plain_accepts_the_password_of_a_scram_user() {
-    for (token, is_right) in
+    for (token, is_correct) in
         [("\0eve\0apple", true), ("\0eve\0pear", false), ("\0adam\0apple", false)]
     {
-        let mut login = awaited();
+        let mut login = pending();
         assert_eq!(login.choose("PLAIN", Framing::Requests), Ok(()));
-        assert_eq!(login.take(token.as_bytes(), context(&users())).is_ok(), is_right, "{token:?}");
+        assert_eq!(
+            login.evaluate(token.as_bytes(), context(&users())).is_ok(),
+            is_correct,
+            "{token:?}"
+        );
     }
 }
 
@@ -156,9 +161,9 @@ fn invalid_scram_messages_are_rejected() {
     for token in
         ["", "n,,", "n,,n=eve", "p=tls-unique,,n=eve,r=x", "n,a=ada,n=eve,r=x", "\0eve\0apple"]
     {
-        let mut login = awaited();
+        let mut login = pending();
         assert_eq!(login.choose("SCRAM-SHA-256", Framing::Requests), Ok(()));
-        let answer = login.take(token.as_bytes(), context(&users()));
+        let answer = login.evaluate(token.as_bytes(), context(&users()));
         assert_eq!(answer, Err(ErrorCode::SaslAuthenticationFailed), "{token:?}");
     }
 }
@@ -167,12 +172,12 @@ fn invalid_scram_messages_are_rejected() {
 fn a_session_ends_with_its_token_although_no_maximum_is_configured() {
     let (start, minute) = (Now::default(), Duration::from_secs(60));
     let until = TimestampMs(start.wall.get() + 60_000);
-    let session = |basis| Session::new(&auth(), "ada", Mechanism::Plain, basis, start);
-    for basis in [Credential::Token(until), Credential::Delegation("id".into(), until)] {
-        let session = session(basis);
-        assert_eq!(session.left(start.instant), Some(minute));
-        let over = session.over(&Image::default(), start.instant.after(minute));
+    let session = |source| Session::new(&auth(), "ada", Mechanism::Plain, source, start);
+    for source in [Credential::Token(until), Credential::Delegation("id".into(), until)] {
+        let session = session(source);
+        assert_eq!(session.time_left(start.instant), Some(minute));
+        let over = session.why_invalid(&Image::default(), start.instant.after(minute));
         assert_eq!(over, Some("the client has not reauthenticated in time"));
     }
-    assert_eq!(session(Credential::Configuration).left(start.instant), None);
+    assert_eq!(session(Credential::Configuration).time_left(start.instant), None);
 }

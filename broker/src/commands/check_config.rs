@@ -1,6 +1,5 @@
 //! `sapwood server check-config`: checks whether a broker would start with a configuration, and prints the resulting values.
 
-use std::fmt;
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -61,7 +60,7 @@ impl CheckConfig {
         match self.output.format {
             OutputFormat::Json | OutputFormat::Yaml => {
                 let page = Page::new("configuration", self.name())
-                    .fact("ok", Cell::from(serde_json::Value::Bool(verdict.is_good())))
+                    .fact("ok", Cell::from(serde_json::Value::Bool(verdict.is_valid())))
                     .part("problems", problems(&report))
                     .part("keys", keys);
                 self.output.print_page(out, &page)?;
@@ -71,7 +70,9 @@ impl CheckConfig {
                     self.output.print(out, &keys)?;
                     out.flush()?;
                 }
-                report.problems.iter().for_each(|problem| eprintln!("{}", ProblemText(problem)));
+                for Problem { severity, what, why, remedy } in &report.problems {
+                    eprintln!("{}: {what}\n  why: {why}\n  try: {remedy}", label(*severity));
+                }
             }
         }
         verdict.into_result(&self.name())
@@ -117,7 +118,7 @@ fn problems(report: &Report) -> Listing {
     let mut listing = Listing::new(PROBLEMS);
     for Problem { severity, what, why, remedy } in &report.problems {
         let [what, why, remedy] = [what, why, remedy].map(|text| text.as_str().into());
-        listing.row([word(*severity).into(), what, why, remedy]);
+        listing.row([label(*severity).into(), what, why, remedy]);
     }
     listing
 }
@@ -135,12 +136,12 @@ impl Verdict {
         Self { errors: count(Severity::Error), warnings: count(Severity::Warning), is_strict }
     }
 
-    fn is_good(&self) -> bool {
+    fn is_valid(&self) -> bool {
         self.errors == 0 && !(self.is_strict && self.warnings > 0)
     }
 
     fn into_result(self, name: &str) -> Result<(), Failure> {
-        if self.is_good() {
+        if self.is_valid() {
             return Ok(());
         }
         let found = [(self.errors, "error"), (self.warnings, "warning")];
@@ -151,17 +152,7 @@ impl Verdict {
     }
 }
 
-/// Prints a problem in three parts, as all commands do.
-struct ProblemText<'a>(&'a Problem);
-
-impl fmt::Display for ProblemText<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Problem { severity, what, why, remedy } = self.0;
-        write!(f, "{}: {what}\n  why: {why}\n  try: {remedy}", word(*severity))
-    }
-}
-
-fn word(severity: Severity) -> &'static str {
+fn label(severity: Severity) -> &'static str {
     match severity {
         Severity::Info => "note",
         Severity::Warning => "warning",

@@ -11,7 +11,7 @@ use cli::Failure;
 
 use super::kafka_scripts;
 
-/// Create Kafka's scripts (kafka-topics.sh and its family) in a directory, as links to this binary
+/// Create Kafka's scripts (kafka-topics.sh and the others) in a directory, as links to this binary
 ///
 /// Put the directory first in PATH, or use it where a program asks for Kafka's bin directory. Some
 /// programs ask for its parent (KAFKA_PATH of librdkafka's test suite, KAFKA_HOME): for these,
@@ -23,14 +23,6 @@ pub struct InstallShims {
     /// Replace existing files that have the name of a script
     #[arg(long)]
     force: bool,
-}
-
-/// The result for one link.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Link {
-    Created,
-    Replaced,
-    Was,
 }
 
 impl InstallShims {
@@ -51,24 +43,25 @@ impl InstallShims {
         for name in names {
             let path = self.dir.join(format!("{name}.sh"));
             match self.link(&binary, &path) {
-                Ok(link) => writeln!(out, "{}", describe(link, &path))?,
-                // The other links are created all the same.
+                Ok(outcome) => writeln!(out, "{outcome} {}", path.display())?,
+                // Continue with the other links.
                 Err(error) => failed = failed.and(Err(self.failure("link", &path, &error))),
             }
         }
         failed
     }
 
-    fn link(&self, binary: &Path, path: &Path) -> io::Result<Link> {
-        let there = fs::symlink_metadata(path).is_ok();
-        if there && fs::read_link(path).is_ok_and(|target| target == binary) {
-            return Ok(Link::Was);
+    /// Creates one link, and returns the outcome to print before its path.
+    fn link(&self, binary: &Path, path: &Path) -> io::Result<&'static str> {
+        let exists = fs::symlink_metadata(path).is_ok();
+        if exists && fs::read_link(path).is_ok_and(|target| target == binary) {
+            return Ok("already exists:");
         }
-        if there && self.force {
+        if exists && self.force {
             fs::remove_file(path)?;
         }
         symlink(binary, path)?;
-        Ok(if there { Link::Replaced } else { Link::Created })
+        Ok(if exists { "replaced" } else { "created" })
     }
 
     fn failure(&self, doing: &str, path: &Path, error: &io::Error) -> Failure {
@@ -77,14 +70,5 @@ impl InstallShims {
             io::ErrorKind::AlreadyExists => failure.advise("--force replaces it"),
             _ => failure,
         }
-    }
-}
-
-fn describe(link: Link, path: &Path) -> String {
-    let path = path.display();
-    match link {
-        Link::Created => format!("created {path}"),
-        Link::Replaced => format!("replaced {path}"),
-        Link::Was => format!("already exists: {path}"),
     }
 }

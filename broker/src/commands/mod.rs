@@ -1,6 +1,6 @@
 //! Commands that an operator runs on the machine of a broker: they read its configuration or files on disk, or describe this binary.
 //!
-//! Commands that connect to a cluster are in the client (`client/cli/`), which knows nothing of files.
+//! Commands that connect to a cluster are in the client (`client/cli/`), which never reads a broker's files.
 //!
 //! - [`log`]: `sapwood log dump|verify`, which read partitions, and change nothing.
 //! - [`kafka_scripts`]: Kafka's scripts of all crates, selected by the name that this process was called with.

@@ -1,4 +1,4 @@
-//! `sapwood server probe`: a liveness check for containers, which have no other program to run one with.
+//! `sapwood server probe`: a liveness check for containers, whose image contains no other program that could do it.
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpStream};
@@ -43,13 +43,13 @@ fn probe(broker: &Process) -> Result<(), Failure> {
     // The HTTP port comes first, because it also responds while logs are recovered.
     let address = http.address.as_ref().or(listeners.first().map(|listener| &listener.bind));
     let address = address.ok_or_else(unreadable)?;
-    ask(address, http.address.is_some() && !http.is_secure)
+    check_response(address, http.address.is_some() && !http.is_secure)
         .map_err(|error| Failure::other(&format!("get a response from {address}"), &error))
 }
 
-/// Requests `/healthz` from a plain HTTP port. On any other port, it ends its side of the connection and waits for the broker to do
+/// Requests `/healthz` from a plain HTTP port. On any other port, it closes its side of the connection and waits for the broker to do
 /// the same. Connecting alone would prove nothing, because the kernel accepts connections for a process that hangs.
-fn ask(address: &HostPort, is_plain_http: bool) -> io::Result<()> {
+fn check_response(address: &HostPort, is_plain_http: bool) -> io::Result<()> {
     let host = if address.host.is_empty() { "127.0.0.1" } else { &address.host };
     let mut stream = TcpStream::connect((host, address.port))?;
     stream.set_read_timeout(Some(TIMEOUT))?;

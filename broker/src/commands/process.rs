@@ -8,16 +8,17 @@ use rustix::process::{Pid, getuid};
 
 use crate::commands::kafka_scripts::server_start;
 use crate::config::{Sources, data_directory};
-use crate::server::start::{DevArguments, StartArguments};
+use crate::server::DevOptions;
+use crate::server::start::StartArguments;
 
-/// The properties with which a process was started.
+/// The command line, environment and working directory of a process.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Process {
     /// Its command line, including the program's name.
     words: Vec<String>,
     environment: Vec<(String, String)>,
     /// Its working directory, which the path of its configuration file is relative to.
-    home: PathBuf,
+    working_dir: PathBuf,
 }
 
 /// Returns the brokers of this user, sorted by process id.
@@ -28,8 +29,8 @@ pub(super) fn brokers() -> impl Iterator<Item = (Pid, Process)> {
         let number: i32 = entry.file_name().to_str()?.parse().ok()?;
         let path = entry.path();
         let is_other = u32::try_from(number) != Ok(std::process::id());
-        let is_good = is_other && is_mine(&path) && runs(&path, ours.as_deref()?);
-        let process = is_good.then(|| Process::of(&path))?.filter(Process::is_broker)?;
+        let is_candidate = is_other && is_mine(&path) && runs(&path, ours.as_deref()?);
+        let process = is_candidate.then(|| Process::of(&path))?.filter(Process::is_broker)?;
         Some((Pid::from_raw(number)?, process))
     };
     let mut found: Vec<(Pid, Process)> = processes.filter_map(broker).collect();
@@ -67,7 +68,7 @@ impl Process {
                 .into_iter()
                 .filter_map(pair)
                 .collect(),
-            home: std::fs::read_link(path.join("cwd")).unwrap_or_default(),
+            working_dir: std::fs::read_link(path.join("cwd")).unwrap_or_default(),
         })
     }
 
@@ -90,9 +91,9 @@ impl Process {
 
     /// Returns the sources of the broker's settings, read the way the broker reads them, or `None` if its file is gone.
     pub(super) fn sources(&self) -> Option<Sources> {
-        let (file, overrides) = self.typed()?;
+        let (file, overrides) = self.command_line_settings()?;
         let read = |file: PathBuf| {
-            let path = self.home.join(file);
+            let path = self.working_dir.join(file);
             std::fs::read(&path).map(|bytes| (path, bytes))
         };
         Some(Sources {
@@ -105,7 +106,7 @@ impl Process {
     }
 
     /// Returns the configuration file on the command line, and the settings that take precedence over it.
-    fn typed(&self) -> Option<(Option<PathBuf>, Vec<String>)> {
+    fn command_line_settings(&self) -> Option<(Option<PathBuf>, Vec<String>)> {
         if self.is_script() {
             let line = server_start::parse(self.words.iter().skip(1).cloned().collect()).ok()?;
             return Some((line.config, line.overrides));
@@ -115,7 +116,7 @@ impl Process {
                 let start: StartArguments = parsed(line)?;
                 Some((start.config.clone(), start.settings()))
             }
-            line => Some((None, parsed::<DevArguments>(line)?.settings(&self.home))),
+            line => Some((None, parsed::<DevOptions>(line)?.settings(&self.working_dir))),
         }
     }
 }
@@ -153,13 +154,13 @@ mod tests {
     #[test]
     fn a_brokers_settings_are_read_from_the_same_sources() {
         // Regression: `--node-id=2` was ignored if the file had id 1, so a command to stop broker 1 stopped this one.
-        let home = tempfile::tempdir().expect("a directory");
-        fs::write(home.path().join("one"), "node.id=1\n").expect("a file is written");
+        let working_dir = tempfile::tempdir().expect("a directory");
+        fs::write(working_dir.path().join("one"), "node.id=1\n").expect("a file is written");
         let node = |line: &str, environment: &[(&str, &str)]| {
             let pair = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
             let environment = environment.iter().map(pair).collect();
-            let home = home.path().to_owned();
-            let process = Process { environment, home, ..Process::called(line) };
+            let working_dir = working_dir.path().to_owned();
+            let process = Process { environment, working_dir, ..Process::called(line) };
             let (settings, _) = load(&process.sources()?).into_settings().ok()?;
             Some(settings.broker().cluster.node_id.get())
         };

@@ -21,7 +21,7 @@ use super::target::Target;
 use super::topic::TopicConfig;
 use super::value::{Kind, members};
 
-/// The reason why an alteration is rejected. The text is sent to the client.
+/// The reason why a configuration change is rejected. The text is sent to the client.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[expect(missing_docs, reason = "the text of each variant says what its parts are")]
 pub enum AlterError {
@@ -130,11 +130,11 @@ pub fn check_group_together(overrides: &impl Overrides, all: &Groups) -> Result<
         let own = overrides.value(key).and_then(|text| text.trim().parse().ok());
         own.unwrap_or(of_all.as_millis())
     };
-    let beat = time("consumer.heartbeat.interval.ms", all.group_consumer_heartbeat_interval);
+    let heartbeat = time("consumer.heartbeat.interval.ms", all.group_consumer_heartbeat_interval);
     let session = time("consumer.session.timeout.ms", all.group_consumer_session_timeout);
-    if beat >= session {
+    if heartbeat >= session {
         return Err(AlterError::Contradiction(format!(
-            "consumer.session.timeout.ms={session} must be greater than consumer.heartbeat.interval.ms={beat}, or members would be removed between heartbeats"
+            "consumer.session.timeout.ms={session} must be greater than consumer.heartbeat.interval.ms={heartbeat}, or members would be removed between heartbeats"
         )));
     }
     Ok(())
@@ -189,26 +189,26 @@ fn combined(list: &str, operation: ConfigOperation, value: &str) -> String {
 }
 
 /// Returns the valid values of a dynamic layer. The others are left out and reported.
-pub(super) fn legal(
+pub(super) fn valid_overrides(
     layer: &impl Overrides,
     problems: &mut Vec<Problem>,
 ) -> BTreeMap<String, String> {
-    let mut legal = BTreeMap::new();
+    let mut valid = BTreeMap::new();
     for key in layer.keys() {
         let value = layer.value(key).unwrap_or_default();
         match check(Target::Broker, key, value) {
-            Ok(()) => drop(legal.insert(key.to_owned(), value.to_owned())),
+            Ok(()) => drop(valid.insert(key.to_owned(), value.to_owned())),
             Err(error) => problems.push(
                 Problem::error(
                     format!("the dynamic value of {key}"),
                     error.to_string(),
                     "Delete it, or set a valid value",
                 )
-                .as_bad_as(Severity::Warning),
+                .with_severity(Severity::Warning),
             ),
         }
     }
-    legal
+    valid
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use client::platform::is_loopback;
 
 use super::cluster::Cluster;
 use super::layers::Layers;
+use super::listener_tls::{HTTP, check_controllers};
 use super::listeners::ListenerName;
 use super::problem::{ConfigError, Problem, Severity};
 use super::reader::Reader;
@@ -13,7 +14,6 @@ use super::rows::{
     Audit, Authorization, Controller, Delegation, Groups, Log, Network, Node, Replication,
     Telemetry, Tls, Topics, Transactions,
 };
-use super::secured::{HTTP, check_controllers};
 
 /// The class name of Kafka's own authorizer, which Sapwood's authorizer replaces.
 const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
@@ -25,7 +25,7 @@ const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.Standard
 /// (`log.retention.{ms,minutes,hours}`, the listeners), use the method or [`Cluster`] instead of the fields.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BrokerConfig {
-    /// Settings that result from several keys.
+    /// Settings that are derived from several keys.
     pub cluster: Cluster,
     /// The identity of this process.
     pub node: Node,
@@ -84,7 +84,7 @@ impl BrokerConfig {
         let http_tls = telemetry
             .http_listener
             .is_secure
-            .then(|| reader.within(&ListenerName::new(HTTP), Tls::read));
+            .then(|| reader.for_listener(&ListenerName::new(HTTP), Tls::read));
         let cluster = Cluster::resolve(&mut reader, &node, &network, &log, &controller);
         let config = Self {
             cluster,
@@ -109,7 +109,7 @@ impl BrokerConfig {
     fn check_authorizer(&self, reader: &mut Reader<'_>) {
         let class = &self.authorization.authorizer_class_name;
         if !class.is_empty() && class != STANDARD_AUTHORIZER {
-            reader.note(Problem::error(
+            reader.report(Problem::error(
                 format!("authorizer.class.name={class}"),
                 "Sapwood cannot load Java plug-ins, so its rules would not be enforced",
                 format!("Set it to {STANDARD_AUTHORIZER}, or remove it"),
@@ -136,7 +136,7 @@ impl BrokerConfig {
                 || (listener.for_controllers && cluster.voters.is_empty());
             let advertised = listener.advertised.as_ref().filter(|_| is_for_nodes);
             if let Some(address) = advertised.filter(|address| is_loopback(&address.host)) {
-                reader.note(Problem::error(
+                reader.report(Problem::error(
                     format!("advertised.listeners={}://{address}", listener.name),
                     "the quorum names other hosts, and nodes there cannot reach a loopback address",
                     "Advertise a name that all nodes can reach. Local clients can have a listener of their own",
@@ -152,7 +152,7 @@ impl BrokerConfig {
         let queued = self.network.queued_max_request_bytes;
         let largest = self.network.socket_request_max_bytes;
         if queued < largest {
-            reader.note(Problem::error(
+            reader.report(Problem::error(
                 format!("queued.max.request.bytes={queued}"),
                 format!("a request of the maximum size, socket.request.max.bytes={largest}, could never be read"),
                 "Raise queued.max.request.bytes, or lower socket.request.max.bytes",
@@ -162,32 +162,32 @@ impl BrokerConfig {
             (self.groups.group_min_session_timeout, self.groups.group_max_session_timeout);
         if low > high {
             let (low, high) = (low.as_millis(), high.as_millis());
-            reader.note(Problem::error(
+            reader.report(Problem::error(
                 format!("group.min.session.timeout.ms={low}"),
                 format!("it is greater than group.max.session.timeout.ms={high}, so no member could join"),
                 "Lower it, or raise group.max.session.timeout.ms",
             ));
         }
-        let (beat, session) = (
+        let (heartbeat, session) = (
             self.groups.group_consumer_heartbeat_interval,
             self.groups.group_consumer_session_timeout,
         );
-        if beat >= session {
-            let (beat, session) = (beat.as_millis(), session.as_millis());
-            reader.note(Problem::error(
+        if heartbeat >= session {
+            let (heartbeat, session) = (heartbeat.as_millis(), session.as_millis());
+            reader.report(Problem::error(
                 format!("group.consumer.session.timeout.ms={session}"),
                 format!(
-                    "members would be removed between heartbeats: group.consumer.heartbeat.interval.ms={beat}"
+                    "members would be removed between heartbeats: group.consumer.heartbeat.interval.ms={heartbeat}"
                 ),
                 "Set it to several heartbeat intervals",
             ));
         }
-        let (beat, session) =
+        let (heartbeat, session) =
             (self.node.broker_heartbeat_interval, self.node.broker_session_timeout);
-        if beat * 2 > session {
-            let (beat, session) = (beat.as_millis(), session.as_millis());
-            reader.note(Problem::error(
-                format!("broker.heartbeat.interval.ms={beat}"),
+        if heartbeat * 2 > session {
+            let (heartbeat, session) = (heartbeat.as_millis(), session.as_millis());
+            reader.report(Problem::error(
+                format!("broker.heartbeat.interval.ms={heartbeat}"),
                 format!(
                     "a single lost heartbeat would fence the broker: broker.session.timeout.ms={session}"
                 ),

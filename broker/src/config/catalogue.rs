@@ -3,8 +3,7 @@
 //! A key can occur twice: `compression.type` is both a broker key and a topic key that overrides it. Removed keys have no
 //! row; [`RemovedKey`] says what to write instead.
 
-use super::classify::{Known, broker_keys, classify};
-use super::removed;
+use super::classify::{KeyKind, broker_keys, classify};
 use super::resources::{CLIENT_METRICS_ROWS, GROUP_ROWS};
 use super::row::{Row, Update};
 use super::rows::SECTIONS;
@@ -12,6 +11,9 @@ use super::suggest;
 use super::synonyms;
 use super::topic::TOPIC_ROWS;
 use super::value::Kind;
+
+pub use super::environment::variable;
+pub use super::removed::{REMOVED, RemovedKey};
 
 /// The kind of resource that a key belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,19 +39,6 @@ pub struct Page {
     pub row: &'static Row,
     /// For a topic or group key, the broker key that provides its default. For a broker key, the topic key that overrides it.
     pub counterpart: Option<&'static str>,
-}
-
-/// A key that Kafka has removed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RemovedKey {
-    /// The name.
-    pub key: &'static str,
-    /// True if a broker does not start with this key.
-    pub is_refused: bool,
-    /// The reason for the removal, or its consequence.
-    pub why: &'static str,
-    /// The replacement, as an instruction.
-    pub remedy: &'static str,
 }
 
 /// Returns all keys with a row: those of brokers first, then of topics, groups and client metrics.
@@ -84,25 +73,14 @@ pub fn pages() -> impl Iterator<Item = Page> {
 }
 
 fn topic_key(broker_key: &str) -> Option<&'static str> {
-    let over = |topic: &&super::topic::TopicRow| topic.broker_key == Some(broker_key);
-    TOPIC_ROWS.iter().find(over).map(|topic| topic.row.key)
-}
-
-/// Returns all removed keys.
-pub fn past() -> impl Iterator<Item = RemovedKey> {
-    removed::REMOVED.iter().map(|removed| RemovedKey {
-        key: removed.key,
-        is_refused: removed.severity == super::problem::Severity::Error,
-        why: removed.why,
-        remedy: removed.remedy,
-    })
+    TOPIC_ROWS.iter().find(|topic| topic.broker_key == Some(broker_key)).map(|topic| topic.row.key)
 }
 
 /// Returns the pages of a key; none if the key is unknown. `listener.name.<listener>.<key>` has the page of `<key>`.
 pub fn find(key: &str) -> Vec<Page> {
     let named: Vec<Page> = pages().filter(|page| page.row.key == key).collect();
     match classify(key) {
-        Known::Listener(row) if named.is_empty() => {
+        KeyKind::Listener(row) if named.is_empty() => {
             pages().filter(|page| page.row.key == row.key).collect()
         }
         _ => named,
@@ -115,15 +93,24 @@ pub fn offer(key: &str) -> String {
     suggest::offer(key, broker_keys().chain(others))
 }
 
-/// Returns the environment variable that sets a broker key.
-pub fn variable(key: &str) -> String {
-    super::environment::variable(key)
-}
-
 impl Page {
     /// Returns the unit of the value; `None` if it is not a number or has no unit.
     pub fn unit(&self) -> Option<&'static str> {
-        unit(self.row)
+        // Kafka puts the unit at the end of the name.
+        let row = self.row;
+        let is_number = matches!(row.kind, Kind::Int | Kind::Long | Kind::Short | Kind::Double);
+        let ends = |tail: &str| row.key.ends_with(tail);
+        match () {
+            () if !is_number => None,
+            () if row.doc.contains("in bytes per second") => Some("bytes per second"),
+            () if ends(".ms") => Some("milliseconds"),
+            () if ends(".seconds") || ends(".secs") => Some("seconds"),
+            () if ends(".minutes") => Some("minutes"),
+            () if ends(".hours") => Some("hours"),
+            () if ends(".bytes") || row.doc.contains("in bytes") => Some("bytes"),
+            () if row.doc.contains("in milliseconds") => Some("milliseconds"),
+            () => None,
+        }
     }
 
     /// Returns the keys for the same setting in other units, in order of precedence.
@@ -148,23 +135,6 @@ impl Page {
     }
 }
 
-/// Returns the unit of a row's value. Kafka puts it at the end of the name.
-fn unit(row: &Row) -> Option<&'static str> {
-    let is_number = matches!(row.kind, Kind::Int | Kind::Long | Kind::Short | Kind::Double);
-    let ends = |tail: &str| row.key.ends_with(tail);
-    match () {
-        () if !is_number => None,
-        () if row.doc.contains("in bytes a second") => Some("bytes a second"),
-        () if ends(".ms") => Some("milliseconds"),
-        () if ends(".seconds") || ends(".secs") => Some("seconds"),
-        () if ends(".minutes") => Some("minutes"),
-        () if ends(".hours") => Some("hours"),
-        () if ends(".bytes") || row.doc.contains("in bytes") => Some("bytes"),
-        () if row.doc.contains("in milliseconds") => Some("milliseconds"),
-        () => None,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -182,7 +152,7 @@ mod tests {
     fn units_match_the_descriptions() {
         for page in pages() {
             let doc = page.row.doc;
-            for unit in ["milliseconds", "seconds", "minutes", "hours", "bytes a second"] {
+            for unit in ["milliseconds", "seconds", "minutes", "hours", "bytes per second"] {
                 let names_unit = doc.contains(&format!(" in {unit}"));
                 assert!(
                     !names_unit || page.unit() == Some(unit),

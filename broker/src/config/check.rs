@@ -19,7 +19,7 @@ pub enum Check {
     BetweenOr(i64, i64, i64),
     /// A fraction in this range, including both ends.
     Fraction(f64, f64),
-    /// One of these texts.
+    /// One of these strings.
     OneOf(&'static [&'static str]),
     /// A list of distinct members from this set.
     Among(&'static [&'static str]),

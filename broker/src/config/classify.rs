@@ -1,6 +1,6 @@
 //! Classifies the keys in a broker's configuration.
 
-use super::removed::{Removed, removed};
+use super::removed::{RemovedKey, removed};
 use super::resources::{CLIENT_METRICS_ROWS, GROUP_ROWS, QUOTA_KEYS};
 use super::row::Row;
 use super::rows::broker_rows;
@@ -8,7 +8,7 @@ use super::topic::{TOPIC_ROWS, TopicConfig};
 
 /// The kind of a key in a broker's configuration.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Known {
+pub(super) enum KeyKind {
     /// A broker key.
     Broker(&'static Row),
     /// A broker key for one listener: `listener.name.<listener>.<key>`.
@@ -16,7 +16,7 @@ pub(super) enum Known {
     /// A key of a remote storage plug-in, which has its own prefix.
     Plugin,
     /// A key that Kafka has removed.
-    Removed(&'static Removed),
+    Removed(&'static RemovedKey),
     /// A topic key, with the broker key that provides its default.
     Topic(Option<&'static str>),
     /// A key of a group, of client metrics, or of a quota.
@@ -26,23 +26,23 @@ pub(super) enum Known {
 }
 
 /// Returns the kind of a key in a broker's configuration.
-pub(super) fn classify(key: &str) -> Known {
+pub(super) fn classify(key: &str) -> KeyKind {
     if let Some(row) = broker_rows().get(key) {
-        return Known::Broker(row);
+        return KeyKind::Broker(row);
     }
     if let Some(removed) = removed(key) {
-        return Known::Removed(removed);
+        return KeyKind::Removed(removed);
     }
     if let Some(row) = listener_key(key).and_then(longest_suffix) {
-        return Known::Listener(row);
+        return KeyKind::Listener(row);
     }
     if key.starts_with("rsm.config.") || key.starts_with("rlmm.config.") {
-        return Known::Plugin;
+        return KeyKind::Plugin;
     }
     if let Some(topic) = TopicConfig::row(key) {
-        return Known::Topic(topic.broker_key);
+        return KeyKind::Topic(topic.broker_key);
     }
-    elsewhere(key).map_or(Known::Unknown, Known::Elsewhere)
+    elsewhere(key).map_or(KeyKind::Unknown, KeyKind::Elsewhere)
 }
 
 fn listener_key(key: &str) -> Option<&str> {
@@ -52,8 +52,7 @@ fn listener_key(key: &str) -> Option<&str> {
 /// Finds the row of a listener's key. The key may begin with a SASL mechanism: the row of both `sasl.jaas.config` and
 /// `plain.sasl.jaas.config` is `sasl.jaas.config`.
 fn longest_suffix(key: &str) -> Option<&'static Row> {
-    let rest = |key: &str| key.split_once('.').map(|(_, rest)| rest.to_owned());
-    broker_rows().get(key).or_else(|| broker_rows().get(rest(key)?.as_str()))
+    broker_rows().get(key).or_else(|| broker_rows().get(key.split_once('.')?.1))
 }
 
 fn elsewhere(key: &str) -> Option<&'static str> {

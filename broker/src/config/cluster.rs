@@ -1,7 +1,7 @@
-//! Settings that result from several keys: the node's identity, its listeners, and the controllers.
+//! Settings that are derived from several keys: the node's identity, its listeners, and the controllers.
 //!
 //! Kafka spreads each of them over three or four keys that must agree. The rules are Kafka's, with one exception: a node
-//! that is both broker and controller may leave out everything about controllers. It then is a cluster of one.
+//! that is both broker and controller may leave out everything about controllers. It is then a single-node cluster.
 
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -10,15 +10,15 @@ use client::sasl::Login;
 use protocol::ids::NodeId;
 
 use super::listener::Listener;
+use super::listener_tls;
 use super::listeners::{Endpoint, HostPort, ListenerName, SecurityProtocol};
 use super::logins;
 use super::problem::Problem;
 use super::quorum::Voter;
 use super::reader::Reader;
 use super::rows::{Controller, Log, Network, Node, Tls};
-use super::secured;
 
-/// Settings that result from several keys.
+/// Settings that are derived from several keys.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Cluster {
     /// The id of this node.
@@ -78,8 +78,8 @@ impl Cluster {
         }
         check_controller_listeners(reader, node, controller, &listeners);
         check_quorum(reader, node, controller, node_id);
-        let has_way_in = listeners.iter().any(|listener| listener.for_controllers);
-        let bootstrap = match has_way_in || !node.process_roles.controller {
+        let has_controller_listener = listeners.iter().any(|listener| listener.for_controllers);
+        let bootstrap = match has_controller_listener || !node.process_roles.controller {
             true => controller.controller_quorum_bootstrap_servers.0.clone(),
             false => Vec::new(),
         };
@@ -93,7 +93,7 @@ impl Cluster {
             node_id,
             listeners,
             inter_broker,
-            to_controllers: secured::to_controllers(reader, network, controller),
+            to_controllers: listener_tls::to_controllers(reader, network, controller),
             voters,
             bootstrap,
             log_dirs,
@@ -108,7 +108,7 @@ fn node_id(reader: &mut Reader<'_>, node: &Node) -> NodeId {
         return NodeId(node.broker_id);
     }
     if old_name_is_set && node.broker_id != node.node_id {
-        reader.note(Problem::error(
+        reader.report(Problem::error(
             format!("node.id={} and broker.id={}", node.node_id, node.broker_id),
             "these are two names for the same setting, but the values differ",
             "Remove broker.id",
@@ -128,7 +128,7 @@ fn listeners(reader: &mut Reader<'_>, network: &Network, controller: &Controller
         let unmapped =
             (is_for_controllers && map_is_default).then_some(SecurityProtocol::Plaintext);
         let Some(protocol) = mapped.or(unmapped) else {
-            reader.note(Problem::error(
+            reader.report(Problem::error(
                 format!("listeners={endpoint}"),
                 format!("listener.security.protocol.map has no protocol for {}", endpoint.name),
                 format!("Add {}:PLAINTEXT to listener.security.protocol.map", endpoint.name),
@@ -136,9 +136,9 @@ fn listeners(reader: &mut Reader<'_>, network: &Network, controller: &Controller
             continue;
         };
         let logins = logins::of_listener(reader, &endpoint.name, protocol, is_for_controllers);
-        let tls = secured::tls(reader, &endpoint.name, protocol);
+        let tls = listener_tls::tls(reader, &endpoint.name, protocol);
         if tls.as_ref().is_some_and(|tls| !tls.has_certificate()) {
-            reader.note(Problem::error(
+            reader.report(Problem::error(
                 format!("listeners={endpoint}"),
                 "it uses TLS, but has no certificate",
                 "Set ssl.keystore.location to a PEM file with a private key and its certificate",
@@ -156,7 +156,7 @@ fn listeners(reader: &mut Reader<'_>, network: &Network, controller: &Controller
     }
     check_ports(reader, network);
     check_advertised(reader, network);
-    secured::check(reader, &for_controllers, &listeners);
+    listener_tls::check(reader, &for_controllers, &listeners);
     listeners
 }
 
@@ -172,7 +172,7 @@ fn check_ports(reader: &mut Reader<'_>, network: &Network) {
         };
         let other = endpoints.iter().take(at).find(shares).filter(|_| endpoint.address.port != 0);
         if let Some(other) = other {
-            reader.note(Problem::error(
+            reader.report(Problem::error(
                 format!("listeners={endpoint}"),
                 format!("the listener {} already uses port {}", other.name, other.address.port),
                 "Give each listener its own port",
@@ -192,13 +192,13 @@ fn advertised(network: &Network, name: &ListenerName, for_controllers: bool) -> 
         None => listens()?,
     };
     let mut address = endpoint.address.clone();
-    if is_every_interface(&address.host) {
+    if is_wildcard(&address.host) {
         address.host.clear();
     }
     Some(address)
 }
 
-fn is_every_interface(host: &str) -> bool {
+fn is_wildcard(host: &str) -> bool {
     matches!(host, "0.0.0.0" | "::" | "0:0:0:0:0:0:0:0")
 }
 
@@ -206,13 +206,13 @@ fn check_advertised(reader: &mut Reader<'_>, network: &Network) {
     for endpoint in network.advertised_listeners.iter().flat_map(|endpoints| &endpoints.0) {
         let what = format!("advertised.listeners={endpoint}");
         if network.listeners.of(&endpoint.name).is_none() {
-            reader.note(Problem::error(
+            reader.report(Problem::error(
                 what,
                 format!("there is no listener {} in listeners", endpoint.name),
                 "Add it to listeners, or remove it here",
             ));
-        } else if is_every_interface(&endpoint.address.host) {
-            reader.note(Problem::error(
+        } else if is_wildcard(&endpoint.address.host) {
+            reader.report(Problem::error(
                 what,
                 format!("no client can connect to {}", endpoint.address.host),
                 "Use the host name or address at which clients reach this broker",
@@ -229,9 +229,9 @@ fn inter_broker(
 ) -> ListenerName {
     let protocol = network.security_inter_broker_protocol;
     let Some(name) = &network.inter_broker_listener_name else {
-        let speaks_it = |l: &&Listener| !l.for_controllers && l.protocol == protocol;
+        let has_protocol = |l: &&Listener| !l.for_controllers && l.protocol == protocol;
         let exact = ListenerName::new(protocol.as_str());
-        let any = listeners.iter().find(speaks_it).map(|listener| listener.name.clone());
+        let any = listeners.iter().find(has_protocol).map(|listener| listener.name.clone());
         return if listeners.iter().any(|l| l.name == exact) {
             exact
         } else {
@@ -239,16 +239,16 @@ fn inter_broker(
         };
     };
     if reader.is_set("security.inter.broker.protocol") {
-        reader.note(Problem::error(
+        reader.report(Problem::error(
             "inter.broker.listener.name and security.inter.broker.protocol are both set",
             "both select the listener for connections between brokers",
             "Remove security.inter.broker.protocol",
         ));
     }
     let name = ListenerName::new(name);
-    let is_there = listeners.iter().any(|one| one.name == name && !one.for_controllers);
-    if node.process_roles.broker && !is_there {
-        reader.note(Problem::error(
+    let exists = listeners.iter().any(|one| one.name == name && !one.for_controllers);
+    if node.process_roles.broker && !exists {
+        reader.report(Problem::error(
             format!("inter.broker.listener.name={name}"),
             "it is not in listeners, or it is a controller listener",
             "Set it to a listener of this broker that is not in controller.listener.names",
@@ -264,7 +264,7 @@ fn check_controller_listeners(
     listeners: &[Listener],
 ) {
     if !listeners.iter().any(|listener| !listener.for_controllers) && node.process_roles.broker {
-        reader.note(Problem::error(
+        reader.report(Problem::error(
             "listeners has no listener for clients",
             "all of them are in controller.listener.names",
             "Add one, for example PLAINTEXT://:9092",
@@ -273,23 +273,23 @@ fn check_controller_listeners(
     for listener in
         listeners.iter().filter(|one| !one.for_controllers && !node.process_roles.broker)
     {
-        reader.note(Problem::error(
+        reader.report(Problem::error(
             format!("listeners contains {}", listener.name),
             "it is a client listener, but this node is only a controller",
             "Add it to controller.listener.names, or remove it",
         ));
     }
     for name in controller.controller_listener_names.iter().map(|name| ListenerName::new(name)) {
-        let is_there = listeners.iter().any(|listener| listener.name == name);
-        if node.process_roles.controller && !is_there {
-            reader.note(Problem::error(
+        let exists = listeners.iter().any(|listener| listener.name == name);
+        if node.process_roles.controller && !exists {
+            reader.report(Problem::error(
                 format!("controller.listener.names={name}"),
                 "a controller must listen on it, but it is not in listeners",
                 format!("Add {name}://:9093 to listeners"),
             ));
         }
-        if !node.process_roles.controller && is_there {
-            reader.note(Problem::error(
+        if !node.process_roles.controller && exists {
+            reader.report(Problem::error(
                 format!("listeners contains {name}"),
                 "it is a controller listener, but this node is only a broker",
                 "Remove it from listeners, but keep it in controller.listener.names",
@@ -305,21 +305,21 @@ fn check_quorum(reader: &mut Reader<'_>, node: &Node, controller: &Controller, i
     let servers = &controller.controller_quorum_bootstrap_servers.0;
     let is_named = voters.iter().any(|voter| voter.id == id);
     if roles.controller && !voters.is_empty() && !is_named {
-        reader.note(Problem::error(
+        reader.report(Problem::error(
             "controller.quorum.voters does not contain this node",
             format!("every controller must be a voter, and this is node {id}"),
             format!("Add {id}@host:port to it on every node"),
         ));
     }
     if !roles.controller && is_named {
-        reader.note(Problem::error(
+        reader.report(Problem::error(
             format!("controller.quorum.voters contains node {id}"),
             "that is this node, which is only a broker",
             "Give this node a different node.id, or add controller to process.roles",
         ));
     }
     if !roles.controller && voters.is_empty() && servers.is_empty() {
-        reader.note(Problem::error(
+        reader.report(Problem::error(
             "process.roles=broker",
             "no controllers are configured",
             "Set controller.quorum.bootstrap.servers=host:9093",
@@ -327,7 +327,7 @@ fn check_quorum(reader: &mut Reader<'_>, node: &Node, controller: &Controller, i
     }
     let names_others = voters.len() > 1 || servers.len() > 1;
     if roles.controller && names_others && controller.controller_listener_names.is_empty() {
-        reader.note(Problem::error(
+        reader.report(Problem::error(
             "controller.listener.names is not set",
             "the other controllers could not connect to this one",
             "Set controller.listener.names=CONTROLLER, and add CONTROLLER://:9093 to listeners",
@@ -342,7 +342,7 @@ fn log_dirs(reader: &mut Reader<'_>, log: &Log) -> Vec<PathBuf> {
             dirs.iter().filter(|dir| !dir.is_empty()).map(PathBuf::from).collect()
         }
         Some(_) => {
-            reader.note(Problem::error(
+            reader.report(Problem::error(
                 "log.dirs is empty",
                 "there is no directory for partitions",
                 "Set a directory, or remove the key to use the default",

@@ -1,20 +1,20 @@
-//! The answer to DescribeConfigs: all keys with their value, source and synonyms.
+//! The DescribeConfigs response: all keys with their value, source and synonyms.
 //!
-//! Clients rely on complete answers: Connect refuses to start without `cleanup.policy`, Quix Streams without `retention.ms`,
+//! Clients rely on complete responses: Connect refuses to start without `cleanup.policy`, Quix Streams without `retention.ms`,
 //! and user interfaces show the whole list. So every key of a resource is included, whether it is set or not.
 
 use protocol::ConfigSource;
 
 use super::layers::{Layers, Overrides};
 use super::resources::{CLIENT_METRICS_ROWS, GROUP_ROWS};
-use super::row::{Row, Update};
+use super::row::{InheritedRow, Row, Update};
 use super::rows::{SECTIONS, broker_rows};
 use super::synonyms::{self, Synonym};
 use super::target::Target;
 use super::topic::{TOPIC_ROWS, TopicConfig};
 use super::value::Kind;
 
-/// A key in the answer.
+/// A key in the response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Described {
     /// The name of the key.
@@ -48,30 +48,24 @@ pub struct DescribedSynonym {
 
 /// Returns all keys of a topic with these overrides.
 pub fn topic(layers: &Layers, overrides: &impl Overrides) -> Vec<Described> {
-    let describe = |topic: &'static super::topic::TopicRow| {
-        inherited(
-            layers,
-            &topic.row,
-            topic.broker_key,
-            overrides.value(topic.row.key),
-            ConfigSource::Topic,
-        )
-    };
-    TOPIC_ROWS.iter().map(describe).collect()
+    all_inherited(layers, TOPIC_ROWS, overrides, ConfigSource::Topic)
 }
 
 /// Returns all keys of a group with these overrides.
 pub fn group(layers: &Layers, overrides: &impl Overrides) -> Vec<Described> {
-    let describe = |group: &'static super::resources::GroupRow| {
-        inherited(
-            layers,
-            &group.row,
-            group.broker_key,
-            overrides.value(group.row.key),
-            ConfigSource::Group,
-        )
+    all_inherited(layers, GROUP_ROWS, overrides, ConfigSource::Group)
+}
+
+fn all_inherited(
+    layers: &Layers,
+    rows: &'static [InheritedRow],
+    overrides: &impl Overrides,
+    source: ConfigSource,
+) -> Vec<Described> {
+    let describe = |key: &'static InheritedRow| {
+        inherited(layers, &key.row, key.broker_key, overrides.value(key.row.key), source)
     };
-    GROUP_ROWS.iter().map(describe).collect()
+    rows.iter().map(describe).collect()
 }
 
 /// Returns all keys of a client metrics subscription with these overrides.
@@ -88,7 +82,7 @@ pub fn broker(layers: &Layers) -> Vec<Described> {
     SECTIONS.iter().flat_map(|section| section.rows).map(|row| broker_key(layers, row)).collect()
 }
 
-/// Returns the cluster-wide defaults. Unlike the other answers, this one only includes keys that are set, as in Kafka.
+/// Returns the cluster-wide defaults. Unlike the other responses, this one only includes keys that are set, as in Kafka.
 pub fn every_broker(default: &impl Overrides) -> Vec<Described> {
     let set = |row: &'static Row| {
         let value = default.value(row.key)?;
@@ -137,7 +131,7 @@ fn inherited(
 ) -> Described {
     let mut all: Vec<DescribedSynonym> =
         own.map(|text| shown(row, row.key, text, own_source)).into_iter().collect();
-    all.extend(broker_key.into_iter().flat_map(|key| behind(layers, key)));
+    all.extend(broker_key.into_iter().flat_map(|key| all_values(layers, key)));
     let value = match own {
         Some(text) => Some(text.to_owned()),
         None => text_without_own(layers, row, broker_key),
@@ -148,7 +142,7 @@ fn inherited(
 
 fn broker_key(layers: &Layers, row: &'static Row) -> Described {
     // As in Kafka: leave out synonyms that take precedence over the key itself, and all of them if the key itself has no value.
-    let mut synonyms = behind(layers, row.key);
+    let mut synonyms = all_values(layers, row.key);
     let own = synonyms.iter().position(|synonym| synonym.name == row.key);
     synonyms.drain(..own.unwrap_or(synonyms.len()));
     let source = synonyms.first().map_or(ConfigSource::Default, |synonym| synonym.source);
@@ -159,7 +153,7 @@ fn broker_key(layers: &Layers, row: &'static Row) -> Described {
 
 /// Returns all values of a broker key and its synonyms in order of precedence: by source, then the key before its synonyms.
 /// Defaults come last.
-fn behind(layers: &Layers, key: &'static str) -> Vec<DescribedSynonym> {
+fn all_values(layers: &Layers, key: &'static str) -> Vec<DescribedSynonym> {
     let names = synonyms::of(key);
     let mut all = Vec::new();
     for source in [ConfigSource::Broker, ConfigSource::AllBrokers, ConfigSource::Static] {
@@ -205,7 +199,7 @@ mod tests {
     use std::collections::BTreeMap;
     use std::path::PathBuf;
 
-    use super::super::layers::{Origin, Setting};
+    use super::super::layers::{Origin, StaticValue};
     use super::*;
 
     type Map = BTreeMap<String, String>;
@@ -219,7 +213,7 @@ mod tests {
         default: &[(&str, &str)],
         broker: &[(&str, &str)],
     ) -> Layers {
-        let setting = |text: &str| Setting { text: text.into(), origin: Origin::Override };
+        let setting = |text: &str| StaticValue { text: text.into(), origin: Origin::Override };
         let statics = statics.iter().map(|(key, value)| ((*key).into(), setting(value))).collect();
         Layers::new(statics, PathBuf::new()).with_dynamic(&map(default), &map(broker))
     }
@@ -228,7 +222,7 @@ mod tests {
         described.into_iter().find(|one| one.name == name).expect("every key is described")
     }
 
-    fn story(described: &Described) -> String {
+    fn summary(described: &Described) -> String {
         let mut text =
             format!("{:?} {:?}", described.value.as_deref().unwrap_or("null"), described.source);
         for synonym in &described.synonyms {
@@ -241,10 +235,10 @@ mod tests {
     #[test]
     fn a_topic_without_overrides_shows_the_defaults_and_their_sources() {
         let retention = find(topic(&Layers::default(), &Map::new()), "retention.ms");
-        assert_eq!(story(&retention), "\"604800000\" Default\n  log.retention.hours=168 Default");
+        assert_eq!(summary(&retention), "\"604800000\" Default\n  log.retention.hours=168 Default");
         let segment = find(topic(&Layers::default(), &Map::new()), "segment.bytes");
         assert_eq!(
-            story(&segment),
+            summary(&segment),
             "\"1073741824\" Default\n  log.segment.bytes=1073741824 Default"
         );
         assert!(!segment.is_read_only);
@@ -259,7 +253,7 @@ mod tests {
         );
         let retention = find(topic(&layers, &map(&[("retention.ms", "0")])), "retention.ms");
         assert_eq!(
-            story(&retention),
+            summary(&retention),
             "\"0\" Topic\n  retention.ms=0 Topic\n  log.retention.ms=1 Broker\n  \
              log.retention.ms=2 AllBrokers\n  log.retention.ms=3 Static\n  \
              log.retention.hours=24 Static\n  log.retention.hours=168 Default"
@@ -271,7 +265,7 @@ mod tests {
         let layers = layers(&[("log.retention.hours", "1")], &[], &[]);
         let retention = find(topic(&layers, &Map::new()), "retention.ms");
         assert_eq!(
-            story(&retention),
+            summary(&retention),
             "\"3600000\" Static\n  log.retention.hours=1 Static\n  log.retention.hours=168 Default"
         );
     }
@@ -280,11 +274,11 @@ mod tests {
     fn a_broker_shows_every_key_but_no_secrets() {
         let layers = layers(&[("ssl.key.password", "hunter2"), ("num.partitions", "8")], &[], &[]);
         let secret = find(broker(&layers), "ssl.key.password");
-        assert_eq!(story(&secret), "\"null\" Static\n  ssl.key.password=null Static");
+        assert_eq!(summary(&secret), "\"null\" Static\n  ssl.key.password=null Static");
         assert!(secret.is_sensitive);
         let partitions = find(broker(&layers), "num.partitions");
         assert_eq!(
-            story(&partitions),
+            summary(&partitions),
             "\"8\" Static\n  num.partitions=8 Static\n  num.partitions=1 Default"
         );
         assert!(partitions.is_read_only);
@@ -295,7 +289,7 @@ mod tests {
     fn a_broker_key_is_null_if_only_a_synonym_is_set() {
         let layers = layers(&[("log.retention.hours", "24")], &[], &[]);
         let retention = find(broker(&layers), "log.retention.ms");
-        assert_eq!(story(&retention), "\"null\" Default");
+        assert_eq!(summary(&retention), "\"null\" Default");
     }
 
     #[test]

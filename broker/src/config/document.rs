@@ -7,9 +7,9 @@ use std::fmt::Write;
 
 use super::problem::Severity;
 use super::removed::REMOVED;
-use super::row::{Class, Row, Section, Update};
+use super::row::{Class, InheritedRow, Row, Section, Update};
 use super::rows::SECTIONS;
-use super::topic::{TOPIC_ROWS, TopicRow};
+use super::topic::TOPIC_ROWS;
 
 const INTRODUCTION: &str = "\
 # Configuration
@@ -61,7 +61,7 @@ Set with `kafka-topics.sh --config` or `kafka-configs.sh --entity-type topics`. 
 broker's value applies.
 ";
 
-const PAST: &str = "
+const REMOVED_KEYS: &str = "
 ## Removed keys
 
 | key | result | reason | remedy |
@@ -72,16 +72,16 @@ const PAST: &str = "
 pub fn document() -> String {
     let mut text = INTRODUCTION.to_owned();
     text.push_str(TOPICS);
-    let (obeyed, others): (Vec<_>, Vec<_>) =
+    let (supported, others): (Vec<_>, Vec<_>) =
         TOPIC_ROWS.iter().partition(|topic| topic.row.class == Class::Supported);
-    for topic in obeyed {
+    for topic in supported {
         topic_paragraph(&mut text, topic);
     }
     rest(&mut text, &others.iter().map(|topic| topic.row).collect::<Vec<_>>());
     for section in SECTIONS {
         chapter(&mut text, section);
     }
-    text.push_str(PAST);
+    text.push_str(REMOVED_KEYS);
     for removed in REMOVED {
         let fate = if removed.severity == Severity::Error { "refused" } else { "warning" };
         let _ =
@@ -91,16 +91,16 @@ pub fn document() -> String {
 }
 
 fn chapter(text: &mut String, section: &Section) {
-    let _ = write!(text, "\n## {}\n\n{}\n", section.title, prose(section.about));
-    let (obeyed, others): (Vec<Row>, Vec<Row>) =
+    let _ = write!(text, "\n## {}\n\n{}\n", section.title, section.about.trim());
+    let (supported, others): (Vec<Row>, Vec<Row>) =
         section.rows.iter().partition(|row| row.class == Class::Supported);
-    for row in &obeyed {
-        let _ = write!(text, "\n### `{}`\n\n{}\n\n{}\n", row.key, facts(row), prose(row.doc));
+    for row in &supported {
+        let _ = write!(text, "\n### `{}`\n\n{}\n\n{}\n", row.key, facts(row), row.doc.trim());
     }
     rest(text, &others);
 }
 
-fn topic_paragraph(text: &mut String, topic: &TopicRow) {
+fn topic_paragraph(text: &mut String, topic: &InheritedRow) {
     let row = &topic.row;
     let from =
         topic.broker_key.map(|key| format!("; default: the broker's `{key}`")).unwrap_or_default();
@@ -110,7 +110,7 @@ fn topic_paragraph(text: &mut String, topic: &TopicRow) {
         row.key,
         row.kind.name(),
         range(row),
-        prose(row.doc)
+        row.doc.trim()
     );
 }
 
@@ -134,7 +134,7 @@ fn table(text: &mut String, title: &str, rows: Vec<(&Row, &str)>) {
     }
     let _ = write!(text, "\n**{title}**\n\n| key | meaning in Kafka | why |\n|---|---|---|\n");
     for (row, why) in rows {
-        let doc = prose(row.doc).replace('\n', " ").replace('|', "\\|");
+        let doc = row.doc.trim().replace('\n', " ").replace('|', "\\|");
         let _ = writeln!(text, "| `{}` | {doc} | {why} |", row.key);
     }
 }
@@ -161,11 +161,6 @@ fn range(row: &Row) -> String {
         words if words.is_empty() => words,
         words => format!("; {words}"),
     }
-}
-
-/// Returns a doc comment without the blanks around it.
-fn prose(doc: &str) -> String {
-    doc.trim().to_owned()
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@
 //! `SAPWOOD_LOG_DIRS` is the same key and takes precedence, so that a file written for Kafka's image can be reused and amended.
 //!
 //! Kubernetes sets variables in every container that describe the services around it. Their names begin with the service's
-//! name, so those of a service called `kafka` or `sapwood-headless` look like keys. They are ignored ([`is_of_a_service`]).
+//! name, so those of a service called `kafka` or `sapwood-headless` look like keys. They are ignored ([`describes_service`]).
 
 /// The prefix of the variables of Kafka's images.
 pub(super) const KAFKA_PREFIX: &str = "KAFKA_";
@@ -40,9 +40,9 @@ const NOT_KEYS: &[&str] = &[
 
 /// Returns whether Kubernetes, or Docker for a link, set this variable to describe a service: `KAFKA_SERVICE_HOST`,
 /// `KAFKA_SERVICE_PORT_CLIENTS`, `KAFKA_PORT=tcp://10.0.0.1:9092`, `KAFKA_PORT_9092_TCP_ADDR`.
-fn is_of_a_service(variable: &str, value: &str) -> bool {
+fn describes_service(variable: &str, value: &str) -> bool {
     let is_address = ["tcp://", "udp://", "sctp://"].iter().any(|kind| value.starts_with(kind));
-    let names_a_port = || {
+    let contains_port = || {
         let (_, port) = variable.split_once("_PORT_")?;
         let (number, protocol) = port.split_once('_')?;
         let protocol = protocol.split('_').next()?;
@@ -53,12 +53,12 @@ fn is_of_a_service(variable: &str, value: &str) -> bool {
         || variable.ends_with("_SERVICE_PORT")
         || variable.contains("_SERVICE_PORT_")
         || (variable.ends_with("_PORT") && is_address)
-        || names_a_port().unwrap_or(false)
+        || contains_port().unwrap_or(false)
 }
 
 /// Returns the key that a variable sets, if any.
 pub(super) fn key(variable: &str, value: &str) -> Option<String> {
-    if NOT_KEYS.contains(&variable) || is_of_a_service(variable, value) {
+    if NOT_KEYS.contains(&variable) || describes_service(variable, value) {
         return None;
     }
     let rest = variable
@@ -75,7 +75,7 @@ pub(super) fn key(variable: &str, value: &str) -> Option<String> {
 }
 
 /// Returns the `SAPWOOD_` variable that sets a key.
-pub(super) fn variable(key: &str) -> String {
+pub fn variable(key: &str) -> String {
     let rest = key.replace('_', "__").replace('.', "_").replace('-', "___");
     format!("{SAPWOOD_PREFIX}{}", rest.to_ascii_uppercase())
 }

@@ -34,7 +34,7 @@ impl fmt::Display for Origin {
 
 /// A static value and its source.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Setting {
+pub struct StaticValue {
     /// The text as it was written.
     pub text: String,
     /// The source of the value.
@@ -62,7 +62,7 @@ impl<K: Borrow<str> + Ord, V: AsRef<str>> Overrides for BTreeMap<K, V> {
 /// All configuration layers of one broker.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Layers {
-    statics: BTreeMap<String, Setting>,
+    statics: BTreeMap<String, StaticValue>,
     dynamic_default: BTreeMap<String, String>,
     dynamic_broker: BTreeMap<String, String>,
     data_directory: PathBuf,
@@ -70,8 +70,8 @@ pub struct Layers {
 
 impl Layers {
     /// Creates the layers that are fixed at start. `statics` holds the effective value of each key.
-    /// Logs go to `data_directory` if no key sets another place.
-    pub fn new(statics: BTreeMap<String, Setting>, data_directory: PathBuf) -> Self {
+    /// Logs go to `data_directory` unless a key sets another directory.
+    pub fn new(statics: BTreeMap<String, StaticValue>, data_directory: PathBuf) -> Self {
         Self { statics, data_directory, ..Self::default() }
     }
 
@@ -86,7 +86,7 @@ impl Layers {
     }
 
     /// Returns the values that were set at start, by key.
-    pub fn statics(&self) -> &BTreeMap<String, Setting> {
+    pub fn statics(&self) -> &BTreeMap<String, StaticValue> {
         &self.statics
     }
 

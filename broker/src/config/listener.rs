@@ -1,4 +1,4 @@
-//! One listener, as it results from the values in [`super::listeners`] and its security settings.
+//! A listener, resolved from the values in [`super::listeners`] and its security settings.
 
 use super::listeners::{HostPort, ListenerName, SecurityProtocol};
 use super::logins::Logins;

@@ -10,11 +10,10 @@ use std::sync::Arc;
 use client::properties;
 
 use super::broker::BrokerConfig;
-use super::classify::{Known, broker_keys, classify};
+use super::classify::{KeyKind, broker_keys, classify};
 use super::environment;
-use super::layers::{Layers, Origin, Setting};
+use super::layers::{Layers, Origin, StaticValue};
 use super::problem::{ConfigError, Problem, Severity};
-use super::removed::Removed;
 use super::row::{Class, Row};
 use super::rows::{Oauth, SECTIONS, Sasl, Tls};
 use super::settings::Settings;
@@ -147,7 +146,7 @@ pub fn load(sources: &Sources) -> Loaded {
 }
 
 /// Returns the effective value of each key. In increasing precedence: file, `KAFKA_*`, `SAPWOOD_*`, `--override`.
-fn written(sources: &Sources, problems: &mut Vec<Problem>) -> BTreeMap<String, Setting> {
+fn written(sources: &Sources, problems: &mut Vec<Problem>) -> BTreeMap<String, StaticValue> {
     let mut settings = BTreeMap::new();
     from_file(sources, &mut settings, problems);
     for prefix in [environment::KAFKA_PREFIX, environment::SAPWOOD_PREFIX] {
@@ -155,14 +154,14 @@ fn written(sources: &Sources, problems: &mut Vec<Problem>) -> BTreeMap<String, S
         {
             if let Some(key) = environment::key(name, value) {
                 let origin = Origin::Environment(name.clone());
-                settings.insert(key, Setting { text: value.clone(), origin });
+                settings.insert(key, StaticValue { text: value.clone(), origin });
             }
         }
     }
     for text in &sources.overrides {
         match text.split_once('=') {
             Some((key, value)) if !key.trim().is_empty() => {
-                let setting = Setting { text: value.to_owned(), origin: Origin::Override };
+                let setting = StaticValue { text: value.to_owned(), origin: Origin::Override };
                 settings.insert(key.trim().to_owned(), setting);
             }
             _ => problems.push(Problem::error(
@@ -177,7 +176,7 @@ fn written(sources: &Sources, problems: &mut Vec<Problem>) -> BTreeMap<String, S
 
 fn from_file(
     sources: &Sources,
-    settings: &mut BTreeMap<String, Setting>,
+    settings: &mut BTreeMap<String, StaticValue>,
     problems: &mut Vec<Problem>,
 ) {
     let Some((path, bytes)) = &sources.file else { return };
@@ -194,7 +193,7 @@ fn from_file(
     };
     for property in properties {
         let origin = Origin::File(path.clone(), property.line);
-        let setting = Setting { text: property.value, origin };
+        let setting = StaticValue { text: property.value, origin };
         if let Some(earlier) = settings.insert(property.key.clone(), setting) {
             problems.push(
                 Problem::error(
@@ -202,38 +201,46 @@ fn from_file(
                     format!("duplicate key (first set in {}); the last value wins", earlier.origin),
                     "Remove one of the lines",
                 )
-                .as_bad_as(Severity::Warning),
+                .with_severity(Severity::Warning),
             );
         }
     }
 }
 
-/// Returns whether the key has a row and is to be read. Reports problems with it.
-fn is_applied(key: &str, setting: &Setting, lenient: bool, problems: &mut Vec<Problem>) -> bool {
+/// Returns whether the key is valid and should be applied. Reports any problems with it.
+fn is_applied(
+    key: &str,
+    setting: &StaticValue,
+    lenient: bool,
+    problems: &mut Vec<Problem>,
+) -> bool {
     let place = format!("{key} ({})", setting.origin);
     match classify(key) {
-        Known::Broker(row) => return is_taken(row, setting, problems),
-        Known::Listener(row) if is_for_listeners(row) => {
+        KeyKind::Broker(row) => return check_support(row, setting, problems),
+        KeyKind::Listener(row) if is_for_listeners(row) => {
             // A value for one mechanism is only read for that mechanism, so check it here.
-            if let Err(illegal) = row.accepts(&setting.text) {
-                problems.push(Problem::error(place, illegal, "Correct or remove it"));
+            if let Err(why) = row.accepts(&setting.text) {
+                problems.push(Problem::error(place, why, "Correct or remove it"));
                 return false;
             }
-            return is_taken(row, setting, problems);
+            return check_support(row, setting, problems);
         }
-        Known::Listener(row) => problems.push(for_one_listener(row, place)),
-        Known::Plugin => problems.push(
+        KeyKind::Listener(row) => problems.push(listener_key_problem(row, place)),
+        KeyKind::Plugin => problems.push(
             Problem::error(place, "remote storage plug-ins are not supported", "Remove it")
-                .as_bad_as(Severity::Info),
+                .with_severity(Severity::Info),
         ),
-        Known::Removed(removed) => problems.push(removed_key_problem(removed, place)),
-        Known::Topic(broker_key) => problems.push(of_a_topic(broker_key, place)),
-        Known::Elsewhere(whose) => problems.push(Problem::error(
+        KeyKind::Removed(removed) => {
+            let problem = Problem::error(place, removed.why, removed.remedy);
+            problems.push(problem.with_severity(removed.severity));
+        }
+        KeyKind::Topic(broker_key) => problems.push(topic_key_problem(broker_key, place)),
+        KeyKind::Elsewhere(owner) => problems.push(Problem::error(
             place,
-            format!("it is a key of {whose}, not of a broker"),
+            format!("it is a key of {owner}, not of a broker"),
             "Set it there, and remove it here",
         )),
-        Known::Unknown => problems.push(unknown(key, setting, place, lenient)),
+        KeyKind::Unknown => problems.push(unknown(key, setting, place, lenient)),
     }
     false
 }
@@ -246,21 +253,21 @@ fn is_for_listeners(row: &Row) -> bool {
         .any(|one| one.key == row.key)
 }
 
-fn is_taken(row: &'static Row, setting: &Setting, problems: &mut Vec<Problem>) -> bool {
+fn check_support(row: &'static Row, setting: &StaticValue, problems: &mut Vec<Problem>) -> bool {
     let hidden = if row.is_sensitive() { "[hidden]" } else { setting.text.trim() };
     let place = format!("{}={hidden} ({})", row.key, setting.origin);
     let is_default = row.default.is_some_and(|default| default == setting.text.trim());
     match row.class {
         Class::Supported => true,
         Class::NoEffect(why) => {
-            if let Err(illegal) = row.accepts(&setting.text) {
-                problems.push(Problem::error(place, illegal, "Correct or remove it"));
+            if let Err(why) = row.accepts(&setting.text) {
+                problems.push(Problem::error(place, why, "Correct or remove it"));
                 return false;
             }
             if !is_default {
                 let problem =
                     Problem::error(place, format!("no effect: {why}"), "No action is needed");
-                problems.push(problem.as_bad_as(Severity::Info));
+                problems.push(problem.with_severity(Severity::Info));
             }
             true
         }
@@ -276,12 +283,12 @@ fn is_taken(row: &'static Row, setting: &Setting, problems: &mut Vec<Problem>) -
     }
 }
 
-fn for_one_listener(row: &Row, place: String) -> Problem {
+fn listener_key_problem(row: &Row, place: String) -> Problem {
     match row.class {
         Class::Refused(why) => Problem::error(place, why, "Remove it if you do not need it"),
         Class::NoEffect(why) => {
             Problem::error(place, format!("no effect: {why}"), "No action is needed")
-                .as_bad_as(Severity::Info)
+                .with_severity(Severity::Info)
         }
         Class::Supported => Problem::error(
             place,
@@ -291,11 +298,7 @@ fn for_one_listener(row: &Row, place: String) -> Problem {
     }
 }
 
-fn removed_key_problem(removed: &Removed, place: String) -> Problem {
-    Problem::error(place, removed.why, removed.remedy).as_bad_as(removed.severity)
-}
-
-fn of_a_topic(broker_key: Option<&str>, place: String) -> Problem {
+fn topic_key_problem(broker_key: Option<&str>, place: String) -> Problem {
     let remedy = match broker_key {
         Some(key) => format!("Set {key}, which applies to all topics without their own value"),
         None => "Set it on the topic".into(),
@@ -303,13 +306,13 @@ fn of_a_topic(broker_key: Option<&str>, place: String) -> Problem {
     Problem::error(place, "it is a topic key, not a broker key", remedy)
 }
 
-/// Returns the problem of an unknown key. It is an error, since the operator relies on the key. Unknown `KAFKA_*`
+/// Reports an unknown key as an error, since the operator expects it to have an effect. Unknown `KAFKA_*`
 /// variables are only warnings, because all kinds of programs use them.
-fn unknown(key: &str, setting: &Setting, place: String, lenient: bool) -> Problem {
-    let is_anybodys = matches!(&setting.origin, Origin::Environment(name) if name.starts_with(environment::KAFKA_PREFIX));
-    let severity = if lenient || is_anybodys { Severity::Warning } else { Severity::Error };
+fn unknown(key: &str, setting: &StaticValue, place: String, lenient: bool) -> Problem {
+    let is_kafka_variable = matches!(&setting.origin, Origin::Environment(name) if name.starts_with(environment::KAFKA_PREFIX));
+    let severity = if lenient || is_kafka_variable { Severity::Warning } else { Severity::Error };
     let remedy = suggest::offer(key, broker_keys());
-    Problem::error(place, "unknown key", remedy).as_bad_as(severity)
+    Problem::error(place, "unknown key", remedy).with_severity(severity)
 }
 
 fn entries(layers: &Layers) -> Vec<Entry> {

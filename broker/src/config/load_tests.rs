@@ -80,16 +80,19 @@ fn the_file_that_kafka_ships_is_accepted_unchanged() {
     assert_eq!(messages(&loaded, Severity::Warning), Vec::<String>::new());
     let (settings, _) = loaded.into_settings().expect("a valid configuration");
     let cluster = &settings.broker().cluster;
-    let story: Vec<String> = cluster
+    let summary: Vec<String> = cluster
         .listeners
         .iter()
         .map(|listener| {
             let advertised =
-                listener.advertised.as_ref().map_or("nobody".into(), ToString::to_string);
+                listener.advertised.as_ref().map_or("none".into(), ToString::to_string);
             format!("{}@{} -> {advertised}", listener.name, listener.bind)
         })
         .collect();
-    assert_eq!(story, ["PLAINTEXT@:9092 -> localhost:9092", "CONTROLLER@:9093 -> localhost:9093"]);
+    assert_eq!(
+        summary,
+        ["PLAINTEXT@:9092 -> localhost:9092", "CONTROLLER@:9093 -> localhost:9093"]
+    );
     assert_eq!(cluster.inter_broker.as_str(), "PLAINTEXT");
 }
 
@@ -130,8 +133,8 @@ fn the_finest_unit_takes_precedence() {
     assert_eq!(minutes.broker().log.retention_ms(), 180_000);
     let ms = settings(&file("log.retention.ms=7\nlog.retention.minutes=3"));
     assert_eq!(ms.broker().log.retention_ms(), 7);
-    let for_ever = settings(&file("log.retention.hours=-1"));
-    assert_eq!(for_ever.broker().log.retention_ms(), -1);
+    let forever = settings(&file("log.retention.hours=-1"));
+    assert_eq!(forever.broker().log.retention_ms(), -1);
 }
 
 #[test]

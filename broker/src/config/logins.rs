@@ -1,4 +1,4 @@
-//! The SASL settings of a listener, and the credentials of this broker for the listeners of others.
+//! The SASL settings of a listener, and the credentials of this broker for other brokers' listeners.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,7 +14,7 @@ use super::problem::{Problem, Severity};
 use super::reader::Reader;
 use super::rows::{Oauth, Sasl};
 
-/// See the module documentation.
+/// The SASL settings of a listener.
 #[derive(Clone, PartialEq, Default)]
 pub struct Logins {
     /// The enabled mechanisms.
@@ -24,7 +24,7 @@ pub struct Logins {
     /// The credentials of this broker.
     pub own: Option<Login>,
     /// The time after which clients must reauthenticate, by mechanism. Without an entry, sessions do not expire.
-    pub lasting: BTreeMap<Mechanism, Duration>,
+    pub reauth_after: BTreeMap<Mechanism, Duration>,
     /// The settings for validating tokens, if `OAUTHBEARER` is enabled.
     pub oauth: Option<Oauth>,
     /// The Kerberos settings, if `GSSAPI` is enabled.
@@ -116,10 +116,10 @@ pub(super) fn of_listener(
             "controllers connect to each other before any users are known, so they need certificates",
             "Use SSL for it, with ssl.client.auth=required",
         )),
-        false => reader.within(name, |reader| read(reader, name)),
+        false => reader.for_listener(name, |reader| read(reader, name)),
     };
     Some(found.unwrap_or_else(|problem| {
-        reader.note(problem);
+        reader.report(problem);
         Logins::default()
     }))
 }
@@ -136,13 +136,14 @@ fn read(reader: &mut Reader<'_>, name: &ListenerName) -> Result<Logins, Problem>
             )
         })?;
         logins.mechanisms.push(known);
-        let lasting = reader.by(known, |reader| Sasl::read(reader).connections_max_reauth);
-        if !lasting.is_zero() {
-            logins.lasting.insert(known, lasting);
+        let reauth_after =
+            reader.for_mechanism(known, |reader| Sasl::read(reader).connections_max_reauth);
+        if !reauth_after.is_zero() {
+            logins.reauth_after.insert(known, reauth_after);
         }
     }
     if logins.mechanisms.contains(&Mechanism::OauthBearer) {
-        let oauth = reader.by(Mechanism::OauthBearer, Oauth::read);
+        let oauth = reader.for_mechanism(Mechanism::OauthBearer, Oauth::read);
         check_oauth(&oauth, name)?;
         logins.own = tokens(&oauth)?.map(Login::Bearer);
         logins.oauth = Some(oauth);
@@ -239,12 +240,12 @@ pub(super) fn check_own(reader: &mut Reader<'_>, name: &ListenerName, logins: &L
     let Logins { own: None, mechanisms, .. } = logins else { return };
     let Some(mechanism) = mechanisms.first() else { return };
     let (name, mechanism) = (name.as_str().to_ascii_lowercase(), mechanism.name());
-    reader.note(
+    reader.report(
         Problem::error(
             format!("listener.name.{name}.{}.sasl.jaas.config", mechanism.to_ascii_lowercase()),
             "it has no username and password for connections to other brokers",
             "Add username=\"broker\" password=\"a password\" to it, or let brokers connect over a listener without SASL",
         )
-        .as_bad_as(Severity::Warning),
+        .with_severity(Severity::Warning),
     );
 }

@@ -1,6 +1,6 @@
 //! The configuration: Kafka's own keys, each defined once.
 //!
-//! Every key is one [`row::Row`] in a table under [`rows`]. The row provides the typed field, the validation, the answer to
+//! Every key is one [`row::Row`] in a table under [`rows`]. The row provides the typed field, the validation, the entry in
 //! DescribeConfigs, the paragraph in `docs/configuration.md`, and whether the key may be altered at run time. The [`row::Class`] of a key
 //! says whether it is supported, accepted without effect, or refused with a reason. Unknown keys are errors that suggest similar ones.
 //!
@@ -18,6 +18,7 @@ pub mod document;
 mod environment;
 mod layers;
 mod listener;
+mod listener_tls;
 mod listeners;
 mod load;
 #[cfg(test)]
@@ -34,7 +35,6 @@ mod resources;
 mod roles;
 mod row;
 pub mod rows;
-mod secured;
 mod settings;
 mod suggest;
 mod synonyms;
@@ -46,7 +46,7 @@ mod value;
 pub use broker::BrokerConfig;
 pub use check::Check;
 pub use cluster::Cluster;
-pub use layers::{Layers, Origin, Overrides, Setting};
+pub use layers::{Layers, Origin, Overrides, StaticValue};
 pub use listener::Listener;
 pub use listeners::{
     Endpoint, Endpoints, GraphiteAddress, HostPort, HttpListener, ListenerName, ProtocolMap,
@@ -62,12 +62,12 @@ pub use per_address::PerAddress;
 pub use problem::{ConfigError, Problem, Severity};
 pub use quorum::{BootstrapServers, InitialControllers, Voter, Voters};
 pub use roles::Roles;
-pub use row::{Class, Row, Section, Update};
+pub use row::{Class, InheritedRow, Row, Section, Update};
 pub use rows::{Audit, Authorization, ClientAuth, Oauth, Tls};
 pub use settings::Settings;
 pub use target::Target;
 pub use throttled::ThrottledReplicas;
-pub use topic::{TOPIC_ROWS, TopicConfig, TopicRow, required_in_sync};
+pub use topic::{TOPIC_ROWS, TopicConfig, required_in_sync};
 pub use value::{
     CleanupPolicy, CompressionType, Count, Kind, MessageTimestampType, Minutes, Ms, Secret, Value,
 };

@@ -45,7 +45,7 @@ impl Problem {
     }
 
     /// Returns the same problem with another severity.
-    pub fn as_bad_as(self, severity: Severity) -> Self {
+    pub fn with_severity(self, severity: Severity) -> Self {
         Self { severity, ..self }
     }
 }

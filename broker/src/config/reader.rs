@@ -28,7 +28,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads values for one listener: its own values take precedence.
-    pub(super) fn within<T>(
+    pub(super) fn for_listener<T>(
         &mut self,
         name: &ListenerName,
         read: impl FnOnce(&mut Self) -> T,
@@ -40,7 +40,11 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads values for one SASL mechanism: its own values take precedence.
-    pub(super) fn by<T>(&mut self, mechanism: Mechanism, read: impl FnOnce(&mut Self) -> T) -> T {
+    pub(super) fn for_mechanism<T>(
+        &mut self,
+        mechanism: Mechanism,
+        read: impl FnOnce(&mut Self) -> T,
+    ) -> T {
         self.mechanism = Some(mechanism.name().to_ascii_lowercase());
         let found = read(self);
         self.mechanism = None;
@@ -65,7 +69,7 @@ impl<'a> Reader<'a> {
         match self.written(key) {
             None => default_of::<T>(row),
             Some(text) => read::<T>(row, text).unwrap_or_else(|why| {
-                self.refuse(row, text, &why);
+                self.problems.push(invalid_value(row, text, &place(self.layers, key), &why));
                 default_of::<T>(row)
             }),
         }
@@ -82,7 +86,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reports a problem.
-    pub(super) fn note(&mut self, problem: Problem) {
+    pub(super) fn report(&mut self, problem: Problem) {
         self.problems.push(problem);
     }
 
@@ -90,15 +94,10 @@ impl<'a> Reader<'a> {
     pub(super) fn into_problems(self) -> Vec<Problem> {
         self.problems
     }
-
-    fn refuse(&mut self, row: &Row, text: &str, why: &str) {
-        let place = place(self.layers, row.key);
-        self.problems.push(invalid_value(row, text, &place, why));
-    }
 }
 
-/// Returns the problem of a value that its row rejects.
-pub(super) fn invalid_value(row: &Row, text: &str, place: &str, why: &str) -> Problem {
+/// Returns the error for an invalid value.
+fn invalid_value(row: &Row, text: &str, place: &str, why: &str) -> Problem {
     let shown = if row.is_sensitive() { "[hidden]" } else { text };
     let remedy = match row.default {
         Some(default) => format!("Correct it, or remove it to use the default, {default:?}"),
@@ -108,7 +107,7 @@ pub(super) fn invalid_value(row: &Row, text: &str, place: &str, why: &str) -> Pr
 }
 
 /// Returns a description of the place where the effective value of `key` was set.
-pub(super) fn place(layers: &Layers, key: &str) -> String {
+fn place(layers: &Layers, key: &str) -> String {
     match layers.get(key) {
         Some((_, ConfigSource::Static)) => {
             layers.statics().get(key).map(|setting| setting.origin.to_string()).unwrap_or_default()
@@ -120,7 +119,7 @@ pub(super) fn place(layers: &Layers, key: &str) -> String {
 }
 
 /// Reads a value of this row.
-pub(super) fn read<T: Value>(row: &Row, text: &str) -> Result<T::Read, String> {
+fn read<T: Value>(row: &Row, text: &str) -> Result<T::Read, String> {
     row.accepts(text)?;
     T::parse(text)
 }

@@ -1,29 +1,29 @@
 //! Keys that Kafka has removed.
 //!
-//! Files and templates outlive releases. A removed key is accepted with a warning if its loss changes nothing that a user would miss. If it
+//! Files and templates outlive releases. A removed key is accepted with a warning if users would not notice that it is ignored. If it
 //! used to protect something, or named something that must now be set elsewhere, it is refused with instructions.
 
 use super::problem::Severity;
 
 /// A removed key.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Removed {
+pub struct RemovedKey {
     /// The name.
-    pub(super) key: &'static str,
+    pub key: &'static str,
     /// The severity: an error keeps the broker from starting.
-    pub(super) severity: Severity,
+    pub severity: Severity,
     /// The reason for the removal, or its consequence.
-    pub(super) why: &'static str,
+    pub why: &'static str,
     /// The replacement, as an instruction.
-    pub(super) remedy: &'static str,
+    pub remedy: &'static str,
 }
 
-const fn taken(key: &'static str, why: &'static str) -> Removed {
-    Removed { key, severity: Severity::Warning, why, remedy: "Remove the line" }
+const fn accepted(key: &'static str, why: &'static str) -> RemovedKey {
+    RemovedKey { key, severity: Severity::Warning, why, remedy: "Remove the line" }
 }
 
-const fn refused(key: &'static str, why: &'static str, remedy: &'static str) -> Removed {
-    Removed { key, severity: Severity::Error, why, remedy }
+const fn refused(key: &'static str, why: &'static str, remedy: &'static str) -> RemovedKey {
+    RemovedKey { key, severity: Severity::Error, why, remedy }
 }
 
 const NO_ZOOKEEPER: &str = "ZooKeeper is not used, as in Kafka since 4.0";
@@ -35,7 +35,7 @@ const NO_DEFAULT_QUOTAS: &str =
     "Kafka removed it in 3.0, and clients would be unlimited without it";
 
 /// Removed broker keys that are still found in files.
-pub(super) const REMOVED: &[Removed] = &[
+pub const REMOVED: &[RemovedKey] = &[
     refused(
         "zookeeper.connect",
         NO_ZOOKEEPER,
@@ -48,41 +48,41 @@ pub(super) const REMOVED: &[Removed] = &[
     ),
     refused("zookeeper.set.acl", NO_ZOOKEEPER, "Remove the line"),
     refused("zookeeper.ssl.client.enable", NO_ZOOKEEPER, "Remove the line"),
-    taken("zookeeper.connection.timeout.ms", NO_ZOOKEEPER),
-    taken("zookeeper.session.timeout.ms", NO_ZOOKEEPER),
-    taken("zookeeper.sync.time.ms", NO_ZOOKEEPER),
-    taken("zookeeper.max.in.flight.requests", NO_ZOOKEEPER),
-    taken("zookeeper.clientCnxnSocket", NO_ZOOKEEPER),
-    taken("broker.id.generation.enable", NO_ZOOKEEPER),
-    taken("reserved.broker.max.id", NO_ZOOKEEPER),
-    taken("inter.broker.protocol.version", ONE_PROTOCOL),
-    taken("log.message.format.version", ONE_FORMAT),
-    taken("log.message.downconversion.enable", ONE_FORMAT),
-    taken("group.coordinator.new.enable", "there is only one group coordinator"),
-    taken("eligible.leader.replicas.enable", "it is a feature level of the cluster"),
-    taken("offsets.commit.required.acks", "offset commits always use acks=all"),
-    taken(
+    accepted("zookeeper.connection.timeout.ms", NO_ZOOKEEPER),
+    accepted("zookeeper.session.timeout.ms", NO_ZOOKEEPER),
+    accepted("zookeeper.sync.time.ms", NO_ZOOKEEPER),
+    accepted("zookeeper.max.in.flight.requests", NO_ZOOKEEPER),
+    accepted("zookeeper.clientCnxnSocket", NO_ZOOKEEPER),
+    accepted("broker.id.generation.enable", NO_ZOOKEEPER),
+    accepted("reserved.broker.max.id", NO_ZOOKEEPER),
+    accepted("inter.broker.protocol.version", ONE_PROTOCOL),
+    accepted("log.message.format.version", ONE_FORMAT),
+    accepted("log.message.downconversion.enable", ONE_FORMAT),
+    accepted("group.coordinator.new.enable", "there is only one group coordinator"),
+    accepted("eligible.leader.replicas.enable", "it is a feature level of the cluster"),
+    accepted("offsets.commit.required.acks", "offset commits always use acks=all"),
+    accepted(
         "auto.include.jmx.reporter",
         "there is no JMX; metrics are served at /metrics of http.listener",
     ),
-    taken(
+    accepted(
         "controlled.shutdown.max.retries",
         "a broker that shuts down only asks the controller once",
     ),
-    taken(
+    accepted(
         "controlled.shutdown.retry.backoff.ms",
         "a broker that shuts down only asks the controller once",
     ),
-    taken(
+    accepted(
         "replica.lag.max.messages",
         "Kafka removed it in 0.9: only replica.lag.time.max.ms determines the ISR",
     ),
-    taken("password.encoder.iterations", NO_ZOOKEEPER),
-    taken("password.encoder.key.length", NO_ZOOKEEPER),
-    taken("password.encoder.cipher.algorithm", NO_ZOOKEEPER),
-    taken("password.encoder.keyfactory.algorithm", NO_ZOOKEEPER),
-    taken("password.encoder.old.secret", NO_ZOOKEEPER),
-    taken("password.encoder.secret", NO_ZOOKEEPER),
+    accepted("password.encoder.iterations", NO_ZOOKEEPER),
+    accepted("password.encoder.key.length", NO_ZOOKEEPER),
+    accepted("password.encoder.cipher.algorithm", NO_ZOOKEEPER),
+    accepted("password.encoder.keyfactory.algorithm", NO_ZOOKEEPER),
+    accepted("password.encoder.old.secret", NO_ZOOKEEPER),
+    accepted("password.encoder.secret", NO_ZOOKEEPER),
     refused(
         "log.message.timestamp.difference.max.ms",
         "Kafka removed it in 4.0, and other limits would apply without it",
@@ -122,6 +122,6 @@ pub(super) const REMOVED_TOPIC_KEYS: &[&str] = &[
 ];
 
 /// Returns the entry of a removed broker key.
-pub(super) fn removed(key: &str) -> Option<&'static Removed> {
+pub(super) fn removed(key: &str) -> Option<&'static RemovedKey> {
     REMOVED.iter().find(|removed| removed.key == key)
 }

@@ -1,21 +1,12 @@
 //! The keys of groups and client metrics subscriptions.
 //!
 //! Most of them belong to features that do not exist yet. They are listed so that tools that set or describe them get a
-//! proper answer instead of an "unknown key" error.
+//! proper response instead of an "unknown key" error.
 
 use super::check::{Check, at_least};
-use super::row::{CLUSTER_WIDE, Class, Row};
-use super::rows::reasons::{ASSIGNED, NO_PUSH, NO_SHARE, NO_STREAMS};
+use super::row::{CLUSTER_WIDE, Class, InheritedRow, Row};
+use super::rows::reasons::{INLINE_ASSIGNMENT, NO_PUSH, NO_SHARE, NO_STREAMS};
 use super::value::Kind;
-
-/// A group key: its row, and the broker key that provides its default.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct GroupRow {
-    /// The row of the key.
-    pub(super) row: Row,
-    /// The broker key, if there is one.
-    pub(super) broker_key: Option<&'static str>,
-}
 
 const fn group(
     key: &'static str,
@@ -25,13 +16,13 @@ const fn group(
     class: Class,
     broker_key: Option<&'static str>,
     doc: &'static str,
-) -> GroupRow {
+) -> InheritedRow {
     let row = Row { key, kind, default, check, update: CLUSTER_WIDE, class, doc, field: None };
-    GroupRow { row, broker_key }
+    InheritedRow { row, broker_key }
 }
 
 /// All keys of a group.
-pub(super) const GROUP_ROWS: &[GroupRow] = &[
+pub(super) const GROUP_ROWS: &[InheritedRow] = &[
     group(
         "consumer.session.timeout.ms",
         Kind::Int,
@@ -55,7 +46,7 @@ pub(super) const GROUP_ROWS: &[GroupRow] = &[
         Kind::Int,
         Some("1000"),
         at_least(0),
-        Class::NoEffect(ASSIGNED),
+        Class::NoEffect(INLINE_ASSIGNMENT),
         Some("group.consumer.assignment.interval.ms"),
         "The minimum time between two assignments in this group, in milliseconds.",
     ),
@@ -64,7 +55,7 @@ pub(super) const GROUP_ROWS: &[GroupRow] = &[
         Kind::Boolean,
         Some("true"),
         Check::Any,
-        Class::NoEffect(ASSIGNED),
+        Class::NoEffect(INLINE_ASSIGNMENT),
         Some("group.consumer.assignor.offload.enable"),
         "If true, assignments for this group are computed in the background.",
     ),

@@ -24,8 +24,17 @@ pub struct Row {
     pub class: Class,
     /// The description, in sentences.
     pub doc: &'static str,
-    /// The name of the typed field, for supported keys.
+    /// The name of the typed field, for supported keys. A test checks that the broker reads it.
     pub field: Option<&'static str>,
+}
+
+/// A topic or group key, which may inherit its default from a broker key.
+#[derive(Clone, Copy, Debug)]
+pub struct InheritedRow {
+    /// The row of the key. A topic key has no default of its own if a broker key provides one.
+    pub row: Row,
+    /// The broker key whose value applies if there is no override.
+    pub broker_key: Option<&'static str>,
 }
 
 /// The level of support for a key.

@@ -41,7 +41,7 @@ impl Settings {
 
     /// Returns these settings with new dynamic layers: the cluster-wide defaults, and the values for this broker.
     ///
-    /// The layers were validated when they were altered, but maybe by another release. Values that are invalid for this one
+    /// The layers were validated when they were altered, but possibly by another release. Values that are invalid for this one
     /// are left out and reported. If the others contradict each other, the typed values stay as they were.
     pub fn with_dynamic(
         &self,
@@ -49,8 +49,8 @@ impl Settings {
         broker: &impl Overrides,
     ) -> (Self, Vec<Problem>) {
         let mut problems = Vec::new();
-        let default = alter::legal(default, &mut problems);
-        let own = alter::legal(broker, &mut problems);
+        let default = alter::valid_overrides(default, &mut problems);
+        let own = alter::valid_overrides(broker, &mut problems);
         let layers = self.layers.with_dynamic(&default, &own);
         match BrokerConfig::resolve(&layers) {
             Ok(config) => (Self { layers, broker: Arc::new(config) }, problems),

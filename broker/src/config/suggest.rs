@@ -1,11 +1,11 @@
 //! Suggests known names similar to an unknown one.
 
 /// The similarity, from 0 to 1, above which a key is suggested. It is high because many keys have most of their words in common.
-const LIKENESS_MIN: f64 = 0.72;
+const SIMILARITY_MIN: f64 = 0.72;
 
 /// Returns a sentence that suggests the most similar names, or says that there are none.
 pub(super) fn offer<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> String {
-    let nearest = client::nearest::as_near_as(LIKENESS_MIN, name, known);
+    let nearest = client::nearest::nearest_with(SIMILARITY_MIN, name, known);
     if nearest.is_empty() {
         "There is no key with a similar name".into()
     } else {

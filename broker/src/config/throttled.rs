@@ -34,15 +34,11 @@ impl Value for ThrottledReplicas {
             return Ok(Self::All);
         }
         let pair = |member: &str| {
-            let numbers = member.split_once(':').map(|(partition, broker)| {
-                (partition.trim().parse().ok(), broker.trim().parse().ok())
+            let pair = member.split_once(':').and_then(|(partition, broker)| {
+                let partition = PartitionIndex(partition.trim().parse().ok()?);
+                Some((partition, NodeId(broker.trim().parse().ok()?)))
             });
-            match numbers {
-                Some((Some(partition), Some(broker))) => {
-                    Ok((PartitionIndex(partition), NodeId(broker)))
-                }
-                _ => Err(format!("{member:?} is not partition:broker")),
-            }
+            pair.ok_or_else(|| format!("{member:?} is not partition:broker"))
         };
         members(text).map(pair).collect::<Result<_, _>>().map(Self::These)
     }

@@ -6,18 +6,10 @@
 use super::broker::BrokerConfig;
 use super::check::{Check, at_least, between};
 use super::layers::Overrides;
-use super::row::{CLUSTER_WIDE, Class, Row, default_text};
+use super::row::{CLUSTER_WIDE, Class, InheritedRow, Row, default_text};
+use super::rows::reasons::NO_TIERS;
 use super::throttled::ThrottledReplicas;
 use super::value::{CleanupPolicy, CompressionType, Count, MessageTimestampType, Value};
-
-/// A topic key: its row, and the broker key that provides its default.
-#[derive(Clone, Copy, Debug)]
-pub struct TopicRow {
-    /// The row of the key. Its default is `None` if a broker key provides it.
-    pub row: Row,
-    /// The broker key whose value applies to topics without an override.
-    pub broker_key: Option<&'static str>,
-}
 
 macro_rules! inherited {
     ($broker:ident, $type:ty, from($key:literal, $value:expr)) => {{
@@ -80,8 +72,8 @@ macro_rules! topic_keys {
         }
 
         /// All topic keys, in the order of the document.
-        pub const TOPIC_ROWS: &[TopicRow] = &[
-            $(TopicRow {
+        pub const TOPIC_ROWS: &[InheritedRow] = &[
+            $(InheritedRow {
                 row: Row {
                     key: $key,
                     kind: <$type as Value>::KIND,
@@ -94,7 +86,7 @@ macro_rules! topic_keys {
                 },
                 broker_key: broker_key!($inherit $arguments),
             },)*
-            $(TopicRow {
+            $(InheritedRow {
                 row: Row {
                     key: $idle_key,
                     kind: crate::config::value::Kind::$idle_kind,
@@ -107,7 +99,7 @@ macro_rules! topic_keys {
                 },
                 broker_key: broker_key!($idle_inherit $idle_arguments),
             },)*
-            $(TopicRow {
+            $(InheritedRow {
                 row: Row {
                     key: $refused_key,
                     kind: crate::config::value::Kind::$refused_kind,
@@ -123,8 +115,6 @@ macro_rules! topic_keys {
         ];
     };
 }
-
-const NO_TIERS: &str = "tiered storage is not implemented: all segments are local";
 
 topic_keys! {
     /// The cleanup policy for old records. `delete` deletes segments that exceed the retention time or size; `compact` keeps the latest
@@ -212,7 +202,7 @@ topic_keys! {
         "local.retention.bytes": Long = at_least(-2), from("log.local.retention.bytes", ()), NO_TIERS;
         /// The minimum age of a segment before it is copied to remote storage, in milliseconds.
         "remote.copy.lag.ms": Long = at_least(-1), from("log.remote.copy.lag.ms", ()), NO_TIERS;
-        /// The minimum size of the log behind a segment before it is copied to remote storage, in bytes.
+        /// The minimum amount of data after a segment before it is copied to remote storage, in bytes.
         "remote.copy.lag.bytes": Long = at_least(-1), from("log.remote.copy.lag.bytes", ()), NO_TIERS;
         /// If true, no further segments are copied to remote storage.
         "remote.log.copy.disable": Boolean = Check::Any, fixed("false"), NO_TIERS;
@@ -229,7 +219,7 @@ topic_keys! {
 
 impl TopicConfig {
     /// Returns the row of a topic key.
-    pub fn row(key: &str) -> Option<&'static TopicRow> {
+    pub fn row(key: &str) -> Option<&'static InheritedRow> {
         TOPIC_ROWS.iter().find(|topic_row| topic_row.row.key == key)
     }
 }

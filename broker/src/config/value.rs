@@ -122,7 +122,7 @@ whole_number!(i32, Int);
 whole_number!(i64, Long);
 
 /// Longer than any machine runs, and short enough to be added to any time without overflow.
-pub(super) const FOR_EVER: Duration = Duration::from_secs(u32::MAX as u64);
+pub(super) const FOREVER: Duration = Duration::from_secs(u32::MAX as u64);
 
 /// Defines a duration in a unit.
 macro_rules! time {
@@ -138,7 +138,7 @@ macro_rules! time {
             fn parse(text: &str) -> Result<Duration, String> {
                 let count = u64::try_from(N::parse(text)?.into());
                 let ms = count.ok().and_then(|count| count.checked_mul($ms));
-                Ok(ms.map_or(FOR_EVER, |ms| Duration::from_millis(ms).min(FOR_EVER)))
+                Ok(ms.map_or(FOREVER, |ms| Duration::from_millis(ms).min(FOREVER)))
             }
         }
     };
@@ -239,13 +239,13 @@ impl Value for Secret {
     }
 }
 
-/// Splits a list like Kafka: at commas, with surrounding blanks dropped. Empty text is an empty list.
+/// Splits a list like Kafka: at commas, with surrounding whitespace removed. Empty text is an empty list.
 pub(super) fn members(text: &str) -> impl Iterator<Item = &str> {
     let text = text.trim();
     text.split(',').map(str::trim).filter(move |_| !text.is_empty())
 }
 
-/// Defines an enum in which each variant has one text.
+/// Defines an enum whose variants are parsed from fixed strings.
 macro_rules! choice {
     (
         $(#[$doc:meta])*
@@ -256,10 +256,10 @@ macro_rules! choice {
         pub enum $name { $( $(#[$variant_doc])* $variant, )+ }
 
         impl $name {
-            /// The texts of all variants, in order.
+            /// The names of all variants, in order.
             pub const TEXTS: &'static [&'static str] = &[$($text,)+];
 
-            /// Returns the text of this variant.
+            /// Returns the name of this variant.
             pub const fn as_str(self) -> &'static str {
                 match self { $(Self::$variant => $text,)+ }
             }
@@ -367,8 +367,8 @@ mod tests {
     fn negative_durations_and_sizes_are_unlimited() {
         assert_eq!(Ms::<i32>::parse("1500"), Ok(Duration::from_millis(1500)));
         assert_eq!(Minutes::<i32>::parse("2"), Ok(Duration::from_secs(120)));
-        assert_eq!(Ms::<i64>::parse("-1"), Ok(FOR_EVER));
-        assert_eq!(Minutes::<i64>::parse(&i64::MAX.to_string()), Ok(FOR_EVER));
+        assert_eq!(Ms::<i64>::parse("-1"), Ok(FOREVER));
+        assert_eq!(Minutes::<i64>::parse(&i64::MAX.to_string()), Ok(FOREVER));
         assert_eq!(Count::<i64>::parse("-1"), Ok(usize::MAX));
         assert_eq!(<Count<i32> as Value>::KIND, Kind::Int);
         assert!(Ms::<i32>::parse("soon").is_err());

@@ -13,11 +13,12 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 use tracing::{info, warn};
 
 use super::metrics;
+use super::port::spawn_until_stopped;
 use super::state::Console;
 use crate::config::HostPort;
 
 /// The time limit for connecting, and for writing a round.
-const PATIENCE: Duration = Duration::from_secs(5);
+const IO_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The address to push to, the interval, and the prefix of all names.
 #[derive(Clone, Debug)]
@@ -30,37 +31,31 @@ pub(crate) struct Graphite {
 impl Graphite {
     /// Pushes metrics until the broker has stopped.
     pub(crate) fn start(self, console: Console) {
-        tokio::spawn(async move {
-            let stopped = console.stopping.clone();
-            tokio::select! {
-                () = self.run(&console) => {}
-                () = super::port::ended(stopped) => {}
-            }
-        });
+        spawn_until_stopped(console.stopping.clone(), async move { self.run(&console).await });
     }
 
     async fn run(&self, console: &Console) {
         let mut rounds = interval(self.every);
         rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut line = Line::default();
+        let mut connection = Connection::default();
         loop {
             rounds.tick().await;
             let Ok(page) = metrics::text(console, &[]).await else { continue };
             let Some(broker) = console.broker() else { continue };
             let seconds = broker.platform.clock.wall().0 / 1000;
-            line.send(&self.address, lines(&page, &self.prefix, seconds).as_bytes()).await;
+            connection.send(&self.address, lines(&page, &self.prefix, seconds).as_bytes()).await;
         }
     }
 }
 
 /// The connection to Carbon. `is_down` is true if the last round failed.
 #[derive(Debug, Default)]
-struct Line {
+struct Connection {
     stream: Option<TcpStream>,
     is_down: bool,
 }
 
-impl Line {
+impl Connection {
     /// Sends a round. Logs when rounds begin to fail and when they work again, but not every failure.
     async fn send(&mut self, address: &HostPort, round: &[u8]) {
         match self.try_send(address, round).await {
@@ -82,13 +77,15 @@ impl Line {
     async fn try_send(&mut self, address: &HostPort, round: &[u8]) -> io::Result<()> {
         let stream = match self.stream.take().filter(is_open) {
             Some(stream) => stream,
-            None => timeout(PATIENCE, TcpStream::connect((&*address.host, address.port))).await??,
+            None => {
+                timeout(IO_TIMEOUT, TcpStream::connect((&*address.host, address.port))).await??
+            }
         };
-        timeout(PATIENCE, self.stream.insert(stream).write_all(round)).await?
+        timeout(IO_TIMEOUT, self.stream.insert(stream).write_all(round)).await?
     }
 }
 
-/// Returns whether the connection is open. Carbon never answers, so there is nothing to read.
+/// Returns whether the connection is open. Carbon never responds, so there is nothing to read.
 fn is_open(stream: &TcpStream) -> bool {
     let would_block = |error: io::Error| error.kind() == io::ErrorKind::WouldBlock;
     stream.try_read(&mut [0]).is_err_and(would_block)

@@ -8,7 +8,7 @@ use protocol::consumer::Assignment;
 use protocol::ids::{Offset, PartitionIndex, TopicName};
 use tokio::time::timeout;
 
-use crate::group::consumer::{ConsumerGroupState, Place};
+use crate::group::consumer::{ConsumerGroupState, TopicIdPartition};
 use crate::group::{
     DescribeConsumers, DescribeGroup, DescribedConsumer, DescribedConsumerGroup, DescribedGroup,
     DescribedMember, FetchedPartition, GroupId, GroupState, InstanceId, ListGroups, MemberId,
@@ -17,9 +17,9 @@ use crate::group::{
 use crate::node::Broker;
 use crate::node::groups::in_turn;
 
-/// The maximum time to wait for a coordinator. It answers after its last write has been synced to disk, and a hung disk
+/// The maximum time to wait for a coordinator. It responds after its last write has been synced to disk, and a hung disk
 /// must not block the very page that reports it.
-pub(super) const PATIENCE: Duration = Duration::from_secs(1);
+pub(super) const COORDINATOR_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The current state of a group.
 #[derive(Debug)]
@@ -76,27 +76,28 @@ pub(super) struct Position {
     pub(super) lag: Option<i64>,
 }
 
-/// Returns all groups of this broker, by name. Groups whose coordinator is loading or does not answer in time are left out.
+/// Returns all groups of this broker, by name. Groups whose coordinator is loading or does not respond in time are left out.
 pub(super) async fn survey(broker: &Arc<Broker>) -> Vec<Group> {
     let listed = broker.coordinators.groups.ask_all(&ListGroups::default()).into_iter();
-    let listed = in_turn(listed.map(|reply| timeout(PATIENCE, reply))).await;
+    let listed = in_turn(listed.map(|reply| timeout(COORDINATOR_TIMEOUT, reply))).await;
     let groups = listed.into_iter().flatten().flat_map(|reply| reply.groups);
     let mut ids: Vec<_> = groups.map(|group| group.group).collect();
     ids.sort();
-    // Send all requests before waiting for an answer, so that they all wait for the same sync.
+    // Send all requests before waiting for a reply, so that they all wait for the same sync.
     let groups: Vec<_> = ids.into_iter().map(|id| group(broker, id)).collect();
     let groups = in_turn(groups).await;
     groups.into_iter().flatten().collect()
 }
 
-/// Returns a group; `None` if it does not exist, or if its coordinator is gone or does not answer in time.
+/// Returns a group; `None` if it does not exist, or if its coordinator is gone or does not respond in time.
 pub(super) fn group(broker: &Broker, id: GroupId) -> impl Future<Output = Option<Group>> {
     let groups = &broker.coordinators.groups;
     let classic = groups.ask(DescribeGroup { group: id.clone() });
     let consumers = groups.ask(DescribeConsumers { group: id.clone() });
     let fetch =
         OffsetFetch { group: id.clone(), member: None, topics: None, require_stable: false };
-    let replies = timeout(PATIENCE, future::join3(classic, consumers, groups.ask(fetch)));
+    let replies =
+        timeout(COORDINATOR_TIMEOUT, future::join3(classic, consumers, groups.ask(fetch)));
     async move {
         let (classic, consumers, fetched) = replies.await.ok()?;
         let positions = positions(broker, fetched);
@@ -128,7 +129,7 @@ fn of_classic(id: &GroupId, group: DescribedGroup) -> Option<Group> {
 
 fn of_consumers(broker: &Broker, id: &GroupId, group: DescribedConsumerGroup) -> Option<Group> {
     let image = broker.image();
-    let place = |(topic, partition): &Place| {
+    let place = |(topic, partition): &TopicIdPartition| {
         Some(format!("{}-{partition}", image.topics().by_id(*topic)?.name))
     };
     let member = |member: DescribedConsumer| Member {

@@ -23,7 +23,7 @@ use crate::node::rights::Rights;
 
 /// Prevents DNS rebinding. A loopback port is only for this machine, but a malicious web page could point its own host name to it,
 /// and the browser would allow access. Browsers always send that name in the `Host` header; simple probes may omit the header.
-pub(super) async fn own_name_only(
+pub(super) async fn require_local_host(
     State(console): State<Console>,
     request: Request,
     next: Next,
@@ -40,7 +40,7 @@ pub(super) async fn own_name_only(
 }
 
 /// Rejects requests whose user may not see the page.
-pub(super) async fn known_only(
+pub(super) async fn require_login(
     State(console): State<Console>,
     Extension(from): Extension<SocketAddr>,
     request: Request,
@@ -52,7 +52,10 @@ pub(super) async fn known_only(
         let credentials = request.headers().get(header::AUTHORIZATION);
         credentials.and_then(user).is_some_and(|(user, password)| {
             // Checking a password hashes it, which takes a millisecond.
-            broker.platform.workers.aside_if(true, || may_see(broker, from, &user, &password, path))
+            broker
+                .platform
+                .workers
+                .block_in_place_if(true, || may_see(broker, from, &user, &password, path))
         })
     });
     if may_see {

@@ -1,12 +1,12 @@
-//! Health checks for Kubernetes and load balancers. The answer is 200 or 503, with a short reason.
+//! Health checks for Kubernetes and load balancers. The status is 200 or 503, with a short reason.
 //!
 //! - `/startupz`: the log directories are open, and the broker has begun to serve clients.
 //! - `/readyz`: the broker serves clients, can write records somewhere, and all its replicas have caught up once since the
 //!   start. Wait for this between the steps of a rolling restart.
-//! - `/healthz`: the process works. It does not report problems that a restart cannot fix, such as a failed disk or a long
+//! - `/healthz`: the process is alive. It does not report problems that a restart cannot fix, such as a failed disk or a long
 //!   recovery. A broker whose metadata has failed exits on its own.
 //!
-//! With `?verbose`, the answer is JSON with the result of each check.
+//! With `?verbose`, the response is JSON with the result of each check.
 
 use axum::Json;
 use axum::extract::{RawQuery, State};
@@ -17,7 +17,7 @@ use serde::Serialize;
 use storage::log::Lost;
 
 use super::state::Console;
-use super::transactions::obstacles;
+use super::transactions::blocking_transactions;
 use crate::node::Broker;
 
 /// The result of one check.
@@ -45,60 +45,47 @@ impl Check {
 }
 
 impl Health {
-    fn of(checks: Vec<Check>) -> Self {
-        let ok = checks.iter().all(|check| check.ok);
-        Self { status: if ok { "ok" } else { "not ok" }, checks }
-    }
-
-    fn code(&self) -> StatusCode {
-        if self.checks.iter().all(|check| check.ok) {
-            StatusCode::OK
-        } else {
-            StatusCode::SERVICE_UNAVAILABLE
-        }
-    }
-
     /// Returns the status as readable text, with a line for each check that needs attention.
     fn text(&self) -> String {
         let notable = self.checks.iter().filter(|check| !check.ok || check.is_notable);
         let lines = notable.map(|check| format!("{}: {}\n", check.name, check.detail));
         std::iter::once(format!("{}\n", self.status)).chain(lines).collect()
     }
+}
 
-    fn answer(self, query: Option<&str>) -> Response {
-        let code = self.code();
-        let fresh = [(header::CACHE_CONTROL, "no-store")];
-        let wants_all = query.unwrap_or_default().split('&').any(|key| key.starts_with("verbose"));
-        match wants_all {
-            true => (code, fresh, Json(self)).into_response(),
-            false => (code, fresh, self.text()).into_response(),
-        }
+/// Returns the results of the checks as text, or as JSON if the query asks for `verbose`.
+fn respond(checks: Vec<Check>, query: Option<&str>) -> Response {
+    let (code, status) = match checks.iter().all(|check| check.ok) {
+        true => (StatusCode::OK, "ok"),
+        false => (StatusCode::SERVICE_UNAVAILABLE, "not ok"),
+    };
+    let health = Health { status, checks };
+    let no_store = [(header::CACHE_CONTROL, "no-store")];
+    match query.unwrap_or_default().split('&').any(|key| key.starts_with("verbose")) {
+        true => (code, no_store, Json(health)).into_response(),
+        false => (code, no_store, health.text()).into_response(),
     }
 }
 
 /// Handles `/startupz`.
 pub(super) async fn started(State(console): State<Console>, RawQuery(query): RawQuery) -> Response {
-    Health::of(vec![opened(&console)]).answer(query.as_deref())
+    respond(vec![opened(&console)], query.as_deref())
 }
 
 /// Handles `/readyz`.
 pub(super) async fn ready(State(console): State<Console>, RawQuery(query): RawQuery) -> Response {
     let mut checks = vec![opened(&console), not_stopping(&console)];
     if let Some(broker) = console.broker() {
-        checks.push(controller(broker));
-        checks.push(replicas(broker));
-        checks.push(log_dirs(broker));
-        checks.push(clock(broker));
-        checks.push(records(broker));
-        checks.push(transactions(broker));
+        let all = [controller, replicas, log_dirs, clock, records, transactions];
+        checks.extend(all.map(|check| check(broker)));
     }
-    Health::of(checks).answer(query.as_deref())
+    respond(checks, query.as_deref())
 }
 
 /// Handles `/healthz`.
 pub(super) async fn live(RawQuery(query): RawQuery) -> Response {
     let process = Check::new("process", true, "it responds");
-    Health::of(vec![process]).answer(query.as_deref())
+    respond(vec![process], query.as_deref())
 }
 
 fn opened(console: &Console) -> Check {
@@ -133,13 +120,8 @@ fn replicas(broker: &Broker) -> Check {
 
 /// Passes as long as one log directory works, because its partitions are served. The detail lists the failed ones.
 fn log_dirs(broker: &Broker) -> Check {
-    let failed: Vec<String> = broker
-        .partitions
-        .logs
-        .dirs()
-        .filter(|dir| dir.health().failure().is_some())
-        .map(|dir| dir.path().display().to_string())
-        .collect();
+    let failed = broker.partitions.logs.dirs().filter(|dir| dir.health().failure().is_some());
+    let failed: Vec<String> = failed.map(|dir| dir.path().display().to_string()).collect();
     let ok = failed.len() < broker.partitions.logs.dirs().len();
     let detail = match failed.is_empty() {
         true => "no log dir has failed".to_owned(),
@@ -163,7 +145,8 @@ fn clock(broker: &Broker) -> Check {
 
 /// Always passes, but reports hanging transactions, because consumers that wait for one do not get an error.
 fn transactions(broker: &Broker) -> Check {
-    let late: Vec<_> = obstacles(broker).into_iter().filter(|one| one.is_late(broker)).collect();
+    let late: Vec<_> =
+        blocking_transactions(broker).into_iter().filter(|one| one.is_late(broker)).collect();
     let Some(first) = late.first() else {
         return Check::new("transactions", true, "no transaction is hanging");
     };

@@ -1,7 +1,7 @@
 //! The last hour of traffic, for the charts.
 //!
-//! Counters are sampled every [`LOOK`]. The difference to the last sample is the current rate, and the mean of
-//! [`LOOKS_PER_POINT`] samples is a point of the chart. A topic has points from its first traffic until it has been idle for
+//! Counters are sampled every [`SAMPLE_INTERVAL`]. The difference to the last sample is the current rate, and the mean of
+//! [`SAMPLES_PER_POINT`] samples is a point of the chart. A topic has points from its first traffic until it has been idle for
 //! an hour. At most [`TOPICS_MAX`] topics have points.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -9,13 +9,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The interval between samples.
-pub(super) const LOOK: Duration = Duration::from_secs(2);
-const LOOKS_PER_POINT: u32 = 5;
+pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_secs(2);
+const SAMPLES_PER_POINT: u32 = 5;
 /// The time that a point covers.
-pub(super) const POINT: Duration = Duration::from_secs(LOOK.as_secs() * LOOKS_PER_POINT as u64);
+pub(super) const POINT: Duration =
+    Duration::from_secs(SAMPLE_INTERVAL.as_secs() * SAMPLES_PER_POINT as u64);
 /// The number of points in an hour.
 pub(super) const POINTS: usize = 360;
-/// The maximum number of topics with a chart. An hour of one takes 6 KB.
+/// The maximum number of topics with a chart. Each chart takes 6 KB.
 pub(super) const TOPICS_MAX: usize = 1000;
 
 /// Counters at one moment.
@@ -64,7 +65,7 @@ impl Track {
         Self { last: counts, drawn: counts, ..Self::default() }
     }
 
-    fn look(&mut self, counts: Counts, seconds: f32) {
+    fn sample(&mut self, counts: Counts, seconds: f32) {
         self.now = Rates::between(self.last, counts, seconds);
         self.last = counts;
     }
@@ -77,7 +78,7 @@ impl Track {
         self.drawn = self.last;
     }
 
-    /// Leaves out a point.
+    /// Skips a point.
     fn skip(&mut self) {
         self.drawn = self.last;
     }
@@ -113,32 +114,32 @@ impl Track {
 pub(super) struct History {
     all: Track,
     topics: BTreeMap<Arc<str>, Track>,
-    looks: u32,
+    samples: u32,
     since_drawn: f32,
 }
 
 impl History {
     /// Adds a sample, taken `seconds` after the last one.
-    pub(super) fn look(&mut self, seconds: f32, all: Counts, topics: &[(Arc<str>, Counts)]) {
-        self.all.look(all, seconds);
+    pub(super) fn sample(&mut self, seconds: f32, all: Counts, topics: &[(Arc<str>, Counts)]) {
+        self.all.sample(all, seconds);
         let is_there: BTreeMap<&str, Counts> =
             topics.iter().map(|(name, counts)| (&**name, *counts)).collect();
         self.topics.retain(|name, _| is_there.contains_key(&**name));
         for (name, counts) in topics {
-            self.look_at(name, *counts, seconds);
+            self.sample_topic(name, *counts, seconds);
         }
-        self.looks += 1;
+        self.samples += 1;
         self.since_drawn += seconds;
-        if self.looks == LOOKS_PER_POINT {
+        if self.samples == SAMPLES_PER_POINT {
             self.all.draw(self.since_drawn);
             self.draw_topics(self.since_drawn);
-            (self.looks, self.since_drawn) = (0, 0.0);
+            (self.samples, self.since_drawn) = (0, 0.0);
         }
     }
 
-    fn look_at(&mut self, name: &Arc<str>, counts: Counts, seconds: f32) {
+    fn sample_topic(&mut self, name: &Arc<str>, counts: Counts, seconds: f32) {
         if let Some(track) = self.topics.get_mut(name) {
-            track.look(counts, seconds);
+            track.sample(counts, seconds);
         } else if counts != Counts::default() {
             // Leave out earlier traffic: its time is unknown.
             self.topics.insert(Arc::clone(name), Track::begin(counts));
@@ -184,9 +185,9 @@ mod tests {
     #[test]
     fn rates_are_measured_between_samples_and_a_point_is_the_mean_of_five() {
         let mut history = History::default();
-        for (look, records) in [10, 20, 20, 20, 50].into_iter().enumerate() {
-            history.look(2.0, counts(records), &[]);
-            assert_eq!(history.all().points(|_| 0.0).len(), usize::from(look == 4));
+        for (sample, records) in [10, 20, 20, 20, 50].into_iter().enumerate() {
+            history.sample(2.0, counts(records), &[]);
+            assert_eq!(history.all().points(|_| 0.0).len(), usize::from(sample == 4));
         }
         assert_eq!(history.all().now().records_in, 15.0);
         assert_eq!(history.all().points(|rates| rates.records_in), [5.0]);
@@ -195,8 +196,8 @@ mod tests {
     #[test]
     fn an_hour_is_kept() {
         let mut history = History::default();
-        for look in 0..(POINTS as u64 + 7) * u64::from(LOOKS_PER_POINT) {
-            history.look(2.0, counts(look * 4), &[]);
+        for sample in 0..(POINTS as u64 + 7) * u64::from(SAMPLES_PER_POINT) {
+            history.sample(2.0, counts(sample * 4), &[]);
         }
         let points = history.all().points(|rates| rates.records_in);
         assert_eq!((points.len(), points[0]), (POINTS, 2.0));
@@ -206,12 +207,12 @@ mod tests {
     fn a_topic_is_tracked_from_its_first_traffic_until_its_deletion() {
         let mut history = History::default();
         let name: Arc<str> = "a".into();
-        history.look(1.0, counts(0), &[(name.clone(), counts(0))]);
+        history.sample(1.0, counts(0), &[(name.clone(), counts(0))]);
         assert!(history.topic("a").is_none());
-        history.look(1.0, counts(7), &[(name.clone(), counts(7))]);
-        history.look(1.0, counts(9), &[(name.clone(), counts(9))]);
+        history.sample(1.0, counts(7), &[(name.clone(), counts(7))]);
+        history.sample(1.0, counts(9), &[(name.clone(), counts(9))]);
         assert_eq!(history.topic("a").map(|track| track.now().records_in), Some(2.0));
-        history.look(1.0, counts(9), &[]);
+        history.sample(1.0, counts(9), &[]);
         assert!(history.topic("a").is_none());
     }
 
@@ -224,7 +225,7 @@ mod tests {
             sent[busy].iter_mut().for_each(|records| *records += 1);
             let topics: Vec<_> =
                 names.iter().cloned().zip(sent.iter().copied().map(counts)).collect();
-            (0..LOOKS_PER_POINT).for_each(|_| history.look(2.0, counts(0), &topics));
+            (0..SAMPLES_PER_POINT).for_each(|_| history.sample(2.0, counts(0), &topics));
         };
         let has_chart =
             |history: &History, at: usize| history.topic(&names[at]).is_some_and(Track::has_points);
@@ -240,8 +241,8 @@ mod tests {
     #[test]
     fn a_falling_counter_gives_no_negative_rate() {
         let mut history = History::default();
-        history.look(1.0, counts(9), &[]);
-        history.look(1.0, counts(3), &[]);
+        history.sample(1.0, counts(9), &[]);
+        history.sample(1.0, counts(3), &[]);
         assert_eq!(history.all().now().records_in, 0.0);
     }
 }

@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use crate::node::Broker;
 use crate::node::hosted::{Hosted, HostedTopic};
-use crate::partition::{Fetch, Isolation, Reader, Wanted};
+use crate::partition::{Fetch, Isolation, PartitionRequest, Reader};
 
 /// The number of bytes to read from a partition at a time.
 const READ_BYTES: usize = 1 << 20;
@@ -48,7 +48,7 @@ impl Positions {
         Self(hosted.filter_map(|each| Some((each.id.partition, bounds(each)?.1))).collect())
     }
 
-    /// Goes back to the positions that a browser has seen. Invalid ones are ignored.
+    /// Rewinds to the positions that a browser has seen. Invalid ones are ignored.
     pub(super) fn go_back(&mut self, seen: &str) {
         for (partition, offset) in seen.split(',').filter_map(|one| one.split_once(':')) {
             if let (Ok(partition), Ok(offset @ 0..)) = (partition.parse(), offset.parse())
@@ -87,7 +87,7 @@ pub(super) fn newest(topic: &HostedTopic, ends: &Positions, count: usize) -> Vec
     all
 }
 
-/// Returns the records since `positions`, and advances these. If there are more than `count`, it returns the newest of each
+/// Returns the records since `positions`, and advances the positions. If there are more than `count`, it returns the newest of each
 /// partition. The second value is the number of skipped records. Reads from disk.
 pub(super) fn since(
     broker: &Broker,
@@ -154,7 +154,7 @@ fn read_once(
     from: Offset,
     end: Offset,
 ) -> io::Result<(Vec<DisplayRecord>, Offset)> {
-    let wanted = Wanted {
+    let wanted = PartitionRequest {
         from,
         bytes_max: READ_BYTES,
         leader_epoch: LeaderEpoch::NONE,

@@ -6,7 +6,7 @@ use protocol::ids::NodeId;
 
 use super::groups::Group;
 use super::state::State;
-use super::transactions::{Coordinated, obstacles};
+use super::transactions::{Coordinated, blocking_transactions};
 use crate::config::required_in_sync;
 use crate::group::GroupState;
 use crate::group::consumer::ConsumerGroupState;
@@ -66,8 +66,8 @@ fn hosted(broker: &Broker, image: &Image, page: &mut Page) {
         under_min += usize::from(is_under);
         at_min += usize::from(is_at);
         let labels: [&str; 2] = [&hosted.id.topic, &hosted.id.partition.to_string()];
-        page.sample(&PARTITION_UNDER_MIN_ISR, &labels, f64::from(u8::from(is_under)));
-        page.sample(&PARTITION_AT_MIN_ISR, &labels, f64::from(u8::from(is_at)));
+        page.sample(&PARTITION_UNDER_MIN_ISR, &labels, f64::from(is_under));
+        page.sample(&PARTITION_AT_MIN_ISR, &labels, f64::from(is_at));
     }
     page.sample(&FOLLOWER_LAG, &[], lag as f64);
     page.sample(&PARTITIONS, &[], all.len() as f64);
@@ -114,7 +114,7 @@ fn log_dirs(broker: &Broker, page: &mut Page) {
         let path = dir.path().display().to_string();
         let offline = dir.health().failure().is_some();
         all_offline += u32::from(offline);
-        page.sample(&DIR_OFFLINE, &[&path], f64::from(u8::from(offline)));
+        page.sample(&DIR_OFFLINE, &[&path], f64::from(offline));
         if let Ok(space) = space(dir.path()) {
             page.sample(&DISK_FREE, &[&path], space.usable as f64);
             page.sample(&DISK_TOTAL, &[&path], space.total as f64);
@@ -128,7 +128,7 @@ fn clock(broker: &Broker, page: &mut Page) {
     let ahead_ms = broker.peers.clock_check.skew(now).map_or(0, Skew::ahead_ms);
     page.sample(&CLOCK_AHEAD, &[], ahead_ms as f64 / 1000.0);
     let is_wrong = broker.peers.clock_check.wrong_by(now).is_some();
-    page.sample(&CLOCK_WRONG, &[], f64::from(u8::from(is_wrong)));
+    page.sample(&CLOCK_WRONG, &[], f64::from(is_wrong));
 }
 
 fn cluster(broker: &Broker, image: &Image, page: &mut Page) {
@@ -159,10 +159,10 @@ fn replicas(labels: &[&str], partition: &Partition, page: &mut Page) {
         partition.leader.is_some() && partition.replicas.first().copied() == partition.leader;
     for (row, value) in [
         (&PARTITION_LEADER, f64::from(leader)),
-        (&PARTITION_LEADER_PREFERRED, f64::from(u8::from(preferred))),
+        (&PARTITION_LEADER_PREFERRED, f64::from(preferred)),
         (&PARTITION_REPLICAS, replicas as f64),
         (&PARTITION_IN_SYNC, in_sync as f64),
-        (&PARTITION_UNDER_REPLICATED, f64::from(u8::from(in_sync < replicas))),
+        (&PARTITION_UNDER_REPLICATED, f64::from(in_sync < replicas)),
     ] {
         page.sample(row, labels, value);
     }
@@ -171,7 +171,7 @@ fn replicas(labels: &[&str], partition: &Partition, page: &mut Page) {
 fn quorum(broker: &Broker, page: &mut Page) {
     let quorum = broker.controller.quorum();
     let leads = quorum.leader == Some(broker.node_id);
-    page.sample(&ACTIVE_CONTROLLER, &[], f64::from(u8::from(leads)));
+    page.sample(&ACTIVE_CONTROLLER, &[], f64::from(leads));
     page.sample(&RAFT_LEADER, &[], f64::from(quorum.leader.map_or(-1, NodeId::get)));
     page.sample(&RAFT_EPOCH, &[], f64::from(quorum.epoch));
     page.sample(&RAFT_HIGH_WATERMARK, &[], quorum.high_watermark.get() as f64);
@@ -243,11 +243,11 @@ pub(super) fn transactions(broker: &Broker, known: &Coordinated, page: &mut Page
         let count = known.states.get(state).copied().unwrap_or_default();
         page.sample(&TRANSACTIONS, &[state], count as f64);
     }
-    let obstacles = obstacles(broker);
-    for one in &obstacles {
+    let blocking_transactions = blocking_transactions(broker);
+    for one in &blocking_transactions {
         let labels: [&str; 2] = [&one.partition.topic, &one.partition.partition.to_string()];
         page.sample(&OPEN_TRANSACTION, &labels, one.idle.as_secs_f64());
     }
-    let late = obstacles.iter().filter(|one| one.is_late(broker)).count();
+    let late = blocking_transactions.iter().filter(|one| one.is_late(broker)).count();
     page.sample(&LATE_TRANSACTIONS, &[], late as f64);
 }

@@ -19,7 +19,7 @@ use tracing::{debug, warn};
 use super::state::Console;
 use crate::auth::PrincipalCell;
 use crate::config::{HostPort, HttpListener};
-use crate::net::tls::Certified;
+use crate::net::tls::ServerTls;
 use crate::platform::watch;
 
 /// The maximum number of connections. Beyond it, a new one replaces an old one, so that health checks never wait in the backlog.
@@ -39,14 +39,14 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 pub(crate) struct Bound {
     socket: TcpListener,
     address: SocketAddr,
-    tls: Option<Arc<Certified>>,
+    tls: Option<Arc<ServerTls>>,
 }
 
 /// Binds the address in `http.listener`; returns `None` if there is none. If the default address cannot be bound, this only
 /// logs a warning, because the broker works without it.
 pub(crate) async fn bind(
     wanted: &HttpListener,
-    tls: Option<Arc<Certified>>,
+    tls: Option<Arc<ServerTls>>,
 ) -> io::Result<Option<Bound>> {
     let Some(address) = &wanted.address else { return Ok(None) };
     match bind_to(address, tls).await {
@@ -62,7 +62,7 @@ pub(crate) async fn bind(
     }
 }
 
-async fn bind_to(address: &HostPort, tls: Option<Arc<Certified>>) -> io::Result<Bound> {
+async fn bind_to(address: &HostPort, tls: Option<Arc<ServerTls>>) -> io::Result<Bound> {
     let host = if address.host.is_empty() { "0.0.0.0" } else { &address.host };
     let socket = TcpListener::bind((host, address.port)).await?;
     let address = socket.local_addr()?;
@@ -77,22 +77,25 @@ impl Bound {
 
     /// Serves until the broker has stopped. Open connections are then closed.
     pub(crate) fn serve(self, console: Console) -> JoinHandle<()> {
-        tokio::spawn(async move {
-            let stopped = console.stopping.clone();
-            tokio::select! {
-                () = accept(self.socket, self.tls, console) => {}
-                () = ended(stopped) => {}
-            }
-        })
+        spawn_until_stopped(console.stopping.clone(), accept(self.socket, self.tls, console))
     }
 }
 
-/// Waits until the sender is gone. The console keeps running while the broker stops, so that a supervisor sees that state.
-pub(super) async fn ended(mut stopping: watch::Receiver<bool>) {
-    while stopping.changed().await.is_ok() {}
+/// Spawns a task that is dropped once the broker has stopped. It keeps running during the shutdown, so that a supervisor sees that state.
+pub(super) fn spawn_until_stopped(
+    mut stopping: watch::Receiver<bool>,
+    task: impl Future<Output = ()> + Send + 'static,
+) -> JoinHandle<()> {
+    let stopped = async move { while stopping.changed().await.is_ok() {} };
+    tokio::spawn(async move {
+        tokio::select! {
+            () = task => {}
+            () = stopped => {}
+        }
+    })
 }
 
-async fn accept(socket: TcpListener, tls: Option<Arc<Certified>>, console: Console) {
+async fn accept(socket: TcpListener, tls: Option<Arc<ServerTls>>, console: Console) {
     let mut open = Vec::new();
     let stopped = console.stopping.clone();
     let router = console.router();
@@ -104,10 +107,10 @@ async fn accept(socket: TcpListener, tls: Option<Arc<Certified>>, console: Conso
                 let service = TowerToHyperService::new(router.clone().layer(Extension(from)));
                 make_room(&mut open);
                 let task = match &tls {
-                    None => tokio::spawn(serve(stream, service, stopped.clone())),
+                    None => spawn_until_stopped(stopped.clone(), serve(stream, service)),
                     Some(tls) => {
                         let stream = tls.secure(stream, PrincipalCell::default());
-                        tokio::spawn(serve(stream, service, stopped.clone()))
+                        spawn_until_stopped(stopped.clone(), serve(stream, service))
                     }
                 };
                 open.push((from.ip(), task));
@@ -139,16 +142,12 @@ fn make_room(open: &mut Vec<(IpAddr, JoinHandle<()>)>) {
 async fn serve(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     service: TowerToHyperService<axum::Router>,
-    stopped: watch::Receiver<bool>,
 ) {
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
         .header_read_timeout(HEAD_WAIT)
         .serve_connection(TokioIo::new(stream), service);
-    tokio::select! {
-        served = connection => if let Err(error) = served {
-            debug!(%error, "an HTTP connection failed");
-        },
-        () = ended(stopped) => {}
+    if let Err(error) = connection.await {
+        debug!(%error, "an HTTP connection failed");
     }
 }

@@ -11,11 +11,11 @@ impl Console {
         Router::new()
             .route("/metrics", get(metrics::page))
             .merge(pages::router())
-            .layer(middleware::from_fn_with_state(self.clone(), guard::known_only))
+            .layer(middleware::from_fn_with_state(self.clone(), guard::require_login))
             .route("/healthz", get(health::live))
             .route("/readyz", get(health::ready))
             .route("/startupz", get(health::started))
-            .layer(middleware::from_fn_with_state(self.clone(), guard::own_name_only))
+            .layer(middleware::from_fn_with_state(self.clone(), guard::require_local_host))
             .with_state(self)
     }
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use protocol::ids::{Offset, ProducerId, TopicPartition};
 use tokio::time::timeout;
 
-use super::groups::PATIENCE;
+use super::groups::COORDINATOR_TIMEOUT;
 use crate::node::Broker;
 use crate::node::groups::in_turn;
 use crate::node::hosted::Hosted;
@@ -33,10 +33,10 @@ pub(super) struct Coordinated {
     pub(super) open: Vec<(TransactionalId, Transaction)>,
 }
 
-/// Queries all coordinators. Those that do not answer in time are left out.
+/// Queries all coordinators. Those that do not respond in time are left out.
 pub(super) async fn coordinated(broker: &Arc<Broker>) -> Coordinated {
     let asked = broker.coordinators.transactions.ask_all(&ListTransactions::default());
-    let listed = timeout(PATIENCE, in_turn(asked)).await.unwrap_or_default();
+    let listed = timeout(COORDINATOR_TIMEOUT, in_turn(asked)).await.unwrap_or_default();
     let mut found = Coordinated::default();
     let mut open = Vec::new();
     for (id, _, state) in listed.into_iter().flat_map(|listed| listed.transactions) {
@@ -46,12 +46,12 @@ pub(super) async fn coordinated(broker: &Arc<Broker>) -> Coordinated {
         }
     }
     open.truncate(DESCRIBED_MAX);
-    // Send all requests first, then wait for the answers in turn.
+    // Send all requests first, then wait for the replies one by one.
     let asked: Vec<_> = open
         .into_iter()
         .map(|id| broker.coordinators.transactions.ask(DescribeTransaction { id }))
         .collect();
-    let described = timeout(PATIENCE, in_turn(asked)).await.unwrap_or_default();
+    let described = timeout(COORDINATOR_TIMEOUT, in_turn(asked)).await.unwrap_or_default();
     found.open = described
         .into_iter()
         .filter_map(|one: Described| Some((one.id, one.found.ok()?)))
@@ -61,17 +61,17 @@ pub(super) async fn coordinated(broker: &Arc<Broker>) -> Coordinated {
 
 /// An open transaction that blocks consumers.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Obstacle {
+pub(super) struct BlockingTransaction {
     pub(super) partition: TopicPartition,
     /// The first offset of the transaction, where `read_committed` consumers stop.
     pub(super) offset: Offset,
     pub(super) producer: ProducerId,
-    /// The time since the producer's last write to the partition, as far as this broker knows since its start.
+    /// The time since the producer's last write to the partition, as far as this broker has seen since it started.
     pub(super) idle: Duration,
 }
 
 /// Returns the transaction that blocks consumers of a partition, if this broker leads it.
-fn obstacle(broker: &Broker, hosted: &Hosted) -> Option<Obstacle> {
+fn blocking_transaction(broker: &Broker, hosted: &Hosted) -> Option<BlockingTransaction> {
     let partition = hosted.lock().ok()?;
     partition.leader().ok()?;
     let offsets = partition.offsets();
@@ -84,18 +84,19 @@ fn obstacle(broker: &Broker, hosted: &Hosted) -> Option<Obstacle> {
     let (offset, producer, written) = open.min()?;
     let idle = broker.platform.clock.wall().get().saturating_sub(written.get());
     let idle = Duration::from_millis(u64::try_from(idle).unwrap_or(0));
-    Some(Obstacle { partition: hosted.id.clone(), offset, producer, idle })
+    Some(BlockingTransaction { partition: hosted.id.clone(), offset, producer, idle })
 }
 
 /// Returns all transactions that block consumers on this broker, the longest idle first.
-pub(super) fn obstacles(broker: &Broker) -> Vec<Obstacle> {
+pub(super) fn blocking_transactions(broker: &Broker) -> Vec<BlockingTransaction> {
     let all = broker.partitions.registry.partitions();
-    let mut found: Vec<_> = all.iter().filter_map(|hosted| obstacle(broker, hosted)).collect();
+    let mut found: Vec<_> =
+        all.iter().filter_map(|hosted| blocking_transaction(broker, hosted)).collect();
     found.sort_by_key(|one| std::cmp::Reverse(one.idle));
     found
 }
 
-impl Obstacle {
+impl BlockingTransaction {
     /// Returns whether a coordinator would have ended the transaction by now.
     pub(super) fn is_late(&self, broker: &Broker) -> bool {
         self.idle > broker.config().transactions.transaction_max_timeout + GRACE

@@ -51,7 +51,7 @@ impl Controller {
             let found = draft.image().acls().matching(&filter);
             for (pattern, entry) in &found {
                 let (pattern, entry) = (pattern.clone(), entry.clone());
-                draft.add(AclRecord { pattern, entry, holds: false });
+                draft.add(AclRecord { pattern, entry, is_present: false });
             }
             found
         };
@@ -63,7 +63,7 @@ fn create_one(pattern: ResourcePattern, entry: AclEntry, draft: &mut Draft) -> R
     check_level(draft, "access control lists")?;
     check(&pattern, &entry).map_err(|why| Refusal::new(ErrorCode::InvalidRequest, why))?;
     if !draft.image().acls().of(&pattern).is_some_and(|held| held.contains(&entry)) {
-        draft.add(AclRecord { pattern, entry, holds: true });
+        draft.add(AclRecord { pattern, entry, is_present: true });
     }
     Ok(())
 }
@@ -95,7 +95,7 @@ fn check(pattern: &ResourcePattern, entry: &AclEntry) -> Result<(), String> {
     Ok(())
 }
 
-/// Returns whether this is a valid host. Text with a slash must be a range of IP addresses (KIP-1276).
+/// Returns whether the host is valid. Text with a slash must be a range of IP addresses (KIP-1276).
 fn is_host(host: &str) -> bool {
     let Some((address, bits)) = host.split_once('/') else { return !host.is_empty() };
     let bits_max = match address.parse() {

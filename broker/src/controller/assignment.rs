@@ -8,7 +8,7 @@ use protocol::ids::NodeId;
 use super::Refusal;
 use crate::metadata::Brokers;
 
-/// Checks the assignments of partitions that must have `copies` replicas each.
+/// Checks the assignments of partitions that must each have `copies` replicas.
 pub(super) fn check(
     assignments: &[Vec<NodeId>],
     copies: usize,
@@ -19,17 +19,17 @@ pub(super) fn check(
 
 fn check_one(replicas: &[NodeId], copies: usize, brokers: &Brokers) -> Result<(), Refusal> {
     if replicas.is_empty() {
-        return Err(illegal("a partition has an empty replica list".into()));
+        return Err(invalid("a partition has an empty replica list".into()));
     }
     let mut seen = BTreeSet::new();
     for id in replicas {
         if brokers.get(*id).is_none() {
-            return Err(illegal(format!(
+            return Err(invalid(format!(
                 "a partition is assigned to broker {id}, which is not registered"
             )));
         }
         if !seen.insert(id) {
-            return Err(illegal(format!("a partition is assigned to broker {id} twice")));
+            return Err(invalid(format!("a partition is assigned to broker {id} twice")));
         }
     }
     if replicas.len() != copies {
@@ -37,16 +37,16 @@ fn check_one(replicas: &[NodeId], copies: usize, brokers: &Brokers) -> Result<()
             "all partitions must have the same number of replicas: one has {}, others have {copies}",
             replicas.len()
         );
-        return Err(illegal(message));
+        return Err(invalid(message));
     }
     if !replicas.iter().any(|id| brokers.may_lead(*id)) {
-        return Err(illegal(
+        return Err(invalid(
             "a partition is assigned only to brokers that are fenced or shutting down".into(),
         ));
     }
     Ok(())
 }
 
-pub(super) fn illegal(message: String) -> Refusal {
+pub(super) fn invalid(message: String) -> Refusal {
     Refusal::new(ErrorCode::InvalidReplicaAssignment, message)
 }

@@ -7,7 +7,7 @@
 //!                                └──────────────────────────┴────────────────────────────┘
 //! ```
 //!
-//! An active broker whose disks accept no records reports this, and leads only what no other replica can lead ([`super::leaders`]).
+//! An active broker reports when its disks are not writable. It then leads only if no other replica can ([`super::leaders`]).
 //!
 //! A single broker may register as active at once, since it has no leader to catch up with.
 
@@ -36,7 +36,7 @@ pub struct RegisterBroker {
     pub cluster_id: Option<Arc<str>>,
     /// A random id, different for each process.
     pub incarnation: Uuid,
-    /// The ids of its log dirs (KIP-858). They distinguish a restarted broker from another one with the same `node.id`.
+    /// The ids of its log directories (KIP-858). They distinguish a restarted broker from another one with the same `node.id`.
     pub log_dirs: Vec<Uuid>,
     /// The addresses of its listeners.
     pub endpoints: Vec<Endpoint>,
@@ -46,7 +46,7 @@ pub struct RegisterBroker {
     pub fenced: bool,
 }
 
-/// An operator's request to remove a broker for good.
+/// An operator's request to remove a broker permanently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UnregisterBroker {
     /// The broker.
@@ -75,7 +75,7 @@ pub struct Heartbeat {
     pub want_fence: bool,
     /// True if it wants to shut down and have its leaderships moved.
     pub want_shut_down: bool,
-    /// True if its disks accept no records, so that other replicas should lead.
+    /// True if its disks are not writable, so that other replicas should lead.
     pub read_only: bool,
 }
 
@@ -84,7 +84,7 @@ pub struct Heartbeat {
 pub struct HeartbeatReply {
     /// True if the broker is fenced.
     pub fenced: bool,
-    /// True if it leads no partition any more and may stop.
+    /// True if it no longer leads any partition and may stop.
     pub should_shut_down: bool,
 }
 

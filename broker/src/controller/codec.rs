@@ -7,7 +7,7 @@ use protocol::{ConfigOperation, ErrorCode};
 
 use super::{Refusal, SubmitError};
 use crate::metadata::TopicRef;
-use crate::metadata::codec::{CodecError, Field, Reader, enums, structs};
+use crate::metadata::codec::{CodecError, Field, Reader, codes, enums, structs};
 
 structs! {
     Refusal { code, message }
@@ -50,23 +50,9 @@ impl Field for () {
     }
 }
 
-impl Field for ErrorCode {
-    fn put(&self, out: &mut Vec<u8>) {
-        self.code().put(out);
-    }
-    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-        Self::from_code(i16::take(input)?).ok_or(CodecError::Invalid("unknown error code"))
-    }
-}
-
-impl Field for ConfigOperation {
-    fn put(&self, out: &mut Vec<u8>) {
-        self.code().put(out);
-    }
-    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-        let code = i8::take(input)?;
-        Self::from_code(code).ok_or(CodecError::Invalid("unknown configuration operation"))
-    }
+codes! {
+    ErrorCode: "unknown error code"
+    ConfigOperation: "unknown configuration operation"
 }
 
 #[cfg(test)]

@@ -27,7 +27,7 @@ pub(super) fn finish(topic: TopicId, index: PartitionIndex, draft: &mut Draft) {
     let Reassignment { adding, removing } = &partition.reassignment;
     let isr = without(&partition.isr, removing);
     let replicas = without(&partition.replicas, removing);
-    // A dead replica may stay in the ISR until its leader has reacted. The old replicas may hold the only other copies.
+    // A dead replica may stay in the ISR until its leader has reacted. The old replicas may hold the only other copies of the data.
     let alive = |id: &&NodeId| image.brokers().may_lead(**id);
     let confirmed: Vec<&NodeId> = isr.iter().filter(alive).collect();
     let required = draft.topic_rules(&topic.name).min_insync_replicas;
@@ -41,14 +41,12 @@ pub(super) fn finish(topic: TopicId, index: PartitionIndex, draft: &mut Draft) {
     }
     let next = Next { isr: &isr, replicas: &replicas, adding: 0 };
     draft.add(PartitionChangeRecord {
-        topic_id: topic.id,
-        partition: index,
         leader: next_leadership(partition, &replicas, &isr, draft),
         eligible: Some(eligible(&topic.name, partition, next, draft)),
         replicas: Some(replicas.into()),
         isr: Some(isr.into()),
-        partition_epoch: partition.partition_epoch + 1,
         reassignment: Reassignment::none(),
+        ..partition.next_change(topic.id, index)
     });
 }
 

@@ -19,7 +19,7 @@ pub trait ConfigRules: fmt::Debug + Send + Sync {
         current: Option<&str>,
     ) -> Result<Option<Arc<str>>, Refusal>;
 
-    /// Checks whether `values`, each of them legal, are consistent as the whole configuration of `resource`.
+    /// Checks whether `values`, each valid on its own, are consistent as the whole configuration of `resource`.
     fn check(&self, resource: &ConfigResource, values: &ConfigValues) -> Result<(), Refusal>;
 
     /// Returns the settings of a topic that the controller needs.

@@ -1,7 +1,7 @@
 //! Dynamic configuration of topics, brokers, groups and client metrics.
 //!
 //! The meaning of the keys is defined elsewhere: [`super::ConfigRules`], implemented by `config`, computes the result of a
-//! change, and checks whether the keys of a resource are consistent. It must be called here, because APPEND and
+//! change, and checks whether the keys of a resource are consistent. The controller has to call it, because APPEND and
 //! SUBTRACT depend on the current state.
 
 use std::collections::BTreeSet;
@@ -180,7 +180,7 @@ fn no_value(key: &str) -> Refusal {
     Refusal::new(ErrorCode::InvalidRequest, format!("configuration key {key} has no value"))
 }
 
-/// Returns a name of the resource for messages.
+/// Returns the resource's name for error messages.
 fn named(resource: &ConfigResource) -> String {
     format!("{:?} {:?}", resource.kind, resource.name)
 }

@@ -17,7 +17,7 @@ pub struct AlterCredentials {
     pub users: Vec<UserChange>,
 }
 
-/// The changes of one user's credentials.
+/// The changes to one user's credentials.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UserChange {
     /// The user.

@@ -25,7 +25,7 @@ impl Draft {
         Self { image: image.clone(), records: Vec::new(), rules, live, unproven }
     }
 
-    /// Notes that a message from this broker proves that it is alive now.
+    /// Records that a message from this broker has just proved it alive.
     pub(super) fn heard_of(&mut self, id: NodeId) {
         self.live.insert(id);
     }

@@ -15,7 +15,7 @@ use crate::metadata::{Partition, Topic};
 /// A request to elect leaders.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ElectLeaders {
-    /// Only set by brokers of the first release. Later ones send [`UncleanElections`], which considers each replica's log end.
+    /// Only set by brokers of the first release. Later ones send [`UncleanElections`], which compares log end offsets.
     pub unclean: bool,
     /// The partitions; `None` for all.
     pub partitions: Option<Vec<(String, PartitionIndex)>>,
@@ -26,7 +26,7 @@ pub struct ElectLeaders {
 pub struct UncleanElections {
     /// The partitions.
     pub partitions: Vec<UncleanElection>,
-    /// True if no operator has asked, so that only topics with `unclean.leader.election.enable` are affected.
+    /// True for automatic elections, in which only topics with `unclean.leader.election.enable` are affected.
     pub only_if_enabled: bool,
 }
 
@@ -37,7 +37,7 @@ pub struct UncleanElection {
     pub topic: String,
     /// The partition.
     pub partition: PartitionIndex,
-    /// The replicas that reported their log ends, best first.
+    /// The replicas that reported their log end offsets, best first.
     pub replicas: Vec<NodeId>,
 }
 
@@ -96,7 +96,7 @@ impl Controller {
         partitions.into_iter().map(elect).collect()
     }
 
-    /// Returns leadership to the preferred replicas at regular intervals. These are assigned so that all brokers lead equally many.
+    /// Periodically returns leadership to the preferred replicas, which placement spreads evenly over the brokers.
     pub(super) fn balance_leaders(&mut self, now: Instant, draft: &mut Draft) {
         let Some(interval) = self.options.balance_interval else { return };
         let is_due = self.balance_at.is_some_and(|at| at <= now);

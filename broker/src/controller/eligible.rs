@@ -1,7 +1,7 @@
 //! Eligible replicas: those that may lead if no in-sync replica is alive (KIP-966).
 //!
-//! While the ISR is smaller than `min.insync.replicas`, nothing is acknowledged to `acks=all` and the high watermark stands
-//! still. So a replica that leaves the ISR then still has every committed record. The leader learns the eligible replicas
+//! While the ISR is smaller than `min.insync.replicas`, nothing is acknowledged to `acks=all` and the high watermark does not
+//! advance. A replica that leaves the ISR at that point keeps every committed record. The leader learns the eligible replicas
 //! from the same record that removes them from the ISR, so brokers with different configurations cannot disagree.
 
 use std::sync::Arc;
@@ -54,14 +54,8 @@ pub(super) fn review(draft: &mut Draft) {
             let next = Next::with_isr(partition, &partition.isr);
             if eligible(&topic.name, partition, next, draft).is_empty() {
                 draft.add(PartitionChangeRecord {
-                    topic_id: topic.id,
-                    partition: index,
-                    replicas: None,
-                    isr: None,
-                    leader: None,
-                    partition_epoch: partition.partition_epoch + 1,
                     eligible: Some(Arc::default()),
-                    reassignment: partition.reassignment.clone(),
+                    ..partition.next_change(topic.id, index)
                 });
             }
         }

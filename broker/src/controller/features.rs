@@ -17,15 +17,15 @@ use crate::metadata::{
 pub struct Bootstrap {
     /// The expected cluster id; `None` accepts any.
     pub cluster_id: Option<Arc<str>>,
-    /// A random id for a new cluster if none is given. The caller draws it because the controller is deterministic.
+    /// A random id for a new cluster if none is given. The caller generates it because the controller is deterministic.
     /// This is the only place where a cluster id is created.
     pub fresh_cluster_id: Arc<str>,
 }
 
-/// Like `Bootstrap`, for a node that was formatted with users, which a new cluster gets from the start. An existing cluster
+/// Like `Bootstrap`, for a node that was formatted with users. A new cluster starts with these users. An existing cluster
 /// ignores them, since they may have been deleted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FoundCluster {
+pub struct BootstrapWithUsers {
     /// The cluster.
     pub cluster: Bootstrap,
     /// The users with their passwords.
@@ -43,7 +43,7 @@ pub struct UpdateFeatures {
     pub known: Vec<(NodeId, Vec<KnownFeature>)>,
 }
 
-/// The change of one feature.
+/// A change to one feature.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FeatureUpdate {
     /// Its name.
@@ -57,7 +57,7 @@ pub struct FeatureUpdate {
 structs! {
     Bootstrap { cluster_id, fresh_cluster_id }
     FeatureUpdate { name, level, allow_downgrade }
-    FoundCluster { cluster, users }
+    BootstrapWithUsers { cluster, users }
     UpdateFeatures { updates, validate_only, known }
 }
 
@@ -90,9 +90,9 @@ impl Controller {
         }
     }
 
-    pub(super) fn found(
+    pub(super) fn bootstrap_with_users(
         &self,
-        request: FoundCluster,
+        request: BootstrapWithUsers,
         draft: &mut Draft,
     ) -> Result<Arc<str>, Refusal> {
         let is_new = draft.image().cluster_id().is_none();
@@ -152,12 +152,12 @@ impl Controller {
 }
 
 /// Checks that a node supports the level, since it could not run otherwise.
-fn check_known(who: &str, known: &[KnownFeature], name: &str, level: i16) -> Result<(), Refusal> {
+fn check_known(node: &str, known: &[KnownFeature], name: &str, level: i16) -> Result<(), Refusal> {
     let refuse = |message| Err(Refusal::new(ErrorCode::InvalidUpdateVersion, message));
     match known.iter().find(|known| known.name == name) {
         Some(known) if known.levels.contains(&level) => Ok(()),
         Some(KnownFeature { levels, .. }) => refuse(format!(
-            "feature {name} cannot be set to level {level}: {who} supports levels {} to {}",
+            "feature {name} cannot be set to level {level}: {node} supports levels {} to {}",
             levels.start(),
             levels.end()
         )),
@@ -167,7 +167,7 @@ fn check_known(who: &str, known: &[KnownFeature], name: &str, level: i16) -> Res
             let names: Vec<&str> = known.iter().map(|known| &*known.name).collect();
             let names = names.join(", ");
             refuse(format!(
-                "feature {name} cannot be set to level {level}: {who} supports only {names}"
+                "feature {name} cannot be set to level {level}: {node} supports only {names}"
             ))
         }
     }

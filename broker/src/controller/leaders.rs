@@ -8,7 +8,7 @@
 //!
 //! 1. drops a replica from its ISR if that replica has lost records ([`ClusterEvent`]), or if it cannot be served while another one can;
 //! 2. keeps its leader if that is alive and in sync. Otherwise the first live replica of the ISR leads, and failing that the first live
-//!    [eligible](super::eligible) one. Brokers whose disks accept no records
+//!    [eligible](super::eligible) one. Brokers whose disks are not writable
 //!    ([`Broker::takes_records`](crate::metadata::Broker::takes_records)) come last;
 //! 3. bumps its leader epoch if the leader is another broker, or the same one in a new process. A killed process may have
 //!    lost records that were read but not yet on disk; the new epoch tells consumers and followers (KIP-101, KIP-320).
@@ -22,7 +22,7 @@ use super::draft::Draft;
 use super::eligible::{Next, eligible};
 use crate::metadata::{Brokers, LeaderChange, Partition, PartitionChangeRecord};
 
-/// Returns those of the brokers whose disks accept records, or all if there are none.
+/// Returns the brokers whose disks are writable, or all of them if none is.
 pub(super) fn writable_first(ids: Vec<NodeId>, brokers: &Brokers) -> Vec<NodeId> {
     let takes_records = |id: &NodeId| brokers.get(*id).is_some_and(|one| one.takes_records());
     match ids.iter().any(takes_records) {
@@ -38,11 +38,11 @@ pub(super) enum ClusterEvent {
     Standing(NodeId),
     /// The broker runs in a new process. Records that were not synced may be gone, which matters to topics with `write.caching`.
     Restarted(NodeId),
-    /// The broker has lost its copy: its disks are new, or the copy is missing or incomplete.
+    /// The broker has lost its replica: its disks are new, or the log is missing or incomplete.
     Emptied(NodeId),
-    /// The broker is alive but cannot serve its copy.
+    /// The broker is alive but cannot serve its replica.
     Failed(NodeId),
-    /// A new controller begins. The one before it may have written only some of the records that follow from a change.
+    /// A new controller has taken over. Its predecessor may have written only some of the records that follow from a change.
     TakenOver,
 }
 
@@ -95,14 +95,10 @@ impl Settled {
     ) -> PartitionChangeRecord {
         let epoch = LeaderEpoch(was.leader_epoch.get() + 1);
         PartitionChangeRecord {
-            topic_id,
-            partition,
-            replicas: None,
             isr: (self.isr != was.isr).then_some(self.isr),
             leader: self.new_leadership.then_some(LeaderChange { leader: self.leader, epoch }),
-            partition_epoch: was.partition_epoch + 1,
             eligible: (self.eligible != was.eligible).then_some(self.eligible),
-            reassignment: was.reassignment.clone(),
+            ..was.next_change(topic_id, partition)
         }
     }
 }

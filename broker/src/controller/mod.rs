@@ -15,11 +15,11 @@
 //!
 //! The time of each broker's last heartbeat ([`sessions`]). A new active controller starts without it and gives every
 //! broker a full session. *Fencing*, on the other hand, is stored in a record. The reassignments that wait for a
-//! heartbeat are soft state too: a new controller looks at all of them.
+//! heartbeat are soft state too: a new controller rechecks all of them.
 //!
 //! # Not in this module
 //!
-//! Authorization and the order of fields on the wire (the handlers in `api`), the legal values of configuration keys
+//! Authorization and the order of fields on the wire (the handlers in `api`), the valid values of configuration keys
 //! ([`ConfigRules`], implemented by `config`), and the election of the active controller (`raft`).
 
 mod acls;
@@ -67,7 +67,7 @@ pub use configs::{AlterConfigs, IncrementalAlterConfigs, KeyValue};
 pub use credentials::{AlterCredentials, UserChange};
 pub use elections::{ElectLeaders, Election, UncleanElection, UncleanElections};
 pub use failures::{ReplicasFailed, ReplicasLost};
-pub use features::{Bootstrap, FeatureUpdate, FoundCluster, UpdateFeatures};
+pub use features::{Bootstrap, BootstrapWithUsers, FeatureUpdate, UpdateFeatures};
 pub use partitions::{AlterPartition, CreatePartitions, IsrChange, MorePartitions, PartitionState};
 pub use producer_ids::{AllocateProducerIds, PRODUCER_IDS_BLOCK, ProducerIdBlock};
 pub use quotas::{AlterQuotas, QuotaChange};
@@ -111,7 +111,7 @@ pub struct Options {
     pub balance_interval: Option<Duration>,
     /// The features that every node of the cluster supports, with their levels.
     pub features: Vec<KnownFeature>,
-    /// The levels of features if this controller creates the cluster. Other features begin at their highest level.
+    /// The initial feature levels if this controller creates the cluster. Other features start at their highest level.
     pub first_levels: Vec<(String, i16)>,
 }
 
@@ -147,7 +147,7 @@ pub struct Controller {
     balance_at: Option<Instant>,
 }
 
-/// An input of the controller.
+/// An input to the controller.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Input {
     /// A request; its reply has the same ticket.
@@ -157,7 +157,7 @@ pub enum Input {
     Tick,
 }
 
-/// A reply of the controller.
+/// A reply from the controller.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Answer {
     /// The ticket of the request.
@@ -187,7 +187,7 @@ impl Controller {
 
     /// Creates a controller with the same options that starts from this image.
     #[must_use]
-    pub fn begin_again(&self, image: Image) -> Self {
+    pub fn restart_from(&self, image: Image) -> Self {
         Self::new(image, Arc::clone(&self.options), Arc::clone(&self.rules))
     }
 }

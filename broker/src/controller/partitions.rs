@@ -123,7 +123,7 @@ impl Controller {
             }
         };
         for (partition, replicas) in (first.get()..).map(PartitionIndex).zip(assignments) {
-            draft.add(topics::new_partition(topic.id, partition, replicas, draft)?);
+            draft.add(topics::new_partition(topic.id, partition, &replicas, draft)?);
         }
         Ok(())
     }
@@ -191,14 +191,9 @@ fn alter_one(
     check_proposed(change, &topic.name, partition, draft)?;
     let next = Next::with_isr(partition, &change.isr);
     let record = PartitionChangeRecord {
-        topic_id: topic.id,
-        partition: change.partition,
-        replicas: None,
         isr: Some(change.isr.as_slice().into()),
-        leader: None,
-        partition_epoch: partition.partition_epoch + 1,
         eligible: Some(eligible(&topic.name, partition, next, draft)),
-        reassignment: partition.reassignment.clone(),
+        ..partition.next_change(topic.id, change.partition)
     };
     let state = PartitionState {
         leader: partition.leader,

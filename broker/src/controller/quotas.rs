@@ -17,7 +17,7 @@ pub struct AlterQuotas {
     pub validate_only: bool,
 }
 
-/// The changes of one entity's quotas.
+/// The changes to one entity's quotas.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QuotaChange {
     /// The entity.

@@ -4,14 +4,14 @@
 //! in one change, and another replica leads if the leader was among them. At least `min.insync.replicas` of the remaining
 //! replicas must be in sync then, or acknowledged records would be on fewer disks than their producers were promised.
 //!
-//! A broker that has just lost its disk still has a session and is still in the ISR. So before complete copies are deleted,
+//! A broker that has just lost its disk still has a session and is still in the ISR. So before complete replicas are deleted,
 //! one of the remaining replicas must prove that it is alive, with a heartbeat or by taking part in an ISR proposal.
 //!
 //! # A removed replica loses its identity
 //!
 //! A broker deletes its log when it stops being a replica, and creates an empty one if it becomes a replica again.
 //! Offsets that the old log reported must not count for the new one. Otherwise the leader would treat an empty replica
-//! as in sync, and the last good copy would be deleted. Therefore the leader epoch is bumped whenever a replica is
+//! as in sync, and the last good replica would be deleted. Therefore the leader epoch is bumped whenever a replica is
 //! removed, even if the leader stays. Fetches and ISR proposals carry that epoch, and a leader resets the progress of
 //! its followers when the epoch changes, so everything reported about the old log is fenced.
 
@@ -158,14 +158,11 @@ fn reassign(request: Reassign, draft: &mut Draft) -> Result<(), Refusal> {
     let next = Next { isr, replicas: &replicas, adding: reassignment.adding.len() };
     let eligible = Some(eligible(&topic.name, partition, next, draft));
     draft.add(PartitionChangeRecord {
-        topic_id: topic.id,
-        partition: index,
         replicas: Some(replicas.into()),
-        isr: None,
         leader,
-        partition_epoch: partition.partition_epoch + 1,
         eligible,
         reassignment,
+        ..partition.next_change(topic.id, index)
     });
     finish(topic.id, index, draft);
     Ok(())

@@ -24,7 +24,7 @@ impl Refusal {
     }
 }
 
-/// Used for each item of a request if the request as a whole has no reply.
+/// Reports a request that got no reply as an error for each of its items.
 impl From<SubmitError> for Refusal {
     fn from(error: SubmitError) -> Self {
         Self::new(error.code(), error.to_string())

@@ -1,12 +1,12 @@
-//! The requests to the controller: the number of each on the wire, the type of its reply, and the method that decides on it.
+//! The requests to the controller: their numbers on the wire, their reply types, and the methods that handle them.
 
 use std::sync::Arc;
 
 use super::{
     AllocateProducerIds, AlterConfigs, AlterCredentials, AlterPartition, AlterQuotas,
-    AlterReassignments, Bootstrap, BrokerGone, ChangeToken, CreateAcls, CreatePartitions,
-    CreateTopics, CreatedTopic, DeleteAcls, DeleteTopics, DeletedTopic, ElectLeaders, Election,
-    FoundCluster, Heartbeat, HeartbeatReply, IncrementalAlterConfigs, PartitionState,
+    AlterReassignments, Bootstrap, BootstrapWithUsers, BrokerGone, ChangeToken, CreateAcls,
+    CreatePartitions, CreateTopics, CreatedTopic, DeleteAcls, DeleteTopics, DeletedTopic,
+    ElectLeaders, Election, Heartbeat, HeartbeatReply, IncrementalAlterConfigs, PartitionState,
     ProducerIdBlock, Refusal, RegisterBroker, ReplicasFailed, ReplicasLost, UncleanElections,
     UnregisterBroker, UpdateFeatures,
 };
@@ -31,7 +31,7 @@ numbered! {
     /// A node starts a cluster or rejoins it. The reply is the cluster id.
     0: Bootstrap => Result<Arc<str>, Refusal>;
     /// The same, with the users of a new cluster.
-    21: FoundCluster => Result<Arc<str>, Refusal>;
+    21: BootstrapWithUsers => Result<Arc<str>, Refusal>;
     /// CreateTopics (KIP-4).
     1: CreateTopics => Vec<Result<CreatedTopic, Refusal>>;
     /// DeleteTopics, by name or by id.
@@ -48,13 +48,13 @@ numbered! {
     7: IncrementalAlterConfigs => Vec<Result<(), Refusal>>;
     /// A broker's process registers (KIP-631). The reply is its broker epoch.
     8: RegisterBroker => Result<i64, Refusal>;
-    /// An operator removes a broker for good.
+    /// An operator removes a broker permanently.
     9: UnregisterBroker => Result<(), Refusal>;
     /// A broker's heartbeat (KIP-631).
     10: Heartbeat => Result<HeartbeatReply, Refusal>;
     /// AlterPartitionReassignments: moves partitions to other replicas (KIP-455).
     14: AlterReassignments => Vec<Result<(), Refusal>>;
-    /// Another node has found that a broker's process has ended.
+    /// Another node has detected that a broker's process has ended.
     13: BrokerGone => Result<(), Refusal>;
     /// Replicas are offline although their broker is alive (KIP-112).
     15: ReplicasFailed => Result<(), Refusal>;
@@ -84,7 +84,7 @@ impl Request {
         match self {
             Self::DeleteTopics(_)
             | Self::Bootstrap(_)
-            | Self::FoundCluster(_)
+            | Self::BootstrapWithUsers(_)
             | Self::RegisterBroker(_)
             | Self::UnregisterBroker(_)
             | Self::Heartbeat(_)
@@ -114,10 +114,10 @@ impl Controller {
     pub(super) fn decide(&mut self, now: Now, request: Request, draft: &mut Draft) -> Reply {
         match request {
             Request::Bootstrap(request) => Reply::Bootstrap(self.bootstrap(request, draft)),
-            Request::FoundCluster(request) => Reply::FoundCluster(self.found(request, draft)),
-            Request::CreateTopics(request) => {
-                Reply::CreateTopics(self.create_topics(request, draft))
+            Request::BootstrapWithUsers(request) => {
+                Reply::BootstrapWithUsers(self.bootstrap_with_users(request, draft))
             }
+            Request::CreateTopics(ask) => Reply::CreateTopics(self.create_topics(ask, draft)),
             Request::DeleteTopics(ask) => Reply::DeleteTopics(self.delete_topics(&ask, draft)),
             Request::CreatePartitions(request) => {
                 Reply::CreatePartitions(self.create_partitions(request, draft))
@@ -125,9 +125,7 @@ impl Controller {
             Request::AlterPartition(request) => {
                 Reply::AlterPartition(self.alter_partition(&request, draft))
             }
-            Request::ElectLeaders(request) => {
-                Reply::ElectLeaders(self.elect_leaders(request, draft))
-            }
+            Request::ElectLeaders(ask) => Reply::ElectLeaders(self.elect_leaders(ask, draft)),
             Request::AlterConfigs(request) => {
                 Reply::AlterConfigs(reviewed(self.alter_configs(request, draft), draft))
             }

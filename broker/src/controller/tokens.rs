@@ -23,15 +23,15 @@ pub struct ChangeToken {
     pub change: TokenChange,
 }
 
-/// The change of a delegation token.
+/// A change to a delegation token.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TokenChange {
     /// Creates it.
     Create(DelegationToken),
     /// Extends it until this time in milliseconds since 1970, limited by its maximum lifetime.
-    HoldUntil(i64),
+    RenewUntil(i64),
     /// Expires it now.
-    End,
+    Expire,
 }
 
 structs! {
@@ -41,8 +41,8 @@ structs! {
 enums! {
     TokenChange: "unknown delegation token change" {
         0 => Create(it),
-        1 => HoldUntil(it),
-        2 => End,
+        1 => RenewUntil(it),
+        2 => Expire,
     }
 }
 
@@ -63,7 +63,7 @@ impl Controller {
                 self.check_limits(&token, draft)?;
                 Some(token)
             }
-            TokenChange::HoldUntil(until) => {
+            TokenChange::RenewUntil(until) => {
                 let held = held.ok_or_else(missing)?;
                 if held.until < now.wall.get() {
                     let message = "the token has expired and cannot be renewed";
@@ -71,7 +71,7 @@ impl Controller {
                 }
                 Some(DelegationToken { until: until.min(held.latest), ..held })
             }
-            TokenChange::End => held.ok_or_else(missing).map(|_| None)?,
+            TokenChange::Expire => held.ok_or_else(missing).map(|_| None)?,
         };
         let until = token.as_ref().map_or(now.wall.get(), |token| token.until);
         draft.add(DelegationTokenRecord { id, token });

@@ -4,15 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use protocol::ErrorCode;
-use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
+use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::config_rules::ConfigChange;
 use super::draft::Draft;
 use super::{Controller, Duplicates, KeyValue, Refusal, assignment, leaders, placement};
 use crate::metadata::codec::structs;
 use crate::metadata::{
-    Brokers, ConfigResource, PartitionRecord, Reassignment, RemoveTopicRecord, Topic, TopicRecord,
-    TopicRef,
+    Brokers, ConfigResource, PartitionRecord, RemoveTopicRecord, Topic, TopicRecord, TopicRef,
 };
 
 /// A request to create topics.
@@ -29,7 +28,7 @@ pub struct CreateTopics {
 pub struct NewTopic {
     /// The name. It is validated here.
     pub name: String,
-    /// A random id, unused if the request fails. The caller draws it because the controller is deterministic.
+    /// A random id, unused if the request fails. The caller generates it because the controller is deterministic.
     pub id: TopicId,
     /// The number of partitions; −1 for the default, or for the number of assignments.
     pub partitions: i32,
@@ -42,7 +41,7 @@ pub struct NewTopic {
 }
 
 impl NewTopic {
-    /// Returns the requested number of partitions, or `default` if the request leaves it open.
+    /// Returns the requested number of partitions, or `default` if the request does not specify one.
     pub fn partitions_wanted(&self, default: i32) -> usize {
         match (self.assignments.len(), self.partitions) {
             (0, -1) => usize::try_from(default).unwrap_or(1),
@@ -122,12 +121,12 @@ impl Controller {
         draft.add(TopicRecord { id: topic.id, name: name.clone() });
         self.set_first_configs(&name, topic.configs, draft)?;
         for (partition, replicas) in (0..).map(PartitionIndex).zip(assignments) {
-            draft.add(new_partition(topic.id, partition, replicas, draft)?);
+            draft.add(new_partition(topic.id, partition, &replicas, draft)?);
         }
         Ok(CreatedTopic { name, id: topic.id, partitions, replication_factor })
     }
 
-    /// Returns the replicas of each partition of a new topic, chosen by the request or by us.
+    /// Returns the replicas of each partition of a new topic, chosen by the request or by the controller.
     fn assign(&self, topic: &NewTopic, draft: &Draft) -> Result<Vec<Vec<NodeId>>, Refusal> {
         if !topic.assignments.is_empty() {
             return manual_assignment(topic, draft.image().brokers());
@@ -167,10 +166,7 @@ impl Controller {
 
     /// Limits the partitions that a request creates, and so the size of its batch of records.
     fn check_total(&self, topics: &[NewTopic]) -> Result<(), Refusal> {
-        let wanted = |topic: &NewTopic| match topic.assignments.len() {
-            0 => self.partitions(topic.partitions).unwrap_or(0),
-            assigned => assigned,
-        };
+        let wanted = |topic: &NewTopic| topic.partitions_wanted(self.options.partitions_default);
         self.check_partitions_per_request(topics.iter().map(wanted).fold(0, usize::saturating_add))
     }
 
@@ -233,27 +229,17 @@ impl Controller {
 pub(super) fn new_partition(
     topic_id: TopicId,
     partition: PartitionIndex,
-    replicas: Vec<NodeId>,
+    replicas: &[NodeId],
     draft: &Draft,
 ) -> Result<PartitionRecord, Refusal> {
     let brokers = draft.image().brokers();
     let alive = replicas.iter().copied().filter(|id| brokers.may_lead(*id));
     let isr = leaders::writable_first(alive.collect(), brokers);
-    let Some(leader) = isr.first().copied() else {
+    if isr.is_empty() {
         let message = format!("all brokers of partition {partition} are fenced or shutting down");
         return Err(Refusal::new(ErrorCode::InvalidReplicaAssignment, message));
-    };
-    Ok(PartitionRecord {
-        topic_id,
-        partition,
-        replicas: replicas.into(),
-        isr: isr.into(),
-        leader: Some(leader),
-        leader_epoch: LeaderEpoch(0),
-        partition_epoch: 0,
-        eligible: [].into(),
-        reassignment: Reassignment::none(),
-    })
+    }
+    Ok(PartitionRecord::new(topic_id, partition, replicas, &isr))
 }
 
 /// Returns the topic that a request refers to.
@@ -308,7 +294,7 @@ fn colliding<'a>(name: &TopicName, draft: &'a Draft) -> Option<&'a TopicName> {
     prefixes.iter().find_map(|name| topics.by_name(name)).map(|topic| &topic.name)
 }
 
-/// Returns the replicas of each partition of a new topic, from 0 on, as the request assigns them.
+/// Returns the replicas of each partition of a new topic, in partition order, as the request assigns them.
 fn manual_assignment(topic: &NewTopic, brokers: &Brokers) -> Result<Vec<Vec<NodeId>>, Refusal> {
     if topic.partitions != -1 {
         return Err(both("number of partitions"));
@@ -319,13 +305,13 @@ fn manual_assignment(topic: &NewTopic, brokers: &Brokers) -> Result<Vec<Vec<Node
     let mut by_partition = BTreeMap::new();
     for (partition, replicas) in &topic.assignments {
         if by_partition.insert(*partition, replicas.clone()).is_some() {
-            return Err(assignment::illegal(format!(
+            return Err(assignment::invalid(format!(
                 "partition {partition} is assigned more than once"
             )));
         }
     }
     if !by_partition.keys().copied().eq((0..by_partition.len() as i32).map(PartitionIndex)) {
-        return Err(assignment::illegal(
+        return Err(assignment::invalid(
             "the assigned partitions must be numbered consecutively from 0".into(),
         ));
     }

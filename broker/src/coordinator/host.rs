@@ -1,8 +1,8 @@
 //! A host: runs a machine on its partition.
 //!
-//! Each call of [`Host::handle`] is one decision: the machine handles the input, its records are appended in one piece
-//! and applied, and its outputs either leave at once or are parked until the log is acknowledged. The output of a read
-//! is parked, too, up to the log end that it saw: it may depend on records that are not safe yet.
+//! Each call of [`Host::handle`] is one decision: the machine handles the input, its records are appended atomically
+//! and applied, and its outputs are either released at once or parked until the log is acknowledged. The output of a read
+//! is parked, too, up to the log end that it saw: it may depend on records that are not acknowledged yet.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use storage::producer::Origin;
 use super::machine::PartitionMachine;
 use super::parked::Parked;
 use crate::machine::fields::Encoded;
-use crate::machine::{Effects, Instant, Now, Producer, Release, Setting};
+use crate::machine::{BatchKind, Effects, Instant, Now, Producer, Release};
 use crate::partition::{AppendError, Partition, Waiter};
 
 /// A machine that was built from its whole partition.
@@ -24,10 +24,10 @@ pub(super) struct Host<M: PartitionMachine> {
     machine: M,
     /// The replies that wait for the log.
     parked: Parked<M::Output>,
-    /// The outputs that answer no request. They wait for the log without a deadline.
+    /// The outputs that are not replies. They wait for the log without a deadline.
     outgoing: Parked<M::Output>,
     /// The maximum time that a reply may wait for the log.
-    patience: Duration,
+    reply_timeout: Duration,
 }
 
 /// A decision whose records could not be appended.
@@ -40,15 +40,15 @@ pub(super) struct Failed<M: PartitionMachine> {
 }
 
 impl<M: PartitionMachine> Host<M> {
-    pub(super) fn new(machine: M, patience: Duration) -> Self {
-        Self { machine, parked: Parked::new(), outgoing: Parked::new(), patience }
+    pub(super) fn new(machine: M, reply_timeout: Duration) -> Self {
+        Self { machine, parked: Parked::new(), outgoing: Parked::new(), reply_timeout }
     }
 
     pub(super) fn machine(&self) -> &M {
         &self.machine
     }
 
-    /// Passes an input to the machine, and adds the outputs that may leave now to `released`. After an error, nothing was
+    /// Passes an input to the machine, and adds the outputs that can be released now to `released`. After an error, nothing was
     /// written, but the machine has made a decision that is not in the log: it must be dropped and rebuilt.
     pub(super) fn handle<D: Disk, W: Waiter>(
         &mut self,
@@ -62,17 +62,17 @@ impl<M: PartitionMachine> Host<M> {
         let (records, outputs) = out.into_parts();
         if !records.is_empty() {
             let bytes_max = partition.log().config().max_message_bytes as usize;
-            let setting = M::setting(&records[0]);
-            let (batches, origin) = match setting {
-                Setting::Marker(Producer { id, epoch }, marker) => {
+            let batch_kind = M::batch_kind(&records[0]);
+            let (batches, origin) = match batch_kind {
+                BatchKind::Marker(Producer { id, epoch }, marker) => {
                     let batch = marker.batch(id, epoch, now.wall, LeaderEpoch(0), Offset::ZERO);
                     (vec![batch], Origin::Markers { transaction_version: 0 })
                 }
                 // Offsets are staged only in a transaction that its coordinator has confirmed.
-                Setting::Transaction(_) | Setting::Plain => {
+                BatchKind::Transaction(_) | BatchKind::Plain => {
                     let encoded = records.iter().map(M::encode);
-                    let verified = setting != Setting::Plain;
-                    let batches = batches(encoded, options(setting), now.wall, bytes_max);
+                    let verified = batch_kind != BatchKind::Plain;
+                    let batches = batches(encoded, options(batch_kind), now.wall, bytes_max);
                     (batches, Origin::Coordinator { verified })
                 }
             };
@@ -82,11 +82,11 @@ impl<M: PartitionMachine> Host<M> {
             }
             records.iter().for_each(|record| self.machine.apply(record));
         }
-        let (end, deadline) = (partition.offsets().end, now.instant.after(self.patience));
+        let (end, deadline) = (partition.offsets().end, now.instant.after(self.reply_timeout));
         for (release, output) in outputs {
             match release {
                 Release::Now => released.push(output),
-                Release::Committed if M::addressee(&output).is_none() => {
+                Release::Committed if M::reply_ticket(&output).is_none() => {
                     self.outgoing.park(end, deadline, output);
                 }
                 Release::Committed => self.parked.park(end, deadline, output),
@@ -96,7 +96,7 @@ impl<M: PartitionMachine> Host<M> {
         Ok(())
     }
 
-    /// Adds the outputs to `released` that may leave because the log is acknowledged. Replies that have waited for too long
+    /// Adds the outputs to `released` that can be released because the log is acknowledged. Replies that have waited for too long
     /// are refused: their records are not on disk, and the client retries.
     pub(super) fn release(
         &mut self,
@@ -121,19 +121,9 @@ impl<M: PartitionMachine> Host<M> {
         parked.chain(self.machine.abandon(error))
     }
 
-    /// Returns the offset that must be acknowledged before all parked outputs may leave.
+    /// Returns the offset that must be acknowledged before all parked outputs can be released.
     pub(super) fn waits_for(&self) -> Option<Offset> {
         self.parked.last_end().max(self.outgoing.last_end())
-    }
-
-    /// Returns the number of generations that its groups have started since it was loaded.
-    pub(super) fn generations(&self) -> u64 {
-        self.machine.generations()
-    }
-
-    /// Returns when the machine needs its next tick.
-    pub(super) fn tick_at(&self) -> Option<Instant> {
-        self.machine.wake_at()
     }
 
     /// Returns when the first reply will have waited for too long.
@@ -145,9 +135,9 @@ impl<M: PartitionMachine> Host<M> {
 /// The maximum size of a record without its key and its value.
 const RECORD_OVERHEAD: usize = 32;
 
-fn options(setting: Setting) -> BatchOptions {
-    match setting {
-        Setting::Transaction(Producer { id, epoch }) => BatchOptions {
+fn options(batch_kind: BatchKind) -> BatchOptions {
+    match batch_kind {
+        BatchKind::Transaction(Producer { id, epoch }) => BatchOptions {
             producer_id: id,
             producer_epoch: epoch,
             // The coordinator uses no sequence numbers: if its response is lost, the client asks again.
@@ -155,11 +145,11 @@ fn options(setting: Setting) -> BatchOptions {
             transactional: true,
             ..BatchOptions::default()
         },
-        Setting::Plain | Setting::Marker(..) => BatchOptions::default(),
+        BatchKind::Plain | BatchKind::Marker(..) => BatchOptions::default(),
     }
 }
 
-/// Builds the batches of one decision, which are appended in one piece. One batch is enough, unless the log would
+/// Builds the batches of one decision, which are appended atomically. One batch is enough, unless the log would
 /// refuse it as too large: deleting a group deletes all its offsets at once.
 fn batches(
     records: impl Iterator<Item = Encoded>,

@@ -17,9 +17,9 @@ use crate::partition::{Partition, Waiter};
 /// The number of bytes that are read at a time.
 const LOAD_BYTES: usize = 1 << 20;
 
-/// Reads a partition into a new machine, piece by piece.
+/// Reads a partition into a new machine, chunk by chunk.
 ///
-/// The caller locks the partition for [`Loader::plan`], unlocks it, reads, and passes the result to [`Loader::fold`].
+/// The caller locks the partition for [`Loader::plan`], unlocks it, reads, and passes the result to [`Loader::replay`].
 /// It repeats these steps until there is nothing more to read.
 #[derive(Debug)]
 pub struct Loader<M> {
@@ -28,7 +28,7 @@ pub struct Loader<M> {
     from: Offset,
     /// The log end when loading began. All later records come from the new machine itself.
     end: Offset,
-    folded: Folded,
+    counts: LoadCounts,
 }
 
 /// The reason why a partition cannot be loaded.
@@ -53,11 +53,11 @@ impl<M: PartitionMachine> Loader<M> {
             machine: M::new(config),
             from: offsets.start,
             end: offsets.end,
-            folded: Folded::default(),
+            counts: LoadCounts::default(),
         }
     }
 
-    /// Returns how to read the next piece, or `None` once everything has been read.
+    /// Returns how to read the next chunk, or `None` once everything has been read.
     pub fn plan<D: Disk, W: Waiter>(
         &mut self,
         partition: &Partition<D, W>,
@@ -72,8 +72,8 @@ impl<M: PartitionMachine> Loader<M> {
         plan.map(Some).map_err(|_| LoadError::Partition(ErrorCode::OffsetOutOfRange))
     }
 
-    /// Applies the records of a piece.
-    pub fn fold(&mut self, read: io::Result<Vec<Bytes>>) -> Result<(), LoadError> {
+    /// Applies the records of a chunk.
+    pub fn replay(&mut self, read: io::Result<Vec<Bytes>>) -> Result<(), LoadError> {
         let bytes = match read {
             // The cleaner has replaced this segment in the meantime.
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
@@ -88,7 +88,7 @@ impl<M: PartitionMachine> Loader<M> {
             let producer = Producer { id: header.producer_id, epoch: header.producer_epoch };
             if !header.is_control() {
                 let within = header.is_transactional().then_some(producer);
-                self.fold_records(batch.records()?, within)?;
+                self.replay_records(batch.records()?, within)?;
             } else if let Some(marker) = EndTransactionMarker::of_batch(&batch)?
                 && let Some(record) = M::ended(producer, marker)
             {
@@ -100,7 +100,7 @@ impl<M: PartitionMachine> Loader<M> {
     }
 
     /// Applies records. Those of an unknown kind are skipped and counted, so that the log of a newer release can still be loaded.
-    fn fold_records(
+    fn replay_records(
         &mut self,
         records: Records,
         within: Option<Producer>,
@@ -113,20 +113,20 @@ impl<M: PartitionMachine> Loader<M> {
                         Some(producer) => M::staged(record, producer),
                         None => Some(record),
                     };
-                    self.folded.unreadable += u64::from(record.is_none());
-                    self.folded.records += u64::from(record.is_some());
+                    self.counts.unreadable += u64::from(record.is_none());
+                    self.counts.records += u64::from(record.is_some());
                     record.iter().for_each(|record| self.machine.apply(record));
                 }
-                Some(Ok(None)) => self.folded.unknown += 1,
-                Some(Err(_)) | None => self.folded.unreadable += 1,
+                Some(Ok(None)) => self.counts.unknown += 1,
+                Some(Err(_)) | None => self.counts.unreadable += 1,
             }
         }
         Ok(())
     }
 
     /// Returns the counts so far.
-    pub fn folded(&self) -> Folded {
-        self.folded
+    pub fn counts(&self) -> LoadCounts {
+        self.counts
     }
 
     /// Returns the topics that the records name. Some of them may have been deleted while there was no coordinator.
@@ -141,9 +141,9 @@ impl<M: PartitionMachine> Loader<M> {
     }
 }
 
-/// The records that were found while loading.
+/// The numbers of records that were found while loading.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Folded {
+pub struct LoadCounts {
     /// The number of records that were applied.
     pub records: u64,
     /// The number of records of a kind that this release does not know.

@@ -12,7 +12,7 @@ use protocol::ids::TopicName;
 
 use crate::group;
 use crate::machine::fields::Encoded;
-use crate::machine::{Machine, MarkerCursor, Producer, Setting, Ticket};
+use crate::machine::{BatchKind, Machine, MarkerCursor, Producer, Ticket};
 use crate::txn;
 
 /// The interface that a host needs, in addition to [`Machine`].
@@ -32,20 +32,20 @@ pub trait PartitionMachine:
     fn new(config: Self::Config) -> Self;
 
     /// Returns the maximum time that a reply may wait for the log.
-    fn patience(config: &Self::Config) -> Duration;
+    fn reply_timeout(config: &Self::Config) -> Duration;
 
     /// Encodes a record.
     fn encode(record: &Self::Record) -> Encoded;
 
-    /// Decodes a record. `None`: this release does not know its kind.
+    /// Decodes a record. Returns `None` if this release does not know its kind.
     fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<Self::Record>, FieldError>;
 
     /// Returns the kind of batch that a record is written in. All records of one decision have the same kind.
-    fn setting(_: &Self::Record) -> Setting {
-        Setting::Plain
+    fn batch_kind(_: &Self::Record) -> BatchKind {
+        BatchKind::Plain
     }
 
-    /// Converts a record that was found within a transaction. `None`: it should not be there.
+    /// Converts a record that was found within a transaction. Returns `None` if it is not valid in a transaction.
     fn staged(_: Self::Record, _: Producer) -> Option<Self::Record> {
         None
     }
@@ -55,8 +55,8 @@ pub trait PartitionMachine:
         None
     }
 
-    /// Returns the input for a tick. `is_dated`: the wall clock can be trusted, so that old data may expire.
-    fn tick(is_dated: bool) -> Self::Input;
+    /// Returns the input for a tick. Old data expires only if the wall clock can be trusted.
+    fn tick(is_clock_trusted: bool) -> Self::Input;
 
     /// Returns the input for deleted topics, if the machine has one.
     fn topics_deleted(_: Vec<TopicName>) -> Option<Self::Input> {
@@ -74,15 +74,15 @@ pub trait PartitionMachine:
     }
 
     /// Returns the ticket that waits for a reply to this input.
-    fn asker(input: &Self::Input) -> Option<Ticket>;
+    fn request_ticket(input: &Self::Input) -> Option<Ticket>;
 
-    /// Returns the ticket that this output answers. `None`: it answers no request.
-    fn addressee(output: &Self::Output) -> Option<Ticket>;
+    /// Returns the ticket that this output answers. Returns `None` if it is not a reply.
+    fn reply_ticket(output: &Self::Output) -> Option<Ticket>;
 
     /// Returns the reply with `error` to an input that never reached a machine, if a client waits for one.
     fn refusal(input: Self::Input, error: ErrorCode) -> Option<Self::Output>;
 
-    /// Replaces a successful output with `error`. `None`: nothing is sent, because its records were not stored.
+    /// Replaces a successful output with `error`. Returns `None` if the output is dropped instead.
     fn refused(output: Self::Output, error: ErrorCode) -> Option<Self::Output>;
 
     /// Drops the machine, and answers all waiting requests with `error`.
@@ -104,7 +104,7 @@ impl PartitionMachine for group::Coordinator {
         Self::new(config)
     }
 
-    fn patience(config: &Self::Config) -> Duration {
+    fn reply_timeout(config: &Self::Config) -> Duration {
         config.commit_timeout
     }
 
@@ -113,14 +113,11 @@ impl PartitionMachine for group::Coordinator {
     }
 
     fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<group::Record>, FieldError> {
-        group::Record::decode(key, value).map(|decoded| match decoded {
-            group::records::Decoded::Known(record) => Some(record),
-            group::records::Decoded::Foreign(_) => None,
-        })
+        group::Record::decode(key, value)
     }
 
-    fn setting(record: &group::Record) -> Setting {
-        record.setting()
+    fn batch_kind(record: &group::Record) -> BatchKind {
+        record.batch_kind()
     }
 
     fn staged(record: group::Record, producer: Producer) -> Option<group::Record> {
@@ -131,8 +128,8 @@ impl PartitionMachine for group::Coordinator {
         Some(group::Record::Ended { producer, marker })
     }
 
-    fn tick(is_dated: bool) -> group::Input {
-        if is_dated { group::Input::Tick } else { group::Input::UndatedTick }
+    fn tick(is_clock_trusted: bool) -> group::Input {
+        if is_clock_trusted { group::Input::Tick } else { group::Input::UndatedTick }
     }
 
     fn topics_deleted(topics: Vec<TopicName>) -> Option<group::Input> {
@@ -152,11 +149,11 @@ impl PartitionMachine for group::Coordinator {
         }
     }
 
-    fn asker(input: &group::Input) -> Option<Ticket> {
+    fn request_ticket(input: &group::Input) -> Option<Ticket> {
         input.ticket()
     }
 
-    fn addressee(output: &group::Output) -> Option<Ticket> {
+    fn reply_ticket(output: &group::Output) -> Option<Ticket> {
         Some(output.ticket)
     }
 
@@ -192,8 +189,8 @@ impl PartitionMachine for txn::Coordinator {
         Self::new(config)
     }
 
-    fn patience(config: &Self::Config) -> Duration {
-        config.patience
+    fn reply_timeout(config: &Self::Config) -> Duration {
+        config.reply_timeout
     }
 
     fn encode(record: &txn::Record) -> Encoded {
@@ -204,18 +201,18 @@ impl PartitionMachine for txn::Coordinator {
         txn::Record::decode(key, value)
     }
 
-    fn tick(is_dated: bool) -> txn::Input {
-        if is_dated { txn::Input::Tick } else { txn::Input::UndatedTick }
+    fn tick(is_clock_trusted: bool) -> txn::Input {
+        if is_clock_trusted { txn::Input::Tick } else { txn::Input::UndatedTick }
     }
 
-    fn asker(input: &txn::Input) -> Option<Ticket> {
+    fn request_ticket(input: &txn::Input) -> Option<Ticket> {
         match input {
             txn::Input::Request(ticket, _) => Some(*ticket),
             txn::Input::Written(..) | txn::Input::Tick | txn::Input::UndatedTick => None,
         }
     }
 
-    fn addressee(output: &txn::Output) -> Option<Ticket> {
+    fn reply_ticket(output: &txn::Output) -> Option<Ticket> {
         match output {
             txn::Output::Reply(ticket, _) => Some(*ticket),
             txn::Output::Markers(_) => None,

@@ -2,10 +2,10 @@
 //!
 //! A [`CoordinatorTerm`] is the coordinator of such a partition during one leadership. It loads the partition into a machine
 //! ([`Loader`]), and then serves requests ([`host`]). The records of each decision are appended and applied at once, so that the next
-//! decision sees them; its outputs leave when the partition has acknowledged the records ([`parked`]). [`PartitionMachine`] is the
+//! decision sees them; its outputs are released when the partition has acknowledged the records ([`parked`]). [`PartitionMachine`] is the
 //! interface of such a machine.
 //!
-//! Nothing here waits or looks at a clock. The caller locks the partition, passes requests as they arrive, and asks for
+//! Nothing here waits or reads a clock. The caller locks the partition, passes requests as they arrive, and asks for
 //! the [`Next`] step whenever the partition has acknowledged more, or a deadline has passed.
 
 mod host;
@@ -14,6 +14,6 @@ mod machine;
 mod parked;
 mod term;
 
-pub use load::{Folded, LoadError, Loader};
+pub use load::{LoadCounts, LoadError, Loader};
 pub use machine::PartitionMachine;
 pub use term::{CoordinatorTerm, Next};

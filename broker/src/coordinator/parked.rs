@@ -6,7 +6,7 @@ use protocol::ids::Offset;
 
 use crate::machine::Instant;
 
-/// Outputs in their original order. Each one leaves when the log is acknowledged up to its end offset.
+/// Outputs in their original order. Each one is released when the log is acknowledged up to its end offset.
 #[derive(Debug)]
 pub(super) struct Parked<O> {
     queue: VecDeque<Waiting<O>>,
@@ -34,7 +34,7 @@ impl<O> Parked<O> {
         self.queue.push_back(Waiting { end, deadline, output });
     }
 
-    /// Removes the outputs that may leave, in order.
+    /// Removes the outputs that can be released, in order.
     pub(super) fn release(&mut self, acknowledged: Offset) -> impl Iterator<Item = O> {
         let count = self.queue.partition_point(|waiting| waiting.end <= acknowledged);
         self.queue.drain(..count).map(|waiting| waiting.output)

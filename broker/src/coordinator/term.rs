@@ -3,7 +3,7 @@
 //! ```text
 //!            ┌──────────────── after a pause ◄───────────────┐
 //!            ▼                                               │
-//!   Resting ──► Loading ──► Active: answers once all records │
+//!   Pending ──► Loading ──► Active: answers once all records │
 //!      ▲           │        that it read are acknowledged    │
 //!      │           │          │                              │
 //!      └───────────┴──────────┴─ a read or a write fails ────┘
@@ -13,7 +13,7 @@
 //!
 //! | state | reply to a request | other inputs |
 //! |---|---|---|
-//! | Resting, Loading | COORDINATOR_LOAD_IN_PROGRESS | dropped: the next machine gets them again |
+//! | Pending, Loading | COORDINATOR_LOAD_IN_PROGRESS | dropped: the next machine gets them again |
 //! | Active, not acknowledged yet | COORDINATOR_LOAD_IN_PROGRESS | handled |
 //! | Active, for a transaction that may have ended since it was verified | COORDINATOR_LOAD_IN_PROGRESS | |
 //! | Active | from the machine | handled |
@@ -52,7 +52,7 @@ pub struct CoordinatorTerm<M: PartitionMachine> {
 #[derive(Debug)]
 enum Stage<M: PartitionMachine> {
     /// The partition will be loaded at this time.
-    Resting(Instant),
+    Pending(Instant),
     /// Loading started at this time.
     Loading(Instant),
     Active(Box<Active<M>>),
@@ -62,11 +62,11 @@ enum Stage<M: PartitionMachine> {
 #[derive(Debug)]
 struct Active<M: PartitionMachine> {
     host: Host<M>,
-    /// The end of what was loaded, until it is acknowledged: before that, no request is answered.
-    unsettled: Option<Offset>,
+    /// The end offset of the loaded records, until it is acknowledged. No request is answered before that.
+    loaded_end: Option<Offset>,
 }
 
-/// The next step of the caller.
+/// The caller's next step.
 #[derive(Debug)]
 pub enum Next<M> {
     /// Run this loader, and pass it to [`CoordinatorTerm::loaded`].
@@ -80,11 +80,11 @@ pub enum Next<M> {
 impl<M: PartitionMachine> CoordinatorTerm<M> {
     /// Creates the coordinator of `partition`, which this broker now leads in `epoch`.
     pub fn new(partition: TopicPartition, epoch: LeaderEpoch, config: M::Config) -> Self {
-        let stage = Stage::Resting(Instant::default());
+        let stage = Stage::Pending(Instant::default());
         Self { partition, epoch, config, stage, generations: 0 }
     }
 
-    /// Handles a request or a notification, and adds all outputs that may leave now to `released`. `partition` is `None` if
+    /// Handles a request or a notification, and adds all outputs that can be released now to `released`. `partition` is `None` if
     /// it is gone, or no longer served.
     pub fn handle<D: Disk, W: Waiter>(
         &mut self,
@@ -93,7 +93,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         partition: Option<&mut Partition<D, W>>,
         released: &mut Vec<M::Output>,
     ) {
-        let partition = self.led(partition, released);
+        let partition = self.check_leadership(partition, released);
         match (self.error_for(&input, partition.as_deref()), partition) {
             (None, Some(partition)) => self.decide(now, input, partition, released),
             (error, _) => {
@@ -102,30 +102,31 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         }
     }
 
-    /// Does what is due, and returns the next step. Adds all outputs that may leave now to `released`. `is_dated`: `now.wall` can be trusted.
+    /// Runs the work that is due, and returns the next step. Adds all outputs that can be released now to `released`.
+    /// `is_clock_trusted` is true if `now.wall` can be trusted.
     pub fn next<D: Disk, W: Waiter>(
         &mut self,
         now: Now,
-        is_dated: bool,
+        is_clock_trusted: bool,
         partition: Option<&mut Partition<D, W>>,
         released: &mut Vec<M::Output>,
     ) -> Next<M> {
-        let Some(partition) = self.led(partition, released) else { return Next::End };
+        let Some(partition) = self.check_leadership(partition, released) else { return Next::End };
         if let Stage::Active(active) = &mut self.stage {
             active.host.release(now.instant, partition.acknowledged(), released);
-            if active.host.tick_at().is_some_and(|at| at <= now.instant) {
-                self.decide(now, M::tick(is_dated), partition, released);
+            if active.host.machine().wake_at().is_some_and(|at| at <= now.instant) {
+                self.decide(now, M::tick(is_clock_trusted), partition, released);
             }
         }
         match &self.stage {
-            Stage::Resting(until) if *until <= now.instant => {
+            Stage::Pending(until) if *until <= now.instant => {
                 self.stage = Stage::Loading(now.instant);
                 Next::Load(Box::new(Loader::new(self.config.clone(), partition)))
             }
-            Stage::Resting(until) => Next::Wait(Some(*until)),
+            Stage::Pending(until) => Next::Wait(Some(*until)),
             Stage::Loading(_) => Next::Wait(None),
             Stage::Active(active) => {
-                let times = [active.host.tick_at(), active.host.expires_at()];
+                let times = [active.host.machine().wake_at(), active.host.expires_at()];
                 Next::Wait(times.into_iter().flatten().min())
             }
             Stage::Gone => Next::End,
@@ -139,22 +140,22 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         let partition = &self.partition;
         self.stage = match loaded {
             Ok(loader) => {
-                let folded = loader.folded();
-                if folded.unreadable > 0 {
-                    warn!(%partition, unreadable = folded.unreadable, "skipped unreadable records");
+                let counts = loader.counts();
+                if counts.unreadable > 0 {
+                    warn!(%partition, unreadable = counts.unreadable, "skipped unreadable records");
                 }
-                if folded.records > 0 {
+                if counts.records > 0 {
                     let took = now.instant.since(began);
-                    info!(%partition, records = folded.records, ?took, "{} loaded", M::NAME);
+                    info!(%partition, records = counts.records, ?took, "{} loaded", M::NAME);
                 }
                 let (machine, end) = loader.into_parts();
-                let host = Host::new(machine, M::patience(&self.config));
-                Stage::Active(Box::new(Active { host, unsettled: Some(end) }))
+                let host = Host::new(machine, M::reply_timeout(&self.config));
+                Stage::Active(Box::new(Active { host, loaded_end: Some(end) }))
             }
             Err(LoadError::Disk(error)) => {
                 warn!(%partition, %error, "cannot load the partition of a {}; trying again soon",
                     M::NAME);
-                Stage::Resting(now.instant.after(PAUSE))
+                Stage::Pending(now.instant.after(PAUSE))
             }
             Err(error) => {
                 error!(%partition, %error, "cannot load the partition of a {}; it is unavailable",
@@ -165,7 +166,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
     }
 
     /// Resigns as coordinator. Waiting clients are told to look up the new one.
-    pub fn give_up(&mut self, released: &mut Vec<M::Output>) {
+    pub fn resign(&mut self, released: &mut Vec<M::Output>) {
         self.leave_stage(Stage::Gone, ErrorCode::NotCoordinator, released);
     }
 
@@ -173,7 +174,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
     pub fn is_available<D: Disk, W: Waiter>(&self, partition: &Partition<D, W>) -> bool {
         match &self.stage {
             Stage::Active(active) => {
-                active.unsettled.is_none_or(|end| end <= partition.acknowledged())
+                active.loaded_end.is_none_or(|end| end <= partition.acknowledged())
             }
             _ => false,
         }
@@ -190,7 +191,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
     /// Returns the offset that must be acknowledged before all waiting requests are answered.
     pub fn waits_for(&self) -> Option<Offset> {
         match &self.stage {
-            Stage::Active(active) => active.host.waits_for().max(active.unsettled),
+            Stage::Active(active) => active.host.waits_for().max(active.loaded_end),
             _ => None,
         }
     }
@@ -198,14 +199,14 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
     /// Returns the number of generations that its groups have started.
     pub fn generations(&self) -> u64 {
         match &self.stage {
-            Stage::Active(active) => self.generations + active.host.generations(),
+            Stage::Active(active) => self.generations + active.host.machine().generations(),
             _ => self.generations,
         }
     }
 
-    /// Returns the partition if this broker still leads it in our epoch, and resigns otherwise. If all
-    /// that was loaded is acknowledged by now, requests are answered from here on.
-    fn led<'a, D: Disk, W: Waiter>(
+    /// Returns the partition if this broker still leads it in our epoch, and resigns otherwise. Once all
+    /// loaded records are acknowledged, the coordinator starts to answer requests.
+    fn check_leadership<'a, D: Disk, W: Waiter>(
         &mut self,
         partition: Option<&'a mut Partition<D, W>>,
         released: &mut Vec<M::Output>,
@@ -214,11 +215,11 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
             partition.leader().is_ok_and(|leader| leader.epoch() == self.epoch)
         };
         let Some(partition) = partition.filter(ours) else {
-            self.give_up(released);
+            self.resign(released);
             return None;
         };
         if let Stage::Active(active) = &mut self.stage {
-            active.unsettled = active.unsettled.filter(|end| *end > partition.acknowledged());
+            active.loaded_end = active.loaded_end.filter(|end| *end > partition.acknowledged());
         }
         Some(partition)
     }
@@ -229,14 +230,14 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         input: &M::Input,
         partition: Option<&Partition<D, W>>,
     ) -> Option<ErrorCode> {
-        let is_request = M::asker(input).is_some();
+        let is_request = M::request_ticket(input).is_some();
         let may_have_ended = M::verified(input).is_some_and(|(producer, since)| {
             partition.is_some_and(|held| held.may_have_ended_since(since, producer.id))
         });
         match &self.stage {
             // The client retries, and then the transaction's coordinator is asked again.
             Stage::Active(_) if may_have_ended => Some(ErrorCode::CoordinatorLoadInProgress),
-            Stage::Active(active) if active.unsettled.is_none() || !is_request => None,
+            Stage::Active(active) if active.loaded_end.is_none() || !is_request => None,
             Stage::Gone => Some(ErrorCode::NotCoordinator),
             _ => Some(ErrorCode::CoordinatorLoadInProgress),
         }
@@ -265,7 +266,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         let (next, code) = match error {
             AppendError::NotLeader(_) => (Stage::Gone, ErrorCode::NotCoordinator),
             AppendError::Log(_) => {
-                (Stage::Resting(now.instant.after(PAUSE)), ErrorCode::CoordinatorNotAvailable)
+                (Stage::Pending(now.instant.after(PAUSE)), ErrorCode::CoordinatorNotAvailable)
             }
         };
         released.extend(outputs.into_iter().filter_map(|output| M::refused(output, code)));

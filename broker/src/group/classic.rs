@@ -2,7 +2,7 @@
 //!
 //! This is soft state. It starts from the stored metadata and runs ahead of it while the group rebalances. The two
 //! match again when the leader's assignment is recorded, and when the last member is gone. The transitions are in the
-//! files named after them: `join`, `rebalance`, `sync`, `heartbeat`, `leave`, `session`.
+//! files named after them: `join`, `rebalance`, `sync`, `leave`, `session`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -37,7 +37,7 @@ pub(super) struct ClassicGroup {
     /// The selected protocol: chosen when all members have joined, `None` while the group is empty.
     pub(super) protocol: Option<Arc<str>>,
     pub(super) members: Members,
-    /// The pending member ids: given out, but not used to join yet (KIP-394). Each one has a deadline.
+    /// The pending member ids: assigned, but not used to join yet (KIP-394). Each one has a deadline.
     pub(super) pending: BTreeMap<MemberId, Instant>,
     /// The members that have not sent a SyncGroup in this generation.
     pub(super) unsynced: BTreeSet<MemberId>,
@@ -94,7 +94,7 @@ impl ClassicGroup {
         self.since = wall;
     }
 
-    /// Returns whether the stored state says everything about the group, so that it need not be live.
+    /// Returns whether the stored state describes the group completely, so that it need not be live.
     pub(super) fn is_idle(&self) -> bool {
         self.state == GroupState::Empty && self.pending.is_empty()
     }

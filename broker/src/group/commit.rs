@@ -90,11 +90,13 @@ impl Coordinator {
                     expires,
                     topic_id: if keeps_ids { topic.id } else { TopicId::ZERO },
                 }
-                .without_what_is_not_kept(),
+                .normalized(),
             ),
         };
-        let each = |topic| partitions(topic).map(move |partition| (topic, partition));
-        let kept = request.topics.iter().flat_map(each);
+        let kept = request
+            .topics
+            .iter()
+            .flat_map(|topic| topic.partitions.iter().map(move |partition| (topic, partition)));
         let kept = kept.filter(|(_, partition)| !is_too_long(&partition.metadata, limit));
         kept.map(|(topic, partition)| record(topic, partition)).collect()
     }
@@ -122,11 +124,7 @@ impl ClassicGroup {
     }
 }
 
-fn partitions(topic: &CommitTopic) -> impl Iterator<Item = &CommitPartition> {
-    topic.partitions.iter()
-}
-
-/// Returns whether the text is too long. Kafka counts UTF-16 code units. Whatever the limit, the text must fit into a record.
+/// Returns whether the text is too long. Kafka counts UTF-16 code units. Regardless of the limit, the text must fit into a record.
 fn is_too_long(metadata: &str, limit: usize) -> bool {
     let is_over = metadata.len() > limit && metadata.encode_utf16().count() > limit;
     is_over || metadata.len() > TEXT_BYTES_MAX

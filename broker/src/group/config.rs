@@ -20,10 +20,10 @@ pub struct GroupConfig {
     /// `group.consumer.assignors`: the default assignor of the consumer protocol; see `known_assignor`.
     pub consumer_assignor: &'static str,
     /// The time for which a new member's JoinGroup may be parked before the member is removed. Such a member cannot send heartbeats yet,
-    /// and a client that timed out and joined again would leave a ghost behind that stalls the rebalance.
+    /// and a client that timed out and rejoined would leave a ghost behind that stalls the rebalance.
     pub new_member_join_timeout: Duration,
     /// The maximum number of pending member ids of one group (KIP-394). Beyond it, the oldest one is dropped; its
-    /// client, if it still exists, asks for another.
+    /// client, if it is still running, requests another.
     pub pending_members_max: usize,
     /// `offset.metadata.max.bytes`: the maximum length of the text attached to an offset, in UTF-16 code units as in Kafka.
     pub offset_metadata_max: usize,

@@ -1,5 +1,7 @@
 //! A context: everything that a group may read or use while the coordinator handles one input.
 
+use std::time::Duration;
+
 use protocol::ids::TimestampMs;
 
 use super::config::GroupConfig;
@@ -8,7 +10,6 @@ use super::input::{Output, Reply};
 use super::records::Record;
 use super::timers::{Timer, Timers};
 use crate::machine::{Effects, Instant, Now, Ticket};
-use std::time::Duration;
 
 /// See the module documentation.
 pub(super) struct Context<'a> {

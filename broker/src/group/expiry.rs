@@ -20,7 +20,7 @@ use super::classic::ClassicGroup;
 use super::consumer::ConsumerGroup;
 use super::ids::GroupId;
 use super::machine::Coordinator;
-use super::offsets::forgotten;
+use super::offsets::offset_tombstone;
 use super::records::{CommittedOffset, Record};
 use super::state::GroupState;
 use super::stored::StoredGroup;
@@ -38,7 +38,7 @@ impl Coordinator {
         for (id, group) in self.stored.groups() {
             self.due_in_group(date, id, group, &mut due);
         }
-        self.staged_in_gone_topics(&mut due);
+        self.staged_in_deleted_topics(&mut due);
         let mut budget = self.config.record_bytes_max / 2;
         let mut due = due.into_iter().peekable();
         while let Some(record) = due.next() {
@@ -51,15 +51,15 @@ impl Coordinator {
         let is_complete = due.peek().is_none();
         let wait = if is_complete { self.config.sweep_interval() } else { Default::default() };
         if is_complete {
-            self.gone_topics = BTreeSet::new();
+            self.deleted_topics = BTreeSet::new();
         }
         self.timers.set(Timer::Sweep, now.instant.after(wait));
     }
 
     /// Tracks when groups of the consumer protocol became empty. A failover resets this time, which only keeps offsets longer.
     fn track_empty_groups(&mut self, wall: TimestampMs) {
-        let is_deserted = |group: &StoredGroup| group.consumer.is_some() && !group.has_consumers();
-        let empty_since = self.stored.groups().filter(|(_, group)| is_deserted(group));
+        let is_empty = |group: &StoredGroup| group.consumer.is_some() && !group.has_consumers();
+        let empty_since = self.stored.groups().filter(|(_, group)| is_empty(group));
         let since = |id| self.empty_since.get(id).copied().unwrap_or(wall);
         self.empty_since = empty_since.map(|(id, _)| (id.clone(), since(id))).collect();
     }
@@ -77,15 +77,15 @@ impl Coordinator {
         let is_staged = self.stored.has_staged(id);
         let mut is_empty = !is_staged;
         for (topic, partitions) in &group.offsets {
-            for (partition, kept) in partitions {
-                let since = unneeded_since(group, live, empty_since, topic, kept);
+            for (partition, commit) in partitions {
+                let since = unneeded_since(group, live, empty_since, topic, commit);
                 let since = since.filter(|_| !is_staged);
-                if self.gone_topics.contains(topic)
+                if self.deleted_topics.contains(topic)
                     || since
                         .zip(date)
-                        .is_some_and(|(since, date)| self.is_expired(date, since, kept))
+                        .is_some_and(|(since, date)| self.is_expired(date, since, commit))
                 {
-                    due.push(forgotten(id, topic, *partition));
+                    due.push(offset_tombstone(id, topic, *partition));
                 } else {
                     is_empty = false;
                 }
@@ -101,19 +101,19 @@ impl Coordinator {
     }
 
     /// Finds offsets that a transaction would commit in a deleted topic: they would apply to a new topic with that name.
-    fn staged_in_gone_topics(&self, due: &mut Vec<Record>) {
+    fn staged_in_deleted_topics(&self, due: &mut Vec<Record>) {
         for (group, topic, partition) in self.stored.staged() {
-            let kept = self.stored.group(group).and_then(|group| group.offset(topic, partition));
-            if self.gone_topics.contains(topic) && kept.is_none() {
-                due.push(forgotten(group, topic, partition));
+            let commit = self.stored.group(group).and_then(|group| group.offset(topic, partition));
+            if self.deleted_topics.contains(topic) && commit.is_none() {
+                due.push(offset_tombstone(group, topic, partition));
             }
         }
     }
 
     /// Returns whether an offset that was last needed at `since` has expired.
-    fn is_expired(&self, wall: TimestampMs, since: TimestampMs, kept: &CommittedOffset) -> bool {
-        if kept.expires != TimestampMs::NONE {
-            return wall >= kept.expires;
+    fn is_expired(&self, wall: TimestampMs, since: TimestampMs, commit: &CommittedOffset) -> bool {
+        if commit.expires != TimestampMs::NONE {
+            return wall >= commit.expires;
         }
         let retention =
             i64::try_from(self.config.offsets_retention.as_millis()).unwrap_or(i64::MAX);
@@ -127,23 +127,23 @@ fn unneeded_since(
     live: Option<&ClassicGroup>,
     empty_since: Option<TimestampMs>,
     topic: &TopicName,
-    kept: &CommittedOffset,
+    commit: &CommittedOffset,
 ) -> Option<TimestampMs> {
     if let Some(live) = live.filter(|live| live.state != GroupState::Empty) {
         let is_known =
             live.state == GroupState::Stable && live.is_consumer() && live.subscribed.is_some();
-        return (is_known && !live.wants(topic)).then_some(kept.committed);
+        return (is_known && !live.wants(topic)).then_some(commit.committed);
     }
     if let Some(group) = &group.consumer {
-        let since = empty_since.map_or(kept.committed, |since| kept.committed.max(since));
+        let since = empty_since.map_or(commit.committed, |since| commit.committed.max(since));
         return (!group.wants(topic)).then_some(since);
     }
     match &group.metadata {
         // A group with members is always live; see `Coordinator::wake`.
         Some(metadata) if !metadata.members.is_empty() => None,
         Some(metadata) if metadata.protocol_type.is_some() => {
-            Some(kept.committed.max(metadata.since))
+            Some(commit.committed.max(metadata.since))
         }
-        _ => Some(kept.committed),
+        _ => Some(commit.committed),
     }
 }

@@ -1,83 +1,18 @@
 //! The identifiers of groups, members and generations, each with its own type.
 
-use std::borrow::Borrow;
 use std::fmt;
-use std::ops::Deref;
-use std::sync::Arc;
 
-macro_rules! name {
-    ($(#[$doc:meta])* $name:ident) => {
-        $(#[$doc])*
-        #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        pub struct $name(Arc<str>);
+use crate::machine::string_id;
 
-        impl $name {
-            /// Copies the text, so that the name does not keep the request's buffer alive.
-            pub fn new(text: &str) -> Self {
-                Self(text.into())
-            }
-
-            /// The name as text.
-            pub fn as_str(&self) -> &str {
-                &self.0
-            }
-        }
-
-        impl Deref for $name {
-            type Target = str;
-
-            fn deref(&self) -> &str {
-                &self.0
-            }
-        }
-
-        impl Borrow<str> for $name {
-            fn borrow(&self) -> &str {
-                &self.0
-            }
-        }
-
-        impl Default for $name {
-            fn default() -> Self {
-                Self::new("")
-            }
-        }
-
-        impl From<&str> for $name {
-            fn from(text: &str) -> Self {
-                Self::new(text)
-            }
-        }
-
-        impl From<String> for $name {
-            fn from(text: String) -> Self {
-                Self(text.into())
-            }
-        }
-
-        impl fmt::Display for $name {
-            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str(&self.0)
-            }
-        }
-
-        impl fmt::Debug for $name {
-            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                write!(f, "{:?}", &self.0)
-            }
-        }
-    };
-}
-
-name! {
-    /// The id of a consumer group: `group.id` of its members. Any text; a group with members needs one that is not empty.
+string_id! {
+    /// The id of a consumer group: `group.id` of its members. It may be any string, but not empty if the group has members.
     GroupId
 }
-name! {
-    /// The id of a member, until its client restarts. Given out by the coordinator; empty in a request that has none yet.
+string_id! {
+    /// The id of a member, until its client restarts. Assigned by the coordinator; empty in a request that has none yet.
     MemberId
 }
-name! {
+string_id! {
     /// The id of a static member, `group.instance.id` (KIP-345). It survives the member's restarts.
     InstanceId
 }

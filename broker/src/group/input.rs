@@ -21,7 +21,7 @@ pub enum Input {
     TopicsDeleted(Vec<TopicName>),
     /// Time has passed; see [`Machine::wake_at`](crate::machine::Machine::wake_at).
     Tick,
-    /// The same, while the wall clock cannot be trusted: nothing expires by age.
+    /// Time has passed, but the wall clock cannot be trusted, so nothing expires by age.
     UndatedTick,
 }
 
@@ -46,11 +46,11 @@ pub struct Output {
 
 requests! {
     (Clone, Debug, PartialEq, Eq)
-    /// Joins a group, or joins it again. May be parked until all members have joined.
+    /// Joins or rejoins a group. May be parked until all members have joined.
     JoinGroup => JoinGroupReply;
     /// Gets a member's assignment; the leader's request contains all assignments. May be parked until the leader has sent them.
     SyncGroup => SyncGroupReply;
-    /// Keeps a member alive. REBALANCE_IN_PROGRESS asks it to join again.
+    /// Keeps a member alive. REBALANCE_IN_PROGRESS asks it to rejoin.
     Heartbeat => ErrorCode;
     /// Removes members, which leave or are removed by an administrator.
     LeaveGroup => LeaveGroupReply;
@@ -72,7 +72,7 @@ requests! {
     DeleteGroup => DeleteGroupReply;
     /// Describes a classic group.
     DescribeGroup => DescribedGroup;
-    /// Lists groups. Every coordinator is asked, and the answers are merged.
+    /// Lists groups. Every coordinator is asked, and the responses are merged.
     ListGroups => ListGroupsReply;
 }
 
@@ -152,7 +152,7 @@ impl Reply {
             Self::JoinGroup(reply) => {
                 Self::JoinGroup(JoinGroupReply::refused(error, reply.member_id))
             }
-            // As in Kafka, a member that waits for its assignment joins again if the coordinator is loading.
+            // As in Kafka, a member that waits for its assignment rejoins if the coordinator is loading.
             Self::SyncGroup(_) if error == ErrorCode::CoordinatorLoadInProgress => {
                 Self::SyncGroup(SyncGroupReply::refused(ErrorCode::RebalanceInProgress))
             }

@@ -27,28 +27,24 @@ impl Coordinator {
 
     /// Returns the groups that pass the filters, sorted by name.
     pub(super) fn list(&self, filter: &ListGroups) -> ListGroupsReply {
-        ListGroupsReply { error: ErrorCode::None, groups: self.listed(filter) }
-    }
-
-    fn listed(&self, filter: &ListGroups) -> Vec<ListedGroup> {
         let is_among = |wanted: &[String], name: &str| {
             wanted.is_empty()
                 || wanted.iter().any(|wanted| wanted.trim().eq_ignore_ascii_case(name))
         };
         let stored = self.stored.groups().map(|(id, _)| id);
-        // A pending member id does not create a group: anybody can ask for one.
+        // A pending member id does not create a group: any client can request one.
         let joined = self.live.iter().filter(|(_, group)| !group.members.is_empty());
         let new = joined.map(|(id, _)| id).filter(|id| self.stored.group(id).is_none());
         let mut ids: Vec<_> = stored.chain(new).collect();
         ids.sort();
-        let groups = ids.into_iter().filter_map(|id| self.look_at(id));
+        let groups = ids.into_iter().filter_map(|id| self.summary(id));
         let groups = groups.filter(|group| is_among(&filter.types, group.kind));
-        groups.filter(|group| is_among(&filter.states, group.state)).collect()
+        let groups = groups.filter(|group| is_among(&filter.states, group.state));
+        ListGroupsReply { error: ErrorCode::None, groups: groups.collect() }
     }
 
-    fn look_at(&self, id: &GroupId) -> Option<ListedGroup> {
-        let consumer = self.stored.group(id).and_then(|group| group.consumer.as_ref());
-        let (protocol_type, state, kind) = match consumer {
+    fn summary(&self, id: &GroupId) -> Option<ListedGroup> {
+        let (protocol_type, state, kind) = match self.stored.consumer_group(id) {
             Some(group) => (subscription::CONSUMER.into(), group.state().name(), "consumer"),
             None => {
                 let (protocol_type, state) = self.classic(id)?;

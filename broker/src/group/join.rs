@@ -123,16 +123,16 @@ impl ClassicGroup {
         self.rebalance(context, &why);
     }
 
-    /// Handles a member that joins again: a rebalance is running, it wants one, or it has missed a response.
+    /// Handles a member that rejoins: a rebalance is running, it wants one, or it has missed a response.
     fn join_again(&mut self, context: &mut Context<'_>, ticket: Ticket, request: JoinGroup) {
         let id = &request.member_id;
-        let says_the_same =
+        let is_unchanged =
             self.members.get(id).is_some_and(|member| member.protocols == request.protocols);
         let is_answered = match self.state {
             // It seems to have missed the response to its join.
-            GroupState::CompletingRebalance => says_the_same,
+            GroupState::CompletingRebalance => is_unchanged,
             // A follower may be late. A leader that joins a stable group wants to assign again, because the topics have changed.
-            GroupState::Stable => says_the_same && !self.members.is_leader(id),
+            GroupState::Stable => is_unchanged && !self.members.is_leader(id),
             GroupState::PreparingRebalance | GroupState::Empty | GroupState::Dead => false,
         };
         if is_answered {
@@ -141,31 +141,16 @@ impl ClassicGroup {
         } else {
             let why = reason(&request, "a member rejoins");
             let id = request.member_id.clone();
-            self.update_member(context, ticket, &id, request);
+            self.members.update(&id, request);
+            if let Some(before) = self.members.park_join(&id, ticket) {
+                // The client has retried, and waits for the second response.
+                refuse_join(context, before, ErrorCode::RebalanceInProgress, id);
+            }
             self.rebalance(context, &why);
         }
     }
 
-    fn update_member(
-        &mut self,
-        context: &mut Context<'_>,
-        ticket: Ticket,
-        id: &MemberId,
-        request: JoinGroup,
-    ) {
-        self.members.update(
-            id,
-            request.protocols,
-            request.session_timeout,
-            request.rebalance_timeout,
-        );
-        if let Some(before) = self.members.park_join(id, ticket) {
-            // The client has retried, and waits for the second response.
-            refuse_join(context, before, ErrorCode::RebalanceInProgress, id.clone());
-        }
-    }
-
-    /// Replaces a static member that is back without its id (KIP-345). The old member is fenced.
+    /// Replaces a static member that has returned without its member id (KIP-345). The old member is fenced.
     fn replace_static_member(
         &mut self,
         context: &mut Context<'_>,
@@ -178,12 +163,7 @@ impl ClassicGroup {
         let skips = request.supports_skipping_assignment;
         let why = reason(&request, "a static member rejoins");
         self.rename(context, old, new);
-        self.members.update(
-            new,
-            request.protocols,
-            request.session_timeout,
-            request.rebalance_timeout,
-        );
+        self.members.update(new, request);
         self.restart_session(context, new);
         match self.state {
             GroupState::Stable if self.members.elect_protocol() == self.protocol => {
@@ -191,26 +171,15 @@ impl ClassicGroup {
             }
             // In CompletingRebalance the leader may already know the old id, and would assign to a member that is gone (KAFKA-9801).
             GroupState::Stable | GroupState::CompletingRebalance => {
-                self.park_in_new_rebalance(context, ticket, new, &why);
+                // Park the join first, so that the rebalance counts this member.
+                self.members.park_join(new, ticket);
+                self.prepare_rebalance(context, &why);
             }
             GroupState::PreparingRebalance | GroupState::Empty | GroupState::Dead => {
                 self.members.park_join(new, ticket);
                 self.try_complete_joins(context);
             }
         }
-    }
-
-    /// Parks the join first, so that the rebalance counts this member. The state allows it only afterwards, but the
-    /// member list does not check the state.
-    fn park_in_new_rebalance(
-        &mut self,
-        context: &mut Context<'_>,
-        ticket: Ticket,
-        id: &MemberId,
-        why: &str,
-    ) {
-        self.members.park_join(id, ticket);
-        self.prepare_rebalance(context, why);
     }
 
     /// Records the member's new id at once, without a rebalance. A coordinator that knew only the old id would fence

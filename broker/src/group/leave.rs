@@ -22,7 +22,7 @@ impl ClassicGroup {
             // One line for all of them: an administrator may remove thousands at once.
             let LeftMember { member_id, instance_id, .. } = first;
             let (members, reason) = (gone().count(), reason.as_deref().unwrap_or("none given"));
-            tracing::info!(group = %self.id, members, first = %member_id, ?instance_id, reason, "members leave");
+            tracing::info!(group = %self.id, members, first = %member_id, ?instance_id, reason, "members left the group");
         }
         if gone().next().is_some() && self.state != GroupState::Empty {
             self.rebalance(context, "members have left");

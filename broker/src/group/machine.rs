@@ -1,4 +1,4 @@
-//! The coordinator: the machine itself, which passes each input to its group.
+//! The coordinator's state machine, which passes each input to its group.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use protocol::ids::{TimestampMs, TopicName};
 
 use super::classic::ClassicGroup;
 use super::config::GroupConfig;
-use super::consumer::{ConsumerGroup, Seen};
+use super::consumer::{ConsumerGroup, SoftState};
 use super::context::Context;
 use super::ids::{GroupId, MemberId};
 use super::input::{Input, Output, Reply, Request};
@@ -31,9 +31,9 @@ pub struct Coordinator {
     pub(super) live: BTreeMap<GroupId, ClassicGroup>,
     pub(super) timers: Timers,
     /// Soft: deleted topics whose offsets are still stored.
-    pub(super) gone_topics: BTreeSet<TopicName>,
+    pub(super) deleted_topics: BTreeSet<TopicName>,
     /// Soft: the metadata that each group of the consumer protocol has seen last, and its unconfirmed assignments.
-    pub(super) seen: BTreeMap<GroupId, Seen>,
+    pub(super) soft_state: BTreeMap<GroupId, SoftState>,
     /// Soft: when a sweep first found a group of the consumer protocol empty. The records do not say when its last member left.
     pub(super) empty_since: BTreeMap<GroupId, TimestampMs>,
     /// Soft: true after the first input, which makes the stored groups with members live.
@@ -50,9 +50,9 @@ impl Machine for Coordinator {
     fn handle(&mut self, now: Now, input: Input, out: &mut Out<Self>) {
         self.wake(now, out);
         match input {
-            Input::Request(ticket, request) => self.ask(now, ticket, request, out),
+            Input::Request(ticket, request) => self.handle_request(now, ticket, request, out),
             Input::TopicsDeleted(topics) => {
-                self.gone_topics.extend(topics);
+                self.deleted_topics.extend(topics);
                 self.timers.set(Timer::Sweep, now.instant);
             }
             Input::Tick => self.tick(now, Some(now.wall), out),
@@ -75,7 +75,7 @@ impl Machine for Coordinator {
 
 impl Coordinator {
     /// Handles a request. The replies that are sent here reveal stored state, so they wait for the log.
-    fn ask(&mut self, now: Now, ticket: Ticket, request: Request, out: &mut Out<Self>) {
+    fn handle_request(&mut self, now: Now, ticket: Ticket, request: Request, out: &mut Out<Self>) {
         let reply = match request {
             Request::JoinGroup(request) => return self.join(now, ticket, request, out),
             Request::SyncGroup(request) => return self.sync(now, ticket, request, out),
@@ -89,23 +89,15 @@ impl Coordinator {
             }
             Request::OffsetCommit(request) => {
                 let reply = self.commit(now, &request, None, out);
-                return send_reply(
-                    ticket,
-                    reply.map(Reply::OffsetCommit).map_err(Reply::OffsetCommit),
-                    out,
-                );
+                return send_reply(ticket, reply, Reply::OffsetCommit, out);
             }
             Request::StageOffsets(StageOffsets { producer, commit, .. }) => {
                 let reply = self.commit(now, &commit, Some(producer), out);
-                return send_reply(
-                    ticket,
-                    reply.map(Reply::StageOffsets).map_err(Reply::StageOffsets),
-                    out,
-                );
+                return send_reply(ticket, reply, Reply::StageOffsets, out);
             }
-            Request::EndStaged(EndStaged { producer, marker, raises }) => {
+            Request::EndStaged(EndStaged { producer, marker, bumps_epoch }) => {
                 let open = self.stored.staged_under(producer.id);
-                let is_late = |open| open > producer.epoch || raises && open == producer.epoch;
+                let is_late = |open| open > producer.epoch || bumps_epoch && open == producer.epoch;
                 if open.is_some_and(is_late) {
                     Reply::EndStaged(ErrorCode::InvalidProducerEpoch)
                 } else {
@@ -133,8 +125,8 @@ impl Coordinator {
             stored: Stored::default(),
             live: BTreeMap::new(),
             timers: Timers::default(),
-            gone_topics: BTreeSet::new(),
-            seen: BTreeMap::new(),
+            deleted_topics: BTreeSet::new(),
+            soft_state: BTreeMap::new(),
             empty_since: BTreeMap::new(),
             awake: false,
             generations: 0,
@@ -215,11 +207,9 @@ impl Coordinator {
         self.expect_consumers(now);
         for id in self.live.keys().cloned().collect::<Vec<_>>() {
             self.with_group(now, &id, out, |group, context| {
-                group
-                    .members
-                    .ids()
-                    .iter()
-                    .for_each(|member| group.restart_session(context, member));
+                for member in group.members.ids() {
+                    group.restart_session(context, &member);
+                }
                 if group.members.len() > context.config.size_max {
                     group.prepare_rebalance(context, "the group exceeds its maximum size");
                 }
@@ -294,7 +284,7 @@ impl Coordinator {
         let id = request.group.clone();
         if let Some(reply) = self.classic_sync(&request) {
             let reply = if reply.error.is_none() { Ok(reply) } else { Err(reply) };
-            return send_reply(ticket, reply.map(Reply::SyncGroup).map_err(Reply::SyncGroup), out);
+            return send_reply(ticket, reply, Reply::SyncGroup, out);
         }
         let act = |group: &mut ClassicGroup, context: &mut Context<'_>| {
             group.sync(context, ticket, request)
@@ -338,58 +328,44 @@ impl Coordinator {
     }
 
     /// Runs the timers that are due. It stops when something was recorded, so that the next timer sees it applied; the host ticks again at
-    /// once, because that timer is already due. `date`: the time for the expiry of offsets, if it is known.
+    /// once, because that timer is already due. `date` is the time by which offsets expire, if the wall clock can be trusted.
     fn tick(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
-        while out.records().is_empty() {
-            match self.timers.pop_due(now.instant) {
-                Some(timer) => self.handle_timer(now, date, timer, out),
-                None => return,
+        while out.records().is_empty()
+            && let Some(timer) = self.timers.pop_due(now.instant)
+        {
+            match timer {
+                Timer::Session(id, member) => {
+                    if !self.expire_consumer(&id, &member, "its session expired", out) {
+                        self.with_group(now, &id, out, |group, context| {
+                            group.handle_session_timeout(context, &member)
+                        });
+                    }
+                }
+                Timer::Revoke(id, member) => {
+                    self.expire_consumer(&id, &member, "it did not revoke its partitions", out);
+                }
+                Timer::Join(id) => {
+                    self.with_group(now, &id, out, ClassicGroup::handle_join_timeout);
+                }
+                Timer::Sync(id) => {
+                    self.with_group(now, &id, out, ClassicGroup::handle_sync_timeout);
+                }
+                Timer::Sweep => self.sweep(now, date, out),
             }
-        }
-    }
-
-    fn handle_timer(
-        &mut self,
-        now: Now,
-        date: Option<TimestampMs>,
-        timer: Timer,
-        out: &mut Out<Self>,
-    ) {
-        match timer {
-            Timer::Session(group, member) => self.handle_session_timeout(now, &group, &member, out),
-            Timer::Revoke(group, member) => {
-                self.expire_consumer(&group, &member, "it did not revoke its partitions", out);
-            }
-            Timer::Join(id) => self
-                .with_group(now, &id, out, ClassicGroup::handle_join_timeout)
-                .unwrap_or_default(),
-            Timer::Sync(id) => self
-                .with_group(now, &id, out, ClassicGroup::handle_sync_timeout)
-                .unwrap_or_default(),
-            Timer::Sweep => self.sweep(now, date, out),
-        }
-    }
-
-    fn handle_session_timeout(
-        &mut self,
-        now: Now,
-        id: &GroupId,
-        member: &MemberId,
-        out: &mut Out<Self>,
-    ) {
-        if !self.expire_consumer(id, member, "its session expired", out) {
-            self.with_group(now, id, out, |group, context| {
-                group.handle_session_timeout(context, member)
-            });
         }
     }
 }
 
 /// Sends a success once its records are committed, and a refusal at once.
-fn send_reply(ticket: Ticket, reply: Result<Reply, Reply>, out: &mut Out<Coordinator>) {
+fn send_reply<T>(
+    ticket: Ticket,
+    reply: Result<T, T>,
+    wrap: fn(T) -> Reply,
+    out: &mut Out<Coordinator>,
+) {
     match reply {
-        Ok(reply) => out.commit_then(Output { ticket, reply }),
-        Err(reply) => out.now(Output { ticket, reply }),
+        Ok(reply) => out.commit_then(Output { ticket, reply: wrap(reply) }),
+        Err(reply) => out.now(Output { ticket, reply: wrap(reply) }),
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::ids::{InstanceId, MemberId};
 use super::member::Member;
-use super::messages::Protocol;
+use super::messages::{JoinGroup, Protocol};
 use super::protocols::Support;
 use crate::machine::Ticket;
 
@@ -135,20 +135,14 @@ impl Members {
         Some(parked)
     }
 
-    /// Updates a member that joins again.
-    pub(super) fn update(
-        &mut self,
-        id: &MemberId,
-        protocols: Vec<Protocol>,
-        session: Duration,
-        rebalance: Duration,
-    ) {
+    /// Updates a member that rejoins.
+    pub(super) fn update(&mut self, id: &MemberId, request: JoinGroup) {
         let Some(member) = self.members.get_mut(id) else { return };
         self.support.remove(&member.protocols);
-        self.support.add(&protocols);
-        member.protocols = protocols;
-        member.session_timeout = session;
-        member.rebalance_timeout = rebalance;
+        self.support.add(&request.protocols);
+        member.protocols = request.protocols;
+        member.session_timeout = request.session_timeout;
+        member.rebalance_timeout = request.rebalance_timeout;
     }
 
     /// Makes sure that the leader is a member that has joined. Returns false if there is none.
@@ -200,10 +194,10 @@ impl Members {
         self.members.get_mut(id)?.sync.take()
     }
 
-    /// Sets the assignment of every member, which is empty if `shares` does not contain it.
-    pub(super) fn assign(&mut self, mut shares: BTreeMap<MemberId, bytes::Bytes>) {
+    /// Sets the assignment of every member, which is empty if `assignments` does not contain it.
+    pub(super) fn assign(&mut self, mut assignments: BTreeMap<MemberId, bytes::Bytes>) {
         for (id, member) in &mut self.members {
-            member.assignment = shares.remove(id).unwrap_or_default();
+            member.assignment = assignments.remove(id).unwrap_or_default();
         }
     }
 

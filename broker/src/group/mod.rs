@@ -1,9 +1,9 @@
 //! Consumer groups, which divide the partitions of topics among their members and commit their offsets.
 //!
 //! A [`Coordinator`] manages one partition of `__consumer_offsets`: all groups whose id hashes to it (see
-//! [`place_of`](crate::machine::place_of)), and all their offsets. This module has the classic protocol, in which the leader of the group
-//! computes the assignment, and the coordinator only distributes it. The consumer protocol is in [`consumer`]. Members may rebalance
-//! eagerly or cooperatively (KIP-429): the coordinator does not look into their subscriptions and assignments.
+//! [`partition_for`](crate::machine::partition_for)), and all their offsets. This module has the classic protocol, in which the leader of
+//! the group computes the assignment, and the coordinator only distributes it. The consumer protocol is in [`consumer`]. Members may
+//! rebalance eagerly or cooperatively (KIP-429): the coordinator does not inspect their subscriptions and assignments.
 //!
 //! # The states of a group
 //!
@@ -41,9 +41,9 @@
 //! - **A generation starts before it is recorded.** The responses to the joins contain generation n + 1 while the
 //!   record has n; n + 1 is recorded with the leader's assignment. If the coordinator fails in between, the next one
 //!   finds the group Stable in n: it fences the syncs and heartbeats for n + 1 with ILLEGAL_GENERATION, the members
-//!   join again, and n + 1 starts a second time. That is safe because no member owns partitions in n + 1 before the
+//!   rejoin, and n + 1 starts a second time. That is safe because no member owns partitions in n + 1 before the
 //!   record: commits are refused (REBALANCE_IN_PROGRESS), and assignments are sent only once it is committed. Kafka
-//!   does the same; to record the joins as well would cost a flush per rebalance and gain nothing.
+//!   does the same; recording the joins as well would cost a flush per rebalance and gain nothing.
 //! - **The group becomes Stable at once**, with the record; the assignments are sent when the record is committed.
 //! - **The end of the last membership is recorded at once**, as an empty generation: it starts the offset retention.
 //! - **A static member's new id is recorded at once** (KAFKA-10284).
@@ -58,7 +58,7 @@
 //! and appends them as one batch, applies them, and releases the outputs when they are due. At `wake_at`, it sends [`Input::Tick`]. Member
 //! ids need a unique part, which the host generates and passes with each join.
 //!
-//! # What is not included
+//! # Omissions
 //!
 //! Share and streams groups: their records are ignored. Authorization: the host filters requests and responses.
 

@@ -1,7 +1,7 @@
 //! Fetches and deletes committed offsets. Commits are in `commit`, expiry is in `expiry`.
 
 use protocol::ErrorCode;
-use protocol::ids::TopicId;
+use protocol::ids::{PartitionIndex, TopicId, TopicName};
 
 use super::consumer::ConsumerGroup;
 use super::ids::GroupId;
@@ -13,7 +13,6 @@ use super::messages::{
 use super::records::{CommittedOffset, Record};
 use super::stored::StoredGroup;
 use crate::machine::Out;
-use protocol::ids::{PartitionIndex, TopicName};
 
 impl Coordinator {
     /// Returns the committed offsets of a group. An unknown group has none.
@@ -29,7 +28,7 @@ impl Coordinator {
             (Some(topics), group) => {
                 topics.into_iter().map(|topic| fetched(topic, group)).collect()
             }
-            (None, Some(group)) => everything(group),
+            (None, Some(group)) => all_offsets(group),
             (None, None) => Vec::new(),
         };
         let mut reply = OffsetFetchReply { group: request.group, error: ErrorCode::None, topics };
@@ -42,10 +41,10 @@ impl Coordinator {
     /// Returns an error for offsets that an open transaction may change (KIP-447): a consumer would process records twice.
     fn hide_staged(&self, reply: &mut OffsetFetchReply) {
         for topic in &mut reply.topics {
-            for kept in &mut topic.partitions {
-                if self.stored.is_staged(&reply.group, &topic.name, kept.partition) {
+            for commit in &mut topic.partitions {
+                if self.stored.is_staged(&reply.group, &topic.name, commit.partition) {
                     let error = ErrorCode::UnstableOffsetCommit;
-                    *kept = FetchedPartition::failed(kept.partition, error);
+                    *commit = FetchedPartition::failed(commit.partition, error);
                 }
             }
         }
@@ -70,12 +69,12 @@ impl Coordinator {
                 || consumer.is_some_and(|group| group.wants(&name));
             let error =
                 if is_consumed { ErrorCode::GroupSubscribedToTopic } else { ErrorCode::None };
-            let is_kept =
+            let is_stored =
                 |partition| stored.is_some_and(|group| group.offset(&name, partition).is_some());
             for &partition in
-                partitions.iter().filter(|&&partition| !is_consumed && is_kept(partition))
+                partitions.iter().filter(|&&partition| !is_consumed && is_stored(partition))
             {
-                out.record(forgotten(id, &name, partition));
+                out.record(offset_tombstone(id, &name, partition));
             }
             let partitions = partitions.into_iter().map(|partition| (partition, error)).collect();
             topics.push((name, partitions));
@@ -121,7 +120,7 @@ impl Coordinator {
             for (topic, partitions) in &stored.offsets {
                 partitions
                     .keys()
-                    .for_each(|partition| out.record(forgotten(id, topic, *partition)));
+                    .for_each(|partition| out.record(offset_tombstone(id, topic, *partition)));
             }
             if stored.metadata.is_some() {
                 out.record(Record::Group { group: id.clone(), value: None });
@@ -136,43 +135,50 @@ impl Coordinator {
 }
 
 /// Returns the tombstone of a committed offset.
-pub(super) fn forgotten(group: &GroupId, topic: &TopicName, partition: PartitionIndex) -> Record {
+pub(super) fn offset_tombstone(
+    group: &GroupId,
+    topic: &TopicName,
+    partition: PartitionIndex,
+) -> Record {
     Record::Offset { group: group.clone(), topic: topic.clone(), partition, value: None }
 }
 
 /// Returns the committed offsets of `group` in these partitions.
 fn fetched(topic: FetchTopic, group: Option<&StoredGroup>) -> FetchedTopic {
     let FetchTopic { name, id, partitions } = topic;
-    let is_of_this_topic = |kept: &&CommittedOffset| {
-        id == TopicId::ZERO || kept.topic_id == TopicId::ZERO || kept.topic_id == id
+    let is_of_this_topic = |commit: &&CommittedOffset| {
+        id == TopicId::ZERO || commit.topic_id == TopicId::ZERO || commit.topic_id == id
     };
     let position = |partition| {
-        let kept = group.and_then(|group| group.offset(&name, partition)).filter(is_of_this_topic);
-        kept.map_or_else(|| FetchedPartition::none(partition), |kept| told(partition, kept))
+        let commit =
+            group.and_then(|group| group.offset(&name, partition)).filter(is_of_this_topic);
+        commit.map_or_else(
+            || FetchedPartition::none(partition),
+            |commit| fetched_partition(partition, commit),
+        )
     };
     let partitions = partitions.into_iter().map(position).collect();
     FetchedTopic { name, id, partitions }
 }
 
-fn everything(group: &StoredGroup) -> Vec<FetchedTopic> {
-    let topic = |(name, partitions): (
-        &TopicName,
-        &std::collections::BTreeMap<PartitionIndex, CommittedOffset>,
-    )| {
-        let id = partitions.values().next().map_or(TopicId::ZERO, |kept| kept.topic_id);
-        let partitions =
-            partitions.iter().map(|(partition, kept)| told(*partition, kept)).collect();
+fn all_offsets(group: &StoredGroup) -> Vec<FetchedTopic> {
+    let topics = group.offsets.iter().map(|(name, partitions)| {
+        let id = partitions.values().next().map_or(TopicId::ZERO, |commit| commit.topic_id);
+        let partitions = partitions
+            .iter()
+            .map(|(partition, commit)| fetched_partition(*partition, commit))
+            .collect();
         FetchedTopic { name: name.clone(), id, partitions }
-    };
-    group.offsets.iter().map(topic).collect()
+    });
+    topics.collect()
 }
 
-fn told(partition: PartitionIndex, kept: &CommittedOffset) -> FetchedPartition {
+fn fetched_partition(partition: PartitionIndex, commit: &CommittedOffset) -> FetchedPartition {
     FetchedPartition {
         partition,
-        offset: kept.offset,
-        leader_epoch: kept.leader_epoch,
-        metadata: kept.metadata.clone(),
+        offset: commit.offset,
+        leader_epoch: commit.leader_epoch,
+        metadata: commit.metadata.clone(),
         error: ErrorCode::None,
     }
 }

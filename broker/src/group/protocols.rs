@@ -34,7 +34,7 @@ impl Support {
     }
 
     /// Returns the protocol that most voters prefer, among those that all `members` support. Each votes for the first
-    /// one of them in its list; a tie goes to the first in alphabetical order. `None`: they have no protocol in common.
+    /// one of them in its list; a tie goes to the first in alphabetical order. Returns `None` if they have none in common.
     pub(super) fn elect<'a>(
         &self,
         voters: impl Iterator<Item = &'a [Protocol]>,
@@ -50,7 +50,7 @@ impl Support {
     }
 }
 
-/// Returns each name once: a client that repeats one still counts once.
+/// Returns each name once: a client that lists a protocol twice counts only once.
 fn names(protocols: &[Protocol]) -> BTreeSet<&Arc<str>> {
     protocols.iter().map(|protocol| &protocol.name).collect()
 }

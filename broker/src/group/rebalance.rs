@@ -42,7 +42,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Cancels the assignment of this generation. Members that wait for it have to join again.
+    /// Cancels the assignment of this generation. Members that wait for it have to rejoin.
     fn cancel_assignment(&mut self, context: &mut Context<'_>) {
         self.members.assign(BTreeMap::new());
         for id in self.members.ids() {

@@ -63,7 +63,7 @@ impl Staged {
     }
 
     /// Drops the offsets of a partition that were staged before this number.
-    pub(super) fn overtake(&mut self, position: &Position, number: u64) {
+    pub(super) fn supersede(&mut self, position: &Position, number: u64) {
         let waiting = self.waiting(&position.0, &position.1, position.2).into_iter().flatten();
         let earlier = waiting.filter(|(_, value)| value.number < number);
         let earlier: Vec<_> = earlier.map(|(producer, _)| *producer).collect();
@@ -79,12 +79,12 @@ impl Staged {
 
     fn take(&mut self, (group, topic, partition): &Position, producer: ProducerId) -> Value {
         const IS_THERE: &str = "every staged position of a transaction has a value";
-        let (partitions, place) = (self.groups.get_mut(group), (topic.clone(), *partition));
+        let (partitions, key) = (self.groups.get_mut(group), (topic.clone(), *partition));
         let partitions = partitions.expect(IS_THERE);
-        let waiting = partitions.get_mut(&place).expect(IS_THERE);
+        let waiting = partitions.get_mut(&key).expect(IS_THERE);
         let value = waiting.remove(&producer).expect(IS_THERE);
         if waiting.is_empty() {
-            partitions.remove(&place);
+            partitions.remove(&key);
         }
         if partitions.is_empty() {
             self.groups.remove(group);
@@ -113,7 +113,7 @@ impl Staged {
     }
 
     /// Returns all partitions with staged offsets.
-    pub(super) fn places(&self) -> impl Iterator<Item = (&GroupId, &TopicName, PartitionIndex)> {
+    pub(super) fn positions(&self) -> impl Iterator<Item = (&GroupId, &TopicName, PartitionIndex)> {
         self.groups.iter().flat_map(|(group, partitions)| {
             partitions.keys().map(move |(topic, partition)| (group, topic, *partition))
         })

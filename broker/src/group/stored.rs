@@ -38,6 +38,11 @@ impl Stored {
         self.groups.get(group)
     }
 
+    /// Returns the group, if it uses the consumer protocol.
+    pub(super) fn consumer_group(&self, group: &GroupId) -> Option<&ConsumerGroup> {
+        self.group(group)?.consumer.as_ref()
+    }
+
     /// Returns all groups, sorted by name.
     pub fn groups(&self) -> impl Iterator<Item = (&GroupId, &StoredGroup)> {
         self.groups.iter()
@@ -57,8 +62,8 @@ impl Stored {
             }),
             Record::Offset { group, topic, partition, value } => {
                 // Offsets that were staged earlier must not override this one.
-                self.staged.overtake(&(group.clone(), topic.clone(), *partition), u64::MAX);
-                self.place(group, topic, *partition, value.as_ref());
+                self.staged.supersede(&(group.clone(), topic.clone(), *partition), u64::MAX);
+                self.set_offset(group, topic, *partition, value.as_ref());
             }
             Record::Staged { producer, group, topic, partition, value } => {
                 let position = (group.clone(), topic.clone(), *partition);
@@ -68,9 +73,9 @@ impl Stored {
                 let staged = self.staged.end(producer.id);
                 let counts = marker.outcome == Outcome::Commit;
                 for (position, value) in staged.into_iter().filter(|_| counts) {
-                    self.staged.overtake(&position, value.number);
+                    self.staged.supersede(&position, value.number);
                     let (group, topic, partition) = position;
-                    self.place(&group, &topic, partition, Some(&value.offset));
+                    self.set_offset(&group, &topic, partition, Some(&value.offset));
                 }
             }
         }
@@ -84,7 +89,7 @@ impl Stored {
         }
     }
 
-    fn place(
+    fn set_offset(
         &mut self,
         group: &GroupId,
         topic: &TopicName,
@@ -107,7 +112,7 @@ impl Stored {
 
     /// Returns the partitions in which transactions may change offsets.
     pub(super) fn staged(&self) -> impl Iterator<Item = (&GroupId, &TopicName, PartitionIndex)> {
-        self.staged.places()
+        self.staged.positions()
     }
 
     /// Returns the epoch of the producer's open transaction, if that has staged offsets.

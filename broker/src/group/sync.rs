@@ -22,7 +22,7 @@ impl ClassicGroup {
         match self.state {
             GroupState::Stable => {
                 self.has_synced(context, &request.member_id);
-                let reply = self.share_of(&request.member_id);
+                let reply = self.assignment_reply(&request.member_id);
                 context.reply_when_committed(ticket, Reply::SyncGroup(reply));
             }
             GroupState::CompletingRebalance => self.await_assignment(context, ticket, request),
@@ -64,9 +64,9 @@ impl ClassicGroup {
     }
 
     /// Records the generation with the leader's assignment. The parked syncs are answered once that is durable.
-    fn assign(&mut self, context: &mut Context<'_>, shares: Vec<(MemberId, bytes::Bytes)>) {
+    fn assign(&mut self, context: &mut Context<'_>, assignments: Vec<(MemberId, bytes::Bytes)>) {
         let before = self.since;
-        self.members.assign(shares.into_iter().collect::<BTreeMap<_, _>>());
+        self.members.assign(assignments.into_iter().collect::<BTreeMap<_, _>>());
         self.transition_to(GroupState::Stable, context.wall());
         let record = self.as_record();
         if record.size_max() > context.config.record_bytes_max {
@@ -77,7 +77,7 @@ impl ClassicGroup {
         context.record(record);
         for id in self.members.ids() {
             if let Some(ticket) = self.members.take_sync(&id) {
-                let reply = self.share_of(&id);
+                let reply = self.assignment_reply(&id);
                 context.reply_when_committed(ticket, Reply::SyncGroup(reply));
                 self.restart_session(context, &id);
             }
@@ -96,7 +96,7 @@ impl ClassicGroup {
         self.prepare_rebalance(context, "the assignment could not be stored");
     }
 
-    fn share_of(&self, id: &MemberId) -> SyncGroupReply {
+    fn assignment_reply(&self, id: &MemberId) -> SyncGroupReply {
         SyncGroupReply {
             error: ErrorCode::None,
             protocol_type: self.protocol_type.clone(),

@@ -28,14 +28,14 @@ impl Host {
         }
     }
 
-    fn hand_in(&mut self, input: Input) -> Vec<Reply> {
+    fn handle(&mut self, input: Input) -> Vec<Reply> {
         let mut out = Effects::new();
         self.coordinator.handle(self.now, input, &mut out);
         let (records, outputs) = out.into_parts();
         for record in records {
             let bytes = record.encode();
             let read = Record::decode(bytes.key, bytes.value);
-            assert_eq!(read, Ok(records::Decoded::Known(record.clone())));
+            assert_eq!(read, Ok(Some(record.clone())));
             self.coordinator.apply(&record);
             self.log.push(record);
         }
@@ -45,18 +45,18 @@ impl Host {
 
     fn ask(&mut self, request: impl Into<Request>) -> Vec<Reply> {
         self.tickets += 1;
-        self.hand_in(Input::Request(Ticket(self.tickets), request.into()))
+        self.handle(Input::Request(Ticket(self.tickets), request.into()))
     }
 
     fn wait(&mut self, wait: Duration) -> Vec<Reply> {
         let until = self.now.instant.after(wait);
-        let mut said = Vec::new();
+        let mut replies = Vec::new();
         while let Some(due) = self.coordinator.wake_at().filter(|due| *due <= until) {
             self.now.instant = due.max(self.now.instant);
-            said.extend(self.hand_in(Input::Tick));
+            replies.extend(self.handle(Input::Tick));
         }
         self.now.instant = until;
-        said
+        replies
     }
 }
 
@@ -90,7 +90,7 @@ fn joined(replies: &[Reply]) -> Vec<&JoinGroupReply> {
     joined.collect()
 }
 
-fn sync(leader: &JoinGroupReply, share: &Bytes) -> SyncGroup {
+fn sync(leader: &JoinGroupReply, assignment: &Bytes) -> SyncGroup {
     SyncGroup {
         group: "g".into(),
         generation: leader.generation,
@@ -101,7 +101,7 @@ fn sync(leader: &JoinGroupReply, share: &Bytes) -> SyncGroup {
         assignments: leader
             .members
             .iter()
-            .map(|member| (member.member_id.clone(), share.clone()))
+            .map(|member| (member.member_id.clone(), assignment.clone()))
             .collect(),
         image: Default::default(),
     }
@@ -118,11 +118,11 @@ fn two_hundred_members_that_start_together_settle_in_one_generation() {
         host.ask(join(client, &id));
         host.wait(Duration::from_millis(10));
     }
-    let answers = host.wait(Duration::from_secs(10));
-    let answers = joined(&answers);
-    assert_eq!(answers.len(), 200);
-    assert!(answers.iter().all(|reply| reply.error.is_none() && reply.generation == Generation(1)));
-    let leaders: Vec<_> = answers.iter().filter(|reply| !reply.members.is_empty()).collect();
+    let replies = host.wait(Duration::from_secs(10));
+    let replies = joined(&replies);
+    assert_eq!(replies.len(), 200);
+    assert!(replies.iter().all(|reply| reply.error.is_none() && reply.generation == Generation(1)));
+    let leaders: Vec<_> = replies.iter().filter(|reply| !reply.members.is_empty()).collect();
     assert_eq!(leaders.len(), 1);
 
     host.ask(sync(leaders[0], &Bytes::from_static(b"share")));
@@ -135,16 +135,16 @@ fn a_group_record_of_a_megabyte_is_written_and_loaded() {
     let asked = host.ask(join("a", ""));
     let id = joined(&asked).first().expect("a member id").member_id.clone();
     host.ask(join("a", &id));
-    let answers = host.wait(Duration::from_secs(3));
-    let leader = joined(&answers)[0].clone();
-    let share = Bytes::from(vec![7; 1_000_000]);
-    host.ask(sync(&leader, &share));
+    let replies = host.wait(Duration::from_secs(3));
+    let leader = joined(&replies)[0].clone();
+    let assignment = Bytes::from(vec![7; 1_000_000]);
+    host.ask(sync(&leader, &assignment));
 
     let mut next = Host::new();
     host.log.iter().for_each(|record| next.coordinator.apply(record));
     let replies = next.ask(DescribeGroup { group: "g".into() });
     let Some(Reply::DescribeGroup(group)) = replies.first() else { panic!("{replies:?}") };
-    assert_eq!(group.members.first().map(|member| member.assignment.len()), Some(share.len()));
+    assert_eq!(group.members.first().map(|member| member.assignment.len()), Some(assignment.len()));
 }
 
 /// Compact strings of newer versions can be longer than the strings of a record.
@@ -204,8 +204,8 @@ fn a_static_member_that_rejoins_with_an_oversized_subscription_is_removed() {
     let mut host = Host::new();
     let member = || JoinGroup { instance_id: Some("i".into()), ..join("a", "") };
     host.ask(member());
-    let answers = host.wait(Duration::from_secs(3));
-    let leader = joined(&answers)[0].clone();
+    let replies = host.wait(Duration::from_secs(3));
+    let leader = joined(&replies)[0].clone();
     let sync = SyncGroup { instance_id: Some("i".into()), ..sync(&leader, &Bytes::new()) };
     host.ask(sync);
 

@@ -18,8 +18,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use protocol::ids::{Offset, PartitionIndex, TopicId};
-use storage::compact::schedule::{self, Dirt, Policy};
+use protocol::ids::Offset;
+use storage::compact::schedule::{self, DirtyRange, Policy};
 use storage::compact::{CompactError, Pace, Rules, Swap};
 use storage::disk::{AnyDisk, has_run_out};
 use storage::log::Compaction;
@@ -29,14 +29,15 @@ use tracing::{error, info, warn};
 use crate::config::TopicConfig;
 use crate::machine::Instant;
 use crate::node::Broker;
+use crate::node::following::Key;
 use crate::node::hosted::Hosted;
 use crate::node::topic::COMPACTED_BATCH_MAX;
 
 /// The longest time that a round sleeps before it checks again whether to stop.
-const NAP: Duration = Duration::from_millis(50);
+const SLEEP_MAX: Duration = Duration::from_millis(50);
 
 /// The shortest time that a round sleeps to get back to its rate.
-const NAP_MIN: Duration = Duration::from_millis(1);
+const SLEEP_MIN: Duration = Duration::from_millis(1);
 
 /// See the module documentation.
 #[derive(Debug)]
@@ -44,16 +45,16 @@ pub(crate) struct Cleaner {
     broker: Arc<Broker>,
     stopping: AtomicBool,
     /// The logs that are being compacted, or are reserved.
-    taken: Mutex<HashSet<LogId>>,
+    taken: Mutex<HashSet<Key>>,
     /// The logs in which a round has found damage.
-    damaged: Mutex<HashSet<LogId>>,
+    damaged: Mutex<HashSet<Key>>,
 }
 
 /// A guard that prevents the compaction of a log until it is dropped.
 #[derive(Debug)]
 pub(super) struct Reserved<'a> {
     cleaner: &'a Cleaner,
-    log: LogId,
+    log: Key,
 }
 
 impl Drop for Reserved<'_> {
@@ -63,9 +64,6 @@ impl Drop for Reserved<'_> {
     }
 }
 
-/// Identifies a log. A topic that is recreated under the same name has different keys.
-type LogId = (TopicId, PartitionIndex);
-
 /// A log that is due for compaction.
 struct Job {
     hosted: Arc<Hosted>,
@@ -73,17 +71,17 @@ struct Job {
     compaction: Compaction<AnyDisk>,
     /// The number of truncations of the log, at the start of the round.
     truncations: u64,
-    dirt: Dirt,
+    dirty_range: DirtyRange,
 }
 
 /// The result of a round.
-enum Ended {
+enum Outcome {
     /// The log was compacted.
-    Cleaner,
-    /// There was a temporary obstacle.
-    NotNow,
-    /// The log is damaged, and is not tried again.
-    Never,
+    Compacted,
+    /// The round was interrupted, and is retried later.
+    Postponed,
+    /// The log is damaged, and is skipped until it is repaired.
+    Damaged,
 }
 
 impl Cleaner {
@@ -96,14 +94,14 @@ impl Cleaner {
         }
     }
 
-    /// Prevents the compaction of a log while its segments are rewritten. Afterwards, damage that was found in it no
-    /// longer counts. `None`: it is being compacted.
+    /// Prevents the compaction of a log while its segments are rewritten. Dropping the guard also clears the log's
+    /// damaged mark. Returns `None` if the log is being compacted.
     pub(super) fn reserve(&self, hosted: &Hosted) -> Option<Reserved<'_>> {
-        let log = id(hosted);
+        let log = hosted.key();
         self.taken.lock().insert(log).then_some(Reserved { cleaner: self, log })
     }
 
-    /// Ends all rounds soon. The segments that they have already replaced stay.
+    /// Ends all rounds soon. Segments that they have already rewritten stay in place.
     pub(crate) fn stop(&self) {
         self.stopping.store(true, Ordering::Relaxed);
     }
@@ -122,7 +120,7 @@ pub(crate) async fn run(cleaner: Arc<Cleaner>) {
     let mut rounds = JoinSet::new();
     loop {
         while rounds.len() < config().log.cleaner_threads
-            && let Some(job) = look(&cleaner).await
+            && let Some(job) = next_job(&cleaner).await
         {
             let cleaner = Arc::clone(&cleaner);
             let broker = Arc::clone(&cleaner.broker);
@@ -132,8 +130,8 @@ pub(crate) async fn run(cleaner: Arc<Cleaner>) {
         tokio::select! {
             biased;
             Some(ended) = rounds.join_next() => match ended.and_then(|ended| ended) {
-                Ok(Ended::Cleaner) => {}
-                Ok(Ended::NotNow | Ended::Never) => tokio::time::sleep(rest).await,
+                Ok(Outcome::Compacted) => {}
+                Ok(Outcome::Postponed | Outcome::Damaged) => tokio::time::sleep(rest).await,
                 Err(failure) => {
                     error!(%failure, "a compaction failed; its log is not compacted until the broker is restarted");
                 }
@@ -143,7 +141,7 @@ pub(crate) async fn run(cleaner: Arc<Cleaner>) {
     }
 }
 
-async fn look(cleaner: &Arc<Cleaner>) -> Option<Job> {
+async fn next_job(cleaner: &Arc<Cleaner>) -> Option<Job> {
     let (broker, cleaner) = (Arc::clone(&cleaner.broker), Arc::clone(cleaner));
     broker.blocking(move |_| cleaner.dirtiest()).await.ok().flatten()
 }
@@ -160,14 +158,15 @@ impl Cleaner {
             .flat_map(|topic| topic.partitions.iter().flatten().map(move |hosted| (topic, hosted)))
             .filter_map(|(topic, hosted)| self.job(hosted, &topic.config))
             .collect();
-        let dirt: Vec<Dirt> = jobs.iter().map(|job| job.dirt).collect();
-        let job = jobs.swap_remove(schedule::choose(&dirt)?);
-        self.taken.lock().insert(id(&job.hosted));
+        let dirty_range: Vec<DirtyRange> = jobs.iter().map(|job| job.dirty_range).collect();
+        let job = jobs.swap_remove(schedule::choose(&dirty_range)?);
+        self.taken.lock().insert(job.hosted.key());
         Some(job)
     }
 
     fn job(&self, hosted: &Arc<Hosted>, config: &Arc<TopicConfig>) -> Option<Job> {
-        if self.taken.lock().contains(&id(hosted)) || self.damaged.lock().contains(&id(hosted)) {
+        if self.taken.lock().contains(&hosted.key()) || self.damaged.lock().contains(&hosted.key())
+        {
             return None;
         }
         let (compaction, truncations) = {
@@ -177,13 +176,13 @@ impl Cleaner {
         };
         let policy = policy(config);
         let point = self.broker.partitions.logs.cleaner_point(hosted.log_dir, &hosted.id);
-        match compaction.dirt(point, self.broker.platform.clock.wall(), &policy) {
-            Ok(dirt) if dirt.is_worth_a_round(&policy) => Some(Job {
+        match compaction.dirty_range(point, self.broker.platform.clock.wall(), &policy) {
+            Ok(dirty_range) if dirty_range.needs_compaction(&policy) => Some(Job {
                 hosted: Arc::clone(hosted),
                 config: Arc::clone(config),
                 compaction,
                 truncations,
-                dirt,
+                dirty_range,
             }),
             Ok(_) => None,
             // Retention has deleted the segment in the meantime.
@@ -196,7 +195,7 @@ impl Cleaner {
     }
 
     /// Compacts one log.
-    fn round(&self, job: &Job) -> Ended {
+    fn round(&self, job: &Job) -> Outcome {
         let began = self.broker.platform.clock.instant();
         let (read, left) = (Cell::new(0), Cell::new(0));
         let throttle = Throttle::new(self);
@@ -210,19 +209,19 @@ impl Cleaner {
             self.put_in_place(job, swap)
         };
         let (now, rules) = (self.broker.platform.clock.wall(), self.rules(&job.config));
-        let result = job.compaction.run(job.dirt, now, rules, Pace::new(&pace), swap_in);
+        let result = job.compaction.run(job.dirty_range, now, rules, Pace::new(&pace), swap_in);
         let ended = self.settle(job, result);
-        if matches!(ended, Ended::Cleaner) {
+        if matches!(ended, Outcome::Compacted) {
             let took = self.broker.platform.clock.instant().since(began);
             info!(
                 partition = %job.hosted.id, bytes_before = read.get(), bytes_after = left.get(), ?took,
                 "compacted a log"
             );
         }
-        if matches!(ended, Ended::Never) {
-            self.damaged.lock().insert(id(&job.hosted));
+        if matches!(ended, Outcome::Damaged) {
+            self.damaged.lock().insert(job.hosted.key());
         }
-        self.taken.lock().remove(&id(&job.hosted));
+        self.taken.lock().remove(&job.hosted.key());
         ended
     }
 
@@ -243,54 +242,53 @@ impl Cleaner {
             Ok(None) => ControlFlow::Break(()),
             Err(failure) => {
                 drop(partition);
-                self.broker.partitions.fail_log_dir(
-                    hosted.log_dir,
-                    "compaction",
-                    &io::Error::other(failure.to_string()),
-                );
+                let error = io::Error::other(failure.to_string());
+                self.broker.partitions.fail_log_dir(hosted.log_dir, "compaction", &error);
                 ControlFlow::Break(())
             }
         }
     }
 
     /// Records how far the log is clean now, or handles the error.
-    fn settle(&self, job: &Job, result: Result<Option<Offset>, CompactError>) -> Ended {
+    fn settle(&self, job: &Job, result: Result<Option<Offset>, CompactError>) -> Outcome {
         let hosted = &job.hosted;
         match is_served(hosted).and(result) {
-            Ok(Some(point)) if point > job.dirt.from => self.note(hosted, point),
-            Ok(_) | Err(CompactError::Stopped) => Ended::NotNow,
+            Ok(Some(point)) if point > job.dirty_range.from => self.note(hosted, point),
+            Ok(_) | Err(CompactError::Stopped) => Outcome::Postponed,
             // Retention has deleted the segment in the meantime.
-            Err(CompactError::Io(error)) if error.kind() == ErrorKind::NotFound => Ended::NotNow,
+            Err(CompactError::Io(error)) if error.kind() == ErrorKind::NotFound => {
+                Outcome::Postponed
+            }
             Err(CompactError::Io(error)) if has_run_out(&error) => {
                 warn!(partition = %hosted.id, %error, "not enough disk space for a compaction; trying again later");
-                Ended::NotNow
+                Outcome::Postponed
             }
             Err(CompactError::Io(error)) => {
                 self.broker.partitions.fail_log_dir(hosted.log_dir, "compaction", &error);
-                Ended::NotNow
+                Outcome::Postponed
             }
             Err(CompactError::Batch(error)) => {
                 error!(
                     partition = %hosted.id, %error,
                     "a batch is damaged; the log is served as it is, but not compacted until it is repaired"
                 );
-                Ended::Never
+                Outcome::Damaged
             }
         }
     }
 
-    fn note(&self, hosted: &Hosted, point: Offset) -> Ended {
+    fn note(&self, hosted: &Hosted, point: Offset) -> Outcome {
         match hosted.lock() {
             Ok(partition) if partition.is_in_service() => {
                 self.broker.partitions.logs.note_cleaner_point(hosted.log_dir, &hosted.id, point);
             }
-            _ => return Ended::NotNow,
+            _ => return Outcome::Postponed,
         }
         if let Err(error) = self.broker.partitions.logs.write_cleaner_points(hosted.log_dir) {
             // The only consequence is that a restart reads more than necessary.
             warn!(partition = %hosted.id, %error, "cannot write the cleaner checkpoint");
         }
-        Ended::Cleaner
+        Outcome::Compacted
     }
 
     fn rules(&self, config: &TopicConfig) -> Rules {
@@ -304,13 +302,9 @@ impl Cleaner {
     }
 }
 
-/// Ends a round whose topic was deleted. There may be a new topic with the same name by then, and the files in the folder may be its files.
+/// Ends a round whose topic was deleted. By then, the files in the directory may belong to a new topic with the same name.
 fn is_served(hosted: &Hosted) -> Result<(), CompactError> {
     hosted.lock().map(drop).map_err(|_| CompactError::Stopped)
-}
-
-fn id(hosted: &Hosted) -> LogId {
-    (hosted.topic_id, hosted.id.partition)
 }
 
 fn policy(config: &TopicConfig) -> Policy {
@@ -352,11 +346,11 @@ impl<'a> Throttle<'a> {
             }
             let ahead =
                 due - self.cleaner.broker.platform.clock.instant().since(self.began).as_secs_f64();
-            if ahead < NAP_MIN.as_secs_f64() {
+            if ahead < SLEEP_MIN.as_secs_f64() {
                 return ControlFlow::Continue(());
             }
             std::thread::sleep(
-                Duration::try_from_secs_f64(ahead).map_or(NAP, |ahead| ahead.min(NAP)),
+                Duration::try_from_secs_f64(ahead).map_or(SLEEP_MAX, |ahead| ahead.min(SLEEP_MAX)),
             );
         }
     }
@@ -365,7 +359,9 @@ impl<'a> Throttle<'a> {
 #[cfg(test)]
 mod tests {
     use protocol::batch::{BatchBuilder, BatchOptions};
-    use protocol::ids::{LeaderEpoch, NodeId, TimestampMs, TopicName, TopicPartition};
+    use protocol::ids::{
+        LeaderEpoch, NodeId, PartitionIndex, TimestampMs, TopicId, TopicName, TopicPartition,
+    };
     use storage::files::{Budget, OpenFiles};
     use storage::log::{Log, LogConfig, Opening};
     use storage::producer::Origin;
@@ -375,7 +371,7 @@ mod tests {
     use crate::node::hosted::Partition;
     use crate::telemetry::Metrics;
 
-    /// A partition whose log, in this folder, has a few full segments.
+    /// A partition whose log, in this directory, has a few full segments.
     fn written(folder: &std::path::Path) -> Arc<Hosted> {
         let topic = TopicName::new("settings").expect("a legal name");
         let id = TopicPartition { topic, partition: PartitionIndex(0) };
@@ -417,7 +413,8 @@ mod tests {
         let compaction = partition.log().compaction(partition.log().end_offset());
         drop(partition);
         let policy = Policy { dirty_ratio_min: 0.0, lag_ms_min: 0, lag_ms_max: i64::MAX };
-        let dirt = compaction.dirt(Offset::ZERO, TimestampMs(0), &policy).expect("it is there");
+        let dirty_range =
+            compaction.dirty_range(Offset::ZERO, TimestampMs(0), &policy).expect("it is there");
 
         futures::executor::block_on(hosted.retire());
         std::fs::rename(&folder, dir.path().join("gone")).expect("it is deleted");
@@ -429,8 +426,8 @@ mod tests {
             map_bytes_max: 4096,
             unpacked_bytes_max: COMPACTED_BATCH_MAX,
         };
-        let ended =
-            compaction.run(dirt, TimestampMs(0), rules, Pace::free(), |_| ControlFlow::Break(()));
+        let ended = compaction
+            .run(dirty_range, TimestampMs(0), rules, Pace::free(), |_| ControlFlow::Break(()));
         assert!(ended.is_err(), "{ended:?}");
         assert!(matches!(is_served(&hosted).and(ended), Err(CompactError::Stopped)));
     }

@@ -1,6 +1,6 @@
 //! The flushers: a few threads that sync appended records, so that no other thread ever waits for a disk.
 //!
-//! A partition with unsynced records is in the queue once. A flusher takes it, gets the sync task under its lock, syncs
+//! A partition with unsynced records is queued only once. A flusher takes it, gets the sync task under its lock, syncs
 //! without the lock, and reports what the sync covered: everything that was appended before it began (group commit).
 //! Appends during a sync put the partition back into the queue when it is done, so the next sync starts when the
 //! previous one returns: there is no timer, and an acknowledgement takes two syncs at most. The threads sync several
@@ -27,7 +27,11 @@ pub(crate) fn start(broker: &Arc<Broker>, count: usize) -> io::Result<Vec<onesho
         let tell = move |()| {
             let _ = ended.send(());
         };
-        broker.platform.workers.apart(&format!("flusher-{number}"), move || flusher.run(), tell)?;
+        broker.platform.workers.spawn_dedicated(
+            &format!("flusher-{number}"),
+            move || flusher.run(),
+            tell,
+        )?;
         Ok(has_ended)
     };
     (0..count * broker.partitions.disk_space.len()).map(start).collect()
@@ -50,7 +54,7 @@ impl Flusher {
     }
 
     async fn sync(&self, hosted: &Arc<Hosted>) {
-        let _turn = hosted.begin_sync().await;
+        let _guard = hosted.begin_sync().await;
         let Some(task) = hosted.lock().ok().and_then(|partition| partition.unflushed()) else {
             return;
         };
@@ -58,7 +62,7 @@ impl Flusher {
         let (clock, workers, flush_queue) =
             (platform.clock, &platform.workers, &partitions.flush_queue);
         let began = clock.instant();
-        let ran = workers.here(|| task.run()).await;
+        let ran = workers.run_inline(|| task.run()).await;
         metrics.totals.flush_seconds.record(clock.instant().since(began));
         match ran {
             Ok(flushed) => {

@@ -1,17 +1,17 @@
 //! Housekeeping: the background work of a broker.
 //!
-//! [`flush`] syncs records, [`cleaner`] compacts logs, [`scrubber`] looks for damage, [`pulse`] for disks that hang, and [`clock`] for a
-//! wrong clock. This file has the rest, each task with its own interval. It also syncs records that no producer waits for, so that a power
-//! failure loses seconds of them, and not the half minute that the kernel allows (with `write.caching`: a minute). It deletes old segments,
-//! writes checkpoints, so that a restart knows what is safe, and watches the free space.
+//! [`flush`] syncs records, [`cleaner`] compacts logs, [`scrubber`] looks for damage, [`disk_probe`] for hung disks, and [`clock`] for a
+//! wrong clock. This file runs the remaining tasks, each at its own interval. It deletes old segments, writes the checkpoints for the
+//! next start, and monitors free space. It also syncs records that no producer waits for, so that a power failure loses only seconds of
+//! them, not the half minute that the kernel allows (a minute with `write.caching`).
 //!
 //! Each log dir has its own loop, so that a hung disk does not delay the others.
 
 pub(crate) mod audit;
 pub(crate) mod cleaner;
 pub(crate) mod clock;
+pub(crate) mod disk_probe;
 pub(crate) mod flush;
-pub(crate) mod pulse;
 pub(crate) mod scrubber;
 
 use std::sync::Arc;
@@ -63,7 +63,7 @@ impl Broker {
     fn give_back_space(&self, log_dir: usize) {
         for hosted in self.partitions.registry.partitions_in(log_dir) {
             let Ok(mut partition) = hosted.lock() else { continue };
-            if let Err(error) = partition.log_mut().give_back_space() {
+            if let Err(error) = partition.log_mut().release_preallocated() {
                 warn!(partition = %hosted.id, %error, "cannot release preallocated space");
             }
         }
@@ -71,7 +71,7 @@ impl Broker {
 
     /// Requests a sync of everything that is still unsynced: with `write.caching`, this includes acknowledged records.
     /// Otherwise a restart would read all of it again, and the files of full segments would stay open.
-    fn sync_what_is_left(&self, log_dir: usize) {
+    fn sync_remaining(&self, log_dir: usize) {
         for hosted in self.partitions.registry.partitions_in(log_dir) {
             let Ok(partition) = hosted.lock() else { continue };
             // A closed log accepts no appends either, but it has not failed.
@@ -170,7 +170,7 @@ async fn maintain(broker: &Arc<Broker>, log_dir: usize) {
     loop {
         tokio::select! {
             biased;
-            _ = space.tick() => if broker.partitions.disk_space.look(log_dir, &broker.platform.disk, broker.partitions.free_bytes_min()) {
+            _ = space.tick() => if broker.partitions.disk_space.check_free_space(log_dir, &broker.platform.disk, broker.partitions.free_bytes_min()) {
                 blocking(broker, move |broker| broker.give_back_space(log_dir)).await;
             },
             // Everything that waits for the disk runs on threads that may block.
@@ -182,7 +182,7 @@ async fn maintain(broker: &Arc<Broker>, log_dir: usize) {
                 broker.write_checkpoints_in(log_dir);
             }).await,
             _ = checkpoint.tick() => blocking(broker, move |broker| {
-                broker.sync_what_is_left(log_dir);
+                broker.sync_remaining(log_dir);
                 broker.write_checkpoints_in(log_dir);
             }).await,
             _ = generation.tick(), if broker.partitions.disk_space.len() > 1 => {

@@ -1,7 +1,7 @@
 //! The scrubber: reads every full segment from time to time, and replaces damaged ones with copies from another replica.
 //!
-//! An old segment may not be read for months. Without the scrubber, its copies could go bad one by one, and that would
-//! be noticed only when the last one is needed.
+//! An old segment may not be read for months. Without the scrubber, its replicas could become corrupt one by one, and nobody
+//! would notice until the last one is needed.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,10 +20,10 @@ use crate::replication;
 const FIRST: Duration = Duration::from_secs(600);
 
 /// The interval at which the configuration is checked for changes.
-const LOOK: Duration = Duration::from_secs(60);
+const CONFIG_CHECK: Duration = Duration::from_secs(60);
 
 /// The number of bytes that are read at once.
-const PIECE: u64 = 1 << 20;
+const CHUNK_BYTES: u64 = 1 << 20;
 
 /// See the module documentation.
 #[derive(Debug)]
@@ -38,9 +38,10 @@ pub(crate) async fn run(broker: Arc<Broker>, cleaner: Arc<Cleaner>) {
     let mut next = Instant::now() + FIRST.min(scrubber.interval());
     loop {
         let interval = scrubber.interval();
-        let look = Instant::now() + LOOK;
+        let check_at = Instant::now() + CONFIG_CHECK;
         // If the interval is zero, no round is due.
-        tokio::time::sleep_until(if interval.is_zero() { look } else { next.min(look) }).await;
+        tokio::time::sleep_until(if interval.is_zero() { check_at } else { next.min(check_at) })
+            .await;
         if interval.is_zero() || Instant::now() < next {
             continue;
         }
@@ -60,7 +61,7 @@ impl Scrubber {
             for segment in segments {
                 match self.inspect(&segment).await {
                     Err(damage) if !damage.is_gone() => {
-                        self.mend(&hosted, &segment, truncations, &damage).await;
+                        self.repair(&hosted, &segment, truncations, &damage).await;
                     }
                     Ok(()) | Err(_) => {}
                 }
@@ -76,7 +77,7 @@ impl Scrubber {
         let mut inspection = work.await.map_err(failed)??;
         loop {
             let read = move |_: &Arc<Broker>| {
-                let outcome = inspection.go_on(PIECE);
+                let outcome = inspection.advance(CHUNK_BYTES);
                 (inspection, outcome)
             };
             let (read, outcome) = self.broker.blocking(read).await.map_err(failed)?;
@@ -85,11 +86,11 @@ impl Scrubber {
             }
             inspection = read;
             let rate = self.broker.config().log.verify_io_max_bytes_per_second.max(1);
-            sleep(Duration::from_secs_f64(PIECE as f64 / rate as f64)).await;
+            sleep(Duration::from_secs_f64(CHUNK_BYTES as f64 / rate as f64)).await;
         }
     }
 
-    async fn mend(
+    async fn repair(
         &self,
         hosted: &Arc<Hosted>,
         segment: &SealedSegment<AnyDisk>,
@@ -102,9 +103,9 @@ impl Scrubber {
         let Some(_reserved) = self.cleaner.reserve(hosted) else {
             return info!(%partition, base, "the log is being compacted; the next round repairs it");
         };
-        match replication::mend(&self.broker, hosted, segment, truncations).await {
+        match replication::repair(&self.broker, hosted, segment, truncations).await {
             Ok(source) => {
-                self.broker.metrics.totals.mended_segments.increment();
+                self.broker.metrics.totals.repaired_segments.increment();
                 info!(%partition, base, %source, "repaired a damaged segment from another replica");
             }
             Err(why) => {

@@ -1,7 +1,7 @@
 //! The state machine interface of every part of Sapwood that makes durable decisions.
 //!
 //! A machine is deterministic. It gets an input and the time, and returns *records*, which are durable facts, and
-//! *outputs*, which are replies and messages. It never waits, does no IO, and reads no clock. Its host writes the
+//! *outputs*, which are replies and messages. It never waits, does no I/O, and reads no clock. Its host writes the
 //! records to a log (the Raft log, or a partition), applies them with [`Machine::apply`], and releases the outputs once
 //! the records are committed.
 //!
@@ -23,9 +23,10 @@
 
 pub mod fields;
 mod marker_cursor;
-mod place;
+mod partitioner;
 mod producer;
 mod requests;
+mod string_id;
 mod timers;
 
 use std::time::Duration;
@@ -33,9 +34,10 @@ use std::time::Duration;
 use protocol::ids::TimestampMs;
 
 pub use marker_cursor::MarkerCursor;
-pub use place::place_of;
-pub use producer::{Producer, Setting};
+pub use partitioner::partition_for;
+pub use producer::{BatchKind, Producer};
 pub(crate) use requests::requests;
+pub(crate) use string_id::string_id;
 pub(crate) use timers::Timers;
 
 /// A time on the host's monotonic clock, measured from its start. Used for deadlines, so that a jump of the wall clock
@@ -44,7 +46,7 @@ pub(crate) use timers::Timers;
 pub struct Instant(pub Duration);
 
 impl Instant {
-    /// Returns the time `wait` later. Saturates, so an extremely long wait never ends.
+    /// Returns this time plus `wait`. Saturates, so an extremely long wait never ends.
     pub fn after(self, wait: Duration) -> Self {
         Self(self.0.saturating_add(wait))
     }

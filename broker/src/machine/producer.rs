@@ -39,7 +39,7 @@ impl Producer {
 
 /// The kind of batch a record is written in: plain, transactional or control.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Setting {
+pub enum BatchKind {
     /// A plain batch.
     Plain,
     /// Part of this producer's transaction.

@@ -64,7 +64,7 @@ impl PatternFilter {
         }
     }
 
-    fn takes(self, name: &str, pattern: &ResourcePattern) -> bool {
+    fn matches(self, name: &str, pattern: &ResourcePattern) -> bool {
         let (is_same, found) = (*pattern.name == *name, &*pattern.name);
         match (self, pattern.pattern) {
             (Self::Any, _)
@@ -78,7 +78,7 @@ impl PatternFilter {
         }
     }
 
-    fn takes_all_of(self, pattern: PatternType) -> bool {
+    fn matches_type(self, pattern: PatternType) -> bool {
         match self {
             Self::Any | Self::Match => true,
             Self::Literal => pattern == PatternType::Literal,
@@ -89,16 +89,16 @@ impl PatternFilter {
 
 impl AclFilter {
     /// Returns whether entries of this pattern may match.
-    pub fn takes_pattern(&self, pattern: &ResourcePattern) -> bool {
+    pub fn matches_pattern(&self, pattern: &ResourcePattern) -> bool {
         let is_meant = match &self.name {
-            Some(name) => self.pattern.takes(name, pattern),
-            None => self.pattern.takes_all_of(pattern.pattern),
+            Some(name) => self.pattern.matches(name, pattern),
+            None => self.pattern.matches_type(pattern.pattern),
         };
         is_meant && self.resource.is_none_or(|wanted| wanted == pattern.resource)
     }
 
     /// Returns whether this entry matches, provided that its pattern does.
-    pub fn takes_entry(&self, entry: &AclEntry) -> bool {
+    pub fn matches_entry(&self, entry: &AclEntry) -> bool {
         let is = |wanted: &Option<Arc<str>>, found| wanted.as_ref().is_none_or(|one| one == found);
         is(&self.principal, &entry.principal)
             && is(&self.host, &entry.host)

@@ -10,7 +10,7 @@
 //! ```
 //!
 //! Numbers are big-endian and have a fixed width. Strings and lists start with an unsigned varint count, and an option
-//! with a byte 0 or 1. Records of an unknown kind, or of a version that is newer than ours, are refused: skipping a
+//! with a byte 0 or 1. Records of an unknown kind, or of a version that is newer than ours, are rejected: skipping a
 //! fact would lead to a wrong image. A broker writes a newer version only once the cluster's feature level allows it.
 //!
 //! The input is not trusted: every count is checked against the bytes that are left before memory is reserved for it.
@@ -20,7 +20,7 @@ use std::sync::Arc;
 use protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, TopicId, TopicName};
 use uuid::Uuid;
 
-/// The reason why bytes are not a list of metadata records.
+/// An error in decoding metadata records.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CodecError {
     /// The bytes end within a record.
@@ -160,8 +160,10 @@ pub(crate) use structs;
 
 /// Implements `Field` for enums: a number for each variant, which is never reused, and then its content.
 macro_rules! enums {
-    ($($name:ident: $what:literal { $($number:literal => $variant:ident$(($held:ident))?,)+ })+) => {
-        $(impl $crate::metadata::codec::Field for $name {
+    ($($name:ident$(<$of:ident>)?: $what:literal {
+        $($number:literal => $variant:ident$(($held:ident))?,)+
+    })+) => {
+        $(impl $crate::metadata::codec::Field for $name$(<$of>)? {
             fn put(&self, out: &mut Vec<u8>) {
                 match self {
                     $(Self::$variant$(($held))? => {
@@ -185,6 +187,26 @@ macro_rules! enums {
     };
 }
 pub(crate) use enums;
+
+/// Implements `Field` for enums that have a code in Kafka's protocol. These codes never change.
+macro_rules! codes {
+    ($($name:ident: $what:literal)+) => {
+        $(impl $crate::metadata::codec::Field for $name {
+            fn put(&self, out: &mut Vec<u8>) {
+                $crate::metadata::codec::Field::put(&self.code(), out);
+            }
+
+            fn take(
+                input: &mut $crate::metadata::codec::Reader<'_>,
+            ) -> Result<Self, $crate::metadata::codec::CodecError> {
+                let code = $crate::metadata::codec::Field::take(input)?;
+                Self::from_code(code).ok_or($crate::metadata::codec::CodecError::Invalid($what))
+            }
+        })+
+    };
+}
+
+pub(crate) use codes;
 
 macro_rules! plain_numbers {
     ($($number:ty)*) => {$(

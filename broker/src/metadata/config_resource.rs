@@ -1,11 +1,11 @@
-//! Configuration resources: topics, brokers, and whatever else has a configuration.
+//! Configuration resources: topics, brokers, groups and client metrics subscriptions.
 
 use std::sync::Arc;
 
 use protocol::ConfigResourceKind;
 use protocol::ids::{NodeId, TopicName};
 
-use super::codec::{CodecError, Field, Reader};
+use super::codec::{codes, structs};
 
 /// The owner of a configuration.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -46,16 +46,12 @@ impl ConfigResource {
     }
 }
 
-impl Field for ConfigResource {
-    fn put(&self, out: &mut Vec<u8>) {
-        out.push(self.kind.code() as u8);
-        self.name.put(out);
-    }
-    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-        let kind = ResourceKind::from_code(u8::take(input)? as i8)
-            .ok_or(CodecError::Invalid("unknown configuration resource type"))?;
-        Ok(Self { kind, name: Field::take(input)? })
-    }
+structs! {
+    ConfigResource { kind, name }
+}
+
+codes! {
+    ResourceKind: "unknown configuration resource type"
 }
 
 /// The kinds of resources whose configuration the cluster stores. Loggers are not among them: a log level belongs to a process.

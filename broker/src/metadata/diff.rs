@@ -24,7 +24,7 @@ pub struct Diff {
     pub features: bool,
 }
 
-/// The change of a topic.
+/// A change to a topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TopicDiff {
     /// Only the new image has the topic.

@@ -15,11 +15,11 @@ use super::codec::{CodecError, Field, Reader};
 /// translate: 30 is `4.3-IV0`, 33 is `4.4-IV2`.
 pub const METADATA_VERSION: &str = "metadata.version";
 
-/// Determines how clients handle transactions: from level 2 on, each end of a transaction raises the epoch, and
+/// Determines how clients handle transactions: from level 2, ending a transaction bumps the epoch, and
 /// partitions are added when they are written to (KIP-890).
 const TRANSACTION_VERSION: &str = "transaction.version";
 
-/// Determines whether there are groups of the consumer protocol (KIP-848).
+/// Determines whether groups may use the consumer protocol (KIP-848).
 const GROUP_VERSION: &str = "group.version";
 
 /// A feature that a release supports.
@@ -73,7 +73,7 @@ impl MetadataVersion {
     ///
     /// # Panics
     ///
-    /// Panics if the level allows none: such a record must not be decided.
+    /// Panics if the level allows none: the controller must not emit such a record.
     pub(super) fn newest(self, since: &[i16]) -> u8 {
         let newest = since.iter().rposition(|level| *level <= self.0);
         let newest = newest.expect("the cluster's level supports this record");

@@ -47,7 +47,7 @@ impl<K: Ord + Clone, V: Clone> ChunkedMap<K, V> {
         Some(&self.chunks[chunk][at].1)
     }
 
-    /// Returns the value of `key` for a change. Copies the parts that other maps share.
+    /// Returns a mutable reference to the value of `key`. Copies the parts that other maps share.
     pub fn get_mut<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
     where
         K: Borrow<Q>,
@@ -84,7 +84,7 @@ impl<K: Ord + Clone, V: Clone> ChunkedMap<K, V> {
         self.chunks.iter().flat_map(|chunk| chunk.iter().map(|(key, value)| (key, value)))
     }
 
-    /// Returns the entries from `key` on, sorted by key.
+    /// Returns the entries starting at `key`, sorted by key.
     pub fn iter_from<Q: Ord + ?Sized>(&self, key: &Q) -> impl Iterator<Item = (&K, &V)>
     where
         K: Borrow<Q>,
@@ -201,7 +201,19 @@ impl<K: Ord + Clone, V: Clone> ChunkedMap<K, V> {
     }
 }
 
-/// The change of one key between two maps.
+impl<K: Ord + Clone, V: Clone + Default + PartialEq> ChunkedMap<K, Arc<V>> {
+    /// Changes the collection stored under `key`. A missing collection starts empty, and one that ends up empty is removed.
+    pub(super) fn update<R>(&mut self, key: &K, change: impl FnOnce(&mut V) -> R) {
+        let mut values = self.get(key).map(|values| V::clone(values)).unwrap_or_default();
+        change(&mut values);
+        match values == V::default() {
+            true => self.remove(key),
+            false => self.insert(key.clone(), Arc::new(values)),
+        };
+    }
+}
+
+/// The difference between two maps for one key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change<'a, K, V> {
     /// Only the new map has the key.

@@ -1,7 +1,7 @@
 //! Metadata: the state that all brokers of a cluster agree on, as records and as the image that results from them.
 //!
 //! The active controller writes its decisions as [`Record`]s: facts such as "topic `logs` exists" or "broker 3 leads
-//! partition 7 from epoch 5 on". The Raft log brings them to every broker, in the same order. Each broker applies them
+//! partition 7 from epoch 5 on". The Raft log delivers them to every broker, in the same order. Each broker applies them
 //! to an [`Image`], an immutable state of the cluster, and shares it as an `Arc`: a request uses one image for as long
 //! as it takes, and never sees half of a change.
 //!
@@ -44,7 +44,7 @@ pub use image::{
     ProducerIds, QuotaValues, Quotas, Tokens, Topic, Topics, Users,
 };
 pub use map::{Change, ChunkedMap};
-pub use quota::{Named, Quota, QuotaClient, QuotaEntity, QuotaKey};
+pub use quota::{EntityName, Quota, QuotaClient, QuotaEntity, QuotaKey};
 pub use record::{
     AclRecord, BrokerChangeRecord, BrokerEpochsRecord, BrokerRecord, ClusterRecord, ConfigRecord,
     DelegationTokenRecord, Endpoint, FeatureRecord, LeaderChange, PartitionChangeRecord,

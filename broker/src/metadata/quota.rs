@@ -10,24 +10,24 @@ pub enum QuotaEntity {
     /// A user, a client, or a client of a user.
     Client(QuotaClient),
     /// All clients with an IP address (KIP-612).
-    Address(Named),
+    Address(EntityName),
     /// All clients of a topic.
-    Topic(Named),
+    Topic(EntityName),
 }
 
 /// A user, a client, or a client of a user.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct QuotaClient {
     /// The user.
-    pub user: Option<Named>,
+    pub user: Option<EntityName>,
     /// The client id.
-    pub client_id: Option<Named>,
+    pub client_id: Option<EntityName>,
 }
 
-/// One entity, or all that have no quota of their own.
+/// The name of a quota entity, or the default.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Named {
-    /// All that have no quota of their own.
+pub enum EntityName {
+    /// The default, for all entities without a quota of their own.
     Default,
     /// The entity with this name.
     Name(Arc<str>),
@@ -40,7 +40,7 @@ pub enum QuotaKey {
     Produced,
     /// Bytes fetched per second.
     Fetched,
-    /// The processor time of requests, in percent (KIP-124).
+    /// The CPU time of requests, in percent (KIP-124).
     RequestTime,
     /// Partitions created and deleted per second (KIP-599).
     Mutations,
@@ -105,7 +105,7 @@ enums! {
         1 => Address(it),
         2 => Topic(it),
     }
-    Named: "unknown quota entity name" {
+    EntityName: "unknown quota entity name" {
         0 => Default,
         1 => Name(it),
     }

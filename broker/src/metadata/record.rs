@@ -13,7 +13,7 @@ use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, ProducerId, TopicId, To
 use protocol::sasl::scram::ScramHash;
 use uuid::Uuid;
 
-use super::codec::{CodecError, Field, Reader};
+use super::codec::{CodecError, Field, Reader, structs};
 use super::config_resource::ConfigResource;
 use super::feature::MetadataVersion;
 use super::quota::{Quota, QuotaEntity, QuotaKey};
@@ -27,14 +27,7 @@ macro_rules! fields {
             $($(#[$field_doc])* pub $field: $type,)*
         }
 
-        impl Field for $name {
-            fn put(&self, out: &mut Vec<u8>) {
-                $(self.$field.put(out);)*
-            }
-            fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-                Ok(Self { $($field: Field::take(input)?,)* })
-            }
-        }
+        structs! { $name { $($field),* } }
     };
 }
 
@@ -150,7 +143,7 @@ records! {
         reassignment: Reassignment,
     }
 
-    /// A change of a partition. Fields that are `None` keep their values.
+    /// A change to a partition. Fields that are `None` keep their values.
     PartitionChange(PartitionChangeRecord) = 6, since [30] {
         /// The topic, which exists.
         topic_id: TopicId,
@@ -208,7 +201,7 @@ records! {
         fenced: bool,
         /// True if it has asked to move its leaderships, because it is about to stop.
         shutting_down: bool,
-        /// True if its disks accept no records at the moment.
+        /// True if its disks are currently not writable.
         read_only: bool,
     }
 
@@ -224,7 +217,7 @@ records! {
         last: i64,
     }
 
-    /// The producer ids below this one are assigned.
+    /// An allocation of producer ids: all ids below `next` are taken.
     ProducerIds(ProducerIdsRecord) = 12, since [30] {
         /// The first free id.
         next: ProducerId,
@@ -265,7 +258,29 @@ records! {
         /// The entry.
         entry: AclEntry,
         /// False if the entry is removed.
-        holds: bool,
+        is_present: bool,
+    }
+}
+
+impl PartitionRecord {
+    /// Returns the record of a new partition, led by its first in-sync replica.
+    pub fn new(
+        topic_id: TopicId,
+        partition: PartitionIndex,
+        replicas: &[NodeId],
+        isr: &[NodeId],
+    ) -> Self {
+        Self {
+            topic_id,
+            partition,
+            replicas: replicas.into(),
+            isr: isr.into(),
+            leader: isr.first().copied(),
+            leader_epoch: LeaderEpoch(0),
+            partition_epoch: 0,
+            eligible: [].into(),
+            reassignment: Reassignment::none(),
+        }
     }
 }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use protocol::acl::{Operation, PatternType, Permission, ResourceType};
 use protocol::sasl::scram::{Keys, ScramHash};
 
-use super::codec::{CodecError, Field, Reader, structs};
+use super::codec::{codes, structs};
 
 /// A credential that verifies a password (RFC 5802). The password cannot be recovered from it.
 #[derive(Clone, PartialEq, Eq)]
@@ -36,7 +36,7 @@ pub struct DelegationToken {
     pub requester: Arc<str>,
     /// The principals that may renew the token, in addition to these two.
     pub renewers: Vec<Arc<str>>,
-    /// The time of issue, in milliseconds since 1970.
+    /// The issue time, in milliseconds since 1970.
     pub issued: i64,
     /// The expiry time.
     pub until: i64,
@@ -86,20 +86,6 @@ structs! {
     Keys { stored, server }
     ResourcePattern { resource, pattern, name }
     AclEntry { principal, host, operation, permission }
-}
-
-/// Implements `Field` with the numbers of the protocol, which never change.
-macro_rules! codes {
-    ($($name:ident: $what:literal)+) => {
-        $(impl Field for $name {
-            fn put(&self, out: &mut Vec<u8>) {
-                self.code().put(out);
-            }
-            fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-                Self::from_code(i8::take(input)?).ok_or(CodecError::Invalid($what))
-            }
-        })+
-    };
 }
 
 codes! {

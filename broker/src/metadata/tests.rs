@@ -100,8 +100,10 @@ fn token() -> Record {
 
 /// A quota for a client.
 fn quota() -> Record {
-    let entity =
-        QuotaClient { user: Some(Named::Name("u".into())), client_id: Some(Named::Default) };
+    let entity = QuotaClient {
+        user: Some(EntityName::Name("u".into())),
+        client_id: Some(EntityName::Default),
+    };
     let entity = QuotaEntity::Client(entity);
     QuotaRecord { entity, key: QuotaKey::Produced, quota: Some(Quota::new(1024.0)) }.into()
 }
@@ -130,7 +132,7 @@ fn right() -> Record {
             operation: Operation::Read,
             permission: Permission::Allow,
         },
-        holds: true,
+        is_present: true,
     }
     .into()
 }
@@ -248,18 +250,9 @@ fn with_topics(count: u128) -> Image {
     let mut records = Vec::new();
     for number in 0..count {
         records.push(TopicRecord { id: id(number + 1), name: name(&format!("t{number}")) }.into());
-        for partition in 0..2 {
-            let record = PartitionRecord {
-                topic_id: id(number + 1),
-                partition: PartitionIndex(partition),
-                replicas: [NodeId(1)].into(),
-                isr: [NodeId(1)].into(),
-                leader: Some(NodeId(1)),
-                leader_epoch: LeaderEpoch(0),
-                partition_epoch: 0,
-                eligible: [].into(),
-                reassignment: Reassignment::none(),
-            };
+        for partition in (0..2).map(PartitionIndex) {
+            let replicas = [NodeId(1)];
+            let record = PartitionRecord::new(id(number + 1), partition, &replicas, &replicas);
             records.push(record.into());
         }
     }

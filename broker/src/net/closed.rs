@@ -15,7 +15,7 @@ pub(crate) enum Closed {
     ByPeer,
     /// The client closed it in the middle of a request.
     #[error("the client closed the connection in the middle of a request")]
-    Torn,
+    Truncated,
     /// The socket failed.
     #[error(transparent)]
     Socket(io::Error),
@@ -25,7 +25,7 @@ pub(crate) enum Closed {
     /// The received bytes are not a frame that we accept.
     #[error(transparent)]
     Frame(#[from] FrameError),
-    /// A handler asked for it: the bytes are not a request, or the client must see its error as a broken connection.
+    /// A handler closed it: the bytes are not a request, or the client must see its error as a broken connection.
     #[error("{0}")]
     Refused(String),
     /// No request for `connections.max.idle.ms`.
@@ -33,13 +33,13 @@ pub(crate) enum Closed {
     Idle,
     /// The first request did not arrive, and other clients needed the connection slot.
     #[error("the first request did not arrive in time, and connection slots are running out")]
-    Unspoken,
-    /// The listener requires a login, and there was none in time.
+    FirstRequestTimeout,
+    /// The listener requires authentication, and the client did not complete it in time.
     #[error("the client did not authenticate in time")]
-    Nameless,
+    AuthenticationTimeout,
     /// A request was left half sent, and other clients needed the connection slot or the memory.
     #[error("a request did not arrive in time, and connection slots or memory are running out")]
-    TooSlow,
+    Stalled,
     /// The broker is shutting down.
     #[error("the broker is shutting down")]
     Shutdown,
@@ -56,13 +56,13 @@ impl Closed {
     pub(super) fn reason(&self) -> CloseReason {
         match self {
             Self::ByPeer => CloseReason::Client,
-            Self::Torn | Self::Socket(_) => CloseReason::Network,
+            Self::Truncated | Self::Socket(_) => CloseReason::Network,
             Self::Handshake(_) => CloseReason::Handshake,
             Self::Frame(_) => CloseReason::Malformed,
             Self::Refused(_) => CloseReason::Refused,
             Self::Idle => CloseReason::Idle,
-            Self::Unspoken | Self::Nameless => CloseReason::Unspoken,
-            Self::TooSlow => CloseReason::Stalled,
+            Self::FirstRequestTimeout | Self::AuthenticationTimeout => CloseReason::NoRequest,
+            Self::Stalled => CloseReason::Stalled,
             Self::Shutdown => CloseReason::Shutdown,
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! One task drives one connection. It is a loop of three steps: move finished responses to the outbox,
 //! write what the socket accepts, read and dispatch new requests. The *ordered* part of a request (decode,
-//! authorize, append) runs inside the loop, in order of arrival and on this very thread. What it then waits
+//! authorize, append) runs inside the loop, in order of arrival and on the same thread. What it then waits
 //! for (a sync, replicas, a long poll) overlaps with later requests. The responses still leave in order.
 //!
 //! # Limits
@@ -11,7 +11,7 @@
 //! - Receive buffers are charged to the broker's [`MemoryBudget`] as bytes arrive. When it is used up, reading pauses.
 //! - Reading also pauses at [`IN_FLIGHT_MAX`] unanswered requests or [`OUTBOX_MAX`] unsent bytes,
 //!   so a client that never reads costs one bounded outbox.
-//! - Silence ends a connection after `connections.max.idle.ms`, as in Kafka. A connection without a first request, or
+//! - An idle connection is closed after `connections.max.idle.ms`, as in Kafka. A connection without a first request, or
 //!   with a half-sent one, has a shorter deadline only while connection slots or memory for requests are scarce.
 
 use std::collections::VecDeque;
@@ -27,12 +27,12 @@ use tokio::time::{Instant, Sleep};
 
 pub(crate) use super::closed::Closed;
 pub(crate) use super::limits::Limits;
-use super::memory::Share;
+use super::memory::Reservation;
 use super::outbox::Outbox;
 use super::permit::ConnectionPermit;
-pub(crate) use super::requests::Requests;
+pub(crate) use super::requests::RequestHandler;
 use super::scheduler::SchedulerHandle;
-use crate::api::Answer;
+use crate::api::RawResponse;
 use crate::platform::watch;
 use crate::telemetry::ListenerMetrics;
 
@@ -42,7 +42,7 @@ pub(crate) const IN_FLIGHT_MAX: usize = 256;
 /// The number of unsent response bytes at which a connection stops reading requests.
 const OUTBOX_MAX: usize = 1 << 20;
 
-/// The minimum rate of a request. A slower one misses its deadline, whatever its size.
+/// The minimum transfer rate of a request. A slower request misses its deadline, regardless of its size.
 const BYTES_PER_SECOND_MIN: f64 = 16.0 * 1024.0;
 
 /// The size of a receive buffer that is not charged to the budget.
@@ -54,63 +54,63 @@ const BUFFER_KEPT: Duration = Duration::from_secs(1);
 
 /// The time for which a connection is served while others wait for the same thread. A busy one
 /// would otherwise keep it for a tenth of a second.
-const TURN: Duration = Duration::from_micros(300);
+const TIME_SLICE: Duration = Duration::from_micros(300);
 
 /// The connection of one client, over any stream of bytes in both directions.
-pub(crate) struct Connection<S, R> {
+pub(crate) struct Connection<S> {
     stream: S,
-    requests: R,
+    requests: Box<dyn RequestHandler + Send>,
     limits: Limits,
     frames: FrameDecoder,
     permit: ConnectionPermit,
-    share: Share,
+    memory: Reservation,
     /// The time at which this connection must yield to others.
     turn_ends: Instant,
     /// The responses to earlier requests, in their order.
-    in_flight: VecDeque<Answer>,
+    in_flight: VecDeque<RawResponse>,
     outbox: Outbox,
     /// True if a whole request has arrived.
-    spoken: bool,
+    has_sent_request: bool,
     /// The last activity of the client: it connected, sent bytes, or accepted response bytes.
     active_at: Instant,
-    /// The deadline for the request that is awaited, the first one or one that has partly arrived.
-    /// It only counts while others need what the connection holds.
+    /// The deadline for the first request, or for one that has partly arrived.
+    /// It only applies while connection slots or memory are scarce.
     request_due: Option<Instant>,
     /// The time at which a large buffer that is kept for the next request is released.
     kept_until: Option<Instant>,
-    alarm: Pin<Box<Sleep>>,
+    timer: Pin<Box<Sleep>>,
     /// The reason to close the connection once all earlier responses are sent.
     refusal: Option<Closed>,
     metrics: Arc<ListenerMetrics>,
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin, R: Requests> Connection<S, R> {
+impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
     pub(crate) fn new(
         stream: S,
-        requests: R,
+        requests: Box<dyn RequestHandler + Send>,
         limits: Limits,
         permit: ConnectionPermit,
-        share: Share,
+        memory: Reservation,
         metrics: Arc<ListenerMetrics>,
     ) -> Self {
         let now = Instant::now();
         let due = now + limits.first_request;
-        let frames = FrameDecoder::new(limits.frames(requests.knows_peer()));
+        let frames = FrameDecoder::new(limits.frames(requests.is_authenticated()));
         Self {
             stream,
             requests,
             limits,
             frames,
             permit,
-            share,
+            memory,
             turn_ends: now,
             in_flight: VecDeque::new(),
             outbox: Outbox::default(),
-            spoken: false,
+            has_sent_request: false,
             active_at: now,
             request_due: Some(due),
             kept_until: None,
-            alarm: Box::pin(tokio::time::sleep_until(due.min(now + limits.idle))),
+            timer: Box::pin(tokio::time::sleep_until(due.min(now + limits.idle))),
             refusal: None,
             metrics,
         }
@@ -133,7 +133,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin, R: Requests> Connection<S, R> {
         queue.begin();
         let closed = poll_fn(|cx| queue.poll_turn(cx, &mut turn));
         let closed = closed.await;
-        // With TLS the end must be announced, or the client cannot know that it has read
+        // TLS must send close_notify, or the client cannot know that it has read
         // everything. The broker does not wait for a client that does not read.
         let closing = poll_fn(|cx| Poll::Ready(Pin::new(&mut self.stream).poll_shutdown(cx)));
         let _ = closing.await;
@@ -141,19 +141,19 @@ impl<S: AsyncRead + AsyncWrite + Unpin, R: Requests> Connection<S, R> {
     }
 
     fn poll_drive(&mut self, cx: &mut Context<'_>) -> Poll<Closed> {
-        self.turn_ends = Instant::now() + TURN;
+        self.turn_ends = Instant::now() + TIME_SLICE;
         loop {
             if self.active_at > self.turn_ends {
                 cx.waker().wake_by_ref();
                 return Poll::Pending;
             }
-            let is_full = self.collect_answers(cx);
+            let is_full = self.collect_responses(cx);
             let unsent = self.outbox.len();
             let flushed = self.outbox.poll_flush(&mut self.stream, cx);
             let sent = unsent - self.outbox.len();
             self.metrics.bytes_sent.add(sent as u64);
             if sent > 0 {
-                // The client reads, if slowly.
+                // A client that reads, however slowly, is not idle.
                 self.active_at = Instant::now();
             }
             match flushed {
@@ -166,7 +166,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin, R: Requests> Connection<S, R> {
                 return Poll::Ready(self.refusal.take().expect("just seen"));
             }
             if !self.may_read() {
-                return self.poll_alarm(cx);
+                return self.poll_timer(cx);
             }
             match self.poll_receive(cx) {
                 Poll::Ready(Ok(())) => {}
@@ -178,39 +178,39 @@ impl<S: AsyncRead + AsyncWrite + Unpin, R: Requests> Connection<S, R> {
                     self.refusal = Some(closed)
                 }
                 Poll::Ready(Err(closed)) => return Poll::Ready(closed),
-                Poll::Pending => return self.poll_alarm(cx),
+                Poll::Pending => return self.poll_timer(cx),
             }
         }
     }
 
     fn may_read(&self) -> bool {
         self.refusal.is_none()
-            && !matches!(self.in_flight.back(), Some(Answer::Running(_)))
+            && !matches!(self.in_flight.back(), Some(RawResponse::Running(_)))
             && self.in_flight.len() < IN_FLIGHT_MAX
             && self.outbox.len() < OUTBOX_MAX
     }
 
-    /// Moves finished responses from the front of the queue to the outbox. Returns whether the outbox is full, so that there may be more.
-    fn collect_answers(&mut self, cx: &mut Context<'_>) -> bool {
+    /// Moves finished responses from the front of the queue to the outbox. Returns `true` if a full outbox stopped it early.
+    fn collect_responses(&mut self, cx: &mut Context<'_>) -> bool {
         while let Some(front) = self.in_flight.front_mut() {
             if self.outbox.len() >= OUTBOX_MAX {
                 return true;
             }
             let next = match front {
-                Answer::Ready(chunks) => {
+                RawResponse::Ready(chunks) => {
                     std::mem::take(chunks).into_iter().for_each(|chunk| self.outbox.push(chunk));
                     None
                 }
-                Answer::Waiting(future) => match future.as_mut().poll(cx) {
-                    Poll::Ready(chunks) => Some(Answer::Ready(chunks)),
+                RawResponse::Waiting(future) => match future.as_mut().poll(cx) {
+                    Poll::Ready(chunks) => Some(RawResponse::Ready(chunks)),
                     Poll::Pending => return false,
                 },
-                Answer::Running(future) => match future.as_mut().poll(cx) {
+                RawResponse::Running(future) => match future.as_mut().poll(cx) {
                     Poll::Ready(next) => Some(next),
                     Poll::Pending => return false,
                 },
-                Answer::Nothing => None,
-                Answer::Close(why) => {
+                RawResponse::Nothing => None,
+                RawResponse::Close(why) => {
                     self.refusal = Some(Closed::Refused(std::mem::take(why)));
                     None
                 }
@@ -226,28 +226,28 @@ impl<S: AsyncRead + AsyncWrite + Unpin, R: Requests> Connection<S, R> {
         false
     }
 
-    /// Reads once, and dispatches every request that is now complete. `Ready(Ok)` means that there was something to do, and may be more.
+    /// Reads once, and dispatches every request that is now complete. `Ready(Ok)` means that it made progress, and more may be possible.
     fn poll_receive(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Closed>> {
         if self.dispatch_received()? {
             return Poll::Ready(Ok(()));
         }
-        if self.requests.knows_peer() {
-            self.share.authenticate();
+        if self.requests.is_authenticated() {
+            self.memory.authenticate();
         }
         // Memory is charged before the buffer grows: for bytes that have arrived, never for an announced length.
         let _ = self.frames.space();
         let reserved = self.frames.reserved();
-        if reserved > FREE_ALLOWANCE && !self.share.poll_resize(reserved, cx) {
+        if reserved > FREE_ALLOWANCE && !self.memory.poll_resize(reserved, cx) {
             return Poll::Pending;
         }
         let read = pin!(self.stream.read_buf(self.frames.space())).poll(cx);
         match read {
             Poll::Ready(Ok(0)) if self.frames.buffered() == 0 => Poll::Ready(Err(Closed::ByPeer)),
-            Poll::Ready(Ok(0)) => Poll::Ready(Err(Closed::Torn)),
+            Poll::Ready(Ok(0)) => Poll::Ready(Err(Closed::Truncated)),
             Poll::Ready(Ok(bytes)) => {
                 self.metrics.bytes_received.add(bytes as u64);
                 self.active_at = Instant::now();
-                if let Some(due) = self.request_due.as_mut().filter(|_| self.spoken) {
+                if let Some(due) = self.request_due.as_mut().filter(|_| self.has_sent_request) {
                     *due += Duration::from_secs_f64(bytes as f64 / BYTES_PER_SECOND_MIN);
                 }
                 self.dispatch_received()?;
@@ -255,29 +255,29 @@ impl<S: AsyncRead + AsyncWrite + Unpin, R: Requests> Connection<S, R> {
             }
             Poll::Ready(Err(error)) => Poll::Ready(Err(error.into())),
             Poll::Pending => {
-                self.rest();
+                self.release_idle_buffer();
                 Poll::Pending
             }
         }
     }
 
     /// Releases the buffer of a quiet connection. A large one is kept for a moment, if no other connection needs the memory.
-    fn rest(&mut self) {
+    fn release_idle_buffer(&mut self) {
         if self.frames.buffered() > 0 {
             return;
         }
-        let is_kept = self.share.is_held() && !self.share.is_wanted();
+        let is_kept = self.memory.is_held() && !self.memory.is_contended();
         let until = *self.kept_until.get_or_insert(self.active_at + BUFFER_KEPT);
         if !is_kept || until <= self.active_at {
-            self.give_buffer_back();
-        } else if self.alarm.deadline() > until {
-            self.alarm.as_mut().reset(until);
+            self.release_buffer();
+        } else if self.timer.deadline() > until {
+            self.timer.as_mut().reset(until);
         }
     }
 
-    fn give_buffer_back(&mut self) {
-        self.frames = FrameDecoder::new(self.limits.frames(self.requests.knows_peer()));
-        self.share.shrink(0);
+    fn release_buffer(&mut self) {
+        self.frames = FrameDecoder::new(self.limits.frames(self.requests.is_authenticated()));
+        self.memory.shrink(0);
         self.kept_until = None;
     }
 
@@ -293,17 +293,17 @@ impl<S: AsyncRead + AsyncWrite + Unpin, R: Requests> Connection<S, R> {
                 return Ok(any);
             };
             any = true;
-            self.spoken = true;
-            let answer = self.requests.dispatch(request);
+            self.has_sent_request = true;
+            let response = self.requests.dispatch(request);
             self.active_at = Instant::now();
-            if self.requests.knows_peer() {
+            if self.requests.is_authenticated() {
                 self.request_due = None;
                 self.frames.set_limits(self.limits.frames(true));
             }
-            match answer {
-                Answer::Nothing => {}
-                Answer::Close(why) => return Err(Closed::Refused(why)),
-                answer => self.in_flight.push_back(answer),
+            match response {
+                RawResponse::Nothing => {}
+                RawResponse::Close(why) => return Err(Closed::Refused(why)),
+                response => self.in_flight.push_back(response),
             }
             self.pause();
             if self.active_at > self.turn_ends {
@@ -316,34 +316,34 @@ impl<S: AsyncRead + AsyncWrite + Unpin, R: Requests> Connection<S, R> {
     /// Stops reading for a while if the client has exceeded a quota. Its responses are still sent meanwhile.
     fn pause(&mut self) {
         if let Some(pause) = self.requests.take_pause() {
-            self.in_flight.push_back(Answer::Running(Box::pin(async move {
+            self.in_flight.push_back(RawResponse::Running(Box::pin(async move {
                 tokio::time::sleep(pause).await;
-                Answer::Nothing
+                RawResponse::Nothing
             })));
         }
     }
 
-    /// Starts the deadline of a request that has partly arrived. It only counts while others need what the connection holds.
+    /// Starts the deadline of a request that has partly arrived. It only applies while connection slots or memory are scarce.
     fn begin_request(&mut self) {
         let due = self.active_at + self.limits.request;
         self.request_due = Some(due);
-        if self.alarm.deadline() > due {
-            self.alarm.as_mut().reset(due);
+        if self.timer.deadline() > due {
+            self.timer.as_mut().reset(due);
         }
     }
 
     /// Checks whether a deadline has passed. If not, sleeps until the next check.
-    fn poll_alarm(&mut self, cx: &mut Context<'_>) -> Poll<Closed> {
-        while self.alarm.as_mut().poll(cx).is_ready() {
+    fn poll_timer(&mut self, cx: &mut Context<'_>) -> Poll<Closed> {
+        while self.timer.as_mut().poll(cx).is_ready() {
             let now = Instant::now();
             if self.kept_until.is_some_and(|until| until <= now) && self.frames.buffered() == 0 {
-                self.give_buffer_back();
+                self.release_buffer();
             }
             match self.overdue(now) {
-                Ok(look_again) => {
+                Ok(next_check) => {
                     let kept_until = self.kept_until.filter(|until| *until > now);
-                    let next = kept_until.map_or(look_again, |until| until.min(look_again));
-                    self.alarm.as_mut().reset(next);
+                    let next = kept_until.map_or(next_check, |until| until.min(next_check));
+                    self.timer.as_mut().reset(next);
                 }
                 Err(closed) => return Poll::Ready(closed),
             }
@@ -363,16 +363,20 @@ impl<S: AsyncRead + AsyncWrite + Unpin, R: Requests> Connection<S, R> {
         match self.request_due {
             None => Ok(idle_at),
             Some(due) if due > now => Ok(idle_at.min(due)),
-            Some(_) if !self.requests.knows_peer() => Err(Closed::Nameless),
-            Some(_) if self.permit.is_wanted() || self.share.is_wanted() => {
-                Err(if self.spoken { Closed::TooSlow } else { Closed::Unspoken })
+            Some(_) if !self.requests.is_authenticated() => Err(Closed::AuthenticationTimeout),
+            Some(_) if self.permit.is_contended() || self.memory.is_contended() => {
+                Err(if self.has_sent_request {
+                    Closed::Stalled
+                } else {
+                    Closed::FirstRequestTimeout
+                })
             }
             // No other connection needs its slot yet.
             Some(_) => Ok(idle_at.min(now + self.limits.first_request)),
         }
     }
 
-    /// Returns whether the broker has to act: a client that waits for a response is not idle, but one that does not read its responses is.
+    /// Returns whether the client is waiting for the broker. Such a client is not idle, unlike one that does not read its responses.
     fn is_waiting(&self) -> bool {
         !self.in_flight.is_empty() && self.outbox.len() < OUTBOX_MAX
     }

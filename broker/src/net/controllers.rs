@@ -1,5 +1,5 @@
 //! The requests on a controller listener: messages from other controllers, and requests from
-//! administrators (KIP-919). Clients that produce and consume are referred to the other listeners.
+//! administrators (KIP-919). Clients that produce and consume are told to use a broker listener.
 //!
 //! Admin requests are authorized like those on any other listener. Inter-node messages need `CLUSTER_ACTION`, like Kafka's
 //! Vote, Fetch and Envelope: with them, a peer can write to the metadata log.
@@ -10,13 +10,13 @@ use bytes::Bytes;
 use protocol::header;
 use protocol::ids::NodeId;
 
-use super::connection::Requests;
-use crate::api::{Answer, BrokerHandle, Peer};
+use super::connection::RequestHandler;
+use crate::api::{BrokerHandle, Peer, RawResponse};
 use crate::auth::{Authorizer, Requester};
 use crate::raft::{RAFT_API, RaftHost};
 
 /// Handles the requests of one connection.
-pub(crate) struct FromControllers {
+pub(crate) struct ControllerHandler {
     host: Arc<RaftHost>,
     /// `None` if everything is allowed.
     authorizer: Option<Arc<Authorizer>>,
@@ -26,14 +26,14 @@ pub(crate) struct FromControllers {
     peer: Peer,
 }
 
-impl FromControllers {
+impl ControllerHandler {
     pub(crate) fn new(
         host: Arc<RaftHost>,
         authorizer: Option<Arc<Authorizer>>,
         broker_handle: BrokerHandle,
         peer: Peer,
     ) -> Self {
-        Self { host, authorizer, sender: None, broker_handle, peer: peer.of_controllers() }
+        Self { host, authorizer, sender: None, broker_handle, peer: peer.on_controller_listener() }
     }
 
     fn is_from_node(&self) -> bool {
@@ -45,7 +45,7 @@ impl FromControllers {
     }
 }
 
-impl Drop for FromControllers {
+impl Drop for ControllerHandler {
     fn drop(&mut self) {
         if let Some(sender) = self.sender {
             let host = Arc::clone(&self.host);
@@ -54,32 +54,33 @@ impl Drop for FromControllers {
     }
 }
 
-impl Requests for FromControllers {
-    fn dispatch(&mut self, request: Bytes) -> Answer {
+impl RequestHandler for ControllerHandler {
+    fn dispatch(&mut self, request: Bytes) -> RawResponse {
         let mut message = request.clone();
         let head = match header::decode_request_head(&mut message) {
             Ok(head) if head.api_key == RAFT_API => head,
             Ok(_) => return self.broker_handle.dispatch(&mut self.peer, request),
             Err(error) => {
-                return Answer::Close(format!("cannot decode the request header: {error}"));
+                return RawResponse::Close(format!("cannot decode the request header: {error}"));
             }
         };
         if !self.is_from_node() {
             self.broker_handle.audit_denial(&self.peer);
             let principal = self.peer.principal();
-            return Answer::Close(format!(
+            return RawResponse::Close(format!(
                 "{principal} is not authorized for CLUSTER_ACTION on the cluster. If it is a node, add it to super.users"
             ));
         }
         self.sender = RaftHost::sender(&message).or(self.sender);
         let host = Arc::clone(&self.host);
-        Answer::waiting(async move {
-            let answer = host.receive(message.into()).await;
+        RawResponse::waiting(async move {
+            let response = host.receive(message.into()).await;
             let mut header = Vec::with_capacity(8);
-            let length = i32::try_from(4 + answer.len()).expect("an answer is bounded");
+            let length =
+                i32::try_from(4 + response.len()).expect("the size of a response is bounded");
             header.extend_from_slice(&length.to_be_bytes());
             header.extend_from_slice(&head.correlation_id.to_be_bytes());
-            vec![header.into(), answer.into()]
+            vec![header.into(), response.into()]
         })
     }
 }
@@ -91,20 +92,23 @@ mod tests {
     use client::platform::Stream;
 
     use super::*;
-    use crate::net::connection::tests::{PATIENT, serve_with};
+    use crate::net::connection::tests::{LENIENT, serve_with};
     use crate::raft;
 
     #[tokio::test(start_paused = true)]
     async fn raft_messages_use_kafkas_frames_and_other_requests_need_a_cluster() {
-        let host = raft::test_stand::alone().await;
+        let host = raft::test_support::alone().await;
         let peer = Peer::new(([127, 0, 0, 1], 1).into(), "CONTROLLER".into(), Arc::default());
-        let served =
-            serve_with(FromControllers::new(host, None, BrokerHandle::default(), peer), PATIENT, 1);
+        let served = serve_with(
+            ControllerHandler::new(host, None, BrokerHandle::default(), peer),
+            LENIENT,
+            1,
+        );
         let stream = Stream::new(served.client);
         let address = Address::new("controller", 9093);
         let line = Connection::raw(stream, address, ConnectionOptions::default());
-        let answer = line.exchange(RAFT_API, 0, vec![0xff]).await.expect("it answers");
-        let why = String::from_utf8_lossy(&answer);
+        let response = line.exchange(RAFT_API, 0, vec![0xff]).await.expect("it answers");
+        let why = String::from_utf8_lossy(&response);
         assert!(why.contains("a controller message has version 255"), "{why}");
         let asked = line.exchange(3, 8, Vec::new()).await;
         assert!(asked.is_err(), "{asked:?}");

@@ -30,7 +30,7 @@ impl Expiry {
         if self.warned_at.is_some_and(|at| at.elapsed() < DAY) {
             return;
         }
-        let Some(text) = warning(self.ends, since_1970()) else { return };
+        let Some(text) = warning(self.ends, unix_time()) else { return };
         self.warned_at = Some(Instant::now());
         let ends = Timestamp::UNIX_EPOCH + self.ends;
         warn!(%ends, "{text}. Replace its file: new connections use the new certificate without a restart");
@@ -38,7 +38,7 @@ impl Expiry {
 }
 
 #[expect(clippy::disallowed_methods, reason = "ring 3: certificates expire by wall-clock time")]
-fn since_1970() -> Duration {
+fn unix_time() -> Duration {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }
 

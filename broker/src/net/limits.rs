@@ -11,11 +11,11 @@ const UNAUTHENTICATED_BYTES_MAX: usize = 512 << 10;
 pub(crate) struct Limits {
     /// `socket.request.max.bytes`.
     pub(crate) request_bytes_max: usize,
-    /// The maximum silence between two requests: `connections.max.idle.ms`.
+    /// The maximum idle time between two requests: `connections.max.idle.ms`.
     pub(crate) idle: Duration,
     /// The time for the first request to arrive while connection slots are scarce: `connection.first.request.timeout.ms`.
     pub(crate) first_request: Duration,
-    /// The time for any request to arrive once it has begun, besides the time for its bytes, while slots or memory are
+    /// The time for any request to arrive once it has begun, in addition to its transfer time, while slots or memory are
     /// scarce: `connection.stall.timeout.ms`.
     pub(crate) request: Duration,
 }

@@ -10,14 +10,13 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 use tracing::{debug, info, warn};
 
-use super::connection::{Closed, Connection, Limits, Requests};
-use super::memory::{MemoryBudget, Share};
+use super::connection::{Closed, Connection, Limits, RequestHandler};
+use super::memory::{MemoryBudget, Reservation};
 use super::permit::ConnectionCounts;
 use super::scheduler::{FairScheduler, SchedulerHandle};
-use super::tls::Certified;
+use super::tls::ServerTls;
 use crate::api::Peer;
-use crate::auth::ListenerAuth;
-use crate::auth::PrincipalCell;
+use crate::auth::{ListenerAuth, PrincipalCell};
 use crate::platform::watch;
 use crate::telemetry::choices::RefuseReason;
 use crate::telemetry::{Choice, ListenerMetrics};
@@ -26,10 +25,10 @@ use crate::telemetry::{Choice, ListenerMetrics};
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// Creates the handler for the requests of a connection.
-pub(crate) type HandlerFactory = Arc<dyn Fn(Peer) -> Box<dyn Requests + Send> + Send + Sync>;
+pub(crate) type HandlerFactory = Arc<dyn Fn(Peer) -> Box<dyn RequestHandler + Send> + Send + Sync>;
 
-/// Returns how long a new connection from an address waits for its turn, or `None` if it is refused.
-pub(crate) type Turns = Arc<dyn Fn(IpAddr) -> Option<Duration> + Send + Sync>;
+/// Returns how long to delay a new connection from an address, or `None` if it is refused.
+pub(crate) type AcceptDelay = Arc<dyn Fn(IpAddr) -> Option<Duration> + Send + Sync>;
 
 /// The state that the connections of one listener share.
 #[derive(Clone)]
@@ -41,12 +40,12 @@ pub(crate) struct Shared {
     pub(crate) budget: Arc<MemoryBudget>,
     pub(crate) scheduler: Arc<FairScheduler>,
     pub(crate) counts: Arc<ConnectionCounts>,
-    pub(crate) turns: Turns,
+    pub(crate) accept_delay: AcceptDelay,
     pub(crate) metrics: Arc<ListenerMetrics>,
     pub(crate) shutdown: watch::Receiver<bool>,
     /// The certificates, if the listener uses TLS.
-    pub(crate) tls: Option<Arc<Certified>>,
-    /// The ways to log in, if the listener requires a login.
+    pub(crate) tls: Option<Arc<ServerTls>>,
+    /// The SASL settings, if the listener requires authentication.
     pub(crate) auth: Option<Arc<ListenerAuth>>,
 }
 
@@ -85,8 +84,8 @@ pub(crate) fn bind(address: SocketAddr, options: &SocketOptions) -> io::Result<T
 pub(crate) async fn accept(listener: TcpListener, shared: Shared) {
     let mut shutdown = shared.shutdown.clone();
     let connections = Connections::none();
-    let tell_end = |tls: &Certified| shared.metrics.certificate_ends.set(tls.ends());
-    shared.tls.iter().for_each(|tls| tell_end(tls));
+    let report_expiry = |tls: &ServerTls| shared.metrics.certificate_expiry.set(tls.ends());
+    shared.tls.iter().for_each(|tls| report_expiry(tls));
     loop {
         let accepted = tokio::select! {
             biased;
@@ -95,21 +94,16 @@ pub(crate) async fn accept(listener: TcpListener, shared: Shared) {
         };
         match accepted {
             Ok((stream, address)) => match stream.set_nodelay(true) {
-                Ok(()) => match &shared.tls {
-                    None => spawn_connection(
-                        stream,
-                        address,
-                        PrincipalCell::default(),
-                        &shared,
-                        &connections,
-                    ),
-                    Some(tls) => {
-                        let certified = PrincipalCell::default();
-                        let stream = tls.secure(stream, Arc::clone(&certified));
-                        tell_end(tls);
-                        spawn_connection(stream, address, certified, &shared, &connections);
+                Ok(()) => {
+                    let tls_principal = PrincipalCell::default();
+                    if let Some(tls) = &shared.tls {
+                        let stream = tls.secure(stream, Arc::clone(&tls_principal));
+                        report_expiry(tls);
+                        spawn_connection(stream, address, tls_principal, &shared, &connections);
+                    } else {
+                        spawn_connection(stream, address, tls_principal, &shared, &connections);
                     }
-                },
+                }
                 Err(error) => {
                     debug!(%address, %error, "the client disconnected before its connection was set up")
                 }
@@ -136,15 +130,15 @@ fn is_out_of_descriptors(error: &io::Error) -> bool {
 pub(crate) fn spawn_connection<S>(
     stream: S,
     address: SocketAddr,
-    certified: PrincipalCell,
+    tls_principal: PrincipalCell,
     shared: &Shared,
     connections: &Connections,
 ) where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
-    let turn = (shared.turns)(address.ip()).ok_or(RefuseReason::Rate);
-    let entered = turn.and_then(|turn| Ok((turn, shared.counts.enter(address.ip())?)));
-    let (turn, permit) = match entered {
+    let delay = (shared.accept_delay)(address.ip()).ok_or(RefuseReason::Rate);
+    let entered = delay.and_then(|delay| Ok((delay, shared.counts.enter(address.ip())?)));
+    let (delay, permit) = match entered {
         Ok(entered) => entered,
         Err(reason) => {
             shared.metrics.connections_refused.of(reason).increment();
@@ -152,7 +146,7 @@ pub(crate) fn spawn_connection<S>(
             return;
         }
     };
-    let peer = Peer::new(address, Arc::clone(&shared.listener), certified);
+    let peer = Peer::new(address, Arc::clone(&shared.listener), tls_principal);
     let peer = match &shared.auth {
         None => peer,
         Some(auth) => peer.requiring_login(Arc::clone(auth)),
@@ -160,17 +154,17 @@ pub(crate) fn spawn_connection<S>(
     let queue = SchedulerHandle::new(&shared.scheduler, peer.origin());
     let requests = (shared.handlers)(peer);
     let metrics = Arc::clone(&shared.metrics);
-    let share = Share::new(&shared.budget);
+    let memory = Reservation::new(&shared.budget);
     metrics.connections_accepted.increment();
     let (limits, mut shutdown) = (shared.limits, shared.shutdown.clone());
     let token = connections.token();
     tokio::spawn(async move {
         let open = metrics.connections.hold();
-        if !turn.is_zero() {
-            drop(tokio::time::timeout(turn, shutdown.wait_for(|stop| *stop)).await);
+        if !delay.is_zero() {
+            drop(tokio::time::timeout(delay, shutdown.wait_for(|stop| *stop)).await);
         }
         let connection =
-            Connection::new(stream, requests, limits, permit, share, Arc::clone(&metrics));
+            Connection::new(stream, requests, limits, permit, memory, Arc::clone(&metrics));
         let closed = connection.serve(queue, shutdown).await;
         drop(open);
         metrics.connections_closed.of(closed.reason()).increment();
@@ -181,19 +175,10 @@ pub(crate) fn spawn_connection<S>(
 
 fn report(address: SocketAddr, closed: &Closed) {
     match closed {
-        Closed::ByPeer | Closed::Idle | Closed::Shutdown => {
-            debug!(%address, %closed, "connection ended")
-        }
-        Closed::Torn
-        | Closed::Socket(_)
-        | Closed::Unspoken
-        | Closed::Nameless
-        | Closed::TooSlow => {
-            debug!(%address, %closed, "connection ended")
-        }
         Closed::Frame(_) | Closed::Refused(_) | Closed::Handshake(_) => {
             info!(%address, %closed, "connection closed")
         }
+        _ => debug!(%address, %closed, "connection ended"),
     }
 }
 

@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use std::task::Waker;
 
-use super::permit::is_short;
+use super::permit::is_scarce;
 use crate::telemetry::Metrics;
 
 /// The budget of all connections that have not authenticated, in bytes. Most logins fit into the free allowance.
@@ -72,7 +72,7 @@ impl Pool {
         self.metrics.totals.queued_request_bytes.add(bytes as i64);
     }
 
-    fn give_back(&self, bytes: usize) {
+    fn release(&self, bytes: usize) {
         let before = self.used.fetch_sub(bytes, Ordering::AcqRel);
         assert!(before >= bytes, "more memory released than reserved");
         self.metrics.totals.queued_request_bytes.add(-(bytes as i64));
@@ -84,17 +84,17 @@ impl Pool {
 
 /// The memory that is charged to one connection. It is released on drop.
 #[derive(Debug)]
-pub(crate) struct Share {
+pub(crate) struct Reservation {
     pool: Arc<Pool>,
-    /// The pool to change to when the client has authenticated.
+    /// The pool to switch to once the client has authenticated.
     next_pool: Option<Arc<Pool>>,
     taken: usize,
     /// True if this is the connection that exceeds the limit.
     overdraws: bool,
 }
 
-impl Share {
-    /// Creates the share of a connection that has not authenticated yet.
+impl Reservation {
+    /// Creates the reservation of a connection that has not authenticated yet.
     pub(crate) fn new(budget: &MemoryBudget) -> Self {
         let next_pool = Some(Arc::clone(&budget.authenticated));
         Self { pool: Arc::clone(&budget.unauthenticated), next_pool, taken: 0, overdraws: false }
@@ -108,7 +108,7 @@ impl Share {
         }
     }
 
-    /// Changes the size of the share to `bytes`. Returns `false` if the budget is used up; then `cx` is woken when memory is released.
+    /// Changes the size of the reservation to `bytes`. Returns `false` if the budget is used up; then `cx` is woken when memory is released.
     pub(crate) fn poll_resize(&mut self, bytes: usize, cx: &mut Context<'_>) -> bool {
         if bytes <= self.taken {
             self.shrink(bytes);
@@ -132,9 +132,9 @@ impl Share {
         self.taken > 0
     }
 
-    /// Returns whether it holds memory that is scarce for others.
-    pub(super) fn is_wanted(&self) -> bool {
-        self.is_held() && is_short(self.pool.used.load(Ordering::Relaxed), self.pool.limit)
+    /// Returns whether the connection holds memory while the budget is scarce.
+    pub(super) fn is_contended(&self) -> bool {
+        self.is_held() && is_scarce(self.pool.used.load(Ordering::Relaxed), self.pool.limit)
     }
 
     /// Exceeds the limit, if the connection has begun a request and no other one exceeds it.
@@ -154,13 +154,13 @@ impl Share {
             if std::mem::take(&mut self.overdraws) {
                 self.pool.is_overdrawn.store(false, Ordering::Release);
             }
-            self.pool.give_back(self.taken - bytes);
+            self.pool.release(self.taken - bytes);
             self.taken = bytes;
         }
     }
 }
 
-impl Drop for Share {
+impl Drop for Reservation {
     fn drop(&mut self) {
         self.shrink(0);
     }
@@ -170,14 +170,14 @@ impl Drop for Share {
 mod tests {
     use super::*;
 
-    fn authenticated(budget: &MemoryBudget) -> Share {
-        let mut share = Share::new(budget);
-        share.authenticate();
-        share
+    fn authenticated(budget: &MemoryBudget) -> Reservation {
+        let mut memory = Reservation::new(budget);
+        memory.authenticate();
+        memory
     }
 
     #[test]
-    fn a_spent_budget_makes_others_wait_and_a_dropped_share_is_returned() {
+    fn a_spent_budget_makes_others_wait_and_a_dropped_reservation_is_returned() {
         let budget = MemoryBudget::new(100, Arc::default());
         let mut cx = Context::from_waker(Waker::noop());
         let mut first = authenticated(&budget);
@@ -197,7 +197,7 @@ mod tests {
         let mut shares = [(); 3].map(|()| authenticated(&budget));
         let [first, second, late] = &mut shares;
         assert!(first.poll_resize(50, &mut cx) && second.poll_resize(50, &mut cx));
-        assert!(!late.poll_resize(1, &mut cx), "a share without memory can wait");
+        assert!(!late.poll_resize(1, &mut cx), "a reservation without memory can wait");
         assert!(first.poll_resize(80, &mut cx));
         assert!(!second.poll_resize(80, &mut cx), "one at a time");
         assert!(first.poll_resize(90, &mut cx), "until it is complete");

@@ -1,4 +1,4 @@
-//! The network: listeners and connections, and the limits that keep both small.
+//! The network: listeners and connections, and the limits on their resources.
 //!
 //! [`listener`] accepts connections, [`permit`] counts them, [`connection`] reads requests and writes responses,
 //! [`controllers`] responds to other controllers, [`provider`] reads the keys of token issuers, [`outbox`] holds

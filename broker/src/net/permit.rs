@@ -1,4 +1,4 @@
-//! A permit: allows one connection to be open. Permits are counted over all listeners.
+//! A permit: allows one connection to be open. Permits are counted across all listeners.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 
 use crate::telemetry::choices::RefuseReason;
 
-/// The maximum numbers of connections.
+/// The limits on the number of connections.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ConnectionLimits {
     /// `max.connections`.
@@ -64,12 +64,12 @@ pub(crate) struct ConnectionPermit {
 
 impl ConnectionPermit {
     /// Returns whether connection slots are scarce, in total or for the same address.
-    pub(super) fn is_wanted(&self) -> bool {
+    pub(super) fn is_contended(&self) -> bool {
         let limits = (self.counts.limits)(self.ip);
         let counts = self.counts.counts.lock();
         let from_ip = counts.by_ip.get(&self.ip).copied().unwrap_or_default();
-        is_short(counts.total, limits.total.min(limits.descriptors))
-            || is_short(from_ip, limits.per_ip)
+        is_scarce(counts.total, limits.total.min(limits.descriptors))
+            || is_scarce(from_ip, limits.per_ip)
     }
 }
 
@@ -87,7 +87,7 @@ impl Drop for ConnectionPermit {
 }
 
 /// Returns whether less than an eighth of `limit` is left.
-pub(super) fn is_short(used: usize, limit: usize) -> bool {
+pub(super) fn is_scarce(used: usize, limit: usize) -> bool {
     used > limit - limit / 8 || used >= limit
 }
 
@@ -119,8 +119,8 @@ mod tests {
     fn slots_run_out_when_less_than_an_eighth_is_left() {
         let counts = counts(16, usize::MAX);
         let permits: Vec<_> = (0..14).map(|_| counts.enter(HOME).expect("room")).collect();
-        assert!(!permits[0].is_wanted());
+        assert!(!permits[0].is_contended());
         let _one_more = counts.enter(HOME).expect("room");
-        assert!(permits[0].is_wanted());
+        assert!(permits[0].is_contended());
     }
 }

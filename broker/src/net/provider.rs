@@ -12,23 +12,23 @@ use crate::auth::Issuer;
 use crate::config::Oauth;
 
 /// The interval at which the task checks whether a key is missing.
-const LOOK: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The minimum time between two reads: a client that invents keys must not burden the provider.
-const REST: Duration = Duration::from_secs(10);
+/// The minimum time between two reads: a client that makes up key ids must not overload the provider.
+const REFRESH_INTERVAL_MIN: Duration = Duration::from_secs(10);
 
-/// The keys of a provider cannot be read.
+/// A failure to read the keys of a provider.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot read the keys at {url}: {why}")]
-pub struct NoKeys {
+pub struct JwksError {
     url: String,
     why: String,
 }
 
-/// Reads the keys, and continues to do so in the background. A file must exist; an address that cannot be reached may be available later.
-pub(crate) async fn open(options: &Oauth) -> Result<Arc<Issuer>, NoKeys> {
+/// Reads the keys, and refreshes them in the background. An unreadable file is an error; an unreachable URL is retried.
+pub(crate) async fn open(options: &Oauth) -> Result<Arc<Issuer>, JwksError> {
     let url = options.sasl_oauthbearer_jwks_endpoint_url.clone().unwrap_or_default();
-    let url: Url = url.parse().map_err(|why| NoKeys { url, why })?;
+    let url: Url = url.parse().map_err(|why| JwksError { url, why })?;
     let keys = match (read(&url).await, &url) {
         (Ok(keys), _) => keys,
         (Err(error), Url::File(_)) => return Err(error),
@@ -38,20 +38,20 @@ pub(crate) async fn open(options: &Oauth) -> Result<Arc<Issuer>, NoKeys> {
         }
     };
     let is_missing = keys.keys.is_empty();
-    let often = options.sasl_oauthbearer_jwks_endpoint_refresh.max(REST);
+    let interval = options.sasl_oauthbearer_jwks_endpoint_refresh.max(REFRESH_INTERVAL_MIN);
     let issuer = Arc::new(Issuer::new(options.clone(), keys));
-    tokio::spawn(renew(Arc::downgrade(&issuer), url, often, is_missing));
+    tokio::spawn(renew(Arc::downgrade(&issuer), url, interval, is_missing));
     Ok(issuer)
 }
 
 /// Refreshes the keys until the issuer is dropped. A missing key triggers an early refresh.
-async fn renew(issuer: Weak<Issuer>, url: Url, often: Duration, mut is_wanted: bool) {
+async fn renew(issuer: Weak<Issuer>, url: Url, interval: Duration, mut needs_refresh: bool) {
     let mut read_at = Instant::now();
     loop {
-        sleep(LOOK).await;
+        sleep(CHECK_INTERVAL).await;
         let Some(issuer) = issuer.upgrade() else { return };
-        is_wanted |= issuer.take_wanted();
-        if read_at.elapsed() < if is_wanted { REST } else { often } {
+        needs_refresh |= issuer.take_refresh_request();
+        if read_at.elapsed() < if needs_refresh { REFRESH_INTERVAL_MIN } else { interval } {
             continue;
         }
         match read(&url).await {
@@ -60,7 +60,7 @@ async fn renew(issuer: Weak<Issuer>, url: Url, often: Duration, mut is_wanted: b
                 if issuer.renew(keys) {
                     info!(%url, count, "loaded new keys of an OAuth provider");
                 }
-                is_wanted = false;
+                needs_refresh = false;
             }
             Err(error) => warn!(%error, "keeping the previous keys"),
         }
@@ -68,8 +68,8 @@ async fn renew(issuer: Weak<Issuer>, url: Url, often: Duration, mut is_wanted: b
     }
 }
 
-async fn read(url: &Url) -> Result<JwkSet, NoKeys> {
-    let failed = |why: String| NoKeys { url: url.to_string(), why };
+async fn read(url: &Url) -> Result<JwkSet, JwksError> {
+    let failed = |why: String| JwksError { url: url.to_string(), why };
     let bytes = url.read().await.map_err(|error| failed(error.to_string()))?;
     let keys = serde_json::from_slice(&bytes);
     keys.map_err(|error| failed(format!("not a JSON Web Key Set: {error}")))

@@ -12,7 +12,7 @@ use super::expiry::Expiry;
 use super::tls_error::TlsError;
 
 /// The interval at which the files are checked for changes.
-const LOOK: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The modification time and the size of a file, which tell whether it was replaced.
 type Stamp = (SystemTime, u64);
@@ -20,7 +20,7 @@ type Stamp = (SystemTime, u64);
 /// The value that was loaded from the files, and the expiry of the certificate among them, if that is to be logged.
 pub(super) type Loaded<T> = Result<(T, Option<Expiry>), TlsError>;
 
-/// The current value. Connections with an earlier one keep it.
+/// The current value. Existing connections keep the value that they started with.
 pub(super) struct Reloaded<T> {
     files: Vec<PathBuf>,
     make: Box<dyn Fn() -> Loaded<T> + Send + Sync>,
@@ -31,7 +31,7 @@ struct Current<T> {
     value: T,
     expiry: Option<Expiry>,
     stamps: Vec<Option<Stamp>>,
-    looked_at: Instant,
+    checked_at: Instant,
 }
 
 impl<T: Clone> Reloaded<T> {
@@ -42,7 +42,7 @@ impl<T: Clone> Reloaded<T> {
         let stamps = stamps(&files);
         let (value, mut expiry) = make()?;
         expiry.iter_mut().for_each(Expiry::warn_if_due);
-        let current = Current { value, expiry, stamps, looked_at: Instant::now() };
+        let current = Current { value, expiry, stamps, checked_at: Instant::now() };
         Ok(Self { files, make: Box::new(make), current: Mutex::new(current) })
     }
 
@@ -54,8 +54,8 @@ impl<T: Clone> Reloaded<T> {
     /// Returns the value for the current files, or for the previous ones if these cannot be used.
     pub(super) fn get(&self) -> T {
         let mut current = self.current.lock();
-        if current.looked_at.elapsed() >= LOOK {
-            current.looked_at = Instant::now();
+        if current.checked_at.elapsed() >= CHECK_INTERVAL {
+            current.checked_at = Instant::now();
             let stamps = stamps(&self.files);
             if stamps != current.stamps {
                 current.stamps = stamps;
@@ -100,12 +100,12 @@ mod tests {
         let read = path.clone();
         let reloaded = Reloaded::new(vec![path.clone()], move || {
             let text = fs::read_to_string(&read).expect("it is read");
-            if text.is_empty() { Err(TlsError::Nameless) } else { Ok((text, None)) }
+            if text.is_empty() { Err(TlsError::NoCertificate) } else { Ok((text, None)) }
         });
         let reloaded = reloaded.expect("it can be used");
         for (written, got) in [("another", "another"), ("", "another"), ("a third", "a third")] {
             write(written);
-            tokio::time::advance(LOOK).await;
+            tokio::time::advance(CHECK_INTERVAL).await;
             assert_eq!(reloaded.get(), got);
         }
     }

@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::api::{Answer, Dispatcher, Peer};
+use crate::api::{Dispatcher, Peer, RawResponse};
 
 /// Handles the requests of one connection.
-pub(crate) trait Requests {
+pub(crate) trait RequestHandler {
     /// Runs the ordered part of one request.
-    fn dispatch(&mut self, request: Bytes) -> Answer;
+    fn dispatch(&mut self, request: Bytes) -> RawResponse;
 
-    /// Returns whether the client is authenticated, if it has to be. Until then, it has tight memory and time limits.
-    fn knows_peer(&self) -> bool {
+    /// Returns whether the client has authenticated, or does not need to. Until then, it has tight memory and time limits.
+    fn is_authenticated(&self) -> bool {
         true
     }
 
@@ -22,27 +22,13 @@ pub(crate) trait Requests {
     }
 }
 
-impl Requests for Box<dyn Requests + Send> {
-    fn dispatch(&mut self, request: Bytes) -> Answer {
-        (**self).dispatch(request)
-    }
-
-    fn knows_peer(&self) -> bool {
-        (**self).knows_peer()
-    }
-
-    fn take_pause(&mut self) -> Option<Duration> {
-        (**self).take_pause()
-    }
-}
-
-impl Requests for (Dispatcher, Peer) {
-    fn dispatch(&mut self, request: Bytes) -> Answer {
+impl RequestHandler for (Dispatcher, Peer) {
+    fn dispatch(&mut self, request: Bytes) -> RawResponse {
         let (dispatcher, peer) = self;
         dispatcher.dispatch(peer, request)
     }
 
-    fn knows_peer(&self) -> bool {
+    fn is_authenticated(&self) -> bool {
         self.1.login.is_accepted()
     }
 

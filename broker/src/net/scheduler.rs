@@ -6,7 +6,7 @@
 //!
 //! ```text
 //!            an event                its turn                    its task is polled
-//!  Resting ───────────► Waiting ───────────────► Served ◄──────────────────────────► Recalled
+//!   Idle ─────────────► Waiting ───────────────► Running ◄─────────────────────────► Notified
 //!     ▲                    ▲                       │ nothing left to do      an event │
 //!     └────────────────────┼───────────────────────┘                                  │
 //!                          └──────────────────────────────────────────────────────────┘ the turn is over
@@ -36,7 +36,7 @@ enum Tenant {
 
 impl From<&Origin> for Tenant {
     fn from(origin: &Origin) -> Self {
-        let known = origin.user.get().or_else(|| origin.certified.get());
+        let known = origin.user.get().or_else(|| origin.tls_principal.get());
         known.map_or(Self::Address(origin.address), |known| Self::Principal(Arc::clone(known)))
     }
 }
@@ -67,7 +67,7 @@ impl FairScheduler {
         if state.free == 0 {
             return state.queue(member);
         }
-        if member.status.begins() {
+        if member.status.begin_turn() {
             state.free -= 1;
             drop(state);
             member.task.wake();
@@ -108,7 +108,7 @@ impl State {
             }
             self.last = Some(tenant);
             // A connection that has ended meanwhile needs no turn.
-            if let Some(member) = member.filter(|member| member.status.begins()) {
+            if let Some(member) = member.filter(|member| member.status.begin_turn()) {
                 return Some(member);
             }
         }
@@ -145,18 +145,18 @@ impl Wake for Member {
     }
 }
 
-/// The state of a connection, as in the diagram of the module.
+/// The state of a connection, as in the diagram in the module documentation.
 #[derive(Debug)]
 struct Status(AtomicU8);
 
-const RESTING: u8 = 0;
+const IDLE: u8 = 0;
 const WAITING: u8 = 1;
-const SERVED: u8 = 2;
-const RECALLED: u8 = 3;
-const GONE: u8 = 4;
+const RUNNING: u8 = 2;
+const NOTIFIED: u8 = 3;
+const CLOSED: u8 = 4;
 
 impl Status {
-    fn go(&self, from: u8, to: u8) -> bool {
+    fn transition(&self, from: u8, to: u8) -> bool {
         self.0.compare_exchange(from, to, Ordering::AcqRel, Ordering::Acquire).is_ok()
     }
 
@@ -164,32 +164,32 @@ impl Status {
     fn notify(&self) -> bool {
         loop {
             match self.0.load(Ordering::Acquire) {
-                RESTING if self.go(RESTING, WAITING) => return true,
-                SERVED if self.go(SERVED, RECALLED) => return false,
-                RESTING | SERVED => {}
+                IDLE if self.transition(IDLE, WAITING) => return true,
+                RUNNING if self.transition(RUNNING, NOTIFIED) => return false,
+                IDLE | RUNNING => {}
                 _ => return false,
             }
         }
     }
 
     /// Begins a turn, unless the connection has ended.
-    fn begins(&self) -> bool {
-        self.go(WAITING, SERVED)
+    fn begin_turn(&self) -> bool {
+        self.transition(WAITING, RUNNING)
     }
 
     /// Returns whether it is the connection's turn. If so, all events up to now are handled in this turn. The order of the
     /// two checks matters: in the other order an event between them would be missed, and nothing would wake the task again.
-    fn is_served(&self) -> bool {
-        self.0.load(Ordering::Acquire) == SERVED || self.go(RECALLED, SERVED)
+    fn is_running(&self) -> bool {
+        self.0.load(Ordering::Acquire) == RUNNING || self.transition(NOTIFIED, RUNNING)
     }
 
     /// Ends the turn. Returns whether there is more to do.
-    fn ends(&self) -> bool {
-        !self.go(SERVED, RESTING) && self.go(RECALLED, WAITING)
+    fn end_turn(&self) -> bool {
+        !self.transition(RUNNING, IDLE) && self.transition(NOTIFIED, WAITING)
     }
 }
 
-/// The place of a connection in the scheduler.
+/// A connection's handle to the scheduler.
 #[derive(Debug)]
 pub(crate) struct SchedulerHandle {
     member: Arc<Member>,
@@ -198,7 +198,7 @@ pub(crate) struct SchedulerHandle {
 
 impl SchedulerHandle {
     pub(crate) fn new(scheduler: &Arc<FairScheduler>, origin: Origin) -> Self {
-        let (status, task) = (Status(AtomicU8::new(RESTING)), AtomicWaker::new());
+        let (status, task) = (Status(AtomicU8::new(IDLE)), AtomicWaker::new());
         let member = Arc::new(Member { scheduler: Arc::clone(scheduler), origin, status, task });
         Self { waker: Arc::clone(&member).into(), member }
     }
@@ -216,11 +216,11 @@ impl SchedulerHandle {
         turn: impl FnOnce(&mut Context<'_>) -> Poll<T>,
     ) -> Poll<T> {
         self.member.task.register(cx.waker());
-        if !self.member.status.is_served() {
+        if !self.member.status.is_running() {
             return Poll::Pending;
         }
         let done = turn(&mut Context::from_waker(&self.waker));
-        let more = self.member.status.ends().then(|| Arc::clone(&self.member));
+        let more = self.member.status.end_turn().then(|| Arc::clone(&self.member));
         self.member.scheduler.leave(more);
         done
     }
@@ -228,8 +228,8 @@ impl SchedulerHandle {
 
 impl Drop for SchedulerHandle {
     fn drop(&mut self) {
-        let before = self.member.status.0.swap(GONE, Ordering::AcqRel);
-        if [SERVED, RECALLED].contains(&before) {
+        let before = self.member.status.0.swap(CLOSED, Ordering::AcqRel);
+        if [RUNNING, NOTIFIED].contains(&before) {
             self.member.scheduler.leave(None);
         }
     }
@@ -246,7 +246,7 @@ mod tests {
     use super::*;
     use crate::auth::PrincipalCell;
 
-    /// Counts its wakes.
+    /// Counts its wake-ups.
     #[derive(Default)]
     struct Task(AtomicUsize);
 
@@ -261,22 +261,22 @@ mod tests {
         let address = Ipv4Addr::LOCALHOST.into();
         SchedulerHandle::new(
             scheduler,
-            Origin { address, user, certified: PrincipalCell::default() },
+            Origin { address, user, tls_principal: PrincipalCell::default() },
         )
     }
 
-    struct Crowd(Vec<(SchedulerHandle, Arc<Task>)>);
+    struct Fixture(Vec<(SchedulerHandle, Arc<Task>)>);
 
-    impl Crowd {
+    impl Fixture {
         /// Returns connections that all have something to do, in this order.
         fn new(served_max: usize, users: &[&str]) -> Self {
             let scheduler = FairScheduler::new(served_max);
-            let mut crowd =
+            let mut fixture =
                 Self(users.iter().map(|user| (queue(&scheduler, user), Arc::default())).collect());
             // Each is polled once before it has something to do, like a real task.
-            (0..users.len()).for_each(|number| assert!(!crowd.turn(number, false)));
-            crowd.0.iter().for_each(|(queue, _)| queue.begin());
-            crowd
+            (0..users.len()).for_each(|number| assert!(!fixture.turn(number, false)));
+            fixture.0.iter().for_each(|(queue, _)| queue.begin());
+            fixture
         }
 
         /// Polls a connection, which may have more to do after its turn. Returns whether it had one.
@@ -300,24 +300,24 @@ mod tests {
     }
 
     #[test]
-    fn no_connection_waits_while_places_are_free() {
-        let mut crowd = Crowd::new(2, &["ada", "ada", "ada"]);
-        assert_eq!(crowd.woken(), [0, 1]);
-        assert!(crowd.turn(0, false));
-        assert_eq!(crowd.woken(), [2]);
-        assert!(crowd.turn(1, false) && crowd.turn(2, false));
-        assert!(crowd.woken().is_empty());
-        crowd.0[0].0.begin();
-        assert_eq!(crowd.woken(), [0], "places are free again");
+    fn no_connection_waits_while_slots_are_free() {
+        let mut fixture = Fixture::new(2, &["ada", "ada", "ada"]);
+        assert_eq!(fixture.woken(), [0, 1]);
+        assert!(fixture.turn(0, false));
+        assert_eq!(fixture.woken(), [2]);
+        assert!(fixture.turn(1, false) && fixture.turn(2, false));
+        assert!(fixture.woken().is_empty());
+        fixture.0[0].0.begin();
+        assert_eq!(fixture.woken(), [0], "slots are free again");
     }
 
     #[test]
     fn tenants_get_equal_turns_regardless_of_their_number_of_connections() {
         let users = ["ada", "ada", "ada", "bob", "eve"];
-        let mut crowd = Crowd::new(1, &users);
+        let mut fixture = Fixture::new(1, &users);
         let turns = (0..7).map(|_| {
-            let woken = crowd.woken();
-            assert!(woken.len() == 1 && crowd.turn(woken[0], true));
+            let woken = fixture.woken();
+            assert!(woken.len() == 1 && fixture.turn(woken[0], true));
             users[woken[0]]
         });
         let turns: Vec<_> = turns.collect();
@@ -326,13 +326,13 @@ mod tests {
     }
 
     #[test]
-    fn closed_connections_free_their_places() {
-        let mut crowd = Crowd::new(1, &["ada", "bob", "eve"]);
-        let scheduler = Arc::clone(&crowd.0[0].0.member.scheduler);
-        drop(crowd.0.remove(1));
-        drop(crowd.0.remove(0));
-        assert_eq!(crowd.woken(), [0], "it is Eve's turn: Ada and Bob have left");
-        drop(crowd);
+    fn closed_connections_free_their_slots() {
+        let mut fixture = Fixture::new(1, &["ada", "bob", "eve"]);
+        let scheduler = Arc::clone(&fixture.0[0].0.member.scheduler);
+        drop(fixture.0.remove(1));
+        drop(fixture.0.remove(0));
+        assert_eq!(fixture.woken(), [0], "it is Eve's turn: Ada and Bob have left");
+        drop(fixture);
         let state = scheduler.0.lock();
         assert_eq!((state.free, state.waiting.len()), (1, 0));
     }
@@ -342,25 +342,25 @@ mod tests {
         let from = |last| Origin {
             address: Ipv4Addr::new(10, 0, 0, last).into(),
             user: PrincipalCell::default(),
-            certified: PrincipalCell::default(),
+            tls_principal: PrincipalCell::default(),
         };
         let tenant = |last| Tenant::from(&from(last));
         assert!(tenant(1) != tenant(2) && tenant(1) == tenant(1));
         let known = from(1);
-        known.certified.set("User:CN=ada".into()).expect("empty");
+        known.tls_principal.set("User:CN=ada".into()).expect("empty");
         assert_eq!(Tenant::from(&known), Tenant::Principal("User:CN=ada".into()));
     }
 
     #[test]
     fn an_event_during_the_check_of_a_turn_does_not_end_it() {
-        let (status, is_over) = (Status(AtomicU8::new(SERVED)), AtomicBool::new(false));
+        let (status, is_over) = (Status(AtomicU8::new(RUNNING)), AtomicBool::new(false));
         std::thread::scope(|scope| {
             scope.spawn(|| {
                 while !is_over.load(Ordering::Relaxed) {
                     status.notify();
                 }
             });
-            let is_always_served = (0..1_000_000).all(|_| status.is_served());
+            let is_always_served = (0..1_000_000).all(|_| status.is_running());
             is_over.store(true, Ordering::Relaxed);
             assert!(is_always_served);
         });

@@ -13,7 +13,7 @@ use std::task::{Context, Poll, ready};
 
 use client::address::Address;
 use client::platform::{Connector, Stream};
-use client::tls::{Ahead, Identity, Passwords, Store, TlsOptions, poll_read_record};
+use client::tls::{Identity, Passwords, ReadAhead, Store, TlsOptions, poll_read_record};
 use futures::future::BoxFuture;
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::CertificateDer;
@@ -31,22 +31,23 @@ use crate::auth::PrincipalCell;
 use crate::config::{ClientAuth, Secret, Tls};
 
 /// The certificate of a listener that uses TLS, and the authorities that it trusts.
-pub(crate) struct Certified {
+pub(crate) struct ServerTls {
     acceptor: Reloaded<TlsAcceptor>,
-    names: Arc<Rules>,
+    rules: Arc<Rules>,
 }
 
-impl fmt::Debug for Certified {
+impl fmt::Debug for ServerTls {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Certified").finish_non_exhaustive()
+        f.debug_struct("ServerTls").finish_non_exhaustive()
     }
 }
 
-impl Certified {
+impl ServerTls {
     pub(crate) fn open(settings: Tls) -> Result<Self, TlsError> {
-        let names = Rules::parse(&settings.ssl_principal_mapping_rules).map_err(TlsError::Names)?;
+        let rules =
+            Rules::parse(&settings.ssl_principal_mapping_rules).map_err(TlsError::MappingRules)?;
         let acceptor = Reloaded::new(files(&settings), move || acceptor(&settings))?;
-        Ok(Self { acceptor, names: Arc::new(names) })
+        Ok(Self { acceptor, rules: Arc::new(rules) })
     }
 
     /// Returns the time at which the certificate expires, in seconds since the Unix epoch.
@@ -54,24 +55,28 @@ impl Certified {
         self.acceptor.ends().map_or(0, |ends| i64::try_from(ends.as_secs()).unwrap_or(i64::MAX))
     }
 
-    /// Returns the stream with TLS on top. Nothing is sent or read before the first read. If the
-    /// client has a certificate, `certified` has its principal before the first request.
+    /// Wraps the stream in TLS. Nothing is sent or read before the first read. If the
+    /// client has a certificate, `tls_principal` is set before the first request.
     pub(crate) fn secure<S: AsyncRead + AsyncWrite + Unpin>(
         &self,
         stream: S,
-        certified: PrincipalCell,
-    ) -> Secured<S> {
-        let greeting = Box::new(self.acceptor.get().accept(Ahead::accepted(stream)));
-        Secured { state: State::Greeting(greeting), names: Arc::clone(&self.names), certified }
+        tls_principal: PrincipalCell,
+    ) -> ServerStream<S> {
+        let handshake = Box::new(self.acceptor.get().accept(ReadAhead::accepted(stream)));
+        ServerStream {
+            state: State::Handshaking(handshake),
+            rules: Arc::clone(&self.rules),
+            tls_principal,
+        }
     }
 }
 
 /// Checks that a listener can use these settings, and returns its certificate.
 pub(crate) fn check(settings: &Tls) -> Result<CertificateDer<'static>, TlsError> {
-    Rules::parse(&settings.ssl_principal_mapping_rules).map_err(TlsError::Names)?;
+    Rules::parse(&settings.ssl_principal_mapping_rules).map_err(TlsError::MappingRules)?;
     acceptor(settings)?;
     let chain = identity(settings)?.map(|identity| identity.chain);
-    chain.into_iter().flatten().next().ok_or(TlsError::Nameless)
+    chain.into_iter().flatten().next().ok_or(TlsError::NoCertificate)
 }
 
 fn files(settings: &Tls) -> Vec<PathBuf> {
@@ -99,15 +104,15 @@ fn acceptor(settings: &Tls) -> Loaded<TlsAcceptor> {
         }
         ClientAuth::Required => builder.with_client_cert_verifier(verifier()?.build()?),
     };
-    let Identity { chain, key } = identity(settings)?.ok_or(TlsError::Nameless)?;
+    let Identity { chain, key } = identity(settings)?.ok_or(TlsError::NoCertificate)?;
     let expiry = Expiry::of(&chain);
     Ok((TlsAcceptor::from(Arc::new(builder.with_single_cert(chain, key)?)), expiry))
 }
 
 fn versions(settings: &Tls) -> Vec<&'static SupportedProtocolVersion> {
     let all = [("TLSv1.3", &version::TLS13), ("TLSv1.2", &version::TLS12)];
-    let is_spoken = |name: &str| settings.ssl_enabled_protocols.iter().any(|one| one == name);
-    all.into_iter().filter(|(name, _)| is_spoken(name)).map(|(_, version)| version).collect()
+    let is_enabled = |name: &str| settings.ssl_enabled_protocols.iter().any(|one| one == name);
+    all.into_iter().filter(|(name, _)| is_enabled(name)).map(|(_, version)| version).collect()
 }
 
 fn provider(settings: &Tls) -> Result<CryptoProvider, TlsError> {
@@ -184,50 +189,50 @@ impl Connector for Outgoing {
     }
 }
 
-/// The stream of a client, with TLS on top.
-pub(crate) struct Secured<S> {
+/// The stream of a client, wrapped in TLS.
+pub(crate) struct ServerStream<S> {
     state: State<S>,
-    names: Arc<Rules>,
-    certified: PrincipalCell,
+    rules: Arc<Rules>,
+    tls_principal: PrincipalCell,
 }
 
 enum State<S> {
     /// The handshake is in progress.
-    Greeting(Box<Accept<Ahead<S>>>),
+    Handshaking(Box<Accept<ReadAhead<S>>>),
     /// The handshake has succeeded.
-    Open(Box<TlsStream<Ahead<S>>>),
+    Open(Box<TlsStream<ReadAhead<S>>>),
     /// The handshake has failed.
     Failed,
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> Secured<S> {
+impl<S: AsyncRead + AsyncWrite + Unpin> ServerStream<S> {
     fn poll_open(
         &mut self,
         cx: &mut Context<'_>,
-    ) -> Poll<io::Result<Pin<&mut TlsStream<Ahead<S>>>>> {
-        if let State::Greeting(accept) = &mut self.state {
-            let greeted = ready!(Pin::new(&mut **accept).poll(cx));
+    ) -> Poll<io::Result<Pin<&mut TlsStream<ReadAhead<S>>>>> {
+        if let State::Handshaking(accept) = &mut self.state {
+            let stream = ready!(Pin::new(&mut **accept).poll(cx));
             self.state = State::Failed;
-            let greeted = greeted?;
-            let certificate = greeted.get_ref().1.peer_certificates().and_then(<[_]>::first);
+            let stream = stream?;
+            let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
             if let Some(certificate) = certificate {
                 // The client must not become anonymous, or the rules that deny it access would not apply.
-                let principal = self.names.principal(certificate).ok_or_else(|| {
+                let principal = self.rules.principal(certificate).ok_or_else(|| {
                     let error = rustls::Error::from(rustls::CertificateError::BadEncoding);
                     io::Error::new(io::ErrorKind::InvalidData, error)
                 })?;
-                self.certified.get_or_init(|| principal);
+                self.tls_principal.get_or_init(|| principal);
             }
-            self.state = State::Open(Box::new(greeted));
+            self.state = State::Open(Box::new(stream));
         }
         Poll::Ready(match &mut self.state {
             State::Open(stream) => Ok(Pin::new(&mut **stream)),
-            State::Greeting(_) | State::Failed => Err(io::ErrorKind::NotConnected.into()),
+            State::Handshaking(_) | State::Failed => Err(io::ErrorKind::NotConnected.into()),
         })
     }
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for Secured<S> {
+impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for ServerStream<S> {
     fn poll_read(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -237,7 +242,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for Secured<S> {
     }
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for Secured<S> {
+impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for ServerStream<S> {
     fn poll_write(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -265,7 +270,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for Secured<S> {
     fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         match &mut self.get_mut().state {
             State::Open(stream) => Pin::new(&mut **stream).poll_shutdown(cx),
-            State::Greeting(_) | State::Failed => Poll::Ready(Ok(())),
+            State::Handshaking(_) | State::Failed => Poll::Ready(Ok(())),
         }
     }
 }

@@ -8,7 +8,7 @@ use rustls::server::VerifierBuilderError;
 pub enum TlsError {
     /// The listener has no certificate.
     #[error("no certificate: set ssl.keystore.location")]
-    Nameless,
+    NoCertificate,
     /// A certificate or a key cannot be read.
     #[error(transparent)]
     Store(#[from] BadStore),
@@ -20,7 +20,7 @@ pub enum TlsError {
     Ciphers,
     /// The rules for principals are invalid.
     #[error("ssl.principal.mapping.rules: {0}")]
-    Names(String),
+    MappingRules(String),
     /// The certificate and the key cannot be used.
     #[error("cannot use the certificate and the key: {0}")]
     Unusable(#[from] rustls::Error),

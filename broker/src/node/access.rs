@@ -1,7 +1,7 @@
 //! Access control: the authorizer, the quotas, and the record of decisions and logins.
 //!
 //! Denials and failed logins go to the audit log, if there is one, and always to the broker's log. Clients retry them many times a
-//! second, so the broker's log reports each distinct one once a minute.
+//! second, so the broker's log reports each distinct one once a minute. Both logs have a limit per client ([`LogLimit`]).
 
 use std::collections::HashSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -13,6 +13,7 @@ use tracing::info;
 
 use super::audit::{Audit, Client, Event, LOGIN};
 use super::client_quotas::ClientQuotas;
+use super::log_limit::{ClientKey, LogLimit};
 use crate::auth::Authorizer;
 use crate::auth::delegation::TokenIndex;
 use crate::config::BrokerConfig;
@@ -21,7 +22,7 @@ use crate::platform::Clock;
 
 /// The time after which the same failure is logged again.
 const REPORT_INTERVAL: Duration = Duration::from_secs(60);
-/// The maximum number of failures that are logged in one interval.
+/// The maximum number of failures that are logged for one client in one interval.
 const REPORTS_MAX: usize = 100;
 
 /// See the module documentation.
@@ -47,7 +48,7 @@ impl Access {
             quotas: ClientQuotas::default(),
             tokens: Mutex::default(),
             clock,
-            reported: Mutex::default(),
+            reported: Mutex::new(Reported::new()),
         }
     }
 
@@ -61,9 +62,8 @@ impl Access {
     ) {
         let (operation, resource) = (operation.name(), resource.name());
         self.audit(Event { client, operation, resource, name, is_allowed });
-        if !is_allowed
-            && self.is_unreported((&client.principal, client.address, operation, resource, name))
-        {
+        let failure = (&client.principal, client.address, operation, resource, name);
+        if !is_allowed && self.is_unreported(client, failure) {
             info!(
                 principal = abridged(&client.principal), address = %client.address, client_id = abridged(&client.id),
                 api = %client.interface, %operation, %resource, name = abridged(name), "refused an unauthorized request"
@@ -73,13 +73,7 @@ impl Access {
 
     /// Records a successful login on a listener.
     pub(crate) fn record_login(&self, client: &Client, listener: &str) {
-        self.audit(Event {
-            client,
-            operation: LOGIN,
-            resource: "LISTENER",
-            name: listener,
-            is_allowed: true,
-        });
+        self.audit(login(client, listener, true));
     }
 
     /// Records a failed login on a listener. `user` is the name that the client has claimed, if the mechanism has one.
@@ -90,14 +84,8 @@ impl Access {
         mechanism: &str,
         user: Option<&str>,
     ) {
-        self.audit(Event {
-            client,
-            operation: LOGIN,
-            resource: "LISTENER",
-            name: listener,
-            is_allowed: false,
-        });
-        if self.is_unreported((client.address, listener, mechanism, user)) {
+        self.audit(login(client, listener, false));
+        if self.is_unreported(client, (client.address, listener, mechanism, user)) {
             info!(
                 user = user.map(abridged), %mechanism, address = %client.address, client_id = abridged(&client.id), %listener,
                 "a client failed to authenticate"
@@ -111,32 +99,42 @@ impl Access {
         }
     }
 
-    fn is_unreported(&self, failure: impl Hash) -> bool {
+    fn is_unreported(&self, client: &Client, failure: impl Hash) -> bool {
         let mut hasher = DefaultHasher::new();
         failure.hash(&mut hasher);
-        self.reported.lock().insert(hasher.finish(), self.clock.instant())
+        self.reported.lock().insert(client.key(), hasher.finish(), self.clock.instant())
     }
 }
 
-/// Shortens text from a client for a log line.
+fn login<'a>(client: &'a Client, listener: &'a str, is_allowed: bool) -> Event<'a> {
+    Event { client, operation: LOGIN, resource: "LISTENER", name: listener, is_allowed }
+}
+
+/// Truncates text from a client for a log line.
 fn abridged(text: &str) -> &str {
     &text[..text.floor_char_boundary(256)]
 }
 
 /// The hashes of the failures that were logged in the current interval.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Reported {
-    since: Instant,
+    limit: LogLimit,
     failures: HashSet<u64>,
 }
 
 impl Reported {
-    /// Returns whether the failure is to be logged.
-    fn insert(&mut self, failure: u64, now: Instant) -> bool {
-        if now.since(self.since) >= REPORT_INTERVAL {
-            *self = Self { since: now, failures: HashSet::new() };
+    fn new() -> Self {
+        Self { limit: LogLimit::new(REPORT_INTERVAL, REPORTS_MAX), failures: HashSet::new() }
+    }
+
+    /// Returns whether the failure should be logged.
+    fn insert(&mut self, client: ClientKey, failure: u64, now: Instant) -> bool {
+        if self.limit.roll(now) {
+            self.failures.clear();
         }
-        self.failures.len() < REPORTS_MAX && self.failures.insert(failure)
+        !self.failures.contains(&failure)
+            && self.limit.admit(client, now)
+            && self.failures.insert(failure)
     }
 }
 
@@ -145,14 +143,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_failure_is_logged_once_a_minute_up_to_a_limit() {
-        let at = |seconds| Instant(Duration::from_secs(seconds));
-        let mut reported = Reported::default();
-        assert_eq!([1, 1, 2].map(|failure| reported.insert(failure, at(0))), [true, false, true]);
-        assert!(!reported.insert(1, at(59)));
-        assert_eq!(
-            (0..1_000).filter(|failure| reported.insert(*failure, at(60))).count(),
-            REPORTS_MAX
-        );
+    fn each_failure_is_logged_once_a_minute_up_to_a_limit_per_client() {
+        let mut reported = Reported::new();
+        let mut insert = |user: &str, failure: u64, seconds: u64| {
+            let now = Instant(Duration::from_secs(seconds));
+            reported.insert(ClientKey::Principal(user.into()), failure, now)
+        };
+        assert_eq!([1, 1, 2].map(|failure| insert("eve", failure, 0)), [true, false, true]);
+        assert!(!insert("eve", 1, 59));
+        assert_eq!((0..1_000).filter(|failure| insert("eve", *failure, 60)).count(), REPORTS_MAX);
+        assert!(insert("ada", 1_000, 60), "another client has its own limit");
     }
 }

@@ -1,6 +1,6 @@
 //! The audit log: which principal did what to which resource from where, and whether it was allowed.
 //!
-//! Requests add lines without waiting. The lines are written elsewhere. If that cannot keep up, lines
+//! Requests add lines without waiting. A background task writes them. If it cannot keep up, lines
 //! are dropped, and the next line reports how many.
 
 use std::fmt;
@@ -15,7 +15,7 @@ use protocol::ApiKey;
 use serde_json::json;
 use tokio::sync::mpsc;
 
-use super::throttle::Throttle;
+use super::log_limit::{ClientKey, LogLimit};
 use crate::config;
 use crate::machine::Now;
 use crate::platform::watch;
@@ -33,8 +33,7 @@ pub(crate) const LOGIN: &str = "LOGIN";
 pub(crate) struct Audit {
     /// The operations that are logged even if they were allowed.
     allowed: Vec<String>,
-    denied: Throttle,
-    denied_per_second: f64,
+    denied: Mutex<LogLimit>,
     left_out: AtomicU64,
     lines: mpsc::Sender<String>,
     waiting: Mutex<Option<mpsc::Receiver<String>>>,
@@ -65,9 +64,17 @@ impl Client {
     ) -> Self {
         Self { principal, address, id: id.to_owned(), interface }
     }
+
+    /// Returns the key under which this client's denials are rate-limited.
+    pub(super) fn key(&self) -> ClientKey {
+        match &*self.principal {
+            ANONYMOUS => ClientKey::Address(self.address),
+            _ => ClientKey::Principal(Arc::clone(&self.principal)),
+        }
+    }
 }
 
-/// The way in which a request has reached the broker.
+/// The interface through which a request reached the broker.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Interface {
     Api(ApiKey),
@@ -107,10 +114,10 @@ impl Audit {
             return None;
         }
         let (lines, waiting) = mpsc::channel(WAITING_MAX);
+        let per_second = config.audit_log_denied_per_second as usize;
         Some(Self {
             allowed: config.audit_log_allowed.clone(),
-            denied: Throttle::default(),
-            denied_per_second: f64::from(config.audit_log_denied_per_second),
+            denied: Mutex::new(LogLimit::new(Duration::from_secs(1), per_second)),
             left_out: AtomicU64::new(0),
             lines,
             waiting: Mutex::new(Some(waiting)),
@@ -134,23 +141,19 @@ impl Audit {
         drop(tokio::time::timeout(LAST_WAIT, unwritten.wait_for(|count| *count == 0)).await);
     }
 
-    /// Notes an operation, if it is to be logged.
+    /// Logs an operation if it was denied, or if the configuration asks for it.
     pub(crate) fn note(&self, now: Now, event: Event<'_>) {
         let is_wanted = |one: &String| one == "ALL" || one == event.operation;
-        let is_wanted = event.operation == LOGIN || self.allowed.iter().any(is_wanted);
-        let is_due = match event.is_allowed {
-            true if !is_wanted => return,
-            true => true,
-            false => {
-                self.denied.admit(1, self.denied_per_second, Duration::ZERO, now.instant).is_ok()
-            }
-        };
-        let left_out = self.left_out.load(Ordering::Relaxed);
+        if event.is_allowed && event.operation != LOGIN && !self.allowed.iter().any(is_wanted) {
+            return;
+        }
+        let is_due = event.is_allowed || self.denied.lock().admit(event.client.key(), now.instant);
+        // Take the count, so that two threads cannot both report it.
+        let left_out = self.left_out.swap(0, Ordering::Relaxed);
         if is_due && self.lines.try_send(line(now, event, left_out)).is_ok() {
-            self.left_out.fetch_sub(left_out, Ordering::Relaxed);
             self.unwritten.send_modify(|count| *count += 1);
         } else {
-            self.left_out.fetch_add(1, Ordering::Relaxed);
+            self.left_out.fetch_add(left_out + 1, Ordering::Relaxed);
         }
     }
 }
@@ -182,10 +185,36 @@ mod tests {
     use crate::config::BrokerConfig;
     use crate::machine::Instant;
 
+    /// All clients shared one limit, so a client could hide the denials of others by flooding the log with its own.
+    #[test]
+    fn a_flood_of_denials_does_not_hide_those_of_other_clients() {
+        let mut config = BrokerConfig::default().audit;
+        (config.audit_log_topic, config.audit_log_denied_per_second) = ("audit".into(), 2);
+        let audit = Audit::of(&config).expect("auditing is enabled");
+        let mut waiting = audit.take_waiting().expect("the first call returns the queue");
+        let now = Now { instant: Instant::default(), wall: TimestampMs(0) };
+        let mut flood = |principal: &str, host: u8| {
+            let client =
+                &Client::new(principal.into(), [10, 0, 0, host].into(), "", Interface::Http);
+            let event = Event {
+                client,
+                operation: "READ",
+                resource: "TOPIC",
+                name: "t",
+                is_allowed: false,
+            };
+            (0..100).for_each(|_| audit.note(now, event));
+            std::iter::from_fn(|| waiting.try_recv().ok()).count()
+        };
+        assert_eq!((flood("User:eve", 1), flood("User:ada", 1)), (2, 2));
+        assert_eq!(flood("User:eve", 2), 0, "a principal has one limit for all its addresses");
+        assert_eq!((flood(ANONYMOUS, 1), flood(ANONYMOUS, 2)), (2, 2));
+    }
+
     #[test]
     fn denied_operations_are_rate_limited_and_dropped_lines_are_counted() {
         let mut config = BrokerConfig::default().audit;
-        (config.audit_log_topic, config.audit_log_denied_per_second) = ("audit".into(), 1);
+        (config.audit_log_topic, config.audit_log_denied_per_second) = ("audit".into(), 2);
         let audit = Audit::of(&config).expect("auditing is enabled");
         let at =
             |seconds| Now { instant: Instant(Duration::from_secs(seconds)), wall: TimestampMs(0) };

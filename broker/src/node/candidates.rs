@@ -1,5 +1,5 @@
-//! Candidates: partitions led by this broker to whose ISR a follower may have to be added, because
-//! it has caught up or because the metadata has changed.
+//! ISR candidates: partitions that this broker leads and whose ISR may need to expand, because a
+//! follower has caught up or the metadata has changed.
 
 use std::sync::Arc;
 
@@ -8,11 +8,11 @@ use tokio::sync::Notify;
 
 use super::hosted::Hosted;
 
-/// A partition is in the list once for each time that it was noted.
+/// A partition may be in the list more than once.
 #[derive(Debug, Default)]
 pub(crate) struct Candidates {
     noted: Mutex<Vec<Arc<Hosted>>>,
-    bell: Notify,
+    notify: Notify,
 }
 
 impl Candidates {
@@ -22,13 +22,13 @@ impl Candidates {
 
     pub(crate) fn note_all(&self, these: impl IntoIterator<Item = Arc<Hosted>>) {
         self.noted.lock().extend(these);
-        self.bell.notify_one();
+        self.notify.notify_one();
     }
 
     /// Waits until there are candidates, and takes them.
     pub(crate) async fn next(&self) -> Vec<Arc<Hosted>> {
         loop {
-            self.bell.notified().await;
+            self.notify.notified().await;
             let noted = std::mem::take(&mut *self.noted.lock());
             if !noted.is_empty() {
                 return noted;

@@ -4,8 +4,8 @@ use protocol::ids::Offset;
 use tracing::warn;
 
 use super::Broker;
+use super::checkpoint_offsets::CheckpointOffsets;
 use super::hosted::Hosted;
-use super::points::Points;
 use crate::partition::Following;
 
 impl Broker {
@@ -27,19 +27,17 @@ impl Broker {
         all_closed
     }
 
-    /// Writes the checkpoints of all log dirs. Returns whether all were written.
+    /// Writes the checkpoints of all log dirs, even if one of them fails. Returns whether all were written.
     pub(crate) fn write_checkpoints(&self) -> bool {
-        let written: Vec<bool> = (0..self.partitions.disk_space.len())
-            .map(|log_dir| self.write_checkpoints_in(log_dir))
-            .collect();
-        written.into_iter().all(|is_written| is_written)
+        let log_dirs = 0..self.partitions.disk_space.len();
+        log_dirs.filter(|log_dir| !self.write_checkpoints_in(*log_dir)).count() == 0
     }
 
-    /// Writes the checkpoints of one log dir.
+    /// Writes the checkpoints of one log dir. Returns `false` if the write failed.
     pub(crate) fn write_checkpoints_in(&self, log_dir: usize) -> bool {
         // One at a time, so that older offsets do not overwrite newer ones.
-        let turn = self.partitions.logs.turn(log_dir);
-        let mut points = Points::default();
+        let guard = self.partitions.logs.lock_checkpoints(log_dir);
+        let mut points = CheckpointOffsets::default();
         let mut moved = Vec::new();
         for hosted in self.partitions.registry.partitions_in(log_dir) {
             let Ok(partition) = hosted.lock() else { continue };
@@ -54,7 +52,7 @@ impl Broker {
         if stays_empty || self.partitions.logs.dir(log_dir).health().failure().is_some() {
             return true;
         }
-        if let Err(error) = self.partitions.logs.write_checkpoints(&turn, &points) {
+        if let Err(error) = self.partitions.logs.write_checkpoints(&guard, &points) {
             warn!(%error, "cannot write the checkpoints of a log dir");
             return false;
         }

@@ -1,6 +1,6 @@
 //! Client quotas: how much clients have used of this broker in excess of their quotas (KIP-13).
 //!
-//! A client that exceeds a quota is throttled until the rate has made up for it. It gets its response first
+//! A client that exceeds a quota is throttled until its average rate is back within the quota. It gets its response first
 //! and waits afterwards, so that it does not mistake the delay for an unresponsive broker (KIP-219).
 //! Partition changes and new connections cannot be undone, so they are refused if the excess is too large.
 
@@ -25,17 +25,17 @@ const PAUSE_FOR_TIME_MAX: Duration = Duration::from_secs(1);
 /// The burst of partition changes that is allowed beyond their rate, as in Kafka. Every throttle adds one second to this.
 const MUTATIONS_AHEAD: Duration = Duration::from_secs(10);
 
-/// The maximum time that a new connection waits for its turn.
-const TURN_MAX: Duration = Duration::from_secs(10);
+/// The maximum time that a new connection is delayed.
+const CONNECTION_DELAY_MAX: Duration = Duration::from_secs(10);
 
-/// The number of tracked clients above which idle ones are forgotten.
+/// The number of tracked clients above which idle ones are evicted.
 const SWEEP_FROM: usize = 10_000;
 
 #[derive(Debug, Default)]
 pub(crate) struct ClientQuotas {
     tracked: Mutex<Tracked>,
     /// Limits all new connections together.
-    arrivals: Throttle,
+    connections: Throttle,
 }
 
 /// The throttles of the clients that have used their quotas recently.
@@ -47,7 +47,7 @@ struct Tracked {
 }
 
 impl Tracked {
-    /// Forgets idle clients whenever the number of clients has doubled, so that the average cost per request is constant.
+    /// Evicts idle clients whenever the number of clients has doubled, so that the average cost per request is constant.
     fn sweep(&mut self, now: Instant) {
         if self.throttles.len() >= SWEEP_FROM.max(2 * self.kept) {
             // Another thread may be about to charge a throttle that it holds.
@@ -102,7 +102,7 @@ impl ClientQuotas {
         (Arc::clone(tracked.throttles.entry((key, sharing)).or_default()), rate)
     }
 
-    /// Returns how long a new connection waits, by `max.connection.creation.rate` and the quota of
+    /// Returns how long a new connection waits, according to `max.connection.creation.rate` and the quota of
     /// its address, or `None` if that is too long.
     pub(crate) fn connection_delay(
         &self,
@@ -112,13 +112,14 @@ impl ClientQuotas {
         now: Instant,
     ) -> Option<Duration> {
         let address = from.to_canonical().to_string();
-        let quota = image.quotas().of_one(QuotaKey::Connections, QuotaEntity::Address, &address);
+        let quota =
+            image.quotas().find_named(QuotaKey::Connections, QuotaEntity::Address, &address);
         let own = quota.map_or(Ok(Duration::ZERO), |quota| {
             let (throttle, rate) = self.throttle(QuotaKey::Connections, quota, now);
-            throttle.admit(1, rate, TURN_MAX, now)
+            throttle.admit(1, rate, CONNECTION_DELAY_MAX, now)
         });
         let rate = f64::from(config.network.max_connection_creation_rate.max(1));
-        let all = self.arrivals.admit(1, rate, TURN_MAX, now);
+        let all = self.connections.admit(1, rate, CONNECTION_DELAY_MAX, now);
         Some(own.ok()?.max(all.ok()?))
     }
 }
@@ -126,11 +127,11 @@ impl ClientQuotas {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::metadata::{Named, QuotaClient, QuotaRecord};
+    use crate::metadata::{EntityName, QuotaClient, QuotaRecord};
 
     #[test]
     fn only_the_client_that_exceeds_its_quota_pauses() {
-        let entity = QuotaClient { user: None, client_id: Some(Named::Default) };
+        let entity = QuotaClient { user: None, client_id: Some(EntityName::Default) };
         let entity = QuotaEntity::Client(entity);
         let record = |key, quota| {
             QuotaRecord { entity: entity.clone(), key, quota: Some(Quota::new(quota)) }.into()
@@ -157,7 +158,7 @@ mod tests {
     #[test]
     fn mutations_are_refused_until_the_rate_is_below_the_quota_again() {
         let entity =
-            QuotaEntity::Client(QuotaClient { user: Some(Named::Default), client_id: None });
+            QuotaEntity::Client(QuotaClient { user: Some(EntityName::Default), client_id: None });
         let (quota, clients) = ((Quota::new(2.0), entity), ClientQuotas::default());
         let at = |seconds| Instant(Duration::from_secs(seconds));
         let admit = |count, now| clients.admit_mutations(quota.clone(), count, at(now));
@@ -168,10 +169,11 @@ mod tests {
 
     /// The sweep settled every throttle at one byte per second, so the excess of all clients only grew.
     #[test]
-    fn a_crowd_of_client_ids_is_forgotten_and_does_not_affect_other_clients() {
+    fn idle_client_ids_are_evicted_and_do_not_affect_other_clients() {
         let clients = ClientQuotas::default();
         let charge = |client: &str, used, millis| {
-            let entity = QuotaClient { user: None, client_id: Some(Named::Name(client.into())) };
+            let entity =
+                QuotaClient { user: None, client_id: Some(EntityName::Name(client.into())) };
             let quota = (Quota::new(1_000.0), QuotaEntity::Client(entity));
             clients.charge(QuotaKey::Produced, quota, used, Instant(Duration::from_millis(millis)))
         };

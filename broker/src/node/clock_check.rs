@@ -1,6 +1,6 @@
-//! Clock check: whether this node's wall clock can be trusted to tell how old something is.
+//! The clock check: decides whether this node's wall clock can be trusted to tell how old something is.
 //!
-//! Records, committed offsets, transactional ids and producer ids expire by age. With a clock that is ahead, young ones seem old. So
+//! Records, committed offsets, transactional ids and producer ids expire by age. If the clock is ahead, they expire too early. So
 //! nothing expires while this node's clock differs by more than [`SKEW_MAX`] from that of the majority of nodes, its own clock included.
 //!
 //! - One wrong clock among three or five is detected, even if it is the active controller's.
@@ -12,8 +12,8 @@
 //! The readings in a comparison are some seconds apart. If one clock jumps just after the same error was corrected on another node, they
 //! seem to agree, although they never did. So a new majority only counts once it has lasted for [`SETTLING`], or if it is unanimous.
 //!
-//! While its own clock is wrong, a node also dates new records and commits by the majority
-//! ([`ClockCheck::correct`]): with a date in the past, they would expire at once on a node whose clock is right.
+//! While its own clock is wrong, a node also timestamps new records and commits with the majority's time
+//! ([`ClockCheck::correct`]): with a timestamp in the past, they would expire at once on a node whose clock is right.
 
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
@@ -30,7 +30,7 @@ pub(crate) const SKEW_MAX: Duration = Duration::from_secs(120);
 /// The time after which a comparison has no more readings from before a clock was set.
 const SETTLING: Duration = Duration::from_secs(20);
 
-/// The number of clocks that are believed without [`SETTLING`] if no other clock contradicts them.
+/// The number of clocks that are trusted without [`SETTLING`] if no other clock contradicts them.
 const UNANIMOUS_MIN: usize = 3;
 
 #[derive(Debug)]
@@ -44,13 +44,13 @@ pub(crate) struct ClockCheck {
 
 const NO_MAJORITY: i64 = i64::MIN;
 
-/// The number of consecutive answers without another clock after which a node counts as alone. A
-/// new active controller has heard all nodes by then.
+/// The number of consecutive responses without another clock after which a node counts as alone. A
+/// new active controller has heard from all nodes by then.
 const UNHEARD_MAX: u32 = 5;
 
 #[derive(Clone, Copy, Debug)]
 enum State {
-    /// The clock has not been compared since the start. `unheard` counts the consecutive answers without another clock.
+    /// The clock has not been compared since the start. `unheard` counts the consecutive responses without another clock.
     Unknown { unheard: u32 },
     /// There is no other clock.
     Alone,
@@ -153,7 +153,7 @@ impl ClockCheck {
         }
     }
 
-    /// Returns the time, with the date of the majority if our clock is wrong. A clock that seems to be ahead
+    /// Returns the time, with the majority's wall clock if our clock is wrong. A clock that seems to be ahead
     /// is only corrected after a comparison: the monotonic clock stands still while a machine is suspended.
     pub(crate) fn correct(&self, now: Now) -> Now {
         let began_ms = self.majority_began_ms.load(Ordering::Relaxed);

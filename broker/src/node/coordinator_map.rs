@@ -70,7 +70,7 @@ pub(super) struct RunningCoordinator<M: PartitionMachine> {
     state: Mutex<State<M>>,
     outbox: mpsc::UnboundedSender<Outgoing<M::Output>>,
     /// Notified when the partition has acknowledged more, or the coordinator's next step may have changed.
-    bell: Notify,
+    notify: Notify,
 }
 
 #[derive(Debug)]
@@ -83,7 +83,7 @@ struct State<M: PartitionMachine> {
 
 impl<M: PartitionMachine + 'static> Wake for RunningCoordinator<M> {
     fn wake(self: Arc<Self>) {
-        self.bell.notify_one();
+        self.notify.notify_one();
     }
 }
 
@@ -147,7 +147,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         drop(available.await.expect("self holds the sender"));
     }
 
-    /// Asks a coordinator. The reply comes once it is safe to send, and is an error if the coordinator is missing.
+    /// Sends a request to a coordinator. The reply comes once it is safe to send, and is an error if the coordinator is missing.
     pub(super) fn ask_at(
         &self,
         coordinator: Option<Arc<RunningCoordinator<M>>>,
@@ -189,7 +189,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
             metrics: Arc::clone(&self.metrics),
             state: Mutex::new(state),
             outbox: self.outbox.clone(),
-            bell: Notify::new(),
+            notify: Notify::new(),
         });
         let known = self.coordinators.write().insert(hosted.id.partition, Arc::clone(&coordinator));
         if let Some(known) = known {
@@ -206,7 +206,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
         }
     }
 
-    /// Stops all coordinators, because the broker stops.
+    /// Stops all coordinators, at shutdown.
     pub(crate) fn unload_all(&self) {
         for coordinator in std::mem::take(&mut *self.coordinators.write()).into_values() {
             coordinator.give_up();
@@ -228,7 +228,7 @@ impl<M: PartitionMachine + 'static> CoordinatorMap<M> {
                     };
                     tokio::select! {
                         biased;
-                        () = coordinator.bell.notified() => {}
+                        () = coordinator.notify.notified() => {}
                         () = time => {}
                     }
                 }
@@ -265,7 +265,7 @@ fn read<M: PartitionMachine>(
     loop {
         let plan = loader.plan(&*hosted.lock().map_err(LoadError::Partition)?)?;
         match plan {
-            Some(plan) => loader.fold(plan.load())?,
+            Some(plan) => loader.replay(plan.load())?,
             None => return Ok(loader),
         }
     }
@@ -292,19 +292,19 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
             term.handle(now, input, partition, outputs);
         });
         drop(state);
-        self.bell.notify_one();
+        self.notify.notify_one();
     }
 
     /// Reads from the machine, if it is loaded.
-    pub(super) fn look<R>(&self, look: impl FnOnce(&M) -> R) -> Option<R> {
-        self.lock().term.machine().map(look)
+    pub(super) fn inspect<R>(&self, inspect: impl FnOnce(&M) -> R) -> Option<R> {
+        self.lock().term.machine().map(inspect)
     }
 
     fn next(self: &Arc<Self>, clock: Clock) -> Next<M> {
-        let is_dated = self.clock_check.is_trusted(clock.now());
+        let is_clock_trusted = self.clock_check.is_trusted(clock.now());
         self.with_partition(&mut self.lock(), |term, partition, outputs| {
             let now = self.clock_check.correct(clock.now());
-            term.next(now, is_dated, partition, outputs)
+            term.next(now, is_clock_trusted, partition, outputs)
         })
     }
 
@@ -316,9 +316,9 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
     fn give_up(&self) {
         let mut state = self.lock();
         let mut outputs = Vec::new();
-        state.term.give_up(&mut outputs);
+        state.term.resign(&mut outputs);
         self.send(&mut state, outputs);
-        self.bell.notify_one();
+        self.notify.notify_one();
     }
 
     /// Lets the coordinator work on its partition, and sends its replies. Makes sure that its task
@@ -351,10 +351,10 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         result
     }
 
-    /// Sends replies to the requests that wait for them. A request that has been dropped needs none.
+    /// Sends replies to the requests that wait for them. Replies to dropped requests are discarded.
     fn send(&self, state: &mut State<M>, outputs: Vec<M::Output>) {
         for content in outputs {
-            let Some(ticket) = M::addressee(&content) else {
+            let Some(ticket) = M::reply_ticket(&content) else {
                 let (partition, epoch) = (self.hosted.id.partition, self.epoch);
                 let _ = self.outbox.send(Outgoing { partition, epoch, content });
                 continue;
@@ -396,7 +396,7 @@ mod tests {
             metrics: Arc::default(),
             state: Mutex::new(State { term, reply_senders: BTreeMap::new(), watched: None }),
             outbox: mpsc::unbounded_channel().0,
-            bell: Notify::new(),
+            notify: Notify::new(),
         });
         let Next::Load(loader) = coordinator.next(clock) else { panic!("the log must be loaded") };
         let loaded = read(hosted, *loader);
@@ -417,7 +417,7 @@ mod tests {
             partition().become_leader(given, Instant::default());
         };
         let coordinator = coordinator(&hosted, clock);
-        let is_called = || coordinator.bell.notified().now_or_never().is_some();
+        let is_called = || coordinator.notify.notified().now_or_never().is_some();
 
         lead(1, true);
         let begins = txn::InitProducer {

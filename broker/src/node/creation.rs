@@ -22,7 +22,7 @@ const NAMED_MAX: usize = 10;
 const DEFAULT: i32 = -1;
 
 impl Broker {
-    /// Creates topics that a client has asked for and that do not exist, with the defaults.
+    /// Creates missing topics that a client has requested, with the default settings.
     pub(crate) async fn auto_create(&self, names: Vec<TopicName>) {
         let new_topic = |name: &TopicName| match &**name {
             TopicName::CONSUMER_OFFSETS => self.offsets_topic(),
@@ -126,23 +126,21 @@ impl Broker {
         // Topics accept no smaller value, and creating this one must not fail.
         let segment_bytes = segment_bytes.max(1 << 20);
         NewTopic {
-            name: name.to_owned(),
-            id: TopicId(self.platform.chance.uuid()),
             partitions,
             replication_factor: replication_factor.min(brokers.max(1)),
-            assignments: Vec::new(),
             configs: vec![
                 set("cleanup.policy", "compact"),
                 set("compression.type", "producer"),
                 set("segment.bytes", &segment_bytes.to_string()),
             ],
+            ..self.plain_topic(name)
         }
     }
 
-    fn plain_topic(&self, name: &TopicName) -> NewTopic {
+    fn plain_topic(&self, name: &str) -> NewTopic {
         NewTopic {
-            name: name.to_string(),
-            id: TopicId(self.platform.chance.uuid()),
+            name: name.to_owned(),
+            id: TopicId(self.platform.random.uuid()),
             partitions: DEFAULT,
             replication_factor: -1,
             assignments: Vec::new(),

@@ -20,11 +20,11 @@ use tracing::{debug, info, warn};
 use crate::machine::Instant;
 
 /// The file that is written to check whether the disk responds.
-const PULSE_FILE: &str = ".pulse";
+const PROBE_FILE: &str = ".pulse";
 
 /// The records that a log dir accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Intake {
+pub(crate) enum WriteMode {
     /// Records of all topics.
     All,
     /// Records of internal topics only, because there is little free space.
@@ -33,9 +33,9 @@ pub(crate) enum Intake {
     Nothing,
 }
 
-impl Intake {
+impl WriteMode {
     /// Returns whether the log dir accepts records of this topic.
-    pub(crate) fn takes(self, topic: &TopicName) -> bool {
+    pub(crate) fn accepts(self, topic: &TopicName) -> bool {
         match self {
             Self::All => true,
             Self::Internal => topic.is_internal(),
@@ -54,14 +54,8 @@ pub(crate) struct DiskSpace {
 struct LogDir {
     path: PathBuf,
     enough: AtomicBool,
-    /// The start of a write to [`PULSE_FILE`] that has not ended yet.
-    unanswered: Mutex<Option<Instant>>,
-}
-
-impl LogDir {
-    fn answers(&self, now: Instant, patience: Duration) -> bool {
-        self.unanswered.lock().is_none_or(|since| now < since.after(patience))
-    }
+    /// The start of a write to [`PROBE_FILE`] that has not ended yet.
+    probe_started: Mutex<Option<Instant>>,
 }
 
 impl DiskSpace {
@@ -69,7 +63,7 @@ impl DiskSpace {
         let dir = |path: &PathBuf| LogDir {
             path: path.clone(),
             enough: AtomicBool::new(true),
-            unanswered: Mutex::default(),
+            probe_started: Mutex::default(),
         };
         Self { dirs: log_dirs.iter().map(dir).collect() }
     }
@@ -79,34 +73,28 @@ impl DiskSpace {
         self.dirs.len()
     }
 
-    /// Returns whether the disk of a log dir responds: no write to it has been waiting for longer than `patience`.
-    pub(crate) fn answers(&self, log_dir: usize, now: Instant, patience: Duration) -> bool {
-        self.dirs.get(log_dir).is_some_and(|dir| dir.answers(now, patience))
-    }
-
-    /// Returns whether any log dir accepts records: it has free space, and its disk responds.
-    pub(crate) fn take_records(&self, now: Instant, patience: Duration) -> bool {
-        let takes_them =
-            |dir: &LogDir| dir.enough.load(Ordering::Relaxed) && dir.answers(now, patience);
-        self.dirs.iter().any(takes_them)
+    /// Returns whether the disk of a log dir responds: no write to it has been waiting for longer than `timeout`.
+    pub(crate) fn is_responsive(&self, log_dir: usize, now: Instant, timeout: Duration) -> bool {
+        let is_recent = |since: Instant| now < since.after(timeout);
+        self.dirs.get(log_dir).is_some_and(|dir| dir.probe_started.lock().is_none_or(is_recent))
     }
 
     /// Records that a check of this log dir's disk begins at `now`.
-    pub(crate) fn ask(&self, log_dir: usize, now: Instant) {
-        *self.dirs[log_dir].unanswered.lock() = Some(now);
+    pub(crate) fn begin_probe(&self, log_dir: usize, now: Instant) {
+        *self.dirs[log_dir].probe_started.lock() = Some(now);
     }
 
-    /// Writes to the disk, and waits until it is synced. An error is a response too: the next append will report it.
-    pub(crate) fn await_answer(&self, log_dir: usize, disk: &AnyDisk) {
+    /// Writes to the disk, and waits until it is synced. An error also counts as a response: the next append will report it.
+    pub(crate) fn probe(&self, log_dir: usize, disk: &AnyDisk) {
         let dir = &self.dirs[log_dir];
-        let written = disk.open(&dir.path.join(PULSE_FILE), OpenMode::Create).and_then(|file| {
+        let written = disk.open(&dir.path.join(PROBE_FILE), OpenMode::Create).and_then(|file| {
             file.write_at(&[IoSlice::new(b"x")], 0)?;
             file.sync()
         });
         if let Err(error) = written {
             debug!(log_dir = %dir.path.display(), %error, "a test write to the disk failed");
         }
-        *dir.unanswered.lock() = None;
+        *dir.probe_started.lock() = None;
     }
 
     /// Returns whether a log dir has free space for records.
@@ -116,16 +104,17 @@ impl DiskSpace {
 
     /// Checks whether a log dir has `free_bytes_min` left, and logs when space runs low and when
     /// there is enough again. Returns whether it has just run low.
-    pub(crate) fn look(&self, log_dir: usize, disk: &AnyDisk, free_bytes_min: u64) -> bool {
+    pub(crate) fn check_free_space(
+        &self,
+        log_dir: usize,
+        disk: &AnyDisk,
+        free_bytes_min: u64,
+    ) -> bool {
         let dir = &self.dirs[log_dir];
         let Ok(free) = disk.free_bytes(&dir.path) else { return false };
         let had_enough = dir.enough.load(Ordering::Relaxed);
-        let needed = if had_enough {
-            free_bytes_min
-        } else {
-            free_bytes_min.saturating_add(free_bytes_min / 4)
-        };
-        let enough = free >= needed;
+        let margin = if had_enough { 0 } else { free_bytes_min / 4 };
+        let enough = free >= free_bytes_min.saturating_add(margin);
         dir.enough.store(enough, Ordering::Relaxed);
         let path = dir.path.display();
         if had_enough && !enough {

@@ -19,8 +19,8 @@ use protocol::ids::PartitionIndex;
 
 use crate::machine::Instant;
 use crate::metadata::TopicRef;
-use crate::partition::Wanted;
-use crate::platform::Chance;
+use crate::partition::PartitionRequest;
+use crate::platform::Random;
 
 /// The idle time after which a session may be evicted. Kafka's value.
 const EVICTABLE_AFTER: Duration = Duration::from_secs(120);
@@ -55,7 +55,7 @@ pub(crate) struct Session {
     /// The epoch that the next incremental fetch must have.
     next_epoch: i32,
     used_at: Instant,
-    partitions: IndexMap<Key, (Wanted, Option<SentState>)>,
+    partitions: IndexMap<Key, (PartitionRequest, Option<SentState>)>,
     /// The index at which the next fetch starts to read, so that a busy partition cannot starve those after it.
     first: usize,
     /// The number of times that partitions were added after the session was created.
@@ -66,7 +66,7 @@ pub(crate) struct Session {
 
 impl Session {
     /// Returns the partitions in the order in which this fetch reads them.
-    pub(crate) fn wanted(&self) -> Vec<(Key, Wanted)> {
+    pub(crate) fn wanted(&self) -> Vec<(Key, PartitionRequest)> {
         let ordered =
             self.partitions.iter().skip(self.first).chain(self.partitions.iter().take(self.first));
         ordered.map(|(key, (wanted, _))| (key.clone(), *wanted)).collect()
@@ -109,7 +109,11 @@ impl Session {
         }
     }
 
-    fn replace(&mut self, wanted: impl IntoIterator<Item = (Key, Wanted)>, forgotten: &[Key]) {
+    fn replace(
+        &mut self,
+        wanted: impl IntoIterator<Item = (Key, PartitionRequest)>,
+        forgotten: &[Key],
+    ) {
         let known = self.partitions.len();
         for (key, wanted) in wanted {
             self.partitions
@@ -141,7 +145,7 @@ impl Session {
 #[derive(Debug)]
 pub(crate) enum Opened {
     /// No session: the response includes every partition.
-    Sessionless(Vec<(Key, Wanted)>),
+    Sessionless(Vec<(Key, PartitionRequest)>),
     /// A new session: the response includes every partition, and the session's id.
     Created(i32, Arc<Mutex<Session>>),
     /// An existing session: the response includes what has changed.
@@ -153,10 +157,10 @@ pub(crate) enum Opened {
 pub(crate) struct SessionRequest {
     pub(crate) id: i32,
     pub(crate) epoch: i32,
-    pub(crate) wanted: Vec<(Key, Wanted)>,
+    pub(crate) wanted: Vec<(Key, PartitionRequest)>,
     pub(crate) forgotten: Vec<Key>,
     pub(crate) principal: Arc<str>,
-    /// False if no session may keep the wanted partitions. The client then gets none, or loses the one that it has.
+    /// False if no session may keep the wanted partitions. The client then gets no session, or loses its current one.
     pub(crate) may_keep: bool,
     /// True for a follower, which always gets a session.
     pub(crate) is_replica: bool,
@@ -166,7 +170,7 @@ pub(crate) struct SessionRequest {
 #[derive(Debug)]
 pub(crate) struct Sessions {
     capacity: usize,
-    ids: Chance,
+    ids: Random,
     slots: Mutex<IndexMap<i32, Slot>>,
 }
 
@@ -179,7 +183,7 @@ struct Slot {
 
 impl Sessions {
     /// Creates a cache with this many slots.
-    pub(crate) fn new(capacity: usize, ids: Chance) -> Self {
+    pub(crate) fn new(capacity: usize, ids: Random) -> Self {
         Self { capacity, ids, slots: Mutex::default() }
     }
 
@@ -244,7 +248,7 @@ impl Sessions {
 }
 
 impl Session {
-    fn new(now: Instant, wanted: Vec<(Key, Wanted)>) -> Self {
+    fn new(now: Instant, wanted: Vec<(Key, PartitionRequest)>) -> Self {
         let partitions = wanted.into_iter().map(|(key, wanted)| (key, (wanted, None))).collect();
         Self { next_epoch: 1, used_at: now, partitions, first: 0, additions: 0, parked: None }
     }
@@ -263,8 +267,8 @@ mod tests {
     use super::*;
     use crate::node::signal::Signal;
 
-    fn wanted(partition: i32, offset: i64) -> (Key, Wanted) {
-        let wanted = Wanted {
+    fn wanted(partition: i32, offset: i64) -> (Key, PartitionRequest) {
+        let wanted = PartitionRequest {
             from: Offset(offset),
             bytes_max: 1 << 20,
             leader_epoch: LeaderEpoch::NONE,
@@ -279,7 +283,7 @@ mod tests {
     fn opening(
         id: i32,
         epoch: i32,
-        wanted: Vec<(Key, Wanted)>,
+        wanted: Vec<(Key, PartitionRequest)>,
         forgotten: Vec<Key>,
     ) -> SessionRequest {
         SessionRequest {
@@ -304,7 +308,7 @@ mod tests {
 
     #[test]
     fn an_incremental_fetch_changes_adds_and_forgets_partitions() {
-        let sessions = Sessions::new(10, Chance::seeded(1));
+        let sessions = Sessions::new(10, Random::seeded(1));
         let (id, _) = create(&sessions, Instant::default());
         let changes = opening(id, 1, vec![wanted(0, 6), wanted(2, 0)], vec![wanted(1, 0).0]);
         let Ok(Opened::Continued(_, session)) = sessions.open(Instant::default(), changes) else {
@@ -316,25 +320,25 @@ mod tests {
     /// A new partition had to wait for a fetch that did not know of it: for a follower, half a second without replication.
     #[test]
     fn a_waiting_fetch_wakes_for_partitions_that_were_added_before_it_parked() {
-        let sessions = Sessions::new(10, Chance::seeded(1));
+        let sessions = Sessions::new(10, Random::seeded(1));
         let (id, session) = create(&sessions, Instant::default());
         let seen = session.lock().additions();
         let added = sessions.open(Instant::default(), opening(id, 1, vec![wanted(2, 0)], vec![]));
         added.expect("the session is known");
         let signal = Signal::after(1);
         session.lock().park(seen, signal.waker());
-        assert!(signal.given().now_or_never().is_some());
+        assert!(signal.fired().now_or_never().is_some());
 
         let (seen, signal) = (session.lock().additions(), Signal::after(1));
         session.lock().park(seen, signal.waker());
         let moved = sessions.open(Instant::default(), opening(id, 2, vec![wanted(2, 9)], vec![]));
         moved.expect("the session is known");
-        assert!(signal.given().now_or_never().is_none(), "no partition was added");
+        assert!(signal.fired().now_or_never().is_none(), "no partition was added");
     }
 
     #[test]
     fn unknown_sessions_and_wrong_epochs_have_their_own_errors() {
-        let sessions = Sessions::new(10, Chance::seeded(1));
+        let sessions = Sessions::new(10, Random::seeded(1));
         let (id, _) = create(&sessions, Instant::default());
         let open = |id, epoch| {
             sessions.open(Instant::default(), opening(id, epoch, vec![], vec![])).map(|_| ())
@@ -348,7 +352,7 @@ mod tests {
 
     #[test]
     fn a_session_ends_when_it_grows_beyond_the_limit() {
-        let sessions = Sessions::new(1, Chance::seeded(1));
+        let sessions = Sessions::new(1, Random::seeded(1));
         let (id, _) = create(&sessions, Instant::default());
         let more = (0..=PARTITIONS_MAX as i32).map(|partition| wanted(partition, 0)).collect();
         let grown = sessions.open(Instant::default(), opening(id, 1, more, vec![]));
@@ -357,7 +361,7 @@ mod tests {
 
     #[test]
     fn a_full_cache_evicts_only_idle_sessions() {
-        let sessions = Sessions::new(1, Chance::seeded(1));
+        let sessions = Sessions::new(1, Random::seeded(1));
         let (first, _) = create(&sessions, Instant::default());
         let again = |now| sessions.open(now, opening(0, EPOCH_INITIAL, vec![wanted(0, 0)], vec![]));
         assert!(matches!(again(Instant(Duration::from_secs(119))), Ok(Opened::Sessionless(_))));
@@ -370,7 +374,7 @@ mod tests {
 
     #[test]
     fn the_next_fetch_starts_after_the_last_partition_read() {
-        let sessions = Sessions::new(1, Chance::seeded(1));
+        let sessions = Sessions::new(1, Random::seeded(1));
         let (_, session) = create(&sessions, Instant::default());
         let sent_state =
             SentState { high_watermark: 1, all_synced: 1, log_start_offset: 0, error_code: 0 };
@@ -391,7 +395,10 @@ mod tests {
         let (key, before) = wanted(0, 5);
         let mut session = Session::new(Instant::default(), vec![(key.clone(), before)]);
         assert!(session.record_sent(&key, sent_state, false));
-        session.replace([(key.clone(), Wanted { leader_epoch: LeaderEpoch(1), ..before })], &[]);
+        session.replace(
+            [(key.clone(), PartitionRequest { leader_epoch: LeaderEpoch(1), ..before })],
+            &[],
+        );
         assert!(session.record_sent(&key, sent_state, false));
     }
 }

@@ -1,4 +1,4 @@
-//! The flush queue: the partitions that have something to sync, each of them once. Every log dir
+//! The flush queue: the partitions that have unsynced data, each queued only once. Every log dir
 //! has its own queue and flushers, so that a hung disk does not delay the others.
 
 use std::collections::VecDeque;
@@ -14,15 +14,15 @@ use super::wake_queue::WakeQueue;
 #[derive(Debug)]
 pub(crate) struct FlushQueue {
     /// By log dir.
-    lines: Vec<Line>,
+    queues: Vec<DirQueue>,
     wakes: Arc<WakeQueue>,
-    /// The partitions with appends that no request waits for. They are synced soon all the same.
+    /// The partitions with appends that no request waits for. They are still synced soon.
     noted: Mutex<Vec<Arc<Hosted>>>,
 }
 
 /// The partitions of one log dir that wait for a sync.
 #[derive(Debug)]
-struct Line {
+struct DirQueue {
     waiting: Mutex<VecDeque<Arc<Hosted>>>,
     /// Has one permit for each waiting partition. Closed with the queue.
     count: Semaphore,
@@ -31,9 +31,9 @@ struct Line {
 impl FlushQueue {
     /// Creates an empty queue for this many log dirs. Their flushers pass the tasks that they wake to `wakes`.
     pub(crate) fn new(log_dirs: usize, wakes: Arc<WakeQueue>) -> Self {
-        let line = || Line { waiting: Mutex::default(), count: Semaphore::new(0) };
-        let lines = std::iter::repeat_with(line).take(log_dirs).collect();
-        Self { lines, wakes, noted: Mutex::default() }
+        let queue = || DirQueue { waiting: Mutex::default(), count: Semaphore::new(0) };
+        let queues = std::iter::repeat_with(queue).take(log_dirs).collect();
+        Self { queues, wakes, noted: Mutex::default() }
     }
 
     /// Requests a sync of everything that the partition contains now.
@@ -43,14 +43,14 @@ impl FlushQueue {
         }
     }
 
-    /// Notes an append that no request waits for.
+    /// Schedules a lazy sync for an append that no request waits for.
     pub(crate) fn note(&self, hosted: &Arc<Hosted>) {
         if hosted.note_lazy_sync() {
             self.noted.lock().push(Arc::clone(hosted));
         }
     }
 
-    /// Requests a sync of all noted appends.
+    /// Requests a sync of all partitions that are scheduled for a lazy sync.
     pub(crate) fn ask_for_noted(&self) {
         let noted = std::mem::take(&mut *self.noted.lock());
         for hosted in noted {
@@ -66,23 +66,23 @@ impl FlushQueue {
 
     /// Lets the flushers finish what is queued, and end.
     pub(crate) fn close(&self) {
-        self.lines.iter().for_each(|line| line.count.close());
+        self.queues.iter().for_each(|queue| queue.count.close());
     }
 
     /// Adds a partition that is already marked as queued.
     pub(crate) fn push(&self, hosted: Arc<Hosted>) {
-        let line = &self.lines[hosted.log_dir];
-        line.waiting.lock().push_back(hosted);
-        line.count.add_permits(1);
+        let queue = &self.queues[hosted.log_dir];
+        queue.waiting.lock().push_back(hosted);
+        queue.count.add_permits(1);
     }
 
     /// Waits for the next partition to sync in a log dir. Returns `None` once the queue is closed and empty.
     pub(crate) async fn next(&self, log_dir: usize) -> Option<Arc<Hosted>> {
-        let line = &self.lines[log_dir];
+        let queue = &self.queues[log_dir];
         // A closed semaphore gives no more permits, but the remaining partitions are still synced.
-        if let Ok(permit) = line.count.acquire().await {
+        if let Ok(permit) = queue.count.acquire().await {
             permit.forget();
         }
-        line.waiting.lock().pop_front()
+        queue.waiting.lock().pop_front()
     }
 }

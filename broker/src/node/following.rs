@@ -1,6 +1,6 @@
 //! The partitions that this broker follows, by leader.
 //!
-//! A fetcher for each leader ([`replication`](crate::replication)) copies them. This module tells it what has changed
+//! A fetcher for each leader ([`replication`](crate::replication)) replicates them. This module tells it what has changed
 //! since it last asked: which partitions were added or removed, and which have more on disk than their leader knows.
 
 use std::collections::BTreeMap;
@@ -23,7 +23,7 @@ impl Hosted {
     }
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Following {
     sources: Mutex<BTreeMap<NodeId, Arc<Source>>>,
     /// The number of sources. It never decreases.
@@ -35,7 +35,7 @@ pub(crate) struct Following {
 pub(crate) struct Source {
     pub(crate) leader: NodeId,
     state: Mutex<State>,
-    bell: Notify,
+    notify: Notify,
 }
 
 #[derive(Debug, Default)]
@@ -54,14 +54,8 @@ pub(crate) struct FetchChanges {
     pub(crate) gone: Vec<Key>,
 }
 
-impl Default for Following {
-    fn default() -> Self {
-        Self { sources: Mutex::default(), count: watch::Sender::new(0) }
-    }
-}
-
 impl Following {
-    /// Copies a partition from this leader from now on.
+    /// Starts to replicate a partition from this leader.
     pub(crate) fn follow(&self, leader: NodeId, hosted: &Arc<Hosted>) {
         let mut sources = self.sources.lock();
         let others = sources.values().filter(|source| source.leader != leader);
@@ -73,7 +67,7 @@ impl Following {
         self.count.send_if_modified(|known| std::mem::replace(known, count) != count);
     }
 
-    /// Stops copying a partition.
+    /// Stops replicating a partition.
     pub(crate) fn forget(&self, hosted: &Hosted) {
         self.sources.lock().values().for_each(|source| source.forget(hosted));
     }
@@ -82,19 +76,19 @@ impl Following {
     pub(crate) fn has_synced(&self, leader: NodeId, hosted: &Hosted) {
         if let Some(source) = self.sources.lock().get(&leader) {
             source.note(hosted.key());
-            source.bell.notify_one();
+            source.notify.notify_one();
         }
     }
 
-    /// Reports the partitions for which `is_such` holds to their leaders again.
-    pub(crate) fn report_again(&self, is_such: impl Fn(&Hosted) -> bool) {
+    /// Reports the matching partitions to their leaders again.
+    pub(crate) fn report_again(&self, predicate: impl Fn(&Hosted) -> bool) {
         for source in self.sources() {
             let mut state = source.state.lock();
             let State { followed, changed, .. } = &mut *state;
             let before = changed.len();
-            changed.extend(followed.iter().filter(|(_, one)| is_such(one)).map(|(key, _)| *key));
+            changed.extend(followed.iter().filter(|(_, one)| predicate(one)).map(|(key, _)| *key));
             if changed.len() > before {
-                source.bell.notify_one();
+                source.notify.notify_one();
             }
         }
     }
@@ -104,7 +98,7 @@ impl Following {
         self.sources.lock().values().cloned().collect()
     }
 
-    /// Returns a receiver that is notified when there is another leader.
+    /// Returns a receiver that is notified when a leader is added.
     pub(crate) fn subscribe(&self) -> watch::Receiver<usize> {
         self.count.subscribe()
     }
@@ -112,7 +106,7 @@ impl Following {
 
 impl Source {
     fn new(leader: NodeId) -> Self {
-        Self { leader, state: Mutex::default(), bell: Notify::new() }
+        Self { leader, state: Mutex::default(), notify: Notify::new() }
     }
 
     fn follow(&self, hosted: &Arc<Hosted>) {
@@ -120,7 +114,7 @@ impl Source {
         state.followed.insert(hosted.key(), Arc::clone(hosted));
         state.changed.insert(hosted.key());
         drop(state);
-        self.bell.notify_one();
+        self.notify.notify_one();
     }
 
     fn forget(&self, hosted: &Hosted) {
@@ -129,7 +123,7 @@ impl Source {
             state.changed.swap_remove(&key);
             state.gone.push(key);
             drop(state);
-            self.bell.notify_one();
+            self.notify.notify_one();
         }
     }
 
@@ -145,8 +139,8 @@ impl Source {
     pub(crate) fn note_dirs(&self, log_dirs: &[usize]) {
         let mut state = self.state.lock();
         let State { followed, changed, .. } = &mut *state;
-        let lie_there = followed.iter().filter(|(_, hosted)| log_dirs.contains(&hosted.log_dir));
-        changed.extend(lie_there.map(|(key, _)| *key));
+        let in_dirs = followed.iter().filter(|(_, hosted)| log_dirs.contains(&hosted.log_dir));
+        changed.extend(in_dirs.map(|(key, _)| *key));
     }
 
     /// Returns a partition that is copied from this leader.
@@ -170,9 +164,9 @@ impl Source {
         gone.clear();
     }
 
-    /// Returns whether `is_such` holds for any partition that is copied from this leader.
-    pub(crate) fn any(&self, is_such: impl Fn(&Hosted) -> bool) -> bool {
-        self.state.lock().followed.values().any(|hosted| is_such(hosted))
+    /// Returns whether `predicate` holds for any partition that is copied from this leader.
+    pub(crate) fn any(&self, predicate: impl Fn(&Hosted) -> bool) -> bool {
+        self.state.lock().followed.values().any(|hosted| predicate(hosted))
     }
 
     /// Returns whether no partition is copied from this leader.
@@ -182,6 +176,6 @@ impl Source {
 
     /// Waits until there is a change that should be reported at once.
     pub(crate) async fn urgent_change(&self) {
-        self.bell.notified().await;
+        self.notify.notified().await;
     }
 }

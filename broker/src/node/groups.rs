@@ -13,7 +13,7 @@ use crate::group::{self, Ask, EndStaged, Input, ListGroups, ListGroupsReply, Out
 pub(crate) type Groups = CoordinatorMap<group::Coordinator>;
 
 impl Groups {
-    /// Asks the coordinator of the request's group. The reply comes once it is safe to send. There
+    /// Sends a request to its group's coordinator. The reply comes once it is safe to send. There
     /// is always a reply: if there is no coordinator, it is an error.
     pub(crate) fn ask<A: Ask>(&self, request: A) -> impl Future<Output = A::Reply> + Send + use<A> {
         let request: Request = request.into();
@@ -48,7 +48,7 @@ impl Groups {
     }
 }
 
-/// Waits for replies one after the other. `join_all` looks at all of them whenever one arrives,
+/// Waits for replies one after the other. `join_all` polls all of them whenever one arrives,
 /// which takes quadratic time: for the offsets of 110,000 groups it took five seconds.
 pub(crate) async fn in_turn<T>(
     replies: impl IntoIterator<Item = impl Future<Output = T>>,

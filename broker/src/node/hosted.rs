@@ -16,7 +16,7 @@ use crate::partition;
 use crate::telemetry::TopicMetrics;
 
 /// The pause between two attempts to take a lock.
-const LOCK_NAP: Duration = Duration::from_millis(1);
+const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(1);
 
 /// A partition on the platform's disk, whose waiters are tasks.
 pub(crate) type Partition = partition::Partition<AnyDisk, Waker>;
@@ -32,7 +32,7 @@ pub(crate) struct Hosted {
     pub(crate) metrics: Arc<TopicMetrics>,
     partition: Mutex<Partition>,
     flush: AtomicU8,
-    /// True if it is noted for a sync that no request waits for.
+    /// True if it is scheduled for a sync that no request waits for.
     lazy_sync: AtomicBool,
     /// Held by the flusher that syncs it.
     syncing: tokio::sync::Mutex<()>,
@@ -73,28 +73,28 @@ impl Hosted {
         })
     }
 
-    /// Locks the partition. The lock is held for a copy in memory or a look at an index, never across an await.
+    /// Locks the partition. The lock is held for a copy in memory or an index lookup, never across an await.
     ///
     /// Fails if a thread has panicked under the lock, since that may have left the partition half changed.
     pub(crate) fn lock(&self) -> Result<MutexGuard<'_, Partition>, ErrorCode> {
         self.in_service(self.partition.lock().map_err(|_| ErrorCode::KafkaStorageError)?)
     }
 
-    /// Like [`Self::lock`], but waits at most `patience`, since an append to a hung disk holds the lock. Returns `None` on a timeout.
+    /// Like [`Self::lock`], but waits at most `timeout`, since an append to a hung disk holds the lock. Returns `None` on a timeout.
     #[expect(clippy::disallowed_methods, reason = "the caller's thread may block")]
     pub(crate) fn lock_within(
         &self,
-        patience: Duration,
+        timeout: Duration,
     ) -> Option<Result<MutexGuard<'_, Partition>, ErrorCode>> {
-        let mut left = patience;
+        let mut left = timeout;
         loop {
             match self.partition.try_lock() {
                 Ok(partition) => return Some(self.in_service(partition)),
                 Err(TryLockError::Poisoned(_)) => return Some(Err(ErrorCode::KafkaStorageError)),
                 Err(TryLockError::WouldBlock) if left.is_zero() => return None,
                 Err(TryLockError::WouldBlock) => {
-                    std::thread::sleep(LOCK_NAP);
-                    left = left.saturating_sub(LOCK_NAP);
+                    std::thread::sleep(LOCK_RETRY_INTERVAL);
+                    left = left.saturating_sub(LOCK_RETRY_INTERVAL);
                 }
             }
         }
@@ -110,9 +110,9 @@ impl Hosted {
         }
     }
 
-    /// Takes the partition out of service for good, because its folder is about to be renamed.
-    /// Waits for a sync in progress: when this returns, no flusher works in the folder any more. A
-    /// later sync would fail there, or write into the folder of a new topic with the same name.
+    /// Takes the partition out of service for good, because its directory is about to be renamed.
+    /// Waits for a sync in progress: when this returns, no flusher works in the directory any more. A
+    /// later sync would fail there, or write into the directory of a new topic with the same name.
     pub(crate) async fn retire(&self) {
         if let Ok(mut partition) = self.lock() {
             partition.go_offline(ErrorCode::UnknownTopicOrPartition);
@@ -131,12 +131,12 @@ impl Hosted {
         self.flush.fetch_update(Ordering::AcqRel, Ordering::Acquire, step) == Ok(flush_state::IDLE)
     }
 
-    /// Notes an append that no request waits for. Returns whether it was not noted before.
+    /// Marks the partition for a lazy sync, which no request waits for. Returns `false` if it was already marked.
     pub(crate) fn note_lazy_sync(&self) -> bool {
         !self.lazy_sync.load(Ordering::Relaxed) && !self.lazy_sync.swap(true, Ordering::AcqRel)
     }
 
-    /// Clears the note, because the append is about to be synced.
+    /// Clears the mark, because the append is about to be synced.
     pub(crate) fn clear_lazy_sync(&self) {
         self.lazy_sync.store(false, Ordering::Release);
     }
@@ -346,9 +346,9 @@ pub(super) mod tests {
     }
 
     /// A log dir went offline when a topic was deleted during the first sync of one of its logs:
-    /// the sync did not find the folder, which was mistaken for a disk failure.
+    /// the sync did not find the directory, which was mistaken for a disk failure.
     #[tokio::test]
-    async fn a_partition_is_retired_after_its_sync_and_has_no_more_work_then() {
+    async fn retiring_a_partition_waits_for_its_sync() {
         let dir = TempDir::new().expect("a directory");
         let hosted = hosted(&dir);
         let mut batch = BatchBuilder::new(BatchOptions::default());
@@ -361,13 +361,13 @@ pub(super) mod tests {
             appended.expect("it is written");
         }
 
-        let turn = hosted.begin_sync().await;
+        let guard = hosted.begin_sync().await;
         let task = hosted.lock().ok().and_then(|partition| partition.unflushed());
         let mut retired = pin!(hosted.retire());
         assert!(futures::poll!(&mut retired).is_pending(), "the sync goes on");
         let flushed = task.expect("there is something to sync").run();
         drop(flushed.expect("the folder is still there"));
-        drop(turn);
+        drop(guard);
         retired.await;
         assert_eq!(hosted.lock().err(), Some(ErrorCode::UnknownTopicOrPartition));
     }

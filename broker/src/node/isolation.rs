@@ -5,7 +5,7 @@
 //! that it appends then reach no replica, and a client that is connected to no other broker would never learn of the new leaders.
 //!
 //! But if the silent machines are dead, this broker is the only one that can be read. So it alternates: for one session it
-//! refers its clients to the other brokers, and for the next three it serves those that come back. It names no successor: a
+//! redirects its clients to the other brokers, and for the next three it serves those that come back. It names no successor: a
 //! client that was given the right one would not know the new leader epoch, and the old epoch could lead it back here.
 //!
 //! A process that has ended is easier to detect: its port refuses connections. While all other
@@ -20,8 +20,8 @@ use protocol::ids::NodeId;
 use crate::machine::Instant;
 use crate::partition::Silence;
 
-/// The number of sessions in a cycle. In the first one, clients are referred to other brokers.
-const TURNS: u128 = 4;
+/// The number of sessions in a cycle. In the first one, clients are redirected to other brokers.
+const CYCLE_SESSIONS: u128 = 4;
 
 #[derive(Debug, Default)]
 pub(crate) struct IsolationDetector(Mutex<LastContact>);
@@ -66,23 +66,28 @@ impl IsolationDetector {
         (now >= lost).then(|| now.since(lost))
     }
 
-    /// Returns whether clients are to be referred to other brokers now.
+    /// Returns whether clients should be redirected to other brokers now.
     pub(crate) fn redirects_clients(&self, now: Instant, session: Duration) -> bool {
-        let turn = |lost: Duration| lost.as_millis() / session.as_millis().max(1) % TURNS;
-        self.lost_for(now, session).is_some_and(|lost| turn(lost) == 0)
+        let phase = |lost: Duration| lost.as_millis() / session.as_millis().max(1) % CYCLE_SESSIONS;
+        self.lost_for(now, session).is_some_and(|lost| phase(lost) == 0)
     }
 
-    /// Returns the nodes that have been silent for longer than `patience`.
-    pub(crate) fn silence(&self, now: Instant, patience: Duration, session: Duration) -> Silence {
+    /// Returns the nodes that have been silent for longer than `silence_max`.
+    pub(crate) fn silence(
+        &self,
+        now: Instant,
+        silence_max: Duration,
+        session: Duration,
+    ) -> Silence {
         let is_cut_off = self.lost_for(now, session).is_some();
-        let is_silent = |last: &Instant| now >= last.after(patience);
+        let is_silent = |last: &Instant| now >= last.after(silence_max);
         let heard = self.0.lock();
         let silent = heard.fetched_at.iter().filter(|(_, fetched_at)| is_silent(fetched_at));
         Silence {
             replicas: silent.map(|(id, _)| *id).collect(),
             controllers: heard.unanswered_since.as_ref().is_some_and(is_silent),
             is_cut_off,
-            began: Instant(now.0.saturating_sub(patience)),
+            began: Instant(now.0.saturating_sub(silence_max)),
         }
     }
 }
@@ -92,7 +97,7 @@ mod tests {
     use super::*;
 
     const SESSION: Duration = Duration::from_secs(9);
-    const PATIENCE: Duration = Duration::from_secs(2);
+    const SILENCE_MAX: Duration = Duration::from_secs(2);
 
     fn at(seconds: u64) -> Instant {
         Instant(Duration::from_secs(seconds))
@@ -125,12 +130,12 @@ mod tests {
     }
 
     #[test]
-    fn clients_are_sent_away_for_one_session_timeout_and_then_served_for_three() {
+    fn clients_are_redirected_for_one_session_timeout_and_then_served_for_three() {
         let detector = IsolationDetector::default();
         detector.tried(at(0), false);
-        let turns =
+        let redirects =
             [8, 9, 17, 18, 44, 45, 54].map(|now| detector.redirects_clients(at(now), SESSION));
-        assert_eq!(turns, [false, true, true, false, false, true, false]);
+        assert_eq!(redirects, [false, true, true, false, false, true, false]);
     }
 
     #[test]
@@ -139,10 +144,10 @@ mod tests {
         detector.fetched(NodeId(2), at(10));
         detector.fetched(NodeId(3), at(11));
         detector.tried(at(11), false);
-        let silence = detector.silence(at(12), PATIENCE, SESSION);
+        let silence = detector.silence(at(12), SILENCE_MAX, SESSION);
         assert_eq!((silence.replicas, silence.controllers), (vec![NodeId(2)], false));
-        let silence = detector.silence(at(13), PATIENCE, SESSION);
+        let silence = detector.silence(at(13), SILENCE_MAX, SESSION);
         assert_eq!((silence.replicas, silence.controllers), (vec![NodeId(2), NodeId(3)], true));
-        assert!(!silence.is_cut_off && detector.silence(at(20), PATIENCE, SESSION).is_cut_off);
+        assert!(!silence.is_cut_off && detector.silence(at(20), SILENCE_MAX, SESSION).is_cut_off);
     }
 }

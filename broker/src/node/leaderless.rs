@@ -16,11 +16,12 @@ use protocol::messages::{DescribeLogDirsRequest, TopicName};
 use tokio::time::timeout;
 
 use super::Broker;
+use super::transactions::by_topic;
 use crate::controller::UncleanElection;
 use crate::metadata::Image;
 
-/// The maximum time that a replica may take to answer. A slower one is not a candidate.
-const ANSWER_WAIT_MAX: Duration = Duration::from_secs(5);
+/// The maximum time that a replica may take to respond. A slower one is not a candidate.
+const RESPONSE_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// The version of DescribeLogDirs that is used between brokers.
 const VERSION: i16 = 4;
@@ -39,18 +40,18 @@ pub(crate) async fn candidates(
     partitions: &[TopicPartition],
 ) -> Vec<UncleanElection> {
     let image = broker.image();
-    let mut kept_by: BTreeMap<NodeId, Vec<&TopicPartition>> = BTreeMap::new();
+    let mut by_broker: BTreeMap<NodeId, Vec<&TopicPartition>> = BTreeMap::new();
     for of in partitions {
         let known = image.partition(&of.topic, of.partition);
         let replicas = known.iter().flat_map(|partition| partition.replicas.iter().copied());
         for id in replicas.filter(|id| image.brokers().is_active(*id)) {
-            kept_by.entry(id).or_default().push(of);
+            by_broker.entry(id).or_default().push(of);
         }
     }
-    let asked = kept_by.iter().map(async |(id, kept)| (*id, log_ends(broker, *id, kept).await));
+    let asked = by_broker.iter().map(async |(id, kept)| (*id, log_ends(broker, *id, kept).await));
     let mut ends: BTreeMap<TopicPartition, Vec<(LogEnd, NodeId)>> = BTreeMap::new();
-    for (id, answer) in join_all(asked).await {
-        for (of, end) in answer {
+    for (id, response) in join_all(asked).await {
+        for (of, end) in response {
             ends.entry(of).or_default().push((end, id));
         }
     }
@@ -69,21 +70,17 @@ pub(crate) async fn candidates(
 /// Asks a broker for the log ends of its replicas of these partitions.
 async fn log_ends(
     broker: &Broker,
-    whom: NodeId,
+    peer: NodeId,
     partitions: &[&TopicPartition],
 ) -> Vec<(TopicPartition, LogEnd)> {
-    let mut topics: BTreeMap<&protocol::ids::TopicName, Vec<i32>> = BTreeMap::new();
-    for of in partitions {
-        topics.entry(&of.topic).or_default().push(of.partition.get());
-    }
-    let topics = topics.into_iter().map(|(name, partitions)| {
+    let topics = by_topic(partitions.iter().copied()).into_iter().map(|(name, partitions)| {
         let name = TopicName(StrBytes::from_string(name.to_string()));
         DescribableLogDirTopic::default().with_topic(name).with_partitions(partitions)
     });
     let request = DescribeLogDirsRequest::default().with_topics(Some(topics.collect()));
-    let answer = timeout(ANSWER_WAIT_MAX, broker.peers.ask(whom, &request, VERSION)).await;
-    let Ok(Ok(answer)) = answer else { return Vec::new() };
-    let topics = answer.results.into_iter().flat_map(|dir| dir.topics);
+    let response = timeout(RESPONSE_WAIT_MAX, broker.peers.ask(peer, &request, VERSION)).await;
+    let Ok(Ok(response)) = response else { return Vec::new() };
+    let topics = response.results.into_iter().flat_map(|dir| dir.topics);
     let each = topics.flat_map(|topic| {
         let name = protocol::ids::TopicName::new(&topic.name).ok();
         topic.partitions.into_iter().filter_map(move |partition| {

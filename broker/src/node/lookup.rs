@@ -9,15 +9,12 @@ use super::Broker;
 use super::hosted::{Hosted, HostedTopic, Topics};
 use crate::metadata::{Image, TopicRef};
 
-/// A topic as a request names it, with a borrowed name.
-pub(crate) type By<'a> = TopicRef<&'a str>;
-
 impl Topics {
     /// Returns the partitions of a topic that this broker hosts.
-    pub(crate) fn topic(&self, topic: By<'_>) -> Option<&Arc<HostedTopic>> {
+    pub(crate) fn topic(&self, topic: TopicRef<&str>) -> Option<&Arc<HostedTopic>> {
         match topic {
-            By::Name(name) => self.by_name(name),
-            By::Id(id) => self.by_id(id),
+            TopicRef::Name(name) => self.by_name(name),
+            TopicRef::Id(id) => self.by_id(id),
         }
     }
 }
@@ -27,7 +24,7 @@ impl Broker {
     pub(crate) fn find<'a>(
         &self,
         topics: &'a Topics,
-        topic: By<'_>,
+        topic: TopicRef<&str>,
         index: PartitionIndex,
     ) -> Result<&'a Arc<Hosted>, ErrorCode> {
         let hosted = topics.topic(topic).and_then(|hosted| hosted.partition(index));
@@ -56,7 +53,7 @@ impl Broker {
     ///
     /// A partition that exists in the cluster is led elsewhere, or its log is not open here yet: the client looks for the
     /// leader and retries. Only one that does not exist is reported as unknown, since clients interpret that as a deleted topic.
-    pub(crate) fn why_not_hosted(&self, topic: By<'_>, index: PartitionIndex) -> ErrorCode {
+    pub(crate) fn why_not_hosted(&self, topic: TopicRef<&str>, index: PartitionIndex) -> ErrorCode {
         match self.image().topics().get(&topic) {
             Some(known) if known.partition(index).is_some() => ErrorCode::NotLeaderOrFollower,
             Some(_) => ErrorCode::UnknownTopicOrPartition,

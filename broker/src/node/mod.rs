@@ -6,6 +6,7 @@
 pub(crate) mod access;
 pub(crate) mod audit;
 pub(crate) mod candidates;
+pub(crate) mod checkpoint_offsets;
 mod checkpoints;
 pub(crate) mod client_quotas;
 pub(crate) mod clock_check;
@@ -14,7 +15,6 @@ pub(crate) mod coordinators;
 mod creation;
 pub(crate) mod descriptors;
 pub(crate) mod disk_space;
-mod enlist;
 pub(crate) mod fetch_sessions;
 pub(crate) mod flush_queue;
 pub(crate) mod following;
@@ -22,11 +22,11 @@ pub(crate) mod groups;
 pub(crate) mod hosted;
 pub(crate) mod isolation;
 pub(crate) mod leaderless;
+mod log_limit;
 pub(crate) mod logs;
 pub(crate) mod lookup;
 pub(crate) mod partitions;
 pub(crate) mod peers;
-pub(crate) mod points;
 pub(crate) mod producer_ids;
 pub(crate) mod recently_failed;
 pub(crate) mod removals;
@@ -35,6 +35,7 @@ pub(crate) mod rights;
 pub(crate) mod signal;
 pub(crate) mod throttle;
 pub(crate) mod topic;
+mod transaction_verification;
 pub(crate) mod transactions;
 pub(crate) mod wake_queue;
 
@@ -47,7 +48,7 @@ use tokio::task::JoinError;
 
 use self::access::Access;
 use self::coordinators::Coordinators;
-use self::disk_space::Intake;
+use self::disk_space::WriteMode;
 use self::hosted::Hosted;
 use self::partitions::Partitions;
 use self::peers::Peers;
@@ -80,7 +81,7 @@ pub struct Broker {
 
 impl Broker {
     /// Runs work that may wait for a disk, on a thread where it delays nothing else. It always runs
-    /// to its end. An error means that it panicked.
+    /// to completion. An error means that it panicked.
     pub(crate) async fn blocking<T: Send + 'static>(
         self: &Arc<Self>,
         work: impl FnOnce(&Arc<Self>) -> T + Send + 'static,
@@ -104,7 +105,7 @@ impl Broker {
         self.settings.load_full()
     }
 
-    /// Returns the date for new records, corrected if this node's clock is wrong.
+    /// Returns the timestamp for new records, corrected if this node's clock is wrong.
     pub(crate) fn date(&self) -> TimestampMs {
         self.peers.clock_check.correct(self.platform.clock.now()).wall
     }
@@ -114,18 +115,13 @@ impl Broker {
         self.epoch.load(Ordering::Acquire)
     }
 
-    /// Returns the maximum size of a fetch response, whatever the request asks for.
-    pub(crate) fn fetch_bytes_max(&self) -> usize {
-        self.config().network.fetch_max_bytes
-    }
-
     /// Returns the in-sync replicas whose log dir does not accept their records, unless they are alone in the ISR.
     pub(crate) fn unserved_replicas(&self) -> Vec<(TopicId, PartitionIndex)> {
-        let intakes = self.partitions.intakes();
-        if intakes.iter().all(|intake| *intake == Intake::All) {
+        let write_modes = self.partitions.write_modes();
+        if write_modes.iter().all(|mode| *mode == WriteMode::All) {
             return Vec::new();
         }
-        let is_unserved = |hosted: &Hosted| !intakes[hosted.log_dir].takes(&hosted.id.topic);
+        let is_unserved = |hosted: &Hosted| !write_modes[hosted.log_dir].accepts(&hosted.id.topic);
         let image = self.image();
         let is_counted_on = |hosted: &Arc<Hosted>| {
             let topic = image.topics().by_id(hosted.topic_id);

@@ -2,7 +2,6 @@
 
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
@@ -11,7 +10,7 @@ use protocol::ids::TopicPartition;
 use storage::log::Lost;
 use tokio::sync::Semaphore;
 
-use super::disk_space::{DiskSpace, Intake};
+use super::disk_space::{DiskSpace, WriteMode};
 use super::fetch_sessions::Sessions;
 use super::flush_queue::FlushQueue;
 use super::hosted::{Hosted, Registry};
@@ -29,8 +28,8 @@ pub(crate) struct Partitions {
     pub(crate) registry: Registry,
     /// Incremented with every change of the registry, so that tasks can wait for a topic.
     pub(crate) registry_changed: watch::Sender<u64>,
-    /// True while partitions may still be opened, created and given up. Locked during such a change, so that a stop comes before
-    /// or after it.
+    /// True while partitions may still be opened, created and removed. Locked during such a change, so that a shutdown never
+    /// overlaps with one.
     pub(crate) may_change: Mutex<bool>,
     pub(crate) logs: Logs,
     pub(crate) disk_space: DiskSpace,
@@ -66,7 +65,7 @@ impl Partitions {
             disk_space: DiskSpace::new(log_dirs),
             flush_queue: Arc::new(FlushQueue::new(log_dirs.len(), wakes)),
             removals: Removals::default(),
-            fetch_sessions: Sessions::new(slots, platform.chance.fork()),
+            fetch_sessions: Sessions::new(slots, platform.random.fork()),
             decompressions: Semaphore::new(processors.div_ceil(2)),
             clock: platform.clock,
             settings: Arc::clone(settings),
@@ -79,14 +78,16 @@ impl Partitions {
         self.settings.load().broker().log.storage_min_free_bytes as u64
     }
 
-    /// Returns whether any log dir accepts records.
+    /// Returns whether any log dir accepts records: it has free space, and its disk responds.
     pub(crate) fn takes_records(&self) -> bool {
-        self.disk_space.take_records(self.clock.instant(), self.patience())
+        (0..self.disk_space.len())
+            .any(|dir| self.disk_space.has_space(dir) && self.is_responsive(dir))
     }
 
-    /// Returns whether the disk of a log dir responds.
-    pub(crate) fn answers(&self, log_dir: usize) -> bool {
-        self.disk_space.answers(log_dir, self.clock.instant(), self.patience())
+    /// Returns whether the disk of a log dir responds within the broker session timeout.
+    pub(crate) fn is_responsive(&self, log_dir: usize) -> bool {
+        let timeout = self.settings.load().broker().node.broker_session_timeout;
+        self.disk_space.is_responsive(log_dir, self.clock.instant(), timeout)
     }
 
     /// Refuses an append to a log dir with little free space: the rest is reserved for offsets, metadata and deletions.
@@ -126,23 +127,23 @@ impl Partitions {
         }
     }
 
-    /// Returns whether a replica may be copied. The last free space of a log dir is reserved for offsets, metadata and deletions.
+    /// Returns whether a follower may append to this replica. The last free space is reserved for offsets, metadata and deletions.
     pub(crate) fn may_copy(&self, hosted: &Hosted) -> bool {
         self.disk_space.has_space(hosted.log_dir) || hosted.id.topic.is_internal()
     }
 
     /// Returns which records each log dir accepts, in the order of the configuration. A dir that is full or hangs is only
     /// closed while another one accepts records: a broker with no writable dir tells the controller so, and keeps its place in the ISR.
-    pub(crate) fn intakes(&self) -> Vec<Intake> {
+    pub(crate) fn write_modes(&self) -> Vec<WriteMode> {
         let takes_records = self.takes_records();
-        let intake = |number| match number {
-            _ if self.logs.dir(number).health().failure().is_some() => Intake::Nothing,
-            _ if !takes_records => Intake::All,
-            _ if !self.answers(number) => Intake::Nothing,
-            _ if !self.disk_space.has_space(number) => Intake::Internal,
-            _ => Intake::All,
+        let mode = |number| match number {
+            _ if self.logs.dir(number).health().failure().is_some() => WriteMode::Nothing,
+            _ if !takes_records => WriteMode::All,
+            _ if !self.is_responsive(number) => WriteMode::Nothing,
+            _ if !self.disk_space.has_space(number) => WriteMode::Internal,
+            _ => WriteMode::All,
         };
-        (0..self.disk_space.len()).map(intake).collect()
+        (0..self.disk_space.len()).map(mode).collect()
     }
 
     /// Returns the records that were missing on disk when their partition was opened, sorted by partition.
@@ -154,10 +155,5 @@ impl Partitions {
         let mut all: Vec<_> = self.registry.partitions().into_iter().filter_map(lost).collect();
         all.sort_unstable_by(|(first, _), (second, _)| first.cmp(second));
         all
-    }
-
-    /// Returns how long a disk may be unresponsive: the broker session timeout.
-    fn patience(&self) -> Duration {
-        self.settings.load().broker().node.broker_session_timeout
     }
 }

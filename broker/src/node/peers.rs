@@ -41,7 +41,7 @@ pub(crate) struct Peers {
     pub(crate) isolation: IsolationDetector,
     /// Compares this node's clock with those of the others.
     pub(crate) clock_check: Arc<ClockCheck>,
-    /// One connection for each broker and API that was used lately. Responses leave in order, and the response to adding partitions
+    /// One connection for each broker and API that was used recently. Responses leave in order, and the response to adding partitions
     /// to a transaction may wait until markers are written. On the same connection, the markers would wait for themselves.
     connections: Mutex<BTreeMap<(NodeId, i16), Arc<Connection>>>,
     node_id: NodeId,
@@ -87,11 +87,11 @@ impl Peers {
         // A follower always has a fetch pending, which is answered after `replica.fetch.wait.max.ms`
         // at the latest. On a slow network the session is longer, and so is this time.
         let fetches = 2 * config.replication.replica_fetch_wait_max + SILENCE_MIN;
-        let patience = fetches.max(session / 3);
-        self.isolation.silence(self.clock.instant(), patience, session)
+        let silence_max = fetches.max(session / 3);
+        self.isolation.silence(self.clock.instant(), silence_max, session)
     }
 
-    /// Returns whether clients should be referred to the other brokers.
+    /// Returns whether clients should be redirected to the other brokers.
     pub(crate) fn redirects_clients(&self) -> bool {
         self.isolation.redirects_clients(self.clock.instant(), self.session())
     }
@@ -136,30 +136,30 @@ impl Peers {
                 connection
             }
         };
-        let answer = async { connection.send(request, version, Duration::ZERO).await?.await };
+        let response = async { connection.send(request, version, Duration::ZERO).await?.await };
         // A broker that dies silently never responds, and others take over its partitions long before the request times out.
-        let answer = tokio::select! {
+        let response = tokio::select! {
             biased;
-            answer = answer => answer.map_err(|error| error.to_string()),
+            response = response => response.map_err(|error| error.to_string()),
             () = self.gone(peer) => Err("the broker is fenced or removed".to_owned()),
         };
-        answer.map_err(|error| {
+        response.map_err(|error| {
             tracing::debug!(broker = %peer, error, "no response from another broker");
             self.connections.lock().remove(&key);
             ErrorCode::BrokerNotAvailable
         })
     }
 
-    /// Returns whether the processes of all other brokers have ended: their ports refuse connections. A silent machine may only be unreachable.
+    /// Returns whether all other brokers have exited, so that their ports refuse connections. A silent broker may only be unreachable.
     pub(crate) async fn is_last_alive(&self) -> bool {
         let (config, image) = (self.config(), self.controller.image());
         for other in image.brokers().iter().filter(|other| other.id != self.node_id) {
             let listener = config.cluster.inter_broker.as_str();
             let Some(endpoint) = other.endpoint(listener) else { return false };
             let address = Address::new(&*endpoint.host, endpoint.port);
-            let answer = timeout(REFUSAL_WAIT_MAX, self.connector.connect(&address)).await;
+            let response = timeout(REFUSAL_WAIT_MAX, self.connector.connect(&address)).await;
             let is_refusal = |error: io::Error| error.kind() == io::ErrorKind::ConnectionRefused;
-            if !answer.is_ok_and(|connected| connected.err().is_some_and(is_refusal)) {
+            if !response.is_ok_and(|connected| connected.err().is_some_and(is_refusal)) {
                 return false;
             }
         }

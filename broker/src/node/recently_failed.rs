@@ -32,7 +32,7 @@ impl RecentlyFailed {
         self.0.lock().insert(broker, now);
     }
 
-    /// Clears a broker, because it responds or serves again.
+    /// Stops suspecting a broker, because it responds or serves again.
     pub(crate) fn found(&self, broker: NodeId) {
         self.0.lock().remove(&broker);
     }
@@ -53,7 +53,7 @@ impl RecentlyFailed {
         self.lost_within(SUSPICION, now)
     }
 
-    /// Returns the dead brokers that are still to be listed, whatever the metadata says.
+    /// Returns the dead brokers that responses should still list, regardless of the metadata.
     pub(crate) fn listed(&self, now: Instant) -> Vec<NodeId> {
         self.lost_within(LISTED, now)
     }
@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_broker_is_suspected_for_a_second_and_listed_for_ten_unless_it_answers() {
+    fn a_broker_is_suspected_for_a_second_and_listed_for_ten_unless_it_responds() {
         let (failed, at) =
             (RecentlyFailed::default(), |millis| Instant(Duration::from_millis(millis)));
         failed.lost(NodeId(1), at(0));

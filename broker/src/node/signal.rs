@@ -9,7 +9,7 @@ use futures::task::AtomicWaker;
 
 use crate::partition::Waiter;
 
-/// On a real broker, a task waits for the partition.
+/// In a running broker, the waiters of a partition are tasks.
 impl Waiter for Waker {
     fn wake(&self) {
         self.wake_by_ref();
@@ -40,18 +40,18 @@ impl Signal {
     }
 
     /// Waits until the signal fires.
-    pub(crate) async fn given(&self) {
+    pub(crate) async fn fired(&self) {
         poll_fn(|cx| {
-            if self.is_given() {
+            if self.has_fired() {
                 return Poll::Ready(());
             }
             self.waker.register(cx.waker());
-            if self.is_given() { Poll::Ready(()) } else { Poll::Pending }
+            if self.has_fired() { Poll::Ready(()) } else { Poll::Pending }
         })
         .await;
     }
 
-    fn is_given(&self) -> bool {
+    fn has_fired(&self) -> bool {
         self.left.load(Ordering::Acquire) == 0
     }
 }
@@ -75,12 +75,12 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_last_wake_gives_the_signal_and_extra_wakes_do_nothing() {
+    async fn the_last_wake_fires_the_signal_and_extra_wakes_do_nothing() {
         let signal = Signal::after(2);
         signal.count_down();
-        assert!(!signal.is_given());
+        assert!(!signal.has_fired());
         signal.count_down();
         signal.count_down();
-        signal.given().await;
+        signal.fired().await;
     }
 }

@@ -1,4 +1,4 @@
-//! A throttle: limits usage to a rate, such as replication while partitions are reassigned, so that clients do not suffer from it (KIP-73).
+//! A throttle: limits usage to a rate. It enforces client quotas, and keeps reassignments from slowing clients down (KIP-73).
 
 use std::time::Duration;
 
@@ -6,10 +6,10 @@ use parking_lot::Mutex;
 
 use crate::machine::Instant;
 
-/// The burst that is allowed beyond the rate: a single fetch returns much at once.
+/// The burst that is allowed beyond the rate: a single fetch can return a lot of data.
 const AHEAD: Duration = Duration::from_secs(1);
 
-/// Usage above the rate is paused until the rate has made up for it. The excess is kept in bytes, so that a higher rate applies at once.
+/// Usage pauses until the average is back within the rate. The excess is kept in bytes, so that a higher rate applies at once.
 #[derive(Debug, Default)]
 pub(crate) struct Throttle(Mutex<Excess>);
 
@@ -43,7 +43,7 @@ impl Throttle {
         Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX).saturating_sub(AHEAD)
     }
 
-    /// Returns whether the rate has made up for all usage, so that a new throttle would behave the same.
+    /// Returns whether no excess is left, so that a new throttle would behave the same.
     pub(super) fn is_idle(&self, now: Instant) -> bool {
         let excess = self.0.lock();
         excess.left(excess.rate, now) <= 0.0

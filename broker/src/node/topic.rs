@@ -9,7 +9,7 @@ use storage::log::LogConfig;
 
 use crate::config::{CompressionType, MessageTimestampType, TopicConfig};
 
-/// Returns the rules for produced records, and for the way in which they are stored.
+/// Returns the rules for validating and storing produced records.
 pub(crate) fn produce_rules(topic: &TopicConfig, produce_version: i16, now: TimestampMs) -> Rules {
     Rules {
         produce_version,
@@ -61,7 +61,7 @@ pub(crate) fn log_config(topic: &TopicConfig, id: &TopicPartition) -> LogConfig 
     }
 }
 
-/// Returns a part of `max_ms` that differs between partitions, and stays the same after a restart.
+/// Returns a fraction of `max_ms` that differs between partitions, and stays the same after a restart.
 fn jitter(max_ms: i64, id: &TopicPartition) -> i64 {
     let mut hasher = DefaultHasher::new();
     id.hash(&mut hasher);
@@ -96,7 +96,7 @@ mod tests {
 
     /// A jitter longer than `segment.ms` led to a segment for each record.
     #[test]
-    fn jitter_never_exceeds_the_time_of_a_segment() {
+    fn jitter_never_exceeds_the_segment_roll_time() {
         let mut topic =
             TopicConfig { segment_ms: 1000, segment_jitter_ms: i64::MAX, ..TopicConfig::default() };
         for compact in [false, true] {

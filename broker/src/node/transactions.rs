@@ -1,6 +1,6 @@
 //! The transaction coordinators of this broker, and the requests to them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::future::Future;
 
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
@@ -13,7 +13,7 @@ use crate::txn::{self, Ask, Input, ListTransactions, Listed, Markers, Output, Re
 pub(crate) type Transactions = CoordinatorMap<txn::Coordinator>;
 
 impl Transactions {
-    /// Asks the coordinator of the request's transactional id. The reply comes once it is safe to
+    /// Sends a request to the coordinator of its transactional id. The reply comes once it is safe to
     /// send. There is always a reply: if there is no coordinator, it is an error.
     pub(crate) fn ask<A: Ask>(&self, request: A) -> impl Future<Output = A::Reply> + Send + use<A> {
         let request: Request = request.into();
@@ -38,7 +38,7 @@ impl Transactions {
     /// Returns whether the coordinator in `partition` still waits for these markers.
     pub(crate) fn awaits(&self, partition: PartitionIndex, markers: &Markers) -> bool {
         let awaits = |it: &txn::Coordinator| it.awaits_markers(&markers.id, markers.decision);
-        self.at(partition).is_some_and(|coordinator| coordinator.look(awaits) == Some(true))
+        self.at(partition).is_some_and(|coordinator| coordinator.inspect(awaits) == Some(true))
     }
 
     /// Tells the coordinator in `partition` that all markers of a transaction are written.
@@ -57,8 +57,10 @@ async fn answer<A: Ask>(reply: oneshot::Receiver<Output>) -> A::Reply {
     }
 }
 
-/// Groups partitions by topic, as in requests.
-pub(crate) fn by_topic(partitions: &BTreeSet<TopicPartition>) -> BTreeMap<&TopicName, Vec<i32>> {
+/// Groups partitions by topic, the way requests list them.
+pub(crate) fn by_topic<'a>(
+    partitions: impl IntoIterator<Item = &'a TopicPartition>,
+) -> BTreeMap<&'a TopicName, Vec<i32>> {
     let mut topics: BTreeMap<&TopicName, Vec<i32>> = BTreeMap::new();
     for one in partitions {
         topics.entry(&one.topic).or_default().push(one.partition.get());

@@ -7,9 +7,9 @@
 
 use std::io;
 use std::os::fd::OwnedFd;
-use std::sync::{Mutex, PoisonError};
 use std::task::Waker;
 
+use parking_lot::Mutex;
 use tokio::io::AsyncReadExt;
 use tokio::net::unix::pipe;
 
@@ -19,7 +19,7 @@ pub(crate) struct WakeQueue {
     due: Mutex<Vec<Waker>>,
     /// Not tokio's own sender, which does not write before its driver has polled the pipe once.
     /// `None` if there is only one thread, so that tasks are woken at once.
-    bell: Option<OwnedFd>,
+    sender: Option<OwnedFd>,
 }
 
 /// The runtime's end of the pipe.
@@ -29,14 +29,14 @@ pub(crate) struct WakeReceiver(pipe::Receiver);
 impl WakeQueue {
     /// Returns an empty queue. Must be called within the runtime whose tasks it wakes.
     pub(crate) fn new() -> io::Result<(Self, WakeReceiver)> {
-        let (bell, rings) = pipe::pipe()?;
-        let bell = Some(bell.into_nonblocking_fd()?);
-        Ok((Self { due: Mutex::default(), bell }, WakeReceiver(rings)))
+        let (sender, receiver) = pipe::pipe()?;
+        let sender = Some(sender.into_nonblocking_fd()?);
+        Ok((Self { due: Mutex::default(), sender }, WakeReceiver(receiver)))
     }
 
     /// Returns a queue for a simulation, whose flushers are tasks on the same thread.
     pub(crate) fn at_once() -> Self {
-        Self { due: Mutex::default(), bell: None }
+        Self { due: Mutex::default(), sender: None }
     }
 
     /// Asks the runtime to wake these tasks.
@@ -44,22 +44,22 @@ impl WakeQueue {
         if wakers.is_empty() {
             return;
         }
-        let Some(bell) = &self.bell else { return wakers.into_iter().for_each(Waker::wake) };
-        let mut due = self.due.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(sender) = &self.sender else { return wakers.into_iter().for_each(Waker::wake) };
+        let mut due = self.due.lock();
         let is_notified = !due.is_empty();
         due.extend(wakers);
         drop(due);
         if !is_notified {
             // A full pipe notifies the runtime anyway.
-            let _ = rustix::io::write(bell, &[1]);
+            let _ = rustix::io::write(sender, &[1]);
         }
     }
 
     /// Wakes the tasks that are handed over, until the runtime ends.
-    pub(crate) async fn run(&self, mut rings: WakeReceiver) {
-        let mut heard = [0; 64];
-        while rings.0.read(&mut heard).await.is_ok() {
-            let due = std::mem::take(&mut *self.due.lock().unwrap_or_else(PoisonError::into_inner));
+    pub(crate) async fn run(&self, mut receiver: WakeReceiver) {
+        let mut buffer = [0; 64];
+        while receiver.0.read(&mut buffer).await.is_ok() {
+            let due = std::mem::take(&mut *self.due.lock());
             due.into_iter().for_each(Waker::wake);
         }
     }
@@ -74,16 +74,16 @@ mod tests {
 
     #[tokio::test]
     async fn every_waker_handed_over_by_another_thread_is_woken() {
-        let (wakes, rings) = WakeQueue::new().expect("a pipe");
+        let (wakes, receiver) = WakeQueue::new().expect("a pipe");
         let wakes = Arc::new(wakes);
         let waker = Arc::clone(&wakes);
-        let waker = tokio::spawn(async move { waker.run(rings).await });
+        let waker = tokio::spawn(async move { waker.run(receiver).await });
         for _ in 0..100 {
             let (one, other) = (Signal::after(1), Signal::after(1));
             let (wakes, due) = (Arc::clone(&wakes), vec![one.waker(), other.waker()]);
             let thread = std::thread::Builder::new().spawn(move || wakes.hand_over(due));
-            one.given().await;
-            other.given().await;
+            one.fired().await;
+            other.fired().await;
             thread.expect("a thread").join().expect("it ends");
         }
         waker.abort();

@@ -139,7 +139,7 @@ impl DeferredBatches {
     }
 
     /// Notes that a produce request has arrived.
-    pub(super) fn hear(&mut self, now: TimestampMs) {
+    pub(super) fn note_produce(&mut self, now: TimestampMs) {
         if let Takeover::Fresh = self.takeover {
             self.takeover = Takeover::Since(now);
         }
@@ -268,7 +268,7 @@ mod tests {
         assert!(!deferred.explains(&rejected(7, 4, 9)));
     }
 
-    /// Producers that never came back filled the maps for good.
+    /// Producers that never came back filled the maps permanently.
     #[test]
     fn abandoned_entries_make_room_for_new_producers() {
         let mut deferred = DeferredBatches::default();

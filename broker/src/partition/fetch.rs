@@ -1,8 +1,8 @@
 //! Fetches: which records a reader gets from its partitions, and whether it waits for more.
 //!
-//! A fetch names many partitions, and the minimum size of a response. Each pass ([`Look`]) visits them in the reader's
+//! A fetch names many partitions, and the minimum size of a response. Each pass ([`FetchPass`]) visits them in the reader's
 //! order and divides the allowed bytes among them; [`Partition::fetch`] plans the read of one. If a pass finds too
-//! little, the reader is parked at its partitions ([`Partition::park_reader`]) and looks again when one of them
+//! little, the reader is parked at its partitions ([`Partition::park_reader`]) and retries when one of them
 //! advances. It is answered at once if waiting would not help:
 //!
 //! | the pass found | the reader does not wait because |
@@ -10,7 +10,7 @@
 //! | at least `min_bytes` | it has what it asked for |
 //! | a partition that fails, or whose log diverges from the reader's | it has to react to that |
 //! | a read cut short by a limit or the end of a segment | more records are available to the next fetch |
-//! | no partition to wait at | nothing could wake it |
+//! | no partition to wait on | nothing could wake it |
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, NodeId, Offset};
@@ -22,7 +22,7 @@ use super::{Isolation, Offsets, Partition, Waiter, WaiterId, Watch};
 
 /// The part of a fetch that concerns one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Wanted {
+pub struct PartitionRequest {
     /// The first offset. The batch that contains it is returned whole.
     pub from: Offset,
     /// The maximum number of bytes.
@@ -77,7 +77,7 @@ impl FetchLimits {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fetch {
     /// The wanted records, limited to the bytes that the reader may still receive.
-    pub wanted: Wanted,
+    pub wanted: PartitionRequest,
     /// True if the first batch is returned even if it is larger than that.
     pub at_least_one: bool,
     /// The reader.
@@ -98,14 +98,14 @@ pub struct Fetched<D: Disk> {
     /// True if requests wait for followers to sync the records.
     pub is_sync_awaited: bool,
     /// A replica closer to the reader, which the reader should fetch from instead (KIP-392).
-    pub nearer: Option<NodeId>,
+    pub preferred_replica: Option<NodeId>,
     /// Finds the aborted transactions among the records, for `read_committed` readers.
     pub aborted: Option<AbortedSearch<D>>,
 }
 
 /// One pass over all partitions of a fetch.
 #[derive(Clone, Copy, Debug)]
-pub struct Look {
+pub struct FetchPass {
     limits: FetchLimits,
     /// The bytes found so far.
     bytes: usize,
@@ -115,30 +115,30 @@ pub struct Look {
     is_urgent: bool,
 }
 
-impl Look {
+impl FetchPass {
     /// Creates a pass that has visited no partition yet.
     pub fn new(limits: FetchLimits) -> Self {
         Self { limits, bytes: 0, may_wait: false, is_urgent: false }
     }
 
     /// Visits the next partition, which `fetch` reads from.
-    pub fn at<D: Disk>(
+    pub fn visit<D: Disk>(
         &mut self,
-        wanted: &Wanted,
+        wanted: &PartitionRequest,
         fetch: impl FnOnce(&Fetch) -> Result<Fetched<D>, ErrorCode>,
     ) -> Result<Fetched<D>, ErrorCode> {
         let left = self.limits.bytes_max.saturating_sub(self.bytes);
         let fetched = fetch(&Fetch {
-            wanted: Wanted { bytes_max: wanted.bytes_max.min(left), ..*wanted },
+            wanted: PartitionRequest { bytes_max: wanted.bytes_max.min(left), ..*wanted },
             at_least_one: self.bytes == 0 && self.limits.takes_records(),
             reader: self.limits.reader,
             followers_serve: self.limits.followers_serve,
         });
         match &fetched {
-            Ok(Fetched { plan, diverging, nearer, .. }) => {
+            Ok(Fetched { plan, diverging, preferred_replica, .. }) => {
                 self.may_wait = true;
                 self.bytes += plan.as_ref().map_or(0, ReadPlan::bytes_len);
-                self.is_urgent |= nearer.is_some()
+                self.is_urgent |= preferred_replica.is_some()
                     || diverging.is_some()
                     || plan.as_ref().is_some_and(ReadPlan::is_cut);
             }
@@ -166,8 +166,8 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         }
         let (offsets, is_sync_awaited) = (self.offsets(), self.is_sync_awaited());
         let nothing = |diverging| {
-            let (plan, nearer, aborted) = (None, None, None);
-            Fetched { plan, offsets, diverging, is_sync_awaited, nearer, aborted }
+            let (plan, preferred_replica, aborted) = (None, None, None);
+            Fetched { plan, offsets, diverging, is_sync_awaited, preferred_replica, aborted }
         };
         if let Some(diverging) = self.divergence(wanted) {
             return Ok(nothing(Some(diverging)));
@@ -197,13 +197,20 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     }
 
     /// Redirects a consumer to one of the `near` replicas, if one of them has the wanted offset.
-    pub fn nearer(&self, near: &[NodeId], wanted: &Wanted) -> Option<Fetched<D>> {
+    pub fn redirect(&self, near: &[NodeId], wanted: &PartitionRequest) -> Option<Fetched<D>> {
         let replicas = self.leader().ok()?.replicas();
         let offsets = self.offsets();
-        let nearer = replicas.readable_at(near, wanted.from);
-        let nearer = Some(nearer.filter(|_| wanted.from >= offsets.start)?);
+        let preferred_replica = replicas.readable_at(near, wanted.from);
+        let preferred_replica = Some(preferred_replica.filter(|_| wanted.from >= offsets.start)?);
         let (plan, diverging, aborted) = (None, None, None);
-        Some(Fetched { plan, offsets, diverging, is_sync_awaited: false, nearer, aborted })
+        Some(Fetched {
+            plan,
+            offsets,
+            diverging,
+            is_sync_awaited: false,
+            preferred_replica,
+            aborted,
+        })
     }
 
     /// Returns whether requests wait for the replicas to sync their records.
@@ -213,7 +220,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
 
     /// Returns the largest epoch that both logs have and its end offset here, if the reader's log diverges from ours
     /// before `wanted.from` (KIP-320, KIP-595).
-    pub(super) fn divergence(&self, wanted: &Wanted) -> Option<(LeaderEpoch, Offset)> {
+    pub(super) fn divergence(&self, wanted: &PartitionRequest) -> Option<(LeaderEpoch, Offset)> {
         if wanted.last_fetched_epoch == LeaderEpoch::NONE {
             return None;
         }

@@ -1,9 +1,9 @@
 //! The follower's part of a partition: it copies the leader's log, batch by batch, and truncates what the leader does not have.
 //!
 //! ```text
-//!  wants() ─► fetch from the leader ─┬─► records      append_copied()
-//!                                    ├─► diverging    cut()   the logs diverge there (KIP-595)
-//!                                    └─► a later start cut()   its log begins beyond our end
+//!  wants() ─► fetch from the leader ─┬─► records        append_copied()
+//!                                    ├─► diverging      truncate_to_leader()   the logs diverge there (KIP-595)
+//!                                    └─► a later start  truncate_to_leader()   the leader's log starts beyond our end
 //! ```
 //!
 //! Responses of a leader from an earlier epoch are rejected, because the current leader's log may differ.
@@ -16,7 +16,7 @@ use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs};
 use storage::disk::Disk;
 use storage::log::TruncateError;
 
-use super::{AppendError, Partition, Role, Waiter, Wanted};
+use super::{AppendError, Partition, PartitionRequest, Role, Waiter};
 
 /// The leader that this broker follows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,11 +29,11 @@ pub struct Following {
 
 /// The part of its log that a follower truncates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Cut {
+pub enum Truncation {
     /// Truncate to the end offset of this epoch, the largest in the leader's log that is not above our last one.
-    Part(LeaderEpoch, Offset),
-    /// Everything: the leader's log starts at this offset, beyond our end.
-    BeginAt(Offset),
+    Diverging(LeaderEpoch, Offset),
+    /// Discard the whole log: the leader's log starts at this offset, beyond our end.
+    StartAt(Offset),
 }
 
 /// The offsets that a leader reports in each fetch response.
@@ -70,8 +70,8 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     }
 
     /// Returns the next fetch to send to the leader, or `None` if this broker is not a follower.
-    pub fn wants(&self, bytes_max: usize) -> Option<Wanted> {
-        Some(Wanted {
+    pub fn wants(&self, bytes_max: usize) -> Option<PartitionRequest> {
+        Some(PartitionRequest {
             from: self.log.end_offset(),
             bytes_max,
             leader_epoch: self.following()?.epoch,
@@ -102,7 +102,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
                 .advance_start(start)
                 .map_err(|_| AppendError::Log(storage::log::AppendError::Fenced))?;
         }
-        // Responses may overtake each other, but the high watermark never goes back.
+        // Responses may overtake each other, but the high watermark never decreases.
         let high_watermark = leader.high_watermark.min(end).max(self.high_watermark);
         self.high_watermark = high_watermark.max(self.log.start_offset());
         self.synced_by_all = leader.synced.min(end);
@@ -120,24 +120,24 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
 
     /// Truncates what the leader of this epoch does not have. Returns the new log end offset. Blocks. For
     /// `lower_checkpoints` see [`Partition::truncate`].
-    pub fn cut(
+    pub fn truncate_to_leader(
         &mut self,
         epoch: LeaderEpoch,
-        cut: Cut,
+        truncation: Truncation,
         lower_checkpoints: impl FnOnce(Offset) -> io::Result<()>,
-    ) -> Result<Offset, CutError> {
-        self.check_following(epoch).map_err(CutError::NotFollowing)?;
-        match cut {
-            Cut::Part(theirs, end) => {
+    ) -> Result<Offset, TruncationError> {
+        self.check_following(epoch).map_err(TruncationError::NotFollowing)?;
+        match truncation {
+            Truncation::Diverging(theirs, end) => {
                 let ours = self.log.epochs().end_offset_for(theirs, self.log.end_offset());
                 let agreed = ours.map_or(end, |ours| ours.end_offset.min(end));
                 Ok(self.truncate(agreed, lower_checkpoints)?)
             }
-            Cut::BeginAt(start) => {
-                let begun = self.log.truncate_fully_and_start_at(start, lower_checkpoints);
+            Truncation::StartAt(start) => {
+                let restarted = self.log.truncate_fully_and_start_at(start, lower_checkpoints);
                 self.high_watermark = self.log.start_offset();
                 self.settle();
-                begun?;
+                restarted?;
                 Ok(start)
             }
         }
@@ -153,8 +153,8 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
 
 /// The reason why a log was not truncated.
 #[derive(Debug, thiserror::Error)]
-pub enum CutError {
-    /// The leader whose log diverged is no longer followed.
+pub enum TruncationError {
+    /// This broker no longer follows the leader from whose log it diverged.
     #[error("the partition returned {0}")]
     NotFollowing(ErrorCode),
     /// The log could not be truncated.
@@ -162,7 +162,7 @@ pub enum CutError {
     Log(#[from] TruncateError),
 }
 
-impl CutError {
+impl TruncationError {
     /// Returns the I/O error if the disk has failed.
     pub fn disk_failure(&self) -> Option<&io::Error> {
         match self {

@@ -2,7 +2,7 @@
 //!
 //! A proposal without a response is repeated. A rejection of the repeated one does not say what became of the first, which may be
 //! committed or still on its way. So the joining replicas keep counting, and the leader proposes the same change without them. That
-//! raises the partition epoch, which fences the first proposal.
+//! bumps the partition epoch, which fences the first proposal.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, NodeId, Offset};
 use storage::disk::Disk;
 
-use super::{Offsets, Partition, Progress, Role, Standing, Waiter, Wanted};
+use super::{LeaderPosition, Offsets, Partition, PartitionRequest, Progress, Role, Waiter};
 use crate::machine::Instant;
 
 /// A leader's proposal to the controller to change the ISR (KIP-497).
@@ -52,11 +52,11 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
 
     /// Updates a follower's progress from its fetch, and wakes the requests that waited for it. Returns whether the
     /// follower has caught up but is not in the ISR yet.
-    pub fn heard_of(
+    pub fn update_follower(
         &mut self,
         follower: NodeId,
         broker_epoch: i64,
-        wanted: &Wanted,
+        wanted: &PartitionRequest,
         now: Instant,
     ) -> Result<bool, ErrorCode> {
         self.leader()?.check_epoch(wanted.leader_epoch)?;
@@ -64,29 +64,29 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         if self.divergence(wanted).is_some() {
             return Ok(false);
         }
-        let standing = self.standing();
+        let position = self.position();
         let progress = Progress {
             end: wanted.from,
             synced: wanted.synced.min(wanted.from),
             start: wanted.start_on_disk.unwrap_or(Offset(i64::MAX)),
         };
-        let (Role::Leader(leader), Some(standing)) = (&mut self.role, standing) else {
+        let (Role::Leader(leader), Some(position)) = (&mut self.role, position) else {
             return Ok(false);
         };
-        if !leader.replicas.heard(follower, broker_epoch, progress, standing.end, now) {
+        if !leader.replicas.update_progress(follower, broker_epoch, progress, position.end, now) {
             return Err(ErrorCode::UnknownTopicOrPartition);
         }
-        let may_join = leader.replicas.may_join(follower, &standing);
+        let may_join = leader.replicas.may_join(follower, &position);
         self.settle();
         Ok(may_join)
     }
 
     /// Returns the leader's offsets that a follower is compared with.
-    fn standing(&self) -> Option<Standing> {
+    fn position(&self) -> Option<LeaderPosition> {
         let leader = self.leader().ok()?;
         let (epoch_start, acknowledged) = (leader.epoch_start(), leader.acknowledged);
         let Offsets { start, end, high_watermark, .. } = self.offsets();
-        Some(Standing { start, end, epoch_start, high_watermark, acknowledged })
+        Some(LeaderPosition { start, end, epoch_start, high_watermark, acknowledged })
     }
 
     /// Returns the ISR change to propose now. It counts as pending from then on. For `serves` see
@@ -97,9 +97,9 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         lag_max: Duration,
         serves: impl Fn(NodeId, Option<i64>) -> bool,
     ) -> Option<IsrProposal> {
-        let standing = self.standing()?;
+        let position = self.position()?;
         let Role::Leader(leader) = &mut self.role else { return None };
-        let in_sync = leader.replicas.proposal(now, lag_max, &standing, serves)?;
+        let in_sync = leader.replicas.proposal(now, lag_max, &position, serves)?;
         let joining = leader.replicas.joining(&in_sync);
         leader.replicas.propose(in_sync.clone());
         let partition_epoch = leader.replicas.partition_epoch();

@@ -24,7 +24,7 @@ pub struct Leadership {
     /// The in-sync replicas, including this broker.
     pub in_sync: Vec<NodeId>,
     /// True if replicas outside the ISR are eligible leaders (KIP-966). Until they have rejoined the ISR, the high
-    /// watermark stands still and `acks=all` is not acknowledged, because they lack the new records.
+    /// watermark is stalled and `acks=all` is not acknowledged, because they lack the new records.
     pub has_eligible: bool,
 }
 
@@ -65,9 +65,9 @@ pub struct Leader {
 
 impl Leader {
     /// Creates a leadership that starts now, with a log that ends at `epoch_start`.
-    pub fn new(given: Leadership, epoch_start: Offset, now: Instant) -> Self {
+    pub fn new(leadership: Leadership, epoch_start: Offset, now: Instant) -> Self {
         let Leadership { me, epoch, partition_epoch, assigned, settled, in_sync, has_eligible } =
-            given;
+            leadership;
         let replicas = Replicas::new(me, assigned, in_sync, partition_epoch, now);
         let first_epoch = epoch;
         let (eligible_synced, eligible_start) = (Offset::ZERO, Offset::ZERO);
@@ -85,13 +85,14 @@ impl Leader {
     }
 
     /// Returns the next leadership of the same broker, without another leader in between. The progress of the followers is reset.
-    pub(super) fn renewed(&self, given: Leadership, end: Offset, now: Instant) -> Self {
-        Self { first_epoch: self.first_epoch, ..Self::new(given, end, now) }
+    pub(super) fn renewed(&self, leadership: Leadership, end: Offset, now: Instant) -> Self {
+        Self { first_epoch: self.first_epoch, ..Self::new(leadership, end, now) }
     }
 
     /// Updates the replicas. An older partition epoch is ignored.
-    pub(super) fn change_replicas(&mut self, given: Leadership, now: Instant) {
-        let Leadership { partition_epoch, assigned, settled, in_sync, has_eligible, .. } = given;
+    pub(super) fn change_replicas(&mut self, leadership: Leadership, now: Instant) {
+        let Leadership { partition_epoch, assigned, settled, in_sync, has_eligible, .. } =
+            leadership;
         if partition_epoch > self.replicas.partition_epoch() {
             // Replicas become eligible by leaving the ISR, so the current minimums still include them.
             self.eligible_synced = self.lowest_synced(Offset(i64::MAX));
@@ -106,7 +107,7 @@ impl Leader {
         self.epoch
     }
 
-    /// Returns whether this broker has led ever since `epoch`, so that records appended in it are still in the log.
+    /// Returns whether this broker has led continuously since `epoch`, so that records appended in it are still in the log.
     pub fn has_led_since(&self, epoch: LeaderEpoch) -> bool {
         epoch >= self.first_epoch
     }
@@ -143,12 +144,12 @@ impl Leader {
         self.has_eligible || self.replicas.in_sync().len() > 1
     }
 
-    /// Returns whether the high watermark stands still until other replicas are in sync.
+    /// Returns whether the high watermark is stalled until other replicas are in sync.
     pub fn is_high_watermark_stalled(&self) -> bool {
         self.has_eligible
     }
 
-    /// Returns the high watermark, given the leader's log end offset. It never goes back during a leadership.
+    /// Returns the high watermark, given the leader's log end offset. It never decreases during a leadership.
     pub fn high_watermark(&self, current: Offset, own_end: Offset) -> Offset {
         match self.has_eligible {
             true => current,
@@ -198,7 +199,7 @@ mod tests {
 
     fn leader(epoch: i32, assigned: i32, in_sync: i32) -> Leader {
         let nodes = |count| (1..=count).map(NodeId).collect();
-        let given = Leadership {
+        let leadership = Leadership {
             me: NodeId(1),
             epoch: LeaderEpoch(epoch),
             partition_epoch: 0,
@@ -207,7 +208,7 @@ mod tests {
             in_sync: nodes(in_sync),
             has_eligible: false,
         };
-        Leader::new(given, Offset(0), Instant::default())
+        Leader::new(leadership, Offset(0), Instant::default())
     }
 
     #[test]
@@ -242,7 +243,7 @@ mod tests {
         let (mut leader, now) = (leader(0, 2, 2), Instant::default());
         let progress =
             crate::partition::Progress { end: Offset(9), synced: Offset(5), start: Offset(1) };
-        leader.replicas.heard(NodeId(2), 0, progress, Offset(9), now);
+        leader.replicas.update_progress(NodeId(2), 0, progress, Offset(9), now);
         for (partition_epoch, has_eligible, synced, start) in
             [(1, true, 5, 1), (2, true, 5, 1), (3, false, 9, 3)]
         {

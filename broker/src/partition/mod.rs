@@ -8,7 +8,7 @@
 //! [`Offsets`] defines their order. With a single replica the high watermark is the log end: a record is visible as
 //! soon as it is appended, as in Kafka. It is *acknowledged* to `acks=all` once it is synced, unless the topic sets
 //! `write.caching=true`. A power failure may lose records that consumers have read but that were never acknowledged;
-//! the leader epoch, raised at every start, lets clients notice (KIP-320).
+//! the leader epoch, bumped at every start, lets clients notice (KIP-320).
 
 mod deferred;
 mod deletion;
@@ -38,15 +38,15 @@ use self::recent_markers::RecentMarkers;
 use crate::machine::{Instant, MarkerCursor, Producer};
 
 pub use deletion::Deletion;
-pub use fetch::{Fetch, FetchLimits, Fetched, Look, Reader, Wanted};
-pub use follower::{Cut, CutError, Following, LeaderOffsets};
+pub use fetch::{Fetch, FetchLimits, FetchPass, Fetched, PartitionRequest, Reader};
+pub use follower::{Following, LeaderOffsets, Truncation, TruncationError};
 pub use in_sync::{IsrProposal, ProposalStatus};
 pub use leader::{Leader, Leadership};
 pub use listing::{Listed, Listing, OffsetSpec};
 pub use offsets::Offsets;
 pub use produce::{AllReplicas, Awaited, ProduceError, Produced};
 pub use protocol::Isolation;
-pub use replicas::{Progress, Replicas, Silence, Standing};
+pub use replicas::{LeaderPosition, Progress, Replicas, Silence};
 pub use waiters::{Waiter, WaiterId, Waiters, Watch};
 
 /// The role of this broker for a partition.
@@ -196,14 +196,14 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
 
     /// Makes this broker the leader. If it already leads in this epoch, only the replicas change. A lower epoch is
     /// ignored.
-    pub fn become_leader(&mut self, given: Leadership, now: Instant) {
+    pub fn become_leader(&mut self, leadership: Leadership, now: Instant) {
         if self.log.is_failed() {
             return;
         }
         match &mut self.role {
-            Role::Leader(leader) if leader.epoch() > given.epoch => return,
-            Role::Leader(leader) if leader.epoch() == given.epoch => {
-                leader.change_replicas(given, now);
+            Role::Leader(leader) if leader.epoch() > leadership.epoch => return,
+            Role::Leader(leader) if leader.epoch() == leadership.epoch => {
+                leader.change_replicas(leadership, now);
                 if leader.is_high_watermark_stalled() {
                     self.waiters.release_all();
                 }
@@ -211,12 +211,12 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
             before => {
                 let end = self.log.end_offset();
                 let leader = match before {
-                    Role::Leader(leader) => leader.renewed(given, end, now),
+                    Role::Leader(leader) => leader.renewed(leadership, end, now),
                     Role::Follower(_) => {
                         self.deferred.taken_over();
-                        Leader::new(given, end, now)
+                        Leader::new(leadership, end, now)
                     }
-                    Role::Offline(_) => Leader::new(given, end, now),
+                    Role::Offline(_) => Leader::new(leadership, end, now),
                 };
                 self.change_role(Role::Leader(leader));
             }
@@ -288,7 +288,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         match &self.role {
             Role::Leader(leader) if epoch == leader.epoch() => Some((epoch, end)),
             Role::Leader(leader) if epoch > leader.epoch() => None,
-            // Nothing was written after it. If the answer were "unknown", the reader would assume that the log was truncated.
+            // Nothing was written after it. If the result were "unknown", the reader would assume that the log was truncated.
             Role::Leader(_) if epoch != LeaderEpoch::NONE => {
                 known().or_else(|| Some((epochs.latest().map_or(epoch, |last| last.epoch), end)))
             }
@@ -297,13 +297,13 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     }
 
     /// Returns the offsets at which a reader may start, in order: the start of each segment, and the high watermark.
-    pub fn places(&self) -> Result<Vec<Offset>, ErrorCode> {
+    pub fn segment_boundaries(&self) -> Result<Vec<Offset>, ErrorCode> {
         self.leader()?;
         let Offsets { start, high_watermark, .. } = self.offsets();
         let starts = self.log.segments().map(|segment| segment.base_offset.max(start));
-        let mut places: Vec<_> = starts.take_while(|place| *place < high_watermark).collect();
-        places.push(high_watermark);
-        Ok(places)
+        let mut boundaries: Vec<_> = starts.take_while(|base| *base < high_watermark).collect();
+        boundaries.push(high_watermark);
+        Ok(boundaries)
     }
 
     /// Truncates the log to `offset`, because the leader has other records there. Returns the new log end offset.
@@ -317,12 +317,12 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         lower_checkpoints: impl FnOnce(Offset) -> io::Result<()>,
     ) -> Result<Offset, TruncateError> {
         assert!(self.leader().is_err(), "a leader never truncates its log");
-        let cut = self.log.truncate_to(offset, lower_checkpoints);
+        let truncated = self.log.truncate_to(offset, lower_checkpoints);
         // Needed after a partial failure too: the high watermark must not exceed the log end.
         self.high_watermark = self.high_watermark.min(self.log.end_offset());
         self.synced_by_all = self.synced_by_all.min(self.log.end_offset());
         self.settle();
-        cut
+        truncated
     }
 
     /// Closes the log cleanly. The partition is offline afterwards, even if that failed.

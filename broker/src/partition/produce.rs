@@ -1,4 +1,4 @@
-//! Producing: when the records of a client count as written.
+//! Producing: decides when a client's records count as written.
 //!
 //! `acks=all` takes more than an append. Before it, enough replicas must be in sync and likely to stay so. After it, the
 //! records must reach all of them and, unless the topic sets `write.caching`, their disks. [`Partition::produce`] checks
@@ -86,7 +86,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     ) -> Result<Produced, ProduceError> {
         let (first, epoch) = (deferred::first(&batches), self.may_append(all.as_ref()));
         let epoch = epoch.inspect_err(|_| self.deferred.note(first, self.log.producers(), now))?;
-        self.deferred.hear(now);
+        self.deferred.note_produce(now);
         let sequenced = first.filter(|(_, sequence)| *sequence != Sequence::NONE);
         if self.deferred.follows_failed(sequenced, self.log.producers(), now) {
             self.deferred.note(first, self.log.producers(), now);
@@ -201,7 +201,7 @@ impl Awaited {
         write_caching: bool,
     ) -> Option<Result<(), ErrorCode>> {
         if offsets.high_watermark < self.end {
-            // This includes a high watermark that stands still until other replicas are in sync, which may be soon.
+            // This includes a high watermark that is stalled until other replicas are in sync, which may be soon.
             return None;
         }
         if !leader.has_enough_in_sync(self.min_insync_replicas) {
@@ -220,13 +220,13 @@ mod tests {
     use crate::machine::Instant;
 
     fn leader(epoch: i32, in_sync: i32) -> Leader {
-        let given = Leadership {
+        let leadership = Leadership {
             assigned: (1..=3).map(NodeId).collect(),
             settled: 3,
             in_sync: (1..=in_sync).map(NodeId).collect(),
             ..Leadership::alone(NodeId(1), LeaderEpoch(epoch))
         };
-        Leader::new(given, Offset(0), Instant::default())
+        Leader::new(leadership, Offset(0), Instant::default())
     }
 
     fn offsets(high_watermark: i64, synced: i64) -> Offsets {

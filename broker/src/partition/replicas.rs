@@ -5,7 +5,7 @@
 //! every in-sync replica has it, and acknowledged to `acks=all` once they all have it on disk.
 //!
 //! The controller decides on the ISR. The leader proposes a change, and until it knows the result both sets count
-//! (KIP-497): a joining replica holds back the high watermark as soon as it is proposed, and a leaving one until the controller answers.
+//! (KIP-497): a joining replica holds back the high watermark as soon as it is proposed, and a leaving one until the controller responds.
 //!
 //! A replica that has lost its disk returns under the same id, and the progress that its previous process reported no
 //! longer holds. So progress and proposals carry the broker epoch of the process (KIP-903).
@@ -30,7 +30,7 @@ pub struct Progress {
 
 /// The leader's offsets that followers are compared with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Standing {
+pub struct LeaderPosition {
     /// The log start offset. Records before it were deleted, and must not come back with the next leader.
     pub start: Offset,
     /// The log end offset.
@@ -53,7 +53,7 @@ pub struct Replicas {
     in_sync: Vec<NodeId>,
     /// Incremented with each of these decisions.
     partition_epoch: i32,
-    /// The ISR that the leader has proposed, while the answer is outstanding.
+    /// The ISR that the leader has proposed, while the response is outstanding.
     proposed: Option<Vec<NodeId>>,
     followers: BTreeMap<NodeId, Follower>,
 }
@@ -135,7 +135,7 @@ impl Replicas {
     }
 
     /// Updates the progress of a follower, given the leader's log end offset. Returns false if it is not an assigned replica.
-    pub fn heard(
+    pub fn update_progress(
         &mut self,
         id: NodeId,
         broker_epoch: i64,
@@ -162,13 +162,13 @@ impl Replicas {
     }
 
     /// Returns whether a follower outside the ISR may join it.
-    pub fn may_join(&self, id: NodeId, standing: &Standing) -> bool {
-        !self.counts(id) && self.followers.get(&id).is_some_and(|one| one.may_join(standing))
+    pub fn may_join(&self, id: NodeId, position: &LeaderPosition) -> bool {
+        !self.counts(id) && self.followers.get(&id).is_some_and(|one| one.may_join(position))
     }
 
-    /// Returns which of `these` a consumer can read from: the most advanced in-sync replica, if it has reached `from`.
-    pub fn readable_at(&self, these: &[NodeId], from: Offset) -> Option<NodeId> {
-        let in_sync = self.in_sync.iter().filter(|id| these.contains(id));
+    /// Returns the candidate that a consumer can read from: the most advanced in-sync replica, if it has reached `from`.
+    pub fn readable_at(&self, candidates: &[NodeId], from: Offset) -> Option<NodeId> {
+        let in_sync = self.in_sync.iter().filter(|id| candidates.contains(id));
         let progress = |id: &NodeId| Some((self.followers.get(id)?.progress.end, *id));
         let best = in_sync.filter_map(progress).max_by_key(|(end, _)| *end);
         best.filter(|(end, _)| *end >= from).map(|(_, id)| id)
@@ -214,10 +214,10 @@ impl Replicas {
         &mut self,
         now: Instant,
         lag_max: Duration,
-        standing: &Standing,
+        position: &LeaderPosition,
         serves: impl Fn(NodeId, Option<i64>) -> bool,
     ) -> Option<Vec<NodeId>> {
-        let complete = self.followers.values_mut().filter(|one| one.has_synced_up_to(standing.end));
+        let complete = self.followers.values_mut().filter(|one| one.has_synced_up_to(position.end));
         complete.for_each(|follower| follower.caught_up = now);
         if self.proposed.is_some() {
             return None;
@@ -226,7 +226,7 @@ impl Replicas {
             let Some(follower) = self.followers.get(id) else { return **id == self.me };
             // A replica that would be removed by the next call does not join.
             let follows = now.since(follower.caught_up) <= lag_max;
-            let has_all = || self.in_sync.contains(id) || follower.may_join(standing);
+            let has_all = || self.in_sync.contains(id) || follower.may_join(position);
             follows && has_all() && serves(**id, follower.broker_epoch)
         };
         let proposal: Vec<NodeId> = self.assigned.iter().filter(belongs).copied().collect();
@@ -246,7 +246,7 @@ impl Replicas {
         self.proposed = Some(in_sync);
     }
 
-    /// Drops a proposal that the controller has rejected for good.
+    /// Drops a proposal that the controller has definitively rejected.
     pub fn refused(&mut self) {
         self.proposed = None;
     }
@@ -279,13 +279,13 @@ impl Follower {
     }
 
     /// Returns whether this replica alone would keep everything visible or acknowledged, and would not bring deleted records back.
-    fn may_join(&self, standing: &Standing) -> bool {
+    fn may_join(&self, position: &LeaderPosition) -> bool {
         let Progress { end, synced, start } = self.progress;
         let has_fetched = self.broker_epoch.is_some();
         has_fetched
-            && start >= standing.start
-            && end >= standing.high_watermark.max(standing.epoch_start)
-            && synced >= standing.acknowledged.max(standing.epoch_start)
+            && start >= position.start
+            && end >= position.high_watermark.max(position.epoch_start)
+            && synced >= position.acknowledged.max(position.epoch_start)
     }
 }
 
@@ -296,7 +296,7 @@ pub struct Silence {
     pub replicas: Vec<NodeId>,
     /// True if no controller responds. Silent replicas then stay in the ISR.
     pub controllers: bool,
-    /// True if all have been silent for so long that other brokers may have taken over this broker's partitions.
+    /// True if all nodes have been silent for so long that other brokers may have taken over this broker's partitions.
     pub is_cut_off: bool,
     /// The start of the silence. Replicas heard from later are not silent.
     pub began: Instant,
@@ -330,9 +330,9 @@ mod tests {
         progress(offset, offset)
     }
 
-    fn standing(high_watermark: i64, acknowledged: i64) -> Standing {
+    fn position(high_watermark: i64, acknowledged: i64) -> LeaderPosition {
         let (high_watermark, acknowledged) = (Offset(high_watermark), Offset(acknowledged));
-        Standing {
+        LeaderPosition {
             start: Offset(0),
             end: Offset(99),
             epoch_start: Offset(5),
@@ -344,19 +344,22 @@ mod tests {
     #[test]
     fn the_slowest_in_sync_replica_determines_what_is_replicated_and_synced() {
         let mut replicas = three(&[1, 2]);
-        replicas.heard(NodeId(2), 0, progress(8, 6), Offset(9), at(1));
-        replicas.heard(NodeId(3), 0, both(2), Offset(9), at(1));
+        replicas.update_progress(NodeId(2), 0, progress(8, 6), Offset(9), at(1));
+        replicas.update_progress(NodeId(3), 0, both(2), Offset(9), at(1));
         assert_eq!(replicas.lowest_end(Offset(9)), Offset(8));
         assert_eq!(replicas.lowest_synced(Offset(7)), Offset(6));
         assert_eq!(replicas.lowest_synced(Offset(4)), Offset(4));
-        assert!(!replicas.heard(NodeId(4), 0, both(0), Offset(9), at(1)), "it has no replica");
+        assert!(
+            !replicas.update_progress(NodeId(4), 0, both(0), Offset(9), at(1)),
+            "it has no replica"
+        );
     }
 
     #[test]
     fn a_consumer_reads_from_an_in_sync_replica_that_has_the_offset() {
         let mut replicas = three(&[1, 2, 3]);
-        replicas.heard(NodeId(2), 0, both(8), Offset(9), at(1));
-        replicas.heard(NodeId(3), 0, both(6), Offset(9), at(1));
+        replicas.update_progress(NodeId(2), 0, both(8), Offset(9), at(1));
+        replicas.update_progress(NodeId(3), 0, both(6), Offset(9), at(1));
         assert_eq!(replicas.readable_at(&nodes(&[2, 3]), Offset(7)), Some(NodeId(2)));
         assert_eq!(replicas.readable_at(&nodes(&[3]), Offset(7)), None, "it is behind");
         assert_eq!(three(&[1, 2]).readable_at(&nodes(&[3]), Offset(0)), None, "it is not in sync");
@@ -365,8 +368,8 @@ mod tests {
     #[test]
     fn the_old_and_the_new_isr_both_count_while_a_change_is_pending() {
         let mut replicas = three(&[1, 2]);
-        replicas.heard(NodeId(2), 0, both(9), Offset(9), at(1));
-        replicas.heard(NodeId(3), 0, both(6), Offset(9), at(1));
+        replicas.update_progress(NodeId(2), 0, both(9), Offset(9), at(1));
+        replicas.update_progress(NodeId(3), 0, both(6), Offset(9), at(1));
         assert_eq!(replicas.lowest_end(Offset(9)), Offset(9));
         replicas.propose(nodes(&[1, 3]));
         assert_eq!(replicas.lowest_end(Offset(9)), Offset(6), "both 2 and 3 may be in the ISR");
@@ -382,13 +385,13 @@ mod tests {
     fn a_follower_that_lags_for_too_long_leaves_the_isr() {
         let mut replicas = three(&[1, 2, 3]);
         let proposal = |replicas: &mut Replicas, now| {
-            replicas.proposal(at(now), LAG_MAX, &standing(9, 9), ALL)
+            replicas.proposal(at(now), LAG_MAX, &position(9, 9), ALL)
         };
         // Replica 3 keeps fetching, always one second behind a log that grows by ten records a second.
         for second in 1..=100 {
             let end = Offset(i64::try_from(second * 10).expect("small"));
-            replicas.heard(NodeId(3), 0, both(end.get() - 10), end, at(second));
-            replicas.heard(NodeId(2), 0, both(0), end, at(second));
+            replicas.update_progress(NodeId(3), 0, both(end.get() - 10), end, at(second));
+            replicas.update_progress(NodeId(2), 0, both(0), end, at(second));
         }
         assert_eq!(proposal(&mut replicas, 30), None);
         assert_eq!(proposal(&mut replicas, 100), Some(nodes(&[1, 3])));
@@ -400,12 +403,12 @@ mod tests {
     fn a_complete_follower_may_be_silent_while_nothing_is_written() {
         let mut replicas = three(&[1, 2, 3]);
         for follower in [2, 3] {
-            replicas.heard(NodeId(follower), 0, both(99), Offset(99), at(1));
+            replicas.update_progress(NodeId(follower), 0, both(99), Offset(99), at(1));
         }
         for second in (10..1_000).step_by(10) {
-            assert_eq!(replicas.proposal(at(second), LAG_MAX, &standing(99, 99), ALL), None);
+            assert_eq!(replicas.proposal(at(second), LAG_MAX, &position(99, 99), ALL), None);
         }
-        let more = Standing { end: Offset(100), ..standing(99, 99) };
+        let more = LeaderPosition { end: Offset(100), ..position(99, 99) };
         assert_eq!(replicas.proposal(at(1_010), LAG_MAX, &more, ALL), None, "it lags only now");
         assert_eq!(replicas.proposal(at(1_030), LAG_MAX, &more, ALL), Some(nodes(&[1])));
     }
@@ -415,27 +418,27 @@ mod tests {
         let mut replicas = three(&[1, 2, 3]);
         for second in 1..=40 {
             let end = Offset(i64::try_from(second).expect("small"));
-            replicas.heard(NodeId(2), 0, both(end.get()), end, at(second));
-            replicas.heard(NodeId(3), 0, progress(end.get(), 0), end, at(second));
+            replicas.update_progress(NodeId(2), 0, both(end.get()), end, at(second));
+            replicas.update_progress(NodeId(3), 0, progress(end.get(), 0), end, at(second));
         }
-        let standing = Standing { end: Offset(40), ..standing(0, 0) };
-        let proposal = replicas.proposal(at(40), LAG_MAX, &standing, ALL);
+        let position = LeaderPosition { end: Offset(40), ..position(0, 0) };
+        let proposal = replicas.proposal(at(40), LAG_MAX, &position, ALL);
         assert_eq!(proposal, Some(nodes(&[1, 2])));
     }
 
     #[test]
     fn a_follower_joins_the_isr_once_it_has_all_committed_and_acknowledged_records() {
-        let joins = |progress, standing| {
+        let joins = |progress, position| {
             let mut replicas = three(&[1, 2]);
-            replicas.heard(NodeId(2), 0, both(99), Offset(99), at(1));
-            replicas.heard(NodeId(3), 0, progress, Offset(99), at(1));
-            replicas.proposal(at(1), LAG_MAX, &standing, ALL).is_some()
+            replicas.update_progress(NodeId(2), 0, both(99), Offset(99), at(1));
+            replicas.update_progress(NodeId(3), 0, progress, Offset(99), at(1));
+            replicas.proposal(at(1), LAG_MAX, &position, ALL).is_some()
         };
-        assert!(joins(progress(9, 7), standing(9, 7)));
-        assert!(!joins(progress(8, 8), standing(9, 7)));
-        assert!(!joins(progress(9, 6), standing(9, 7)));
-        assert!(!joins(both(4), standing(3, 3)), "the epoch began at 5");
-        let deleted = Standing { start: Offset(1), ..standing(9, 7) };
+        assert!(joins(progress(9, 7), position(9, 7)));
+        assert!(!joins(progress(8, 8), position(9, 7)));
+        assert!(!joins(progress(9, 6), position(9, 7)));
+        assert!(!joins(both(4), position(3, 3)), "the epoch began at 5");
+        let deleted = LeaderPosition { start: Offset(1), ..position(9, 7) };
         assert!(!joins(both(9), deleted), "it would bring deleted records back");
         assert!(joins(Progress { start: Offset(1), ..both(9) }, deleted));
     }
@@ -445,22 +448,22 @@ mod tests {
     fn a_follower_rejoins_the_isr_only_after_it_has_fetched_again() {
         let mut replicas = three(&[1, 2]);
         let proposal = |replicas: &mut Replicas| {
-            replicas.proposal(at(2), LAG_MAX, &standing(99, 99), |id, _| id == NodeId(2))
+            replicas.proposal(at(2), LAG_MAX, &position(99, 99), |id, _| id == NodeId(2))
         };
-        replicas.heard(NodeId(2), 0, both(99), Offset(99), at(1));
+        replicas.update_progress(NodeId(2), 0, both(99), Offset(99), at(1));
         replicas.decided(nodes(&[1, 2, 3]), nodes(&[1]), 8, at(1));
         assert_eq!(proposal(&mut replicas), None);
-        replicas.heard(NodeId(2), 0, both(99), Offset(99), at(2));
+        replicas.update_progress(NodeId(2), 0, both(99), Offset(99), at(2));
         assert_eq!(proposal(&mut replicas), Some(nodes(&[1, 2])));
     }
 
     #[test]
     fn a_dead_follower_does_not_keep_others_out_of_the_isr() {
         let mut replicas = three(&[1]);
-        replicas.heard(NodeId(2), 4, both(99), Offset(99), at(1));
-        replicas.heard(NodeId(3), 5, both(99), Offset(99), at(1));
+        replicas.update_progress(NodeId(2), 4, both(99), Offset(99), at(1));
+        replicas.update_progress(NodeId(3), 5, both(99), Offset(99), at(1));
         let lives = |id, epoch| (id, epoch) == (NodeId(3), Some(5));
-        let proposal = replicas.proposal(at(2), LAG_MAX, &standing(99, 99), lives);
+        let proposal = replicas.proposal(at(2), LAG_MAX, &position(99, 99), lives);
         assert_eq!(proposal, Some(nodes(&[1, 3])));
     }
 }

@@ -51,10 +51,10 @@ fn append(partition: &mut Partition<MemDisk, Woken>) {
     partition.append(vec![batch], TimestampMs(0), origin).expect("appended");
 }
 
-fn wanted(from: i64) -> Wanted {
+fn wanted(from: i64) -> PartitionRequest {
     let (leader_epoch, last_fetched_epoch) = (LeaderEpoch::NONE, LeaderEpoch::NONE);
     let (bytes_max, synced) = (1 << 20, Offset::ZERO);
-    Wanted {
+    PartitionRequest {
         from: Offset(from),
         bytes_max,
         leader_epoch,
@@ -67,16 +67,16 @@ fn wanted(from: i64) -> Wanted {
 
 const READER: Reader = Reader::Consumer(Isolation::ReadUncommitted);
 
-fn look(bytes_min: usize, bytes_max: usize) -> Look {
-    Look::new(FetchLimits { bytes_min, bytes_max, reader: READER, followers_serve: false })
+fn pass(bytes_min: usize, bytes_max: usize) -> FetchPass {
+    FetchPass::new(FetchLimits { bytes_min, bytes_max, reader: READER, followers_serve: false })
 }
 
 #[test]
-fn a_reader_gets_its_first_batch_completely_and_nothing_beyond_its_limit() {
+fn a_reader_gets_its_whole_first_batch_and_nothing_beyond_its_limit() {
     let partition = led(3);
-    let mut look = look(1, 1);
+    let mut pass = pass(1, 1);
     let mut bytes = |wanted| {
-        let fetched = look.at(&wanted, |fetch| partition.fetch(fetch)).expect("the leader");
+        let fetched = pass.visit(&wanted, |fetch| partition.fetch(fetch)).expect("the leader");
         fetched.plan.map_or(0, |plan| plan.bytes_len())
     };
     let first = bytes(wanted(0));
@@ -87,8 +87,8 @@ fn a_reader_gets_its_first_batch_completely_and_nothing_beyond_its_limit() {
 #[test]
 fn a_reader_at_the_log_end_waits_for_more_records() {
     let mut partition = led(3);
-    let mut at_end = look(1, 1 << 20);
-    let fetched = at_end.at(&wanted(3), |fetch| partition.fetch(fetch)).expect("the leader");
+    let mut at_end = pass(1, 1 << 20);
+    let fetched = at_end.visit(&wanted(3), |fetch| partition.fetch(fetch)).expect("the leader");
     assert!(!at_end.is_enough());
     let woken = Woken::default();
     assert!(partition.park_reader(READER, &fetched.offsets, Rc::clone(&woken)).is_some());
@@ -104,15 +104,15 @@ fn a_reader_at_the_log_end_waits_for_more_records() {
 fn a_reader_does_not_wait_if_that_would_not_help() {
     let partition = led(3);
     let is_enough = |from, bytes_max| {
-        let mut look = look(1 << 20, 1 << 20);
-        let wanted = Wanted { bytes_max, ..wanted(from) };
-        let _ = look.at(&wanted, |fetch| partition.fetch(fetch));
-        look.is_enough()
+        let mut pass = pass(1 << 20, 1 << 20);
+        let wanted = PartitionRequest { bytes_max, ..wanted(from) };
+        let _ = pass.visit(&wanted, |fetch| partition.fetch(fetch));
+        pass.is_enough()
     };
     assert!(!is_enough(0, 1 << 20), "there are too few bytes");
     assert!(is_enough(0, 1), "the limit excludes available records");
     assert!(is_enough(4, 1 << 20), "the offset does not exist");
-    assert!(look(1, 1).is_enough(), "no partition could wake the reader");
+    assert!(pass(1, 1).is_enough(), "no partition could wake the reader");
 }
 
 /// Regression: the high watermark stayed beyond the log end, and the process panicked.
@@ -121,7 +121,7 @@ fn truncation_lowers_the_high_watermark() {
     let mut partition = led(10);
     assert_eq!(partition.visible(Isolation::ReadUncommitted), Offset(10));
     partition.go_offline(ErrorCode::NotLeaderOrFollower);
-    partition.truncate(Offset(4), |_| Ok(())).expect("cut");
+    partition.truncate(Offset(4), |_| Ok(())).expect("truncated");
     assert_eq!(partition.visible(Isolation::ReadUncommitted), Offset(4));
     partition.become_leader(Leadership::alone(ME, LeaderEpoch(3)), Instant::default());
     assert_eq!(partition.offsets().end, Offset(4));
@@ -147,14 +147,16 @@ fn the_last_stable_offset_advances_on_followers_too() {
     let marker = marker.batch(producer, epoch, TimestampMs(0), LeaderEpoch(2), Offset(1));
     for (batch, stable) in [(records, 0), (marker, 0)] {
         let at = batch.header().base_offset;
-        let said = LeaderOffsets { start: Offset::ZERO, high_watermark: at, synced: at };
+        let reported = LeaderOffsets { start: Offset::ZERO, high_watermark: at, synced: at };
         let copied =
-            partition.append_copied(LeaderEpoch(2), batch.into_bytes(), said, TimestampMs(0));
+            partition.append_copied(LeaderEpoch(2), batch.into_bytes(), reported, TimestampMs(0));
         copied.expect("it follows");
         assert_eq!(partition.offsets().last_stable, Offset(stable));
     }
-    let said = LeaderOffsets { start: Offset::ZERO, high_watermark: Offset(2), synced: Offset(2) };
-    let copied = partition.append_copied(LeaderEpoch(2), Default::default(), said, TimestampMs(0));
+    let reported =
+        LeaderOffsets { start: Offset::ZERO, high_watermark: Offset(2), synced: Offset(2) };
+    let copied =
+        partition.append_copied(LeaderEpoch(2), Default::default(), reported, TimestampMs(0));
     copied.expect("it follows");
     assert_eq!(partition.offsets().last_stable, Offset(2));
 }
@@ -165,7 +167,7 @@ fn a_leader_epoch_without_records_is_not_stored() {
     let mut partition = led(2);
     partition.become_leader(Leadership::alone(ME, LeaderEpoch(2)), Instant::default());
     partition.go_offline(ErrorCode::NotLeaderOrFollower);
-    partition.truncate(Offset(2), |_| unreachable!("nothing to truncate")).expect("looked");
+    partition.truncate(Offset(2), |_| unreachable!("nothing to truncate")).expect("a no-op");
     assert_eq!(partition.end_of_epoch(LeaderEpoch(2)), None);
     assert_eq!(partition.end_of_epoch(LeaderEpoch(1)), Some((LeaderEpoch(1), Offset(2))));
 }
@@ -255,8 +257,8 @@ fn after_a_failed_batch_an_idempotent_producer_gets_no_acknowledgement() {
             drop(partition.flushed(task.run().expect("synced")));
         }
         let (synced, leader_epoch) = (Offset(end), LeaderEpoch(2));
-        let told = Wanted { synced, leader_epoch, ..wanted(end) };
-        partition.heard_of(NodeId(2), 0, &told, Instant::default()).expect("the leader");
+        let request = PartitionRequest { synced, leader_epoch, ..wanted(end) };
+        partition.update_follower(NodeId(2), 0, &request, Instant::default()).expect("the leader");
     };
     let mut append = |sequence| {
         produce(&mut partition, sequence).expect("appended").expect("it waits for a replica")
@@ -305,16 +307,16 @@ fn nothing_is_acknowledged_after_a_rejected_duplicate_until_it_is_resent() {
 fn a_deletion_is_complete_once_all_in_sync_replicas_have_stored_the_new_log_start() {
     let mut partition = led(4);
     let (replicas, alone) = (vec![ME, NodeId(2)], Leadership::alone(ME, LeaderEpoch(2)));
-    let given = |partition_epoch, in_sync: &[NodeId]| {
+    let leadership = |partition_epoch, in_sync: &[NodeId]| {
         let (assigned, in_sync) = (replicas.clone(), in_sync.to_vec());
         Leadership { partition_epoch, assigned, settled: 2, in_sync, ..alone.clone() }
     };
-    partition.become_leader(given(1, &replicas), Instant::default());
+    partition.become_leader(leadership(1, &replicas), Instant::default());
     let fetch = |partition: &mut Partition<MemDisk, Woken>, start, start_on_disk| {
         let (start, start_on_disk) = (Some(Offset(start)), Some(Offset(start_on_disk)));
         let leader_epoch = LeaderEpoch(2);
-        let wanted = Wanted { start, start_on_disk, leader_epoch, ..wanted(4) };
-        partition.heard_of(NodeId(2), 0, &wanted, Instant::default()).expect("the leader");
+        let wanted = PartitionRequest { start, start_on_disk, leader_epoch, ..wanted(4) };
+        partition.update_follower(NodeId(2), 0, &wanted, Instant::default()).expect("the leader");
     };
     fetch(&mut partition, 0, 0);
     let deletion = partition.delete_records(Offset(3)).expect("deleted");
@@ -330,7 +332,7 @@ fn a_deletion_is_complete_once_all_in_sync_replicas_have_stored_the_new_log_star
     let deletion = partition.delete_records(Offset(4)).expect("deleted");
     partition.start_written(Offset(4));
     assert_eq!(partition.deletion_outcome(&deletion), None);
-    partition.become_leader(given(2, &[ME]), Instant::default());
+    partition.become_leader(leadership(2, &[ME]), Instant::default());
     assert_eq!(partition.deletion_outcome(&deletion), Some(Ok(Offset(4))), "2 is out of sync");
     partition.become_leader(Leadership::alone(ME, LeaderEpoch(3)), Instant::default());
     let outcome = partition.deletion_outcome(&deletion);
@@ -358,8 +360,12 @@ fn a_produce_times_out_if_a_follower_does_not_sync_but_not_due_to_the_local_disk
     let produced = partition.produce(vec![batch], TimestampMs(0), origin, Some(all));
     let awaited = produced.expect("appended").awaited.expect("it waits for the replicas");
     let mut late_when = |from, synced| {
-        let told = Wanted { synced: Offset(synced), leader_epoch: LeaderEpoch(2), ..wanted(from) };
-        partition.heard_of(NodeId(2), 0, &told, Instant::default()).expect("the leader");
+        let request = PartitionRequest {
+            synced: Offset(synced),
+            leader_epoch: LeaderEpoch(2),
+            ..wanted(from)
+        };
+        partition.update_follower(NodeId(2), 0, &request, Instant::default()).expect("the leader");
         partition.conclude(&awaited, Some(ErrorCode::RequestTimedOut), TimestampMs(0))
     };
     assert_eq!(late_when(0, 0), Some(Err(ErrorCode::RequestTimedOut)));

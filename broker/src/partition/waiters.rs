@@ -66,12 +66,12 @@ impl<W: Waiter> Waiters<W> {
     }
 
     /// Removes and returns the waiters whose watched offset has been reached. The caller must wake them.
-    pub fn release(&mut self, watch: Watch, now_at: Offset) -> Vec<W> {
+    pub fn release(&mut self, watch: Watch, reached: Offset) -> Vec<W> {
         let mut released = Vec::new();
-        while let Some(entry) = self.first_of(watch)
-            && entry.key().reaches <= now_at
+        while let Some(id) = self.first_of(watch)
+            && id.reaches <= reached
         {
-            released.push(entry.remove());
+            released.extend(self.parked.remove(&id));
         }
         released
     }
@@ -85,30 +85,12 @@ impl<W: Waiter> Waiters<W> {
 
     /// Returns whether a waiter watches this offset.
     pub fn is_watched(&self, watch: Watch) -> bool {
+        self.first_of(watch).is_some()
+    }
+
+    fn first_of(&self, watch: Watch) -> Option<WaiterId> {
         let from = WaiterId { watch, reaches: Offset(i64::MIN), number: 0 };
-        self.parked.range(from..).next().is_some_and(|(id, _)| id.watch == watch)
-    }
-
-    /// Returns the number of parked waiters.
-    pub fn len(&self) -> usize {
-        self.parked.len()
-    }
-
-    /// Returns whether no waiter is parked.
-    pub fn is_empty(&self) -> bool {
-        self.parked.is_empty()
-    }
-
-    fn first_of(
-        &mut self,
-        watch: Watch,
-    ) -> Option<std::collections::btree_map::OccupiedEntry<'_, WaiterId, W>> {
-        let from = WaiterId { watch, reaches: Offset(i64::MIN), number: 0 };
-        let id = *self.parked.range(from..).next().filter(|(id, _)| id.watch == watch)?.0;
-        match self.parked.entry(id) {
-            std::collections::btree_map::Entry::Occupied(entry) => Some(entry),
-            std::collections::btree_map::Entry::Vacant(_) => None,
-        }
+        self.parked.range(from..).next().map(|(id, _)| *id).filter(|id| id.watch == watch)
     }
 }
 
@@ -155,6 +137,6 @@ mod tests {
         assert_eq!(*woken.borrow(), ["produce to 5", "another fetch from 2"]);
         waiters.release_all();
         assert_eq!(woken.borrow().last(), Some(&"produce to 9"));
-        assert!(waiters.is_empty());
+        assert!(waiters.parked.is_empty());
     }
 }

@@ -5,14 +5,14 @@
 //! has one thread, a clock that jumps from event to event (tokio's paused one), seeded randomness, and a disk whose delays
 //! are virtual time. So the simulator tests the code that ships, and the seed of a failure reproduces it.
 
-mod chance;
 mod clock;
+mod random;
 mod vital;
 pub mod watch;
 mod workers;
 
-pub use self::chance::Chance;
 pub use self::clock::Clock;
+pub use self::random::Random;
 pub use self::vital::{Vital, pass_on};
 pub use self::workers::Workers;
 
@@ -26,8 +26,8 @@ use storage::disk::AnyDisk;
 pub struct Platform {
     /// The clocks.
     pub clock: Clock,
-    /// Generates unique ids.
-    pub chance: Chance,
+    /// Generates unique ids and seeds.
+    pub random: Random,
     /// Run operations that block on a disk.
     pub workers: Workers,
     /// The file system.
@@ -41,7 +41,7 @@ impl Platform {
     pub fn system() -> Self {
         Self {
             clock: Clock::system(),
-            chance: Chance::system(),
+            random: Random::system(),
             workers: Workers::threads(),
             disk: AnyDisk::default(),
             connector: Arc::new(Tcp),

@@ -8,15 +8,10 @@ use tokio::task::{JoinError, JoinHandle};
 use super::watch;
 
 /// Runs vital tasks, and reports if one has panicked.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Vital(watch::Sender<Option<&'static str>>);
 
 impl Vital {
-    /// Creates an empty set of vital tasks.
-    pub fn new() -> Self {
-        Self(watch::Sender::new(None))
-    }
-
     /// Runs a task. The name is used in messages.
     pub fn run(
         &self,
@@ -44,12 +39,6 @@ impl Vital {
     }
 }
 
-impl Default for Vital {
-    fn default() -> Self {
-        Self::new()
-    }
-}
-
 /// Resumes the panic of a task that was awaited. Does nothing if the task was aborted, as when the process ends.
 pub fn pass_on(failure: JoinError) {
     if let Ok(panic) = failure.try_into_panic() {
@@ -63,7 +52,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_task_that_panics_is_reported_but_one_that_ends_is_not() {
-        let vital = Vital::new();
+        let vital = Vital::default();
         vital.run("this", async {}).await.expect("it has ended");
         assert_eq!(vital.failed().now_or_never(), None);
         let part = tokio::spawn(async { panic!("as it should") });

@@ -45,7 +45,7 @@ struct State {
     /// The wakers of waiting receivers, by receiver id.
     waiting: BTreeMap<u64, Waker>,
     /// The wakers of tasks that wait until there are no receivers.
-    deserted: Vec<Waker>,
+    closed_wakers: Vec<Waker>,
 }
 
 /// Creates a channel with an initial value, which counts as seen.
@@ -127,7 +127,7 @@ impl<T> Sender<T> {
             if state.receivers == 0 {
                 return Poll::Ready(());
             }
-            state.deserted.push(context.waker().clone());
+            state.closed_wakers.push(context.waker().clone());
             Poll::Pending
         })
         .await;
@@ -178,6 +178,12 @@ impl<T> Receiver<T> {
     }
 }
 
+impl<T: Default> Default for Sender<T> {
+    fn default() -> Self {
+        Self::new(T::default())
+    }
+}
+
 impl<T> Clone for Sender<T> {
     fn clone(&self) -> Self {
         self.0.state.lock().senders += 1;
@@ -209,9 +215,9 @@ impl<T> Drop for Receiver<T> {
         state.receivers -= 1;
         state.waiting.remove(&self.id);
         if state.receivers == 0 {
-            let deserted = std::mem::take(&mut state.deserted);
+            let closed_wakers = std::mem::take(&mut state.closed_wakers);
             drop(state);
-            deserted.into_iter().for_each(Waker::wake);
+            closed_wakers.into_iter().for_each(Waker::wake);
         }
     }
 }
@@ -256,7 +262,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_watch_is_deserted_once_its_last_receiver_is_dropped() {
+    async fn a_channel_is_closed_once_its_last_receiver_is_dropped() {
         let (sender, receiver) = channel(());
         let other = receiver.clone();
         drop(receiver);

@@ -45,13 +45,13 @@ impl Workers {
             None => tokio::task::spawn_blocking(work).await,
             Some(_) => {
                 let workers = self.clone();
-                tokio::spawn(async move { workers.here(work).await }).await
+                tokio::spawn(async move { workers.run_inline(work).await }).await
             }
         }
     }
 
-    /// Runs an operation on the current thread, which must be allowed to block (see [`Workers::apart`]).
-    pub async fn here<T>(&self, work: impl FnOnce() -> T) -> T {
+    /// Runs an operation on the current thread, which must be allowed to block (see [`Workers::spawn_dedicated`]).
+    pub async fn run_inline<T>(&self, work: impl FnOnce() -> T) -> T {
         let Some(delay) = &self.0 else { return work() };
         tokio::time::sleep(delay()).await;
         let done = work();
@@ -60,15 +60,15 @@ impl Workers {
     }
 
     /// Runs an operation on the current thread. If it `is_long`, another thread takes over the other tasks of this one.
-    pub fn aside_if<T>(&self, is_long: bool, work: impl FnOnce() -> T) -> T {
+    pub fn block_in_place_if<T>(&self, is_long: bool, work: impl FnOnce() -> T) -> T {
         match is_long && !self.are_simulated() {
             true => tokio::task::block_in_place(work),
             false => work(),
         }
     }
 
-    /// Runs something long-lived on its own thread with a small runtime. Calls `ended` after all its tasks have ended.
-    pub fn apart<T, F>(
+    /// Runs a long-lived task on its own thread with a small runtime. Calls `ended` after all its tasks have ended.
+    pub fn spawn_dedicated<T, F>(
         &self,
         name: &str,
         run: impl FnOnce() -> F + Send + 'static,
@@ -96,20 +96,20 @@ impl Workers {
     /// Runs `work` for each item, on several threads, and returns the results in any order.
     pub fn each<I: Sync, T: Send>(
         &self,
-        things: &[I],
+        items: &[I],
         threads: usize,
         work: impl Fn(&I) -> T + Sync,
     ) -> Vec<T> {
         if self.are_simulated() {
-            return things.iter().map(work).collect();
+            return items.iter().map(work).collect();
         }
         // Each thread takes the next item when it is free, so that a long one does not delay the others.
         let next = AtomicUsize::new(0);
-        let take = || things.get(next.fetch_add(1, Ordering::Relaxed));
+        let take = || items.get(next.fetch_add(1, Ordering::Relaxed));
         let share = || std::iter::from_fn(take).map(&work).collect::<Vec<_>>();
         std::thread::scope(|scope| {
             let threads: Vec<_> =
-                (0..threads.min(things.len())).map(|_| scope.spawn(share)).collect();
+                (0..threads.min(items.len())).map(|_| scope.spawn(share)).collect();
             let done = threads.into_iter().map(|thread| thread.join().expect("it does not panic"));
             done.flatten().collect()
         })

@@ -1,6 +1,6 @@
 //! Compares the wall clocks of the nodes through the active controller.
 //!
-//! Every node sends its clock reading to the active controller, which replies how far the other clocks are from its
+//! Every node sends its clock reading to the active controller, which replies with the other clocks' offsets from its
 //! own. Messages may be delayed by seconds, so the difference only reveals clocks that are minutes off.
 
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ use protocol::ids::NodeId;
 use crate::machine::{Instant, Now};
 use crate::metadata::codec::structs;
 
-/// The time for which a clock reading is used. A running node sends one every few seconds.
+/// The time after which a clock reading expires. A running node sends one every few seconds.
 const FRESH: Duration = Duration::from_secs(10);
 
 /// The reading of a node's clock.
@@ -28,7 +28,7 @@ pub(super) struct ClockReading {
 pub(super) struct ClocksHeard {
     /// The reading of its own clock.
     pub(super) wall_ms: i64,
-    /// How far each other node's clock is ahead of the controller's, excluding the node that asked.
+    /// The offsets of the other nodes' clocks from the controller's, excluding the node that asked. Positive means ahead.
     pub(super) ahead_ms: Vec<i64>,
 }
 
@@ -46,11 +46,11 @@ pub enum ClocksCompared {
     Unheard,
     /// No active controller has responded.
     Unanswered,
-    /// How far each other node's clock is ahead of this node's, in milliseconds.
+    /// The offsets of the other nodes' clocks from this node's, in milliseconds. Positive means ahead.
     Ahead(Vec<i64>),
 }
 
-/// The last readings of the other nodes' clocks, and when they were heard. Clones share them.
+/// The last readings of the other nodes' clocks, and when they arrived. Clones share them.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Clocks(Arc<Mutex<BTreeMap<NodeId, (i64, Instant)>>>);
 
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_learns_only_the_clocks_that_were_heard_recently() {
+    fn a_node_learns_only_recent_clock_readings() {
         let clocks = Clocks::default();
         let hear = |seconds: u64, node, ahead_ms| {
             let wall_ms = 1000 * i64::try_from(seconds).expect("small");

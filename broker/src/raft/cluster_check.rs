@@ -1,20 +1,20 @@
 //! The cluster check: a starting member verifies that the controllers in its configuration belong to its own cluster.
 //!
-//! Nodes that each ran alone may be given a common configuration. Each has a log in which it is the only voter, so each
+//! Nodes that used to run standalone may be given a shared configuration. Each has a log in which it is the only voter, so each
 //! would lead its own cluster, and clients would write to whichever one they reach.
 
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::configured::{ASK_AGAIN, Answers, Arrival, NamedController, address};
+use super::configured::{ASK_AGAIN, Answers, ConfiguredController, JoinOptions, address};
 use super::host::RaftHost;
 use super::message::Introduction;
 use super::quorum::{QuorumInfo, ReplicaInfo};
 use super::start_error::StartError;
 use crate::metadata::Endpoint;
 
-/// The time for which a starting member waits for controllers that are in its configuration but not in its log.
+/// The maximum time that a starting member waits for controllers that are in its configuration but not in its log.
 const UNKNOWN_WAIT_MAX: Duration = Duration::from_secs(3);
 
 impl RaftHost {
@@ -23,7 +23,7 @@ impl RaftHost {
     pub(super) async fn check_cluster(
         &self,
         me: &Introduction,
-        arrival: &Arrival,
+        options: &JoinOptions,
         mut answers: Answers<'_>,
     ) -> Result<(), StartError> {
         let mut quorum = self.quorum.clone();
@@ -33,10 +33,10 @@ impl RaftHost {
         };
         let began = Instant::now();
         loop {
-            let visitors = self.part.visitors();
-            let visitors = visitors.iter().filter(|visitor| arrival.names(&visitor.endpoints));
+            let introduced = self.local.introduced();
+            let introduced = introduced.iter().filter(|peer| options.names(&peer.endpoints));
             let answered = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok());
-            let others: Vec<&Introduction> = answered.chain(visitors).collect();
+            let others: Vec<&Introduction> = answered.chain(introduced).collect();
             if let Some(why) = foreign_controller(me, &members, &others) {
                 return Err(StartError::OtherControllers(why));
             }
@@ -46,15 +46,15 @@ impl RaftHost {
                 return Ok(());
             }
             sleep(ASK_AGAIN).await;
-            answers = self.ask_all(me, arrival).await;
+            answers = self.ask_all(me, options).await;
         }
     }
 }
 
-impl Arrival {
+impl JoinOptions {
     /// Returns whether the configuration has a controller at one of these addresses.
     fn names(&self, endpoints: &[Endpoint]) -> bool {
-        let is_at = |named: &NamedController| {
+        let is_at = |named: &ConfiguredController| {
             endpoints
                 .iter()
                 .any(|at| address(&named.endpoints) == address(std::slice::from_ref(at)))
@@ -64,7 +64,7 @@ impl Arrival {
 }
 
 /// Returns whether the log contains a configured controller, by its id or by its address.
-fn is_known(named: &NamedController, members: &QuorumInfo) -> bool {
+fn is_known(named: &ConfiguredController, members: &QuorumInfo) -> bool {
     let mut all = members.voters.iter().chain(&members.observers);
     all.any(|member| match named.id {
         Some(id) => member.id == id,

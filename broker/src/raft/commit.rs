@@ -13,7 +13,7 @@ use super::types::{Batch, Types};
 use super::writer::Writer;
 use crate::controller::{LogSpace, Proposal};
 
-/// The time for which a stopping leader waits for another one.
+/// The maximum time that a stopping leader waits for its successor.
 const HAND_OVER_MAX: Duration = Duration::from_millis(500);
 
 /// The result of a commit.

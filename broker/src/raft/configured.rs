@@ -8,12 +8,12 @@ use protocol::ids::NodeId;
 use super::message::{Introduction, QuorumRole};
 use crate::metadata::Endpoint;
 
-/// The delay before controllers are asked again.
+/// The delay between two rounds of requests to the controllers.
 pub(super) const ASK_AGAIN: Duration = Duration::from_millis(100);
 
 /// A controller in the configuration.
 #[derive(Clone, Debug)]
-pub struct NamedController {
+pub struct ConfiguredController {
     /// `node.id`, if the configuration has it (`controller.quorum.voters`).
     pub id: Option<NodeId>,
     /// The addresses.
@@ -22,17 +22,17 @@ pub struct NamedController {
 
 /// The settings with which a node joins or creates its cluster.
 #[derive(Clone, Debug)]
-pub struct Arrival {
+pub struct JoinOptions {
     /// The controllers in the configuration.
-    pub controllers: Vec<NamedController>,
+    pub controllers: Vec<ConfiguredController>,
     /// True if this node may create a new cluster with these controllers.
-    pub founds: bool,
+    pub may_bootstrap: bool,
     /// The role that it wants in the quorum.
     pub role: QuorumRole,
 }
 
 /// The introductions of the controllers in the configuration.
-pub(super) type Answers<'a> = Vec<(&'a NamedController, Result<Introduction, String>)>;
+pub(super) type Answers<'a> = Vec<(&'a ConfiguredController, Result<Introduction, String>)>;
 
 pub(super) fn address(at: &[Endpoint]) -> String {
     at.first().map_or_else(String::new, |at| format!("{}:{}", at.host, at.port))

@@ -1,6 +1,6 @@
 //! Confirmed state: the votes and entries that each member has confirmed to this node.
 //!
-//! A voter whose disk was replaced by an older copy has forgotten votes and entries that others rely on. Under its old
+//! A voter whose disk was restored from a backup has forgotten votes and entries that others rely on. Under its old
 //! identity it could vote twice in one term, or help elect a leader that lacks committed entries. Its partitions lack
 //! acknowledged records too. So a starting member first asks the other voters what it has confirmed to them
 //! ([`super::stale_disk`]), and stops if its disk is behind that. Until then it neither votes nor accepts entries.
@@ -56,7 +56,7 @@ impl Known {
         self.members.iter().map(line).collect()
     }
 
-    /// Updates the state of a member. Ignores older states, since responses may overtake each other.
+    /// Updates the state of a member. Ignores older states, since responses may arrive out of order.
     fn note(&mut self, member: DirectoryId, confirmed: Confirmed) {
         let known = self.members.get(&member).copied();
         if Some(confirmed) > known {

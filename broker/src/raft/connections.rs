@@ -3,7 +3,7 @@
 //! Messages use an API key that Kafka does not have, within Kafka's frames and headers, so that a controller listener
 //! can distinguish them from requests that clients send there by mistake.
 //!
-//! A broken cable causes no error. The kernel retransmits lost data after ever longer pauses, and a connection that was
+//! A broken cable causes no error. The kernel retransmits lost data with exponential backoff, and a connection that was
 //! silent for a minute may stay silent for another minute after the cable is repaired. So a connection without a
 //! response for [`SILENCE_MAX`] is replaced by a new one, which is retried at short intervals.
 

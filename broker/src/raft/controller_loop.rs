@@ -15,13 +15,13 @@ use tokio::time::{sleep, timeout};
 
 use super::clocks::Clocks;
 use super::commit::{Outcome, commit, confirm, hand_over};
+use super::disk_watchdog;
 use super::failure_detector::FailureDetector;
 use super::host::RaftHost;
 use super::inbox::{ControllerInbox, ReplyTo};
 use super::membership;
 use super::options::{Deps, RaftOptions};
 use super::parts::Parts;
-use super::pulse;
 use super::quorum::QuorumInfo;
 use super::receiver::{self, Heard};
 use super::types::Metrics;
@@ -29,19 +29,19 @@ use crate::controller::{ActiveController, Controller, LogSpace, Request, Submiss
 use crate::metadata::SnapshotSchedule;
 use crate::platform::watch;
 
-/// The maximum number of waiting requests. Beyond it, clients have to wait before they can submit.
+/// The maximum number of waiting requests. Beyond it, submitting blocks.
 const WAITING_MAX: usize = 4_096;
 
 /// The size of the entries that stay in the log after a snapshot, if another node may need them.
 const KEPT_BYTES: usize = 4 << 20;
 
 /// The delay before a node that transfers the leadership checks whether it still leads: the other node may be gone.
-const HAND_OVER_LOOK: Duration = Duration::from_millis(50);
+const HAND_OVER_CHECK_DELAY: Duration = Duration::from_millis(50);
 
-/// The time for which a shutdown waits for a hung disk.
+/// The maximum time that a shutdown waits for a hung disk.
 pub(super) const CLOSE_WAIT_MAX: Duration = Duration::from_secs(30);
 
-/// The time for which a shutdown waits for the current commit. Without a quorum it would never complete.
+/// The maximum time that a shutdown waits for the current commit. Without a quorum it would never complete.
 const LAST_COMMIT_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// See the module documentation.
@@ -56,13 +56,13 @@ pub(super) struct ControllerLoop<D: Disk> {
     closed: watch::Sender<Option<Result<(), String>>>,
     quorum: watch::Sender<QuorumInfo>,
     /// True if this node votes and accepts entries.
-    takes_part: watch::Sender<bool>,
+    is_participating: watch::Sender<bool>,
     role: Role,
     /// The previous leader, and the time at which a leader was last heard from.
-    before: Option<NodeId>,
+    previous_leader: Option<NodeId>,
     heard: Heard,
     /// True if there are other members, so that heartbeats and elections are needed.
-    has_company: bool,
+    has_peers: bool,
     /// True if this node leads and a change of voters is incomplete.
     is_changing: bool,
     /// The current commit.
@@ -77,7 +77,7 @@ enum Role {
     /// Another node leads, or none.
     Standby,
     /// This node leads in this term, but has not applied all entries of earlier terms yet.
-    Beginning(u64),
+    CatchingUp(u64),
     /// This node leads in this term.
     Active(u64, Box<ActiveController<ReplyTo>>),
 }
@@ -95,16 +95,16 @@ impl<D: Disk> ControllerLoop<D> {
         let (clock, heard, clocks) = (deps.platform.clock, Heard::default(), Clocks::default());
         let inbox =
             ControllerInbox { clock, submissions, heartbeats, applied: parts.state_machine.next() };
-        let (takes_part, may_take_part) = watch::channel(false);
+        let (is_participating, participating) = watch::channel(false);
         let sources = (&quorum_seen, &heard, &clocks);
-        let part = receiver::part(&parts, options, &deps, &inbox, sources, may_take_part.clone());
+        let local = receiver::new(&parts, options, &deps, &inbox, sources, participating.clone());
         let failure_detector = FailureDetector {
             node: options.node_id,
             inbox: inbox.clone(),
             images: parts.state_machine.images(),
             quorum: quorum_seen.clone(),
             transport: Arc::clone(&deps.transport),
-            part: Arc::clone(&part),
+            local: Arc::clone(&local),
         };
         let host = RaftHost {
             node: options.node_id,
@@ -112,9 +112,9 @@ impl<D: Disk> ControllerLoop<D> {
             inbox,
             transport: Arc::clone(&deps.transport),
             quorum: quorum_seen,
-            part,
+            local,
             failure_detector: failure_detector.clone(),
-            takes_part: may_take_part,
+            is_participating: participating,
             clocks,
             has_joined: AtomicBool::new(false),
             close,
@@ -130,11 +130,11 @@ impl<D: Disk> ControllerLoop<D> {
             close: closing,
             closed,
             quorum,
-            takes_part,
+            is_participating,
             role: Role::Standby,
-            before: None,
+            previous_leader: None,
             heard,
-            has_company: false,
+            has_peers: false,
             is_changing: false,
             committing: None,
             snapshots: SnapshotSchedule::new(options.snapshot_bytes),
@@ -148,7 +148,7 @@ impl<D: Disk> ControllerLoop<D> {
         let begun = tokio::select! {
             biased;
             _ = self.close.changed() => None,
-            begun = self.parts.begin(&self.takes_part) => Some(begun),
+            begun = self.parts.begin(&self.is_participating) => Some(begun),
         };
         let outcome = match begun {
             Some(Ok(late_answers)) => tokio::select! {
@@ -219,14 +219,14 @@ impl<D: Disk> ControllerLoop<D> {
         metrics.running_state.clone().map_err(|fatal| fatal.to_string())?;
         let quorum = QuorumInfo::of(metrics, &self.parts.addresses, &self.quorum.borrow());
         let leader = quorum.leader.filter(|leader| *leader != self.node);
-        self.before = leader.or(self.before);
+        self.previous_leader = leader.or(self.previous_leader);
         self.quorum.send_if_modified(|known| std::mem::replace(known, quorum) != *known);
-        let has_company = metrics.membership_config.membership().nodes().count() > 1;
-        if std::mem::replace(&mut self.has_company, has_company) != has_company {
+        let has_peers = metrics.membership_config.membership().nodes().count() > 1;
+        if std::mem::replace(&mut self.has_peers, has_peers) != has_peers {
             let timers = self.parts.raft.runtime_config();
-            timers.heartbeat(has_company);
-            timers.elect(has_company);
-            timers.tick(has_company);
+            timers.heartbeat(has_peers);
+            timers.elect(has_peers);
+            timers.tick(has_peers);
             self.watch_disk();
         }
         let leads = metrics.state == ServerState::Leader;
@@ -239,7 +239,7 @@ impl<D: Disk> ControllerLoop<D> {
         if self.role.term() != term {
             self.step_down(&SubmitError::NotController(leader));
             if let Some(term) = term {
-                self.role = Role::Beginning(term);
+                self.role = Role::CatchingUp(term);
                 self.committing = Some(Box::pin(confirm(self.parts.raft.clone())));
             }
         }
@@ -255,7 +255,7 @@ impl<D: Disk> ControllerLoop<D> {
         let snapshot = metrics.snapshot.map(|last| last.index);
         if snapshot != self.snapshot {
             self.snapshot = snapshot;
-            let kept = if self.has_company { KEPT_BYTES } else { 0 };
+            let kept = if self.has_peers { KEPT_BYTES } else { 0 };
             let upto = snapshot.and_then(|last| self.parts.log.purgeable(last, kept));
             if let Some(upto) = upto {
                 trigger.purge_log(upto).await.map_err(|fatal| fatal.to_string())?;
@@ -268,15 +268,15 @@ impl<D: Disk> ControllerLoop<D> {
     fn watch_disk(&self) {
         if let Role::Active(term, _) = &self.role {
             let (raft, writer) = (self.parts.raft.clone(), self.parts.writer.clone());
-            let patience = self.deps.controller.session_timeout;
-            tokio::spawn(pulse::watch(raft, writer, *term, patience));
+            let disk_timeout = self.deps.controller.session_timeout;
+            tokio::spawn(disk_watchdog::watch(raft, writer, *term, disk_timeout));
         }
     }
 
     fn step_down(&mut self, why: &SubmitError) {
         self.committing = None;
         if let Role::Active(_, controller) = std::mem::replace(&mut self.role, Role::Standby) {
-            tell(controller.resign(why));
+            send_replies(controller.resign(why));
         }
     }
 
@@ -290,10 +290,10 @@ impl<D: Disk> ControllerLoop<D> {
             Role::Active(_, controller) if may_answer => {
                 controller.submit(self.deps.platform.clock.now(), submission)
             }
-            Role::Standby | Role::Beginning(_) | Role::Active(..) => {
+            Role::Standby | Role::CatchingUp(_) | Role::Active(..) => {
                 let leader = self.quorum.borrow().leader.filter(|leader| *leader != self.node);
                 let refused = Err(SubmitError::NotController(leader));
-                tell([(submission.reply_to, refused)]);
+                send_replies([(submission.reply_to, refused)]);
             }
         }
     }
@@ -315,10 +315,10 @@ impl<D: Disk> ControllerLoop<D> {
         match (outcome, &mut self.role) {
             (Outcome::Fatal(error), _) => return Err(error),
             // It is transferring the leadership to a node that does not lead yet.
-            (Outcome::NotLeader, Role::Beginning(_)) => {
+            (Outcome::NotLeader, Role::CatchingUp(_)) => {
                 let raft = self.parts.raft.clone();
                 self.committing = Some(Box::pin(async move {
-                    sleep(HAND_OVER_LOOK).await;
+                    sleep(HAND_OVER_CHECK_DELAY).await;
                     confirm(raft).await
                 }));
             }
@@ -326,15 +326,15 @@ impl<D: Disk> ControllerLoop<D> {
             (Outcome::NotLeader, _) => {
                 self.step_down(&SubmitError::NotController(None));
             }
-            (Outcome::Done, Role::Beginning(term)) => {
+            (Outcome::Done, Role::CatchingUp(term)) => {
                 let image = (**self.parts.state_machine.images().borrow()).clone();
                 let Deps { controller, rules, .. } = &self.deps;
                 let mut controller = Controller::new(image, controller.clone(), rules.clone());
-                if let (Some(node), Some(heard)) = (self.before, *self.heard.lock()) {
+                if let (Some(node), Some(heard)) = (self.previous_leader, *self.heard.lock()) {
                     controller = controller.after(node, heard);
                 }
                 self.role = Role::Active(*term, Box::new(ActiveController::new(controller)));
-                if self.has_company {
+                if self.has_peers {
                     let failure_detector = self.failure_detector.clone();
                     tokio::spawn(async move { failure_detector.check_all_brokers().await });
                 }
@@ -352,7 +352,7 @@ impl<D: Disk> ControllerLoop<D> {
 
     fn answer(&mut self) {
         if let Role::Active(_, controller) = &mut self.role {
-            tell(controller.take_answers());
+            send_replies(controller.take_answers());
         }
     }
 
@@ -361,7 +361,7 @@ impl<D: Disk> ControllerLoop<D> {
         const IDLE: Duration = Duration::from_secs(3600);
         let wake_at = match &self.role {
             Role::Active(_, controller) => controller.wake_at(),
-            Role::Standby | Role::Beginning(_) => None,
+            Role::Standby | Role::CatchingUp(_) => None,
         };
         wake_at.map_or(IDLE, |at| at.since(self.deps.platform.clock.instant()))
     }
@@ -372,22 +372,22 @@ impl Role {
     fn term(&self) -> Option<u64> {
         match self {
             Self::Standby => None,
-            Self::Beginning(term) | Self::Active(term, _) => Some(*term),
+            Self::CatchingUp(term) | Self::Active(term, _) => Some(*term),
         }
     }
 
-    /// Returns whether requests can be accepted now. They have to wait while the leadership begins.
+    /// Returns whether requests can be accepted now. They wait while a new leader catches up.
     fn is_accepting(&self) -> bool {
         match self {
             Self::Standby => true,
-            Self::Beginning(_) => false,
+            Self::CatchingUp(_) => false,
             Self::Active(_, controller) => controller.waiting() < WAITING_MAX,
         }
     }
 }
 
 /// Sends the replies. Receivers that have given up are ignored.
-fn tell(answers: impl IntoIterator<Item = crate::controller::Answered<ReplyTo>>) {
+fn send_replies(answers: impl IntoIterator<Item = crate::controller::Answered<ReplyTo>>) {
     answers.into_iter().for_each(|(reply_to, answer)| drop(reply_to.send(answer)));
 }
 

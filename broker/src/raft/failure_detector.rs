@@ -14,16 +14,16 @@ use tracing::{debug, info};
 use super::inbox::ControllerInbox;
 use super::network::Transport;
 use super::quorum::QuorumInfo;
-use super::receiver::Part;
+use super::receiver::LocalMember;
 use crate::controller::BrokerGone;
 use crate::metadata::{Broker, Endpoint, Image};
 use crate::platform::watch;
 
 /// The timeout for reporting a dead broker to the active controller.
-const TELL_MAX: Duration = Duration::from_secs(5);
+const REPORT_WAIT_MAX: Duration = Duration::from_secs(5);
 
-/// The delays before a port that is still open is checked again: a process closes its connections first.
-const TRIES: [Duration; 5] = [
+/// The delays between probes of a port that is still open: an exiting process closes its connections before its ports.
+const PROBE_DELAYS: [Duration; 5] = [
     Duration::ZERO,
     Duration::from_millis(10),
     Duration::from_millis(50),
@@ -32,7 +32,7 @@ const TRIES: [Duration; 5] = [
 ];
 
 /// The delay between two nodes standing for election. Simultaneous candidates would split the vote.
-const TURN: Duration = Duration::from_millis(100);
+const ELECTION_STAGGER: Duration = Duration::from_millis(100);
 
 /// See the module documentation. Clones share their state.
 #[derive(Clone)]
@@ -42,7 +42,7 @@ pub(super) struct FailureDetector {
     pub(super) images: watch::Receiver<Arc<Image>>,
     pub(super) quorum: watch::Receiver<QuorumInfo>,
     pub(super) transport: Arc<dyn Transport>,
-    pub(super) part: Arc<dyn Part>,
+    pub(super) local: Arc<dyn LocalMember>,
 }
 
 impl FailureDetector {
@@ -53,7 +53,7 @@ impl FailureDetector {
             let broker = self.images.borrow().brokers().get(node).cloned();
             self.check_brokers(broker.into_iter().collect()).await;
         } else if leader == Some(node) {
-            self.succeed(node).await;
+            self.take_over(node).await;
         }
     }
 
@@ -70,14 +70,14 @@ impl FailureDetector {
             }
             info!(broker = %broker.id, "a broker's process has ended; fencing the broker");
             let gone = BrokerGone { id: broker.id, epoch: broker.epoch };
-            if let Err(error) = self.inbox.ask(gone.into(), TELL_MAX).await {
+            if let Err(error) = self.inbox.ask(gone.into(), REPORT_WAIT_MAX).await {
                 debug!(broker = %broker.id, %error, "cannot fence the broker now; it is fenced when its session ends");
             }
         }
     }
 
     async fn has_died(&self, endpoints: &Arc<[Endpoint]>) -> bool {
-        for pause in TRIES {
+        for pause in PROBE_DELAYS {
             sleep(pause).await;
             if self.transport.is_refused(endpoints).await {
                 return true;
@@ -87,26 +87,26 @@ impl FailureDetector {
     }
 
     /// Stands for election if the active controller has died.
-    async fn succeed(&self, leader: NodeId) {
-        let (endpoints, place) = {
+    async fn take_over(&self, leader: NodeId) {
+        let (endpoints, rank) = {
             let quorum = self.quorum.borrow();
             let Some(leading) = quorum.leading() else { return };
             let others = quorum.voters.iter().filter(|voter| voter.id != leader);
             let mut ids: Vec<NodeId> = others.map(|voter| voter.id).collect();
             ids.sort_unstable();
-            let place = ids.iter().position(|id| *id == self.node);
-            (Arc::clone(&leading.endpoints), place)
+            let rank = ids.iter().position(|id| *id == self.node);
+            (Arc::clone(&leading.endpoints), rank)
         };
-        let Some(place) = place else { return };
+        let Some(rank) = rank else { return };
         if !self.has_died(&endpoints).await {
             return;
         }
-        sleep(TURN * u32::try_from(place).unwrap_or(u32::MAX)).await;
+        sleep(ELECTION_STAGGER * u32::try_from(rank).unwrap_or(u32::MAX)).await;
         if self.quorum.borrow().leader != Some(leader) {
             return;
         }
         info!(%leader, "the active controller's process has ended; standing for election");
-        if let Err(error) = self.part.succeed().await {
+        if let Err(error) = self.local.take_over().await {
             debug!(error, "cannot start an election now; it starts after the election timeout");
         }
     }

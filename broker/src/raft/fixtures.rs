@@ -74,7 +74,7 @@ fn held(name: &str, written: &[u8]) -> Vec<u8> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/metadata-30").join(name);
     if std::env::var_os("SAPWOOD_REGENERATE").is_some() && !path.exists() {
         let folder = path.parent().expect("the path has a parent");
-        std::fs::create_dir_all(folder).expect("the folder can be created");
+        std::fs::create_dir_all(folder).expect("the directory can be created");
         std::fs::write(&path, written).expect("the fixture can be written");
     }
     let held = std::fs::read(&path).expect("the fixture exists");

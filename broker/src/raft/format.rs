@@ -6,18 +6,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use openraft::EntryPayload;
 use storage::dir::DirectoryId;
 use uuid::Uuid;
 
 use super::types::{
-    Batch, Entry, LeaderId, LogId, Member, Membership, StoredMembership, Vote, log_id,
+    Batch, Entry, LeaderId, LogId, Member, Membership, Payload, StoredMembership, Vote,
 };
-use crate::metadata::codec::{CodecError, Field, Reader, structs};
-
-const BLANK: u8 = 0;
-const RECORDS: u8 = 1;
-const MEMBERSHIP: u8 = 2;
+use crate::metadata::codec::{CodecError, Field, Reader, enums, structs};
 
 /// The version in which a membership is written, and the newest that can be read.
 const MEMBERSHIP_VERSION: u8 = 0;
@@ -32,58 +27,21 @@ impl Field for DirectoryId {
     }
 }
 
-impl Field for LogId {
-    fn put(&self, out: &mut Vec<u8>) {
-        self.leader_id.term.put(out);
-        self.leader_id.node_id.put(out);
-        self.index.put(out);
-    }
-    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-        Ok(log_id(Field::take(input)?, Field::take(input)?, Field::take(input)?))
-    }
-}
-
-impl Field for Vote {
-    fn put(&self, out: &mut Vec<u8>) {
-        self.leader_id.term.put(out);
-        self.leader_id.node_id.put(out);
-        self.committed.put(out);
-    }
-    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-        let leader_id = LeaderId { term: Field::take(input)?, node_id: Field::take(input)? };
-        Ok(Self { leader_id, committed: Field::take(input)? })
-    }
-}
-
-impl Field for Entry {
-    fn put(&self, out: &mut Vec<u8>) {
-        self.log_id.put(out);
-        match &self.payload {
-            EntryPayload::Blank => BLANK.put(out),
-            EntryPayload::Normal(batch) => {
-                RECORDS.put(out);
-                batch.records.put(out);
-            }
-            EntryPayload::Membership(membership) => {
-                MEMBERSHIP.put(out);
-                membership.put(out);
-            }
-        }
-    }
-    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-        let log_id = LogId::take(input)?;
-        let payload = match u8::take(input)? {
-            BLANK => EntryPayload::Blank,
-            RECORDS => EntryPayload::Normal(Batch { records: Field::take(input)? }),
-            MEMBERSHIP => EntryPayload::Membership(Field::take(input)?),
-            _ => return Err(CodecError::Invalid("unknown Raft entry type")),
-        };
-        Ok(Self { log_id, payload })
-    }
-}
-
 structs! {
+    LeaderId { term, node_id }
+    LogId { leader_id, index }
+    Vote { leader_id, committed }
+    Entry { log_id, payload }
+    Batch { records }
     Member { node_id, endpoints, features }
+}
+
+enums! {
+    Payload: "unknown Raft entry type" {
+        0 => Blank,
+        1 => Normal(it),
+        2 => Membership(it),
+    }
 }
 
 /// The sets of voters (two during a change), and every member with its `node.id` and addresses.
@@ -134,6 +92,7 @@ mod tests {
 
     use super::*;
     use crate::metadata::{Endpoint, KNOWN_FEATURES};
+    use crate::raft::types::log_id;
 
     fn bytes(value: &impl Field) -> Vec<u8> {
         let mut out = Vec::new();
@@ -175,9 +134,9 @@ mod tests {
         same(&StoredMembership::new(Some(log_id), membership()));
         same(&StoredMembership::default());
         let payloads = [
-            EntryPayload::Blank,
-            EntryPayload::Normal(Batch { records: [1, 2, 3].into() }),
-            EntryPayload::Membership(membership()),
+            Payload::Blank,
+            Payload::Normal(Batch { records: [1, 2, 3].into() }),
+            Payload::Membership(membership()),
         ];
         payloads.into_iter().for_each(|payload| same(&Entry { log_id, payload }));
     }
@@ -185,12 +144,12 @@ mod tests {
     #[test]
     fn the_encoding_of_an_entry_is_stable() {
         let log_id = log_id(7, DirectoryId::from_random(0xabcd << 64), 42);
-        let payload = EntryPayload::Normal(Batch { records: [0xaa, 0xbb].into() });
+        let payload = Payload::Normal(Batch { records: [0xaa, 0xbb].into() });
         let golden = [
             &[0, 0, 0, 0, 0, 0, 0, 7][..],
             &[0, 0, 0, 0, 0, 0, 0xab, 0xcd, 0, 0, 0, 0, 0, 0, 0, 0x64],
             &[0, 0, 0, 0, 0, 0, 0, 42],
-            &[RECORDS, 2, 0xaa, 0xbb],
+            &[1, 2, 0xaa, 0xbb],
         ];
         assert_eq!(bytes(&Entry { log_id, payload }), golden.concat());
     }

@@ -14,7 +14,7 @@ use super::inbox::ControllerInbox;
 use super::message::{Answer, Message, Submit, Submitted};
 use super::network::{Lane, Transport};
 use super::quorum::{QuorumInfo, ReplicaInfo};
-use super::receiver::Part;
+use super::receiver::LocalMember;
 use crate::controller::{Ask, Reply, Request, SubmitError};
 use crate::metadata::Image;
 use crate::platform::{Clock, watch};
@@ -26,10 +26,10 @@ pub struct RaftHost {
     pub(super) inbox: ControllerInbox,
     pub(super) transport: Arc<dyn Transport>,
     pub(super) quorum: watch::Receiver<QuorumInfo>,
-    pub(super) part: Arc<dyn Part>,
+    pub(super) local: Arc<dyn LocalMember>,
     pub(super) failure_detector: FailureDetector,
     /// True if this node votes and accepts entries.
-    pub(super) takes_part: watch::Receiver<bool>,
+    pub(super) is_participating: watch::Receiver<bool>,
     /// The clock readings of the other nodes.
     pub(super) clocks: Clocks,
     /// True once this node has joined the cluster in this run: the active controller has replied, and the changes are applied here.
@@ -46,8 +46,8 @@ const WAIT: Duration = Duration::from_secs(30);
 /// The timeout for the leader's description of the quorum.
 const DESCRIBE_WAIT: Duration = Duration::from_secs(2);
 
-/// The delay before a request that no controller has accepted is repeated. A new controller may have gone unnoticed.
-const LOOK_AGAIN: Duration = Duration::from_millis(100);
+/// The delay before retrying a request that no controller has accepted, in case this node has missed a change of leader.
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 impl RaftHost {
     /// Submits a request to the active controller, on whichever node it is. The reply comes after the changes are durable
@@ -67,7 +67,7 @@ impl RaftHost {
         Ok(R::reply(reply).expect("the reply matches the request"))
     }
 
-    /// Asks the current leader, and repeats this as long as no controller has accepted the request.
+    /// Sends the request to the current leader, and retries until a controller accepts it.
     async fn ask(&self, request: Request, wait: Duration) -> Result<Reply, SubmitError> {
         let mut quorum = self.quorum.clone();
         loop {
@@ -79,7 +79,7 @@ impl RaftHost {
             if !matches!(reply, Err(SubmitError::NotController(_))) {
                 return reply;
             }
-            if let Ok(Err(_)) = timeout(LOOK_AGAIN, quorum.changed()).await {
+            if let Ok(Err(_)) = timeout(RETRY_DELAY, quorum.changed()).await {
                 return Err(SubmitError::Stopped);
             }
         }
@@ -135,7 +135,7 @@ impl RaftHost {
 
     /// Answers a message that another controller has sent over its [`Transport`](super::Transport).
     pub async fn receive(&self, message: Vec<u8>) -> Vec<u8> {
-        self.part.receive(message).await
+        self.local.receive(message).await
     }
 
     /// Returns the node that claims to have sent a message.
@@ -233,7 +233,7 @@ impl RaftHost {
             timeout(wait, answer).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
         match answer.map(|answer| Answer::decode(&answer)) {
             Ok(Ok(Answer::ClocksHeard(heard))) => {
-                // The controller is assumed to have read its clock half way between request and response.
+                // The controller is assumed to have read its clock halfway between request and response.
                 let half = clock.instant().since(asked.instant).as_millis() / 2;
                 let ours = asked.wall.get().saturating_add(i64::try_from(half).unwrap_or(i64::MAX));
                 let controller = heard.wall_ms.saturating_sub(ours);

@@ -24,7 +24,7 @@ use super::snapshot::Saved;
 use super::types::{Entry, LogId, Types, Vote};
 use super::writer::{Done, Writer};
 
-/// The timeout for making a vote durable. A hung disk for longer disables this voter, but not the quorum.
+/// The timeout for making a vote durable. A disk that hangs for longer disables this voter, but not the quorum.
 const VOTE_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// The maximum size of the entries in a message to another controller, unless a single entry is larger.
@@ -134,7 +134,7 @@ impl RaftLogStorage<Types> for LogStore {
     async fn truncate_after(&mut self, last: Option<LogId>) -> io::Result<()> {
         let record = JournalRecord::Truncate { last };
         self.add(record.clone());
-        self.writer.write(vec![record], Done::Nobody);
+        self.writer.write(vec![record], Done::Ignore);
         Ok(())
     }
 
@@ -147,7 +147,7 @@ impl RaftLogStorage<Types> for LogStore {
         }
         let record = JournalRecord::Purge(upto);
         self.add(record.clone());
-        self.writer.write(vec![record], Done::Nobody);
+        self.writer.write(vec![record], Done::Ignore);
         Ok(())
     }
 }

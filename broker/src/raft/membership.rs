@@ -18,7 +18,7 @@ use tracing::{debug, info};
 use super::addresses::Addresses;
 use super::message::{Answer, Joining, Leaving, QuorumRole};
 use super::state_machine::Raft;
-use super::types::{Member, Membership, Metrics};
+use super::types::{Member, Membership, Metrics, error_text};
 use crate::machine::Instant;
 use crate::metadata::KnownFeature;
 use crate::platform::Clock;
@@ -26,13 +26,13 @@ use crate::platform::Clock;
 /// A node that was heard from within this time is alive, and keeps its place.
 pub(super) const HEARD_WITHIN: Duration = Duration::from_secs(3);
 
-/// The time for which a request for a vote is remembered. Nodes that wait for a vote ask more often.
-const CANDIDACY_HOLDS: Duration = Duration::from_secs(10);
+/// The time after which a request to become a voter expires. Waiting nodes repeat their request more often than this.
+const CANDIDACY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The time after which the active controller completes a pending change of voters by itself.
 const CHANGE_MAX: Duration = Duration::from_secs(3);
 
-/// The nodes that will get a vote once that makes the number of voters odd, and when they last asked.
+/// The nodes that become voters once that leaves an odd number of voters, and when they last asked.
 #[derive(Debug)]
 pub(super) struct VoterCandidates {
     pub(super) clock: Clock,
@@ -40,13 +40,13 @@ pub(super) struct VoterCandidates {
 }
 
 impl VoterCandidates {
-    /// Returns the nodes that get a vote in addition to the current voters, now that this one has asked.
+    /// Records this node's request, and returns the candidates that become voters now.
     fn granted(&self, id: DirectoryId, membership: &Membership) -> BTreeSet<DirectoryId> {
         let now = self.clock.instant();
         let mut candidates = self.asked_at.lock();
         candidates.insert(id, now);
         let voters: BTreeSet<DirectoryId> = membership.voter_ids().collect();
-        candidates.retain(|id, at| now.since(*at) < CANDIDACY_HOLDS && !voters.contains(id));
+        candidates.retain(|id, at| now.since(*at) < CANDIDACY_TIMEOUT && !voters.contains(id));
         let mut granted: BTreeSet<DirectoryId> = candidates.keys().copied().collect();
         if (voters.len() + granted.len()).is_multiple_of(2) {
             granted.pop_last();
@@ -56,14 +56,14 @@ impl VoterCandidates {
 }
 
 /// Returns where to find the active controller, or `None` if it is this node.
-fn led(metrics: &Metrics, addresses: &Addresses) -> Result<Option<Answer>, String> {
+fn redirect(metrics: &Metrics, addresses: &Addresses) -> Result<Option<Answer>, String> {
     if metrics.state == ServerState::Leader {
         return Ok(None);
     }
     let leader = metrics.current_leader.filter(|leader| *leader != metrics.id);
     let leader = leader.map(|leader| addresses.of(leader)).filter(|at| !at.is_empty());
     match leader {
-        Some(leader) => Ok(Some(Answer::Led(leader.to_vec()))),
+        Some(leader) => Ok(Some(Answer::Redirect(leader.to_vec()))),
         None => Err("there is no active controller".into()),
     }
 }
@@ -77,13 +77,13 @@ pub(super) async fn add_member<D: Disk>(
 ) -> Result<Answer, String> {
     let Joining { directory_id: id, mut member, role } = joining;
     let metrics = raft.metrics().borrow().clone();
-    if let Some(elsewhere) = led(&metrics, addresses)? {
+    if let Some(elsewhere) = redirect(&metrics, addresses)? {
         return Ok(elsewhere);
     }
     let membership = metrics.membership_config.membership();
     let before = others_with_same_node_id(&metrics, id, &member)?;
     let known = membership.get_node(&id);
-    // An operator who gives a node a vote specifies its addresses, but not its features.
+    // An operator who adds a voter specifies its addresses, but not its features.
     if let Some(known) = known.filter(|_| member.features.is_empty()) {
         member.features.clone_from(&known.features);
     }
@@ -94,34 +94,34 @@ pub(super) async fn add_member<D: Disk>(
         change(raft, ChangeMembers::SetNodes(BTreeMap::from([(id, member.clone())]))).await?;
     }
     if votes {
-        return Ok(Answer::Taken);
+        return Ok(Answer::Accepted);
     }
     if known.is_none() {
         info!(%node, directory = %id, "a node joins the quorum");
     }
-    raft.add_learner(id, member, role != QuorumRole::Observer).await.map_err(text)?;
+    raft.add_learner(id, member, role != QuorumRole::Observer).await.map_err(error_text)?;
     let (had_votes, had_none): (BTreeSet<_>, BTreeSet<_>) =
         before.into_iter().partition(|old| membership.voter_ids().any(|voter| voter == *old));
     if !had_none.is_empty() {
         change(raft, ChangeMembers::RemoveNodes(had_none)).await?;
     }
     let new = match role {
-        QuorumRole::Observer => return Ok(Answer::Taken),
+        QuorumRole::Observer => return Ok(Answer::Accepted),
         QuorumRole::VoterNow => BTreeSet::from([id]),
         QuorumRole::Voter if !had_votes.is_empty() => BTreeSet::from([id]),
         QuorumRole::Voter => candidates.granted(id, membership),
     };
     if !new.contains(&id) {
-        return Ok(Answer::Observes(
+        return Ok(Answer::JoinedAsObserver(
             "the number of voters would be even; another controller must join first".into(),
         ));
     }
     let mut voters: BTreeSet<DirectoryId> = membership.voter_ids().collect();
     voters.retain(|voter| !had_votes.contains(voter));
     voters.extend(new);
-    raft.change_membership(voters, false).await.map_err(text)?;
+    raft.change_membership(voters, false).await.map_err(error_text)?;
     info!(%node, directory = %id, "a node became a voter");
-    Ok(Answer::Taken)
+    Ok(Answer::Accepted)
 }
 
 /// Returns the other directories with this `node.id`. Fails if one of them is alive, since two nodes then have the same id.
@@ -144,20 +144,20 @@ fn others_with_same_node_id(
     Ok(before)
 }
 
-/// Returns whether any of these was heard from just now.
+/// Returns whether any of these members has responded recently.
 fn is_alive(metrics: &Metrics, these: &BTreeSet<DirectoryId>) -> bool {
     let heard = metrics.heartbeat.iter().flatten().filter(|(id, _)| these.contains(*id));
     heard.filter_map(|(_, at)| at.as_ref()).any(|at| at.elapsed() < HEARD_WITHIN)
 }
 
-/// Removes a member, or its vote.
+/// Removes a member, or demotes a voter to an observer.
 pub(super) async fn remove_member<D: Disk>(
     raft: &Raft<D>,
     addresses: &Addresses,
     leaving: Leaving,
 ) -> Result<Answer, String> {
     let metrics = raft.metrics().borrow().clone();
-    if let Some(elsewhere) = led(&metrics, addresses)? {
+    if let Some(elsewhere) = redirect(&metrics, addresses)? {
         return Ok(elsewhere);
     }
     let membership = metrics.membership_config.membership();
@@ -171,7 +171,7 @@ pub(super) async fn remove_member<D: Disk>(
                 return Err("it is the only voter".into());
             }
             info!(directory = %id, "removing a voter");
-            raft.change_membership(voters, true).await.map_err(text)?;
+            raft.change_membership(voters, true).await.map_err(error_text)?;
         }
         Leaving::Node(node) => {
             let votes = |id: &DirectoryId| membership.voter_ids().any(|voter| voter == *id);
@@ -186,7 +186,7 @@ pub(super) async fn remove_member<D: Disk>(
             }
         }
     }
-    Ok(Answer::Taken)
+    Ok(Answer::Accepted)
 }
 
 /// Returns the features that the other nodes of the cluster support.
@@ -226,10 +226,5 @@ async fn change<D: Disk>(
     raft: &Raft<D>,
     change: ChangeMembers<DirectoryId, Member>,
 ) -> Result<(), String> {
-    raft.change_membership(change, true).await.map(drop).map_err(text)
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "passed to map_err")]
-fn text(error: impl ToString) -> String {
-    error.to_string()
+    raft.change_membership(change, true).await.map(drop).map_err(error_text)
 }

@@ -34,12 +34,12 @@ const VERSION: u8 = 0;
 pub(super) enum Message {
     /// Requests a vote for a term.
     Vote(VoteRequest<Types>),
-    /// Asks whether the member would grant a vote, without commitment.
+    /// Asks whether the member would grant a vote, without starting an election.
     PreVote(VoteRequest<Types>),
     /// Appends entries. Without entries it is a heartbeat.
     Append(AppendEntriesRequest<Types>),
     /// Sends a chunk of a snapshot.
-    Piece(Piece),
+    SnapshotChunk(SnapshotChunk),
     /// Asks the member to stand for election at once.
     TransferLeader(TransferLeaderRequest<Types>),
     /// Submits a metadata request to the active controller.
@@ -86,9 +86,9 @@ pub enum QuorumRole {
 /// A member to remove.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Leaving {
-    /// Removes its vote. It still gets the log.
+    /// Demotes a voter to an observer, which still receives the log.
     Voter(DirectoryId),
-    /// Removes the node for good, unless it votes.
+    /// Removes the node permanently, unless it is a voter.
     Node(NodeId),
 }
 
@@ -144,7 +144,7 @@ pub(super) struct Remembered {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Submit {
     pub(super) request: Request,
-    /// The time for which the client waits.
+    /// The client's timeout.
     pub(super) wait_ms: u64,
 }
 
@@ -158,7 +158,7 @@ pub(super) struct Submitted {
 
 /// A chunk of a snapshot. Chunks are sent in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Piece {
+pub(super) struct SnapshotChunk {
     /// The leader's vote.
     pub(super) vote: Vote,
     /// Identifies the snapshot.
@@ -177,18 +177,18 @@ pub(super) enum Answer {
     Voted(VoteResponse<Types>),
     /// To `Append`.
     Appended(AppendEntriesResponse<Types>),
-    /// To `Piece`: send the next chunk. To `Join`, `Leave` and `Confirm`: done.
-    Taken,
+    /// To `SnapshotChunk`: send the next chunk. To `Join`, `Leave` and `Confirm`: done.
+    Accepted,
     /// To `Join`: the node has the log, but does not vote yet, for this reason.
-    Observes(Arc<str>),
+    JoinedAsObserver(Arc<str>),
     /// To `Join` and `Leave`: ask the active controller, which is at these addresses.
-    Led(Vec<Endpoint>),
+    Redirect(Vec<Endpoint>),
     /// To `Fetch`: a relayed message, if there is one.
     Fetched(Option<RelayedMessage>),
-    /// To the last `Piece`: the snapshot is installed, or this vote is newer than the sender's.
+    /// To the last `SnapshotChunk`: the snapshot is installed, or this vote is newer than the sender's.
     Installed(Vote),
     /// To `TransferLeader`: the node stands for election.
-    Standing,
+    Campaigning,
     /// To `Submit`.
     Submitted(Submitted),
     /// To `Introduce`.
@@ -208,7 +208,7 @@ enums! {
         0 => Vote(it),
         1 => PreVote(it),
         2 => Append(it),
-        3 => Piece(it),
+        3 => SnapshotChunk(it),
         4 => TransferLeader(it),
         5 => Submit(it),
         6 => Introduce(it),
@@ -232,18 +232,24 @@ enums! {
     Answer: "unknown controller response" {
         0 => Voted(it),
         1 => Appended(it),
-        2 => Taken,
+        2 => Accepted,
         3 => Installed(it),
-        4 => Standing,
+        4 => Campaigning,
         5 => Refused(it),
         6 => Submitted(it),
         7 => Introduced(it),
         8 => Described(it),
-        9 => Observes(it),
-        10 => Led(it),
+        9 => JoinedAsObserver(it),
+        10 => Redirect(it),
         11 => Fetched(it),
         12 => Remembers(it),
         13 => ClocksHeard(it),
+    }
+    AppendEntriesResponse<Types>: "unknown append response" {
+        0 => Success,
+        1 => PartialSuccess(it),
+        2 => Conflict,
+        3 => HigherVote(it),
     }
 }
 
@@ -252,7 +258,7 @@ structs! {
     VoteResponse<Types> { vote, vote_granted, last_log_id }
     AppendEntriesRequest<Types> { vote, prev_log_id, leader_commit, entries }
     SnapshotMeta { last_log_id, last_membership }
-    Piece { vote, meta, at, bytes, is_last }
+    SnapshotChunk { vote, meta, at, bytes, is_last }
     Submit { request, wait_ms }
     Submitted { reply, applied }
     Introduction { node_id, directory_id, cluster_id, has_log, endpoints, features }
@@ -279,7 +285,7 @@ impl Message {
             Self::Vote(_)
                 | Self::PreVote(_)
                 | Self::Append(_)
-                | Self::Piece(_)
+                | Self::SnapshotChunk(_)
                 | Self::TransferLeader(_)
         )
     }
@@ -339,37 +345,6 @@ fn end(input: &Reader<'_>) -> Result<(), CodecError> {
     }
 }
 
-const SUCCESS: u8 = 0;
-const PARTIAL_SUCCESS: u8 = 1;
-const CONFLICT: u8 = 2;
-const HIGHER_VOTE: u8 = 3;
-
-impl Field for AppendEntriesResponse<Types> {
-    fn put(&self, out: &mut Vec<u8>) {
-        match self {
-            Self::Success => SUCCESS.put(out),
-            Self::PartialSuccess(last) => {
-                PARTIAL_SUCCESS.put(out);
-                last.put(out);
-            }
-            Self::Conflict => CONFLICT.put(out),
-            Self::HigherVote(vote) => {
-                HIGHER_VOTE.put(out);
-                vote.put(out);
-            }
-        }
-    }
-    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-        Ok(match u8::take(input)? {
-            SUCCESS => Self::Success,
-            PARTIAL_SUCCESS => Self::PartialSuccess(Field::take(input)?),
-            CONFLICT => Self::Conflict,
-            HIGHER_VOTE => Self::HigherVote(Field::take(input)?),
-            _ => return Err(CodecError::Invalid("unknown append response")),
-        })
-    }
-}
-
 impl Field for TransferLeaderRequest<Types> {
     fn put(&self, out: &mut Vec<u8>) {
         self.from_leader().put(out);
@@ -406,7 +381,7 @@ mod tests {
         let append =
             AppendEntriesRequest { vote, prev_log_id: Some(last), entries, leader_commit: None };
         let meta = SnapshotMeta { last_log_id: Some(last), ..SnapshotMeta::default() };
-        let piece = Piece { vote, meta, at: 9, bytes: [4, 5].into(), is_last: true };
+        let chunk = SnapshotChunk { vote, meta, at: 9, bytes: [4, 5].into(), is_last: true };
         let introduction = Introduction {
             node_id: NodeId(3),
             directory_id: dir(3),
@@ -433,7 +408,7 @@ mod tests {
             Message::Vote(VoteRequest::new(vote, Some(last))),
             Message::PreVote(VoteRequest::new(vote, None)),
             Message::Append(append),
-            Message::Piece(piece),
+            Message::SnapshotChunk(chunk),
             Message::TransferLeader(TransferLeaderRequest::new(vote, dir(3), Some(last))),
         ];
         for message in messages {
@@ -450,13 +425,13 @@ mod tests {
             Answer::Appended(AppendEntriesResponse::PartialSuccess(Some(last))),
             Answer::Appended(AppendEntriesResponse::Conflict),
             Answer::Appended(AppendEntriesResponse::HigherVote(vote)),
-            Answer::Taken,
+            Answer::Accepted,
             Answer::Installed(vote),
-            Answer::Standing,
+            Answer::Campaigning,
             Answer::Refused("not here".into()),
             Answer::Introduced(introduction),
-            Answer::Observes("they would be two".into()),
-            Answer::Led(Vec::new()),
+            Answer::JoinedAsObserver("they would be two".into()),
+            Answer::Redirect(Vec::new()),
             Answer::Fetched(Some(relayed)),
             Answer::Remembers(Remembered {
                 by: NodeId(3),
@@ -473,7 +448,7 @@ mod tests {
 
     #[test]
     fn messages_of_a_newer_version_or_with_trailing_bytes_are_rejected() {
-        let mut bytes = Answer::Taken.encode();
+        let mut bytes = Answer::Accepted.encode();
         bytes.push(0);
         assert!(matches!(Answer::decode(&bytes), Err(CodecError::Invalid(_))));
         bytes[0] = VERSION + 1;

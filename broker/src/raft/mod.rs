@@ -17,7 +17,7 @@
 //! - **A member of the quorum is a directory** (KIP-853): votes, entries and memberships contain the id of the log's
 //!   directory, never `node.id`. A node that returns without its log is a new member.
 //! - **A member with a stale disk stays out.** It first asks the others what it has [confirmed] to them, and stops if its disk is behind.
-//! - **A start is an election**, even for a single voter, so that each run of a node has its own term.
+//! - **Every start triggers an election**, even for a single voter, so that each run of a node has its own term.
 //! - **Nothing here starts a thread, blocks on the disk, reads a clock or draws random numbers directly.** All of that
 //!   comes from [`crate::platform`], and [`runtime`] gives openraft nothing else, so a simulation can run all of it.
 //!
@@ -25,11 +25,10 @@
 //! [`crate::controller::ActiveController`] decides when to write an entry and which requests it answers. For the files
 //! see [`journal`] and [`snapshot`].
 //!
-//! Members communicate over a [`Transport`], which is [`ControllerConnections`] between processes. [`arrival`] describes how a node
+//! Members communicate over a [`Transport`], which is [`ControllerConnections`] between processes. [`discovery`] describes how a node
 //! joins or creates a cluster.
 
 mod addresses;
-mod arrival;
 mod clocks;
 mod cluster_check;
 mod commit;
@@ -37,11 +36,12 @@ mod configured;
 mod confirmed;
 mod connections;
 mod controller_loop;
+mod discovery;
+mod disk_watchdog;
 mod failure_detector;
 #[cfg(test)]
 mod fixtures;
 mod format;
-mod found;
 mod host;
 mod inbox;
 mod journal;
@@ -52,11 +52,11 @@ mod message;
 mod network;
 mod options;
 mod parts;
-mod pulse;
 mod quorum;
 #[cfg(test)]
 mod quorum_tests;
 mod receiver;
+mod recovered;
 mod runtime;
 mod snapshot;
 mod stale_disk;
@@ -64,7 +64,7 @@ mod start;
 mod start_error;
 mod state_machine;
 #[cfg(test)]
-pub(crate) mod test_stand;
+pub(crate) mod test_support;
 #[cfg(test)]
 mod tests;
 mod types;
@@ -74,12 +74,12 @@ mod writer;
 
 pub use crate::controller::SubmitError;
 pub use clocks::ClocksCompared;
-pub use configured::{Arrival, NamedController};
+pub use configured::{ConfiguredController, JoinOptions};
 pub use connections::{ControllerConnections, RAFT_API};
 pub use host::RaftHost;
 pub use message::QuorumRole;
-pub use network::{Lane, Nowhere, Transport};
-pub use options::{Deps, FOLDER, RaftOptions};
+pub use network::{Lane, NoTransport, Transport};
+pub use options::{Deps, METADATA_DIR_NAME, RaftOptions};
 pub use quorum::{QuorumInfo, ReplicaInfo};
 pub use start::has_log;
 pub use start_error::StartError;

@@ -24,7 +24,7 @@ use tokio::time::timeout;
 use super::addresses::Addresses;
 use super::confirmed::Confirmations;
 use super::mailboxes::Mailboxes;
-use super::message::{Answer, Confirmation, Message, Piece};
+use super::message::{Answer, Confirmation, Message, SnapshotChunk};
 use super::snapshot::{Snapshot, SnapshotBytes};
 use super::types::{Confirmed, LogId, Member, Types, Vote};
 use super::writer::Writer;
@@ -64,9 +64,9 @@ pub trait Transport: Send + Sync + 'static {
 
 /// The transport of a single controller, which has no others to reach.
 #[derive(Clone, Copy, Debug)]
-pub struct Nowhere;
+pub struct NoTransport;
 
-impl Transport for Nowhere {
+impl Transport for NoTransport {
     fn call(
         &self,
         _: &Arc<[Endpoint]>,
@@ -87,7 +87,7 @@ impl Transport for Nowhere {
 const APPEND_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// The size of the chunks in which a snapshot is sent.
-const PIECE_BYTES: usize = 1 << 20;
+const CHUNK_BYTES: usize = 1 << 20;
 
 /// Creates the connection to each member.
 #[derive(Clone)]
@@ -98,7 +98,7 @@ pub(super) struct Network {
     pub(super) addresses: Addresses,
     /// The states that members have confirmed to this node.
     pub(super) confirmations: Confirmations,
-    /// Knows the state of this node's disk.
+    /// Provides the state of this node's disk.
     pub(super) writer: Writer,
     /// The messages to members without an address.
     pub(super) mailboxes: Mailboxes,
@@ -111,7 +111,7 @@ pub(super) struct Peer {
     to: DirectoryId,
     /// The lane for `Append` messages: [`Lane::Log`], or [`Lane::Urgent`] for heartbeats.
     lane: Lane,
-    /// The last state of this node's disk that the member was told.
+    /// The last state of this node's disk that was reported to the member.
     told: Option<Confirmed>,
     network: Network,
 }
@@ -137,7 +137,7 @@ impl Peer {
             | Message::TransferLeader(_)
             | Message::Confirm(_) => Lane::Urgent,
             Message::Append(_) => self.lane,
-            Message::Piece(_) => Lane::Bulk,
+            Message::SnapshotChunk(_) => Lane::Bulk,
             _ => Lane::Requests,
         };
         let Network { node, addresses, mailboxes, transport, .. } = &self.network;
@@ -189,17 +189,17 @@ impl Peer {
         let bytes = read.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
         let mut at = 0;
         loop {
-            let end = (at + PIECE_BYTES).min(bytes.len());
+            let end = (at + CHUNK_BYTES).min(bytes.len());
             let is_last = end == bytes.len();
-            let piece = Piece {
+            let chunk = SnapshotChunk {
                 vote,
                 meta: meta.clone(),
                 at: at as u64,
                 bytes: bytes[at..end].into(),
                 is_last,
             };
-            match self.ask(&Message::Piece(piece), APPEND_WAIT_MAX).await {
-                Ok(Answer::Taken) if !is_last => at = end,
+            match self.ask(&Message::SnapshotChunk(chunk), APPEND_WAIT_MAX).await {
+                Ok(Answer::Accepted) if !is_last => at = end,
                 Ok(Answer::Installed(vote)) => return Ok(vote),
                 Ok(other) => return Err(unexpected(&other).to_string()),
                 Err(error) => return Err(error.to_string()),
@@ -281,7 +281,7 @@ impl RaftNetworkV2<Types> for Peer {
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
         match self.ask(&Message::TransferLeader(request), option.soft_ttl()).await? {
-            Answer::Standing => Ok(Ok(())),
+            Answer::Campaigning => Ok(Ok(())),
             other => Err(unexpected(&other).into()),
         }
     }

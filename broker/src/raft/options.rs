@@ -14,12 +14,12 @@ use crate::metadata::{Endpoint, KNOWN_FEATURES};
 use crate::platform::Platform;
 
 /// The directory of the metadata log within its log dir, named as in Kafka.
-pub const FOLDER: &str = "__cluster_metadata-0";
+pub const METADATA_DIR_NAME: &str = "__cluster_metadata-0";
 
 /// The location of the metadata log, and the identity of the node.
 #[derive(Clone, Debug)]
 pub struct RaftOptions {
-    /// `metadata.log.dir`, or one of `log.dirs`. It contains the log in [`FOLDER`].
+    /// `metadata.log.dir`, or one of `log.dirs`. It contains the log in [`METADATA_DIR_NAME`].
     pub log_dir: PathBuf,
     /// The id of that directory, which identifies this node in the quorum.
     pub directory_id: DirectoryId,

@@ -15,7 +15,7 @@ use super::log_store::LogStore;
 use super::mailboxes::Mailboxes;
 use super::stale_disk::StaleDiskCheck;
 use super::state_machine::{Raft, StateMachine};
-use super::types::Member;
+use super::types::{Member, error_text};
 use super::writer::Writer;
 use crate::platform::watch;
 
@@ -36,41 +36,44 @@ pub(super) struct Parts<D: Disk> {
 }
 
 impl<D: Disk> Parts<D> {
-    /// Joins the quorum, unless the disk is an old copy. The returned future repeats the check with controllers that
-    /// did not respond, and fails if one of them reports an old copy.
+    /// Joins the quorum, unless the disk is stale. The returned future repeats the check with controllers that
+    /// did not respond, and fails if one of them finds the disk stale.
     pub(super) async fn begin(
         &self,
-        takes_part: &watch::Sender<bool>,
+        is_participating: &watch::Sender<bool>,
     ) -> Result<BoxFuture<'static, Result<(), String>>, String> {
         let silent = self.stale_disk.run().await?;
-        takes_part.send_replace(true);
+        is_participating.send_replace(true);
         begin(&self.raft, &self.founders).await?;
         let stale_disk = Arc::clone(&self.stale_disk);
         Ok(async move { stale_disk.ask_again(silent).await }.boxed())
     }
 }
 
-/// Initializes an empty log with its founders. A single voter stands for election at once, without waiting for an election timeout.
+/// Initializes an empty log with the initial voters. A single voter stands for election at once, without waiting for an election timeout.
 async fn begin<D: Disk>(
     raft: &Raft<D>,
     founders: &BTreeMap<DirectoryId, Member>,
 ) -> Result<(), String> {
-    if raft.is_initialized().await.map_err(failed)? {
+    if raft.is_initialized().await.map_err(error_text)? {
         let me = raft.metrics().borrow().id;
         if raft.voter_ids().eq([me]) {
-            raft.trigger().elect(false).await.map_err(failed)?;
+            raft.trigger().elect(false).await.map_err(error_text)?;
         }
     } else if !founders.is_empty() {
-        match raft.initialize(founders.clone()).await {
-            // Another founder has already requested a vote. Its log starts with the same entry.
-            Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {}
-            Err(error) => return Err(failed(error)),
-        }
+        initialize(raft, founders.clone()).await?;
     }
     Ok(())
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "passed to map_err")]
-fn failed(error: impl ToString) -> String {
-    error.to_string()
+/// Writes the first entry of the log, which lists the voters of a new cluster.
+pub(super) async fn initialize<D: Disk>(
+    raft: &Raft<D>,
+    voters: BTreeMap<DirectoryId, Member>,
+) -> Result<(), String> {
+    match raft.initialize(voters).await {
+        // Another node was faster: it has already requested a vote, or sent the first entry.
+        Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
+        Err(error) => Err(error.to_string()),
+    }
 }

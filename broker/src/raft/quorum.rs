@@ -16,7 +16,7 @@ use crate::metadata::codec::{CodecError, Field, Reader, structs};
 
 type Instant = <Runtime as AsyncRuntime>::Instant;
 
-/// The time for which a majority may be silent while this node still acts as the active controller. After that the
+/// The maximum time without a response from a majority before this node stops acting as the active controller. After that the
 /// majority has elected another one, which fences the brokers that only this node hears.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
 
@@ -34,7 +34,7 @@ pub struct QuorumInfo {
     pub high_watermark: Offset,
     /// The voters.
     pub voters: Vec<ReplicaInfo>,
-    /// The members without a vote.
+    /// The non-voting members.
     pub observers: Vec<ReplicaInfo>,
 }
 

@@ -15,32 +15,32 @@ use rand::{Rng, SeedableRng};
 use storage::disk::{Disk, MemDisk, read_file, write_file};
 use tokio::time::{sleep, timeout};
 
-use super::test_stand::{create, deps, directory, make_log_dir, register};
+use super::test_support::{create, deps, directory, make_log_dir, register};
 use super::*;
 use crate::metadata::{Endpoint, KNOWN_FEATURES};
-use crate::platform::Chance;
+use crate::platform::Random;
 
 const MEMBERS: [i32; 3] = [1, 2, 3];
 
 /// The simulated network between the controllers. Clones share their state.
 #[derive(Clone)]
-struct Wires(Arc<Mutex<State>>);
+struct SimulatedNetwork(Arc<Mutex<State>>);
 
 struct State {
-    chance: SmallRng,
+    random: SmallRng,
     hosts: BTreeMap<i32, Arc<RaftHost>>,
     /// The controllers without a network connection.
     cut_off: BTreeSet<i32>,
 }
 
-impl Wires {
+impl SimulatedNetwork {
     fn carries(&self, from: i32, to: i32) -> bool {
         let state = self.0.lock();
         !state.cut_off.contains(&from) && !state.cut_off.contains(&to)
     }
 
     async fn transmit(&self, from: i32, to: i32) {
-        let millis = self.0.lock().chance.random_range(0..5);
+        let millis = self.0.lock().random.random_range(0..5);
         sleep(Duration::from_millis(millis)).await;
         if !self.carries(from, to) {
             // A cut wire causes no error.
@@ -50,22 +50,22 @@ impl Wires {
 }
 
 /// The connection of one controller to the simulated network.
-struct End(i32, Wires);
+struct SimulatedTransport(i32, SimulatedNetwork);
 
-impl Transport for End {
+impl Transport for SimulatedTransport {
     fn call(
         &self,
         to: &Arc<[Endpoint]>,
         _: Lane,
         message: Vec<u8>,
     ) -> BoxFuture<'static, io::Result<Vec<u8>>> {
-        let (from, wires) = (self.0, self.1.clone());
+        let (from, network) = (self.0, self.1.clone());
         let to = i32::from(to[0].port);
         async move {
-            wires.transmit(from, to).await;
-            let host = wires.0.lock().hosts.get(&to).cloned();
+            network.transmit(from, to).await;
+            let host = network.0.lock().hosts.get(&to).cloned();
             let answer = host.ok_or(io::ErrorKind::ConnectionRefused)?.receive(message).await;
-            wires.transmit(to, from).await;
+            network.transmit(to, from).await;
             Ok(answer)
         }
         .boxed()
@@ -79,19 +79,23 @@ impl Transport for End {
 
 /// Three controllers and their disks.
 struct Quorum {
-    wires: Wires,
+    network: SimulatedNetwork,
     disks: BTreeMap<i32, MemDisk>,
-    lives: u64,
+    starts: u64,
 }
 
 impl Quorum {
     fn new(seed: u64) -> Self {
         let state = State {
-            chance: SmallRng::seed_from_u64(seed),
+            random: SmallRng::seed_from_u64(seed),
             hosts: BTreeMap::new(),
             cut_off: BTreeSet::new(),
         };
-        Self { wires: Wires(Arc::new(Mutex::new(state))), disks: BTreeMap::new(), lives: 0 }
+        Self {
+            network: SimulatedNetwork(Arc::new(Mutex::new(state))),
+            disks: BTreeMap::new(),
+            starts: 0,
+        }
     }
 
     async fn begin(seed: u64) -> Self {
@@ -100,9 +104,9 @@ impl Quorum {
             quorum.open(id).await;
         }
         let hosts = quorum.hosts();
-        let chance = Chance::seeded(seed);
+        let random = Random::seeded(seed);
         let joined =
-            join_all(hosts.iter().map(|host| host.join_cluster(None, Vec::new(), &chance)));
+            join_all(hosts.iter().map(|host| host.join_cluster(None, Vec::new(), &random)));
         joined.await.into_iter().for_each(|joined| joined.expect("a majority is running"));
         register(&quorum.hosts()[0]).await;
         quorum
@@ -114,7 +118,7 @@ impl Quorum {
 
     /// Opens the log of a controller with these founders and endpoints.
     async fn open_with(&mut self, id: i32, founders: &[i32], endpoints_here: Vec<Endpoint>) {
-        self.lives += 1;
+        self.starts += 1;
         let member = |id: &i32| {
             let member = Member {
                 node_id: NodeId(*id),
@@ -131,12 +135,12 @@ impl Quorum {
             ..RaftOptions::alone("/log", directory(id as u128), NodeId(id))
         };
         let mut deps = deps();
-        deps.platform.chance = Chance::seeded(self.lives);
-        deps.transport = Arc::new(End(id, self.wires.clone()));
+        deps.platform.random = Random::seeded(self.starts);
+        deps.transport = Arc::new(SimulatedTransport(id, self.network.clone()));
         let disk = self.disks.entry(id).or_default().clone();
         make_log_dir(&disk);
         let host = RaftHost::open(disk, options, deps).await.expect("the log opens");
-        self.wires.0.lock().hosts.insert(id, host);
+        self.network.0.lock().hosts.insert(id, host);
     }
 
     /// Adds a new node, which knows one address of the cluster.
@@ -144,15 +148,15 @@ impl Quorum {
         let is_controller = role != QuorumRole::Observer;
         let at = if is_controller { endpoints(id) } else { Vec::new() };
         self.open_with(id, &[], at).await;
-        let known = NamedController { id: None, endpoints: endpoints(1).into() };
-        let arrival = Arrival { controllers: vec![known], founds: is_controller, role };
-        let (host, arrival) = (self.wires.0.lock().hosts[&id].clone(), Arc::new(arrival));
+        let known = ConfiguredController { id: None, endpoints: endpoints(1).into() };
+        let options = JoinOptions { controllers: vec![known], may_bootstrap: is_controller, role };
+        let (host, options) = (self.network.0.lock().hosts[&id].clone(), Arc::new(options));
         if !is_controller {
-            let (host, arrival) = (Arc::clone(&host), Arc::clone(&arrival));
-            tokio::spawn(async move { host.fetch_relayed_messages(&arrival).await });
+            let (host, options) = (Arc::clone(&host), Arc::clone(&options));
+            tokio::spawn(async move { host.fetch_relayed_messages(&options).await });
         }
-        host.arrive(&arrival).await.expect("it joins the cluster");
-        tokio::spawn(async move { host.settle(&arrival).await });
+        host.join_quorum(&options).await.expect("it joins the cluster");
+        tokio::spawn(async move { host.maintain_membership(&options).await });
     }
 
     /// Waits until all members see this many voters and observers.
@@ -167,13 +171,13 @@ impl Quorum {
     }
 
     fn hosts(&self) -> Vec<Arc<RaftHost>> {
-        self.wires.0.lock().hosts.values().cloned().collect()
+        self.network.0.lock().hosts.values().cloned().collect()
     }
 
     /// Kills a member. Its disk loses everything that was not synced.
     async fn kill(&self, id: i32) {
-        let host = self.wires.0.lock().hosts.remove(&id).expect("it is running");
-        self.disks[&id].crash(self.lives);
+        let host = self.network.0.lock().hosts.remove(&id).expect("it is running");
+        self.disks[&id].crash(self.starts);
         host.shutdown().await;
     }
 
@@ -244,9 +248,9 @@ async fn three_controllers_agree_and_continue_without_one() {
 /// Returns another disk with a copy of the metadata log.
 fn copied(disk: &MemDisk) -> MemDisk {
     let copy = MemDisk::new();
-    let dir = Path::new("/log").join(FOLDER);
+    let dir = Path::new("/log").join(METADATA_DIR_NAME);
     copy.create_dir(&dir).expect("the disk is new");
-    for entry in disk.list(&dir).expect("the folder exists") {
+    for entry in disk.list(&dir).expect("the directory exists") {
         let path = dir.join(entry.name);
         let bytes = read_file(disk, &path).expect("the file exists");
         write_file(&copy, &path, &bytes).expect("the disk works");
@@ -260,7 +264,7 @@ async fn refusal(quorum: &mut Quorum, id: i32, disk: MemDisk) -> String {
     quorum.kill(id).await;
     quorum.disks.insert(id, disk);
     quorum.open(id).await;
-    let host = quorum.wires.0.lock().hosts.remove(&id).expect("the host was opened");
+    let host = quorum.network.0.lock().hosts.remove(&id).expect("the host was opened");
     host.stopped().await.expect_err("it must not join the quorum")
 }
 
@@ -306,10 +310,10 @@ async fn an_old_copy_is_detected_even_after_all_members_have_restarted() {
         for id in [victim].into_iter().chain(MEMBERS.into_iter().filter(|id| *id != victim)) {
             quorum.open(id).await;
         }
-        let host = quorum.wires.0.lock().hosts[&victim].clone();
+        let host = quorum.network.0.lock().hosts[&victim].clone();
         let why = host.stopped().await.expect_err("it must not join the quorum");
         assert!(why.contains("this disk is out of date"), "seed {seed}: {why}");
-        quorum.wires.0.lock().hosts.remove(&victim);
+        quorum.network.0.lock().hosts.remove(&victim);
         quorum.create(names(20..30)).await;
         assert_eq!(quorum.agree().await, 30, "seed {seed}");
     }
@@ -319,7 +323,7 @@ async fn an_old_copy_is_detected_even_after_all_members_have_restarted() {
 async fn refusal_of_empty(quorum: &mut Quorum, id: i32) -> String {
     quorum.disks.insert(id, MemDisk::new());
     quorum.open(id).await;
-    let host = quorum.wires.0.lock().hosts.remove(&id).expect("the host was opened");
+    let host = quorum.network.0.lock().hosts.remove(&id).expect("the host was opened");
     host.stopped().await.expect_err("it must not join the quorum")
 }
 
@@ -328,13 +332,13 @@ async fn an_isolated_leader_acknowledges_nothing_and_follows_once_it_is_back() {
     for seed in 0..5 {
         let quorum = Quorum::begin(seed).await;
         let leader = quorum.leader().await;
-        quorum.wires.0.lock().cut_off.insert(leader);
-        let deposed = quorum.wires.0.lock().hosts.remove(&leader).expect("it is running");
+        quorum.network.0.lock().cut_off.insert(leader);
+        let deposed = quorum.network.0.lock().hosts.remove(&leader).expect("it is running");
         let late = deposed.submit(create("late")).await;
         assert!(late.is_err(), "seed {seed}: {late:?}");
         quorum.create(names(0..40)).await;
-        quorum.wires.0.lock().cut_off.clear();
-        quorum.wires.0.lock().hosts.insert(leader, Arc::clone(&deposed));
+        quorum.network.0.lock().cut_off.clear();
+        quorum.network.0.lock().hosts.insert(leader, Arc::clone(&deposed));
         sleep(Duration::from_secs(10)).await;
         assert_eq!(quorum.agree().await, 40, "seed {seed}");
         assert!(deposed.image().topic("late").is_none());
@@ -347,7 +351,7 @@ async fn new_controllers_become_voters_once_the_number_of_voters_stays_odd() {
         let mut quorum = Quorum::new(seed);
         quorum.open_with(1, &[1], endpoints(1)).await;
         let first = quorum.hosts().remove(0);
-        first.join_cluster(None, Vec::new(), &Chance::seeded(seed)).await.expect("a majority");
+        first.join_cluster(None, Vec::new(), &Random::seeded(seed)).await.expect("a majority");
         register(&first).await;
         quorum.create(names(0..10)).await;
         quorum.join(2, QuorumRole::Voter).await;
@@ -373,7 +377,7 @@ async fn an_interrupted_change_of_voters_is_completed() {
         let quorum = Quorum::begin(millis).await;
         let leader = quorum.leader().await;
         let gone = MEMBERS.into_iter().find(|id| *id != leader).expect("three members");
-        let host = quorum.wires.0.lock().hosts[&leader].clone();
+        let host = quorum.network.0.lock().hosts[&leader].clone();
         let leave = host.remove_voter(NodeId(gone), directory(gone as u128));
         let _ = timeout(Duration::from_millis(millis), leave).await;
         let settled = timeout(Duration::from_secs(60), quorum.has(2, 1)).await;

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use openraft::errors::{InitializeError, RaftError};
 use openraft::raft::TransferLeaderRequest;
 use parking_lot::Mutex;
 use protocol::ids::NodeId;
@@ -20,39 +19,43 @@ use super::inbox::ControllerInbox;
 use super::mailboxes::Mailboxes;
 use super::membership::{self, HEARD_WITHIN, VoterCandidates};
 use super::message::{
-    Answer, Confirmation, Fetch, Introduction, Message, Piece, Remembered, Submit, Submitted,
+    Answer, Confirmation, Fetch, Introduction, Message, Remembered, SnapshotChunk, Submit,
+    Submitted,
 };
 use super::options::{Deps, RaftOptions};
-use super::parts::Parts;
+use super::parts::{Parts, initialize};
 use super::quorum::QuorumInfo;
 use super::snapshot::{Snapshot, SnapshotBytes};
 use super::state_machine::Raft;
-use super::types::{Member, Vote};
+use super::types::{Member, Vote, error_text};
 use crate::machine::Instant;
 use crate::metadata::{Endpoint, Image, KnownFeature};
 use crate::platform::{Clock, watch};
 
-/// This node's part in the quorum, independent of the type of its disk.
-pub(super) trait Part: Send + Sync {
+/// This node as a member of the quorum, independent of the type of its disk.
+pub(super) trait LocalMember: Send + Sync {
     /// Answers an encoded message.
     fn receive(&self, message: Vec<u8>) -> BoxFuture<'_, Vec<u8>>;
     /// Writes the first entry of the log, which makes these the voters of a new cluster.
-    fn found(&self, voters: BTreeMap<DirectoryId, Member>) -> BoxFuture<'_, Result<(), String>>;
+    fn initialize(
+        &self,
+        voters: BTreeMap<DirectoryId, Member>,
+    ) -> BoxFuture<'_, Result<(), String>>;
     /// Stands for election to replace a leader whose process has ended. The other voters then need not wait for the
     /// election timeout.
-    fn succeed(&self) -> BoxFuture<'_, Result<(), String>>;
+    fn take_over(&self) -> BoxFuture<'_, Result<(), String>>;
     /// Returns this node's introduction.
     fn introduction(&self) -> BoxFuture<'_, Result<Introduction, String>>;
     /// Returns this node's entry in the membership and whether it votes, or `None` if it is not a member.
-    fn place(&self) -> BoxFuture<'_, Result<Option<(Member, bool)>, String>>;
+    fn membership_entry(&self) -> BoxFuture<'_, Result<Option<(Member, bool)>, String>>;
     /// Returns the controllers that have introduced themselves to this one.
-    fn visitors(&self) -> Vec<Introduction>;
+    fn introduced(&self) -> Vec<Introduction>;
     /// Returns whether the active controller still sends this node the metadata log.
     fn hears_leader(&self) -> bool;
 }
 
 /// The maximum number of introductions that are remembered.
-const VISITORS_MAX: usize = 64;
+const INTRODUCTIONS_MAX: usize = 64;
 
 /// The maximum size of a snapshot from another node.
 const SNAPSHOT_BYTES_MAX: usize = 1 << 30;
@@ -80,9 +83,9 @@ struct Receiver<D: Disk> {
     confirmations: Confirmations,
     /// The cluster of this node's log dirs, if they belong to one yet.
     cluster_id: Option<Arc<str>>,
-    visitors: Mutex<BTreeMap<DirectoryId, Introduction>>,
-    /// True if this node votes and accepts entries. False until it knows that its disk is not an old copy.
-    takes_part: watch::Receiver<bool>,
+    introduced: Mutex<BTreeMap<DirectoryId, Introduction>>,
+    /// True if this node votes and accepts entries. False until it knows that its disk is not stale.
+    is_participating: watch::Receiver<bool>,
 }
 
 /// The time at which a leader was last heard from.
@@ -93,15 +96,15 @@ struct IncomingSnapshot {
     bytes: Vec<u8>,
 }
 
-/// Creates the part of this node that answers other members.
-pub(super) fn part<D: Disk>(
+/// Creates the receiver, which answers other members.
+pub(super) fn new<D: Disk>(
     parts: &Parts<D>,
     options: &RaftOptions,
     deps: &Deps,
     inbox: &ControllerInbox,
     (quorum, heard, clocks): (&watch::Receiver<QuorumInfo>, &Heard, &Clocks),
-    takes_part: watch::Receiver<bool>,
-) -> Arc<dyn Part> {
+    is_participating: watch::Receiver<bool>,
+) -> Arc<dyn LocalMember> {
     Arc::new(Receiver {
         node_id: options.node_id,
         me: options.directory_id,
@@ -119,13 +122,13 @@ pub(super) fn part<D: Disk>(
         mailboxes: parts.mailboxes.clone(),
         confirmations: parts.confirmations.clone(),
         cluster_id: options.cluster_id.clone(),
-        visitors: Mutex::default(),
-        takes_part,
+        introduced: Mutex::default(),
+        is_participating,
         candidates: VoterCandidates { clock: deps.platform.clock, asked_at: Mutex::default() },
     })
 }
 
-impl<D: Disk> Part for Receiver<D> {
+impl<D: Disk> LocalMember for Receiver<D> {
     fn receive(&self, message: Vec<u8>) -> BoxFuture<'_, Vec<u8>> {
         async move {
             let answer = match Message::decode(&message) {
@@ -144,31 +147,27 @@ impl<D: Disk> Part for Receiver<D> {
         .boxed()
     }
 
-    fn found(&self, voters: BTreeMap<DirectoryId, Member>) -> BoxFuture<'_, Result<(), String>> {
-        async move {
-            match self.raft.initialize(voters).await {
-                // There is a log already: another node has created the cluster.
-                Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
-                Err(error) => Err(error.to_string()),
-            }
-        }
-        .boxed()
+    fn initialize(
+        &self,
+        voters: BTreeMap<DirectoryId, Member>,
+    ) -> BoxFuture<'_, Result<(), String>> {
+        initialize(&self.raft, voters).boxed()
     }
 
-    fn succeed(&self) -> BoxFuture<'_, Result<(), String>> {
+    fn take_over(&self) -> BoxFuture<'_, Result<(), String>> {
         async move {
             let leader = self.raft.metrics().borrow().vote;
             // The request that the leader would send during a clean shutdown.
             let request = TransferLeaderRequest::new(leader, self.me, None);
-            let stands = self.raft.handle_transfer_leader(request).await.map_err(stopped)?;
-            stands.map_err(stopped)
+            let stands = self.raft.handle_transfer_leader(request).await.map_err(error_text)?;
+            stands.map_err(error_text)
         }
         .boxed()
     }
 
     fn introduction(&self) -> BoxFuture<'_, Result<Introduction, String>> {
         async move {
-            let has_log = self.raft.is_initialized().await.map_err(stopped)?;
+            let has_log = self.raft.is_initialized().await.map_err(error_text)?;
             // After a start, the image is empty until a leader reports the committed entries.
             let in_image = self.images.borrow().cluster_id().map(Arc::from);
             let cluster_id = in_image.or_else(|| self.cluster_id.clone());
@@ -179,10 +178,10 @@ impl<D: Disk> Part for Receiver<D> {
         .boxed()
     }
 
-    fn place(&self) -> BoxFuture<'_, Result<Option<(Member, bool)>, String>> {
+    fn membership_entry(&self) -> BoxFuture<'_, Result<Option<(Member, bool)>, String>> {
         async move {
             // Once Raft responds, it has read its log.
-            self.raft.is_initialized().await.map_err(stopped)?;
+            self.raft.is_initialized().await.map_err(error_text)?;
             let metrics = self.raft.metrics();
             let metrics = metrics.borrow();
             let membership = metrics.membership_config.membership();
@@ -197,29 +196,29 @@ impl<D: Disk> Part for Receiver<D> {
         self.heard.lock().is_some_and(|at| now.since(at) < 2 * HEARD_WITHIN)
     }
 
-    fn visitors(&self) -> Vec<Introduction> {
-        self.visitors.lock().values().cloned().collect()
+    fn introduced(&self) -> Vec<Introduction> {
+        self.introduced.lock().values().cloned().collect()
     }
 }
 
 impl<D: Disk> Receiver<D> {
     async fn answer(&self, message: Message) -> Result<Answer, String> {
-        if message.is_raft_protocol() && !*self.takes_part.borrow() {
+        if message.is_raft_protocol() && !*self.is_participating.borrow() {
             return Err(
                 "this controller is still starting and does not take part in the quorum yet".into(),
             );
         }
         let raft = &self.raft;
         Ok(match message {
-            Message::Vote(request) => Answer::Voted(raft.vote(request).await.map_err(stopped)?),
+            Message::Vote(request) => Answer::Voted(raft.vote(request).await.map_err(error_text)?),
             Message::PreVote(request) => {
-                Answer::Voted(raft.pre_vote(request).await.map_err(stopped)?)
+                Answer::Voted(raft.pre_vote(request).await.map_err(error_text)?)
             }
             Message::Append(request) => {
                 *self.heard.lock() = Some(self.clock.instant());
-                Answer::Appended(raft.append_entries(request).await.map_err(stopped)?)
+                Answer::Appended(raft.append_entries(request).await.map_err(error_text)?)
             }
-            Message::Piece(piece) => self.take(piece).await?,
+            Message::SnapshotChunk(chunk) => self.take(chunk).await?,
             Message::Submit(Submit { request, wait_ms }) => {
                 let reply = self.inbox.ask(request, Duration::from_millis(wait_ms)).await;
                 Answer::Submitted(Submitted { reply, applied: self.inbox.applied() })
@@ -233,11 +232,11 @@ impl<D: Disk> Receiver<D> {
             }
             Message::Confirm(Confirmation { member, confirmed }) => {
                 self.confirmations.note(member, confirmed);
-                Answer::Taken
+                Answer::Accepted
             }
-            Message::Introduce(visitor) => {
-                self.mailboxes.restarted(visitor.directory_id);
-                self.remember(visitor);
+            Message::Introduce(peer) => {
+                self.mailboxes.restarted(peer.directory_id);
+                self.remember(peer);
                 Answer::Introduced(self.introduction().await?)
             }
             Message::CompareClocks(reading) => {
@@ -253,22 +252,22 @@ impl<D: Disk> Receiver<D> {
                 Answer::Fetched(self.mailboxes.fetch(directory_id, answered).await)
             }
             Message::TransferLeader(request) => {
-                let stands = raft.handle_transfer_leader(request).await.map_err(stopped)?;
-                stands.map(|()| Answer::Standing).map_err(stopped)?
+                let stands = raft.handle_transfer_leader(request).await.map_err(error_text)?;
+                stands.map(|()| Answer::Campaigning).map_err(error_text)?
             }
         })
     }
 
-    fn remember(&self, visitor: Introduction) {
-        let mut visitors = self.visitors.lock();
-        if visitors.len() < VISITORS_MAX {
-            visitors.insert(visitor.directory_id, visitor);
+    fn remember(&self, peer: Introduction) {
+        let mut introduced = self.introduced.lock();
+        if introduced.len() < INTRODUCTIONS_MAX {
+            introduced.insert(peer.directory_id, peer);
         }
     }
 
     /// Assembles the chunks of a snapshot, and installs it after the last one.
-    async fn take(&self, piece: Piece) -> Result<Answer, String> {
-        let Piece { vote, meta, at, bytes, is_last } = piece;
+    async fn take(&self, chunk: SnapshotChunk) -> Result<Answer, String> {
+        let SnapshotChunk { vote, meta, at, bytes, is_last } = chunk;
         let whole = {
             let mut incoming = self.incoming.lock();
             if at == 0 {
@@ -285,17 +284,13 @@ impl<D: Disk> Receiver<D> {
             snapshot.bytes.extend_from_slice(&bytes);
             if !is_last {
                 *incoming = Some(snapshot);
-                return Ok(Answer::Taken);
+                return Ok(Answer::Accepted);
             }
             snapshot.bytes
         };
         let snapshot = Snapshot { meta, snapshot: SnapshotBytes::received(whole) };
-        let installed = self.raft.install_full_snapshot(vote, snapshot).await.map_err(stopped)?;
+        let installed =
+            self.raft.install_full_snapshot(vote, snapshot).await.map_err(error_text)?;
         Ok(Answer::Installed(installed.vote))
     }
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "passed to map_err")]
-fn stopped(error: impl ToString) -> String {
-    error.to_string()
 }

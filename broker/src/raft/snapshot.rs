@@ -98,7 +98,7 @@ impl AppliedState {
     }
 }
 
-/// The reason why bytes are not a valid snapshot.
+/// An error in decoding a snapshot.
 #[derive(Debug, PartialEq, thiserror::Error)]
 pub(super) enum DecodeError {
     /// The checksum does not match.

@@ -1,7 +1,7 @@
 //! The stale disk check: a starting member asks the others whether its disk is older than what it has [confirmed](super::confirmed) to
 //! them.
 //!
-//! This happens if an operator has restored an old copy of the disk. The check is the first step after the log is
+//! This happens if an operator has restored the disk from a backup. The check is the first step after the log is
 //! opened. It asks all controllers at once. Those that do not respond in time do not delay the start, since a cluster
 //! must be able to start with a machine missing, but they are asked again.
 
@@ -19,7 +19,7 @@ use tokio::time::{sleep, timeout};
 use super::addresses::Addresses;
 use super::message::{Answer, Message, Remembered};
 use super::network::{Lane, Transport};
-use super::options::{Deps, FOLDER, RaftOptions};
+use super::options::{Deps, METADATA_DIR_NAME, RaftOptions};
 use super::types::{Confirmed, Membership};
 use super::writer::{CONFIRMED_FILE, Writer};
 use crate::metadata::Endpoint;
@@ -38,7 +38,7 @@ pub(super) struct StaleDiskCheck {
     writer: Writer,
     /// The first entry that is neither in a snapshot nor applied since.
     next: Arc<AtomicU64>,
-    /// The addresses of the controllers that may know more.
+    /// The addresses of the controllers to ask.
     controllers: Vec<Arc<[Endpoint]>>,
     transport: Arc<dyn Transport>,
 }
@@ -122,7 +122,7 @@ impl StaleDiskCheck {
         Err(format!(
             "this disk is out of date: the metadata log in {dir} has {here}, but node {by} remembers {there}. The disk was probably \
              restored from a copy, so its partitions lack acknowledged records too. Start this node with an empty disk: it copies \
-             everything from the others. If all nodes were restored from copies, delete {FOLDER}/{CONFIRMED_FILE} on each node instead"
+             everything from the others. If all nodes were restored from copies, delete {METADATA_DIR_NAME}/{CONFIRMED_FILE} on each node instead"
         ))
     }
 }

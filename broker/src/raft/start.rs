@@ -1,4 +1,4 @@
-//! The start: from a directory to a running host.
+//! Startup: opens the metadata log and runs the host.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -13,28 +13,29 @@ use tokio::time::timeout;
 use super::addresses::Addresses;
 use super::confirmed::Confirmations;
 use super::controller_loop::{CLOSE_WAIT_MAX, ControllerLoop};
-use super::found::Found;
 use super::host::RaftHost;
 use super::journal::{self, JournalOptions};
 use super::log_store::LogStore;
 use super::mailboxes::Mailboxes;
 use super::network::Network;
-use super::options::{Deps, FOLDER, RaftOptions};
+use super::options::{Deps, METADATA_DIR_NAME, RaftOptions};
 use super::parts::Parts;
+use super::recovered::Recovered;
 use super::runtime::seeded;
 use super::stale_disk::StaleDiskCheck;
 use super::start_error::StartError;
 use super::state_machine::{Raft, StateMachine};
+use super::types::error_text;
 use super::writer::Writer;
-use crate::controller::{Bootstrap, FoundCluster, SubmitError, UserChange};
-use crate::platform::{Chance, Platform};
+use crate::controller::{Bootstrap, BootstrapWithUsers, SubmitError, UserChange};
+use crate::platform::{Platform, Random};
 
 /// Returns whether a log dir contains a metadata log.
 pub fn has_log<D: Disk>(disk: &D, log_dir: &Path) -> bool {
-    journal::is_in(disk, &log_dir.join(FOLDER))
+    journal::is_in(disk, &log_dir.join(METADATA_DIR_NAME))
 }
 
-/// Receives the result of a start.
+/// Receives the result of startup.
 type Started = oneshot::Sender<Result<Arc<RaftHost>, StartError>>;
 
 impl RaftHost {
@@ -45,9 +46,9 @@ impl RaftHost {
         options: RaftOptions,
         deps: Deps,
     ) -> Result<Arc<Self>, StartError> {
-        let (cluster_id, chance) = (options.cluster_id.clone(), deps.platform.chance.clone());
+        let (cluster_id, random) = (options.cluster_id.clone(), deps.platform.random.clone());
         let host = Self::open(disk, options, deps).await?;
-        match host.join_cluster(cluster_id, Vec::new(), &chance).await {
+        match host.join_cluster(cluster_id, Vec::new(), &random).await {
             Ok(()) => Ok(host),
             Err(error) => {
                 host.shutdown().await;
@@ -56,36 +57,37 @@ impl RaftHost {
         }
     }
 
-    /// Runs the first half of a start: opens the log, and answers other controllers ([`RaftHost::receive`]).
+    /// Runs the first half of startup: opens the log, and answers other controllers ([`RaftHost::receive`]).
     pub async fn open<D: Disk>(
         disk: D,
         options: RaftOptions,
         deps: Deps,
     ) -> Result<Arc<Self>, StartError> {
-        let Platform { chance, workers, .. } = deps.platform.clone();
+        let Platform { random, workers, .. } = deps.platform.clone();
         let (started, outcome) = oneshot::channel();
-        let seed = chance.seed();
-        let life = move || seeded(seed, live(disk, options, deps, started));
-        workers.apart("controller", life, |()| ()).map_err(StartError::Thread)?;
+        let seed = random.seed();
+        let life = move || seeded(seed, open_and_run(disk, options, deps, started));
+        workers.spawn_dedicated("controller", life, |()| ()).map_err(StartError::Thread)?;
         let panicked = || Err(StartError::Failed("its thread has panicked".into()));
         outcome.await.unwrap_or_else(|_| panicked())
     }
 
-    /// Runs the second half of a start: waits for an active controller, and creates or rejoins the cluster.
+    /// Runs the second half of startup: waits for an active controller, and creates or rejoins the cluster.
     /// `cluster_id` is the expected one, if known. `users` are the users of a new cluster.
     pub async fn join_cluster(
         &self,
         cluster_id: Option<Arc<str>>,
         users: Vec<UserChange>,
-        chance: &Chance,
+        random: &Random,
     ) -> Result<(), StartError> {
-        let fresh_cluster_id = ClusterId::from_random(chance.uuid().as_u128()).as_str().into();
+        let fresh_cluster_id = ClusterId::from_random(random.uuid().as_u128()).as_str().into();
         let request = Bootstrap { cluster_id, fresh_cluster_id };
-        let found = (!users.is_empty()).then(|| FoundCluster { cluster: request.clone(), users });
+        let with_users =
+            (!users.is_empty()).then(|| BootstrapWithUsers { cluster: request.clone(), users });
         loop {
             // Controllers of the previous release do not support users.
-            let answer = match &found {
-                Some(found) => self.submit(found.clone()).await,
+            let answer = match &with_users {
+                Some(with_users) => self.submit(with_users.clone()).await,
                 None => self.submit(request.clone()).await,
             };
             let refusal = match answer {
@@ -113,7 +115,7 @@ impl RaftHost {
         }
     }
 
-    /// Returns the reason why the host stopped during a start.
+    /// Returns the reason why the host stopped during startup.
     pub(super) async fn why_stopped(&self) -> StartError {
         let why = self.stopped().await.err();
         StartError::Failed(why.unwrap_or_else(|| "it was stopped".into()))
@@ -121,7 +123,7 @@ impl RaftHost {
 }
 
 /// Runs a node's metadata log, from opening it until its directory may be opened again.
-async fn live<D: Disk>(disk: D, options: RaftOptions, deps: Deps, started: Started) {
+async fn open_and_run<D: Disk>(disk: D, options: RaftOptions, deps: Deps, started: Started) {
     match open(disk, &options, deps).await {
         Ok((host, controller)) => {
             let _ = started.send(Ok(Arc::new(host)));
@@ -138,10 +140,10 @@ pub(super) async fn open<D: Disk>(
     deps: Deps,
 ) -> Result<(RaftHost, ControllerLoop<D>), StartError> {
     options.check()?;
-    let found = Found::load(disk, options, &deps).await?;
+    let recovered = Recovered::load(disk, options, &deps).await?;
     let (addresses, mailboxes) = (Addresses::new(options.addresses.clone()), Mailboxes::default());
-    let controllers = found.controllers(options, &addresses);
-    let Found { journal, contents, snapshots, saved, known } = found;
+    let controllers = recovered.controllers(options, &addresses);
+    let Recovered { journal, contents, snapshots, saved, known } = recovered;
     let (writer, task) = Writer::new(journal, deps.platform.workers.clone());
     tokio::spawn(task.run());
     let log = LogStore::new(contents, writer.clone(), snapshots.saved());
@@ -159,7 +161,7 @@ pub(super) async fn open<D: Disk>(
         transport: Arc::clone(&deps.transport),
         workers: deps.platform.workers.clone(),
     };
-    let config = config().validate().map_err(failed).map_err(StartError::Failed)?;
+    let config = config().validate().map_err(error_text).map_err(StartError::Failed)?;
     let me = options.directory_id;
     let raft = Raft::new(me, Arc::new(config), network, log.clone(), state_machine.clone()).await;
     let raft = match raft {
@@ -167,7 +169,7 @@ pub(super) async fn open<D: Disk>(
         Err(why) => {
             // The cause may be a hung disk.
             let _ = timeout(CLOSE_WAIT_MAX, writer.close()).await;
-            return Err(StartError::Failed(failed(why)));
+            return Err(StartError::Failed(why.to_string()));
         }
     };
     let parts = Parts {
@@ -199,7 +201,7 @@ fn config() -> Config {
         enable_tick: false,
         enable_heartbeat: false,
         enable_elect: false,
-        // A node that was away must not unseat a leader by coming back.
+        // A node that was away must not disrupt the leader when it returns.
         enable_pre_vote: Some(true),
         // Each run has its own term. A leader that continued in the old one could reuse the ids of entries that a power
         // failure had removed from its log.
@@ -218,9 +220,4 @@ impl RaftOptions {
             false => Err(StartError::NotAVoter(self.node_id)),
         }
     }
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "passed to map_err")]
-fn failed(error: impl ToString) -> String {
-    error.to_string()
 }

@@ -1,4 +1,4 @@
-//! The errors with which the start of the metadata log fails.
+//! Errors in starting the metadata log.
 
 use std::path::PathBuf;
 
@@ -51,13 +51,13 @@ pub enum StartError {
     /// The cluster uses a feature that this release does not support.
     #[error(transparent)]
     UnknownFeature(#[from] UnknownFeature),
-    /// The log or the snapshot is unreadable. Nothing was repaired, because missing metadata would cause the loss of data.
+    /// The log or the snapshot is unreadable. Nothing was repaired, because missing metadata would cause data loss.
     #[error("the metadata log cannot be opened: {0}")]
     Unreadable(String),
     /// A thread or a runtime could not be started.
     #[error("the controller's thread cannot be started: {0}")]
     Thread(std::io::Error),
-    /// Raft failed while it started.
+    /// Raft failed during startup.
     #[error("the controller cannot start: {0}")]
     Failed(String),
 }

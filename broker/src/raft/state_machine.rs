@@ -197,7 +197,7 @@ mod tests {
     use super::*;
     use crate::raft::journal::{Journal, JournalOptions, JournalRecord};
     use crate::raft::log_store::LogStore;
-    use crate::raft::test_stand::deps;
+    use crate::raft::test_support::deps;
     use crate::raft::types::log_id;
 
     const DIR: &str = "/log";

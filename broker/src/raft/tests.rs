@@ -10,7 +10,7 @@ use protocol::ids::NodeId;
 use storage::disk::{Disk, Fault, MemDisk, read_file};
 
 use super::journal::{Journal, JournalOptions};
-use super::test_stand::*;
+use super::test_support::*;
 use super::types::Member;
 use super::*;
 use crate::controller::{self, CreateTopics, DeleteTopics, Heartbeat, TopicRef};
@@ -78,7 +78,8 @@ async fn snapshots_replace_the_log_and_restore_everything_at_the_next_start() {
         host.submit(create(&format!("t{n}"))).await.expect("a reply")[0].clone().expect("new");
     }
     host.shutdown().await;
-    let names = disk.list(&Path::new("/log").join(FOLDER)).expect("the folder exists");
+    let names =
+        disk.list(&Path::new("/log").join(METADATA_DIR_NAME)).expect("the directory exists");
     assert!(names.iter().any(|entry| entry.name.ends_with(".checkpoint")), "{names:?}");
     let image = host.image();
     disk.crash(3);
@@ -152,8 +153,8 @@ async fn a_log_whose_snapshot_is_missing_is_rejected() {
         host.submit(create(&format!("t{n}"))).await.expect("a reply")[0].clone().expect("new");
     }
     host.shutdown().await;
-    let dir = Path::new("/log").join(FOLDER);
-    for entry in disk.list(&dir).expect("the folder exists") {
+    let dir = Path::new("/log").join(METADATA_DIR_NAME);
+    for entry in disk.list(&dir).expect("the directory exists") {
         if entry.name.ends_with(".checkpoint") {
             disk.remove_file(&dir.join(entry.name)).expect("the file exists");
         }
@@ -170,7 +171,7 @@ async fn a_snapshot_without_its_journal_is_rejected_and_no_new_journal_is_create
     let host = RaftHost::start(disk.clone(), small, deps()).await.expect("opens");
     register(&host).await;
     host.shutdown().await;
-    let dir = Path::new("/log").join(FOLDER);
+    let dir = Path::new("/log").join(METADATA_DIR_NAME);
     let journal = dir.join("00000000000000000000.journal");
     disk.remove_file(&journal).expect("the file exists");
     let refused = RaftHost::start(disk.clone(), options(), deps()).await.expect_err("no vote");
@@ -190,14 +191,14 @@ async fn without_space_for_a_snapshot_the_log_continues() {
     let small = RaftOptions { snapshot_bytes: 2_000, ..options() };
     let host = RaftHost::start(disk.clone(), small, deps()).await.expect("opens");
     register(&host).await;
-    let dir = Path::new("/log").join(FOLDER);
+    let dir = Path::new("/log").join(METADATA_DIR_NAME);
     for (capacity, has_snapshot) in [(Some(0), false), (None, true)] {
         disk.set_capacity(capacity);
         for n in 0..50 {
             let name = format!("t{n}-{has_snapshot}");
             host.submit(create(&name)).await.expect("a reply")[0].clone().expect("new");
         }
-        let names = disk.list(&dir).expect("the folder exists");
+        let names = disk.list(&dir).expect("the directory exists");
         let found = names.iter().any(|entry| entry.name.contains(".checkpoint"));
         assert_eq!(found, has_snapshot, "{names:?}");
     }
@@ -292,7 +293,7 @@ async fn a_log_that_has_lost_confirmed_entries_is_rejected() {
     register(&host).await;
     host.submit(create("logs")).await.expect("a reply")[0].clone().expect("new");
     host.shutdown().await;
-    let path = Path::new("/log").join(FOLDER).join("00000000000000000000.journal");
+    let path = Path::new("/log").join(METADATA_DIR_NAME).join("00000000000000000000.journal");
     disk.corrupt(&path, 200).expect("the file exists");
     let refused = RaftHost::start(disk.clone(), options(), deps()).await;
     assert!(matches!(refused, Err(StartError::Unreadable(_))), "{refused:?}");
@@ -312,7 +313,7 @@ async fn an_error_of_the_controller_is_a_reply_and_not_an_error_of_the_host() {
 }
 
 /// Creates topics one after the other until the power fails, and returns the acknowledged ones.
-async fn create_until_dark(host: &RaftHost, from: usize) -> Vec<String> {
+async fn create_until_power_fails(host: &RaftHost, from: usize) -> Vec<String> {
     let mut acknowledged = Vec::new();
     for n in from..from + 60 {
         let name = format!("t{n}");
@@ -336,7 +337,7 @@ async fn after_a_power_cut_no_acknowledged_topic_is_missing_or_duplicated() {
         let host = RaftHost::start(disk.clone(), small.clone(), deps()).await.expect("opens");
         register(&host).await;
         disk.cut_power_after(cut);
-        let mut acknowledged = create_until_dark(&host, 0).await;
+        let mut acknowledged = create_until_power_fails(&host, 0).await;
         host.shutdown().await;
         disk.crash(seed);
 
@@ -359,7 +360,7 @@ async fn after_a_power_cut_no_acknowledged_topic_is_missing_or_duplicated() {
             "only the request in flight may exist without an acknowledgement"
         );
 
-        acknowledged.extend(create_until_dark(&host, 100).await);
+        acknowledged.extend(create_until_power_fails(&host, 100).await);
         host.shutdown().await;
         disk.crash(seed + 2_000);
         let host = RaftHost::start(disk, small.clone(), deps()).await.expect("opens");
@@ -379,7 +380,7 @@ async fn an_entry_is_not_acknowledged_before_it_is_synced() {
 }
 
 /// Returns all files of the metadata log after a run with concurrent requests.
-async fn files_of_a_life() -> Vec<(String, Vec<u8>)> {
+async fn files_after_a_run() -> Vec<(String, Vec<u8>)> {
     let disk = MemDisk::new();
     make_log_dir(&disk);
     let small = RaftOptions { snapshot_bytes: 1_500, segment_bytes: 2_500, ..options() };
@@ -390,8 +391,8 @@ async fn files_of_a_life() -> Vec<(String, Vec<u8>)> {
         futures::future::join_all(names.iter().map(|name| host.submit(create(name)))).await;
     }
     host.shutdown().await;
-    let dir = Path::new("/log").join(FOLDER);
-    let names = disk.list(&dir).expect("the folder exists").into_iter().map(|entry| entry.name);
+    let dir = Path::new("/log").join(METADATA_DIR_NAME);
+    let names = disk.list(&dir).expect("the directory exists").into_iter().map(|entry| entry.name);
     let read = |name: String| {
         let bytes = read_file(&disk, &dir.join(&name)).expect("the file exists");
         (name, bytes)
@@ -404,7 +405,7 @@ fn the_same_seed_writes_the_same_files_to_the_byte() {
     let life = || {
         let mut builder = tokio::runtime::Builder::new_current_thread();
         let runtime = builder.enable_time().start_paused(true).build().expect("a runtime");
-        runtime.block_on(files_of_a_life())
+        runtime.block_on(files_after_a_run())
     };
     assert_eq!(life(), life());
 }

@@ -63,8 +63,15 @@ pub struct Member {
 }
 
 /// Creates a log id.
+#[cfg(test)]
 pub(super) fn log_id(term: u64, leader: DirectoryId, index: u64) -> LogId {
     LogId { leader_id: LeaderId { term, node_id: leader }, index }
+}
+
+/// Converts one of openraft's errors to its message.
+#[expect(clippy::needless_pass_by_value, reason = "passed to map_err")]
+pub(super) fn error_text(error: impl ToString) -> String {
+    error.to_string()
 }
 
 /// The state of a member's disk. Later states compare greater: votes never go back, and a log only gets shorter when

@@ -1,4 +1,4 @@
-//! Changes of voters by operators: add or remove a controller's vote (KIP-853).
+//! Operator requests to add or remove voters (KIP-853).
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use super::types::Member;
 use crate::controller::Refusal;
 
 /// The interval at which the removal of a node is retried, since it may have stopped just now.
-const FORGET_AGAIN: Duration = Duration::from_millis(500);
+const REMOVE_RETRY_DELAY: Duration = Duration::from_millis(500);
 
 impl RaftHost {
     /// Makes a controller a voter. It must be running, and gets the whole log first.
@@ -31,7 +31,7 @@ impl RaftHost {
         self.ask_leader(Message::Join(joining)).await
     }
 
-    /// Removes a controller's vote. It still gets the log until it stops.
+    /// Demotes a voter to an observer. It still receives the log until it stops.
     pub async fn remove_voter(&self, node: NodeId, id: DirectoryId) -> Result<(), Refusal> {
         let voters = self.describe_quorum().await.voters;
         if !voters.iter().any(|voter| (voter.id, voter.directory_id) == (node, id)) {
@@ -46,9 +46,9 @@ impl RaftHost {
         self.ask_leader(Message::Leave(Leaving::Voter(id))).await
     }
 
-    /// Removes a node that is gone for good, if it does not vote.
+    /// Removes a node that is permanently gone, unless it is a voter.
     ///
-    /// A node that has just stopped may still count as alive, so this is retried for long enough.
+    /// A node that has just stopped may still count as alive, so the request is retried until it no longer does.
     pub async fn forget(&self, node: NodeId) -> Result<(), Refusal> {
         let until = Instant::now() + 2 * HEARD_WITHIN;
         loop {
@@ -56,7 +56,7 @@ impl RaftHost {
             if outcome.is_ok() || Instant::now() >= until {
                 return outcome;
             }
-            sleep(FORGET_AGAIN).await;
+            sleep(REMOVE_RETRY_DELAY).await;
         }
     }
 

@@ -36,7 +36,7 @@ enum Task {
 /// The recipient of a write's result.
 pub(super) enum Done {
     /// None. Later writes are only durable together with these records.
-    Nobody,
+    Ignore,
     /// openraft, for entries.
     Entries(IOFlushed<Types>),
     /// A waiting task.
@@ -122,7 +122,7 @@ impl Writer {
         self.tasks.send(Task::Touch(reply)).is_ok() && done.await.is_ok()
     }
 
-    /// Stops the writer, and waits until nothing is written any more.
+    /// Stops the writer, and waits until it has finished writing.
     pub(super) async fn close(&self) {
         let (reply, done) = oneshot::channel();
         let _ = self.tasks.send(Task::Close(reply));
@@ -259,7 +259,7 @@ impl Done {
         let copy = |error: &io::Error| io::Error::new(error.kind(), error.to_string());
         let outcome = outcome.as_ref().copied().map_err(copy);
         match self {
-            Self::Nobody => {}
+            Self::Ignore => {}
             Self::Entries(callback) => callback.io_completed(outcome),
             Self::Reply(reply) => drop(reply.send(outcome)),
         }

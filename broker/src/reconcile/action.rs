@@ -5,9 +5,9 @@ use std::sync::Arc;
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName, TopicPartition};
 
 use crate::metadata::ConfigValues;
-use crate::partition;
+use crate::partition::Leadership;
 
-/// One step of a plan. Each one can be repeated without harm.
+/// One step of a plan. Every action is idempotent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
     /// Stops a coordinator, which answers NOT_COORDINATOR from now on.
@@ -54,7 +54,7 @@ pub enum Action {
         topic_id: TopicId,
     },
     /// Suspends the partition, which has no leader: it accepts no records and fetches none.
-    Rest {
+    Suspend {
         /// The partition.
         partition: TopicPartition,
         /// The epoch without a leader.
@@ -69,8 +69,13 @@ pub enum Action {
         /// The leader epoch.
         epoch: LeaderEpoch,
     },
-    /// Leads the partition.
-    Lead(Leadership),
+    /// Leads the partition. If this broker already leads it in this epoch, only the in-sync replicas have changed.
+    Lead {
+        /// The partition.
+        partition: TopicPartition,
+        /// The epochs and replicas that the controller has assigned.
+        leadership: Leadership,
+    },
     /// Loads a coordinator from its partition, so that it can serve requests.
     LoadCoordinator {
         /// The kind of coordinator.
@@ -80,40 +85,6 @@ pub enum Action {
         /// The leader epoch in which it writes.
         epoch: LeaderEpoch,
     },
-}
-
-/// The leadership of a partition. If this broker already leads it in this epoch, only the in-sync replicas have changed.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Leadership {
-    /// The partition.
-    pub partition: TopicPartition,
-    /// The leader epoch.
-    pub epoch: LeaderEpoch,
-    /// The epoch of the in-sync replicas.
-    pub partition_epoch: i32,
-    /// The brokers with a replica.
-    pub replicas: Arc<[NodeId]>,
-    /// The number of replicas that are not just being added (KIP-455).
-    pub settled: usize,
-    /// The in-sync replicas.
-    pub isr: Arc<[NodeId]>,
-    /// True if replicas that are not in sync are eligible as the next leader (KIP-966).
-    pub has_eligible: bool,
-}
-
-impl Leadership {
-    /// Converts the leadership to the type that a partition accepts.
-    pub fn of(&self, me: NodeId) -> partition::Leadership {
-        partition::Leadership {
-            me,
-            epoch: self.epoch,
-            partition_epoch: self.partition_epoch,
-            assigned: self.replicas.to_vec(),
-            settled: self.settled,
-            in_sync: self.isr.to_vec(),
-            has_eligible: self.has_eligible,
-        }
-    }
 }
 
 /// The kinds of coordinators, each with its topic.
@@ -154,9 +125,9 @@ impl Action {
             Self::ConfigureBroker { .. } => 2,
             Self::Configure { .. } => 3,
             Self::Create { .. } => 4,
-            Self::Rest { .. } => 5,
+            Self::Suspend { .. } => 5,
             Self::Follow { .. } => 6,
-            Self::Lead(_) => 7,
+            Self::Lead { .. } => 7,
             Self::LoadCoordinator { .. } => 8,
         }
     }

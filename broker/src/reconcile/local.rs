@@ -58,7 +58,7 @@ pub enum Role {
         /// The leader epoch.
         epoch: LeaderEpoch,
     },
-    /// It waits, because there is no leader. Also the role for a partition that was found at the start, with epoch −1.
+    /// It waits, because there is no leader. Also the role for a partition that was found at startup, with epoch −1.
     Idle {
         /// The epoch without a leader.
         epoch: LeaderEpoch,
@@ -68,10 +68,10 @@ pub enum Role {
 /// The origin of a partition on this broker's disks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// It was there at the start, and no image has assigned it to this broker yet. Taking on a role makes it [`Origin::Made`].
+    /// It existed at startup, and no image has assigned it to this broker yet. Taking on a role makes it [`Origin::Assigned`].
     Found,
-    /// An image has assigned it to this broker since the start. If a later one does not, it may be deleted.
-    Made,
+    /// An image has assigned it to this broker since startup. If a later one does not, it may be deleted.
+    Assigned,
 }
 
 impl Local {

@@ -12,14 +12,14 @@
 //! # The order of actions
 //!
 //! 1. unload the coordinators whose partitions are led elsewhere, before clients can learn about the new ones from us;
-//! 2. remove data that no longer belongs here, so that the folders are free for topics that were recreated;
+//! 2. remove data that no longer belongs here, so that the directories are free for topics that were recreated;
 //! 3. apply configurations, before a leader accepts records under the old ones;
 //! 4. create logs, follow partitions, and then lead partitions;
 //! 5. load the coordinators whose partitions are now led here.
 //!
 //! # Data that is never deleted
 //!
-//! Data that was found at the start and is not in the image is *set aside*, not deleted: if the metadata of a broker is
+//! Data that was found at startup and is not in the image is *set aside*, not deleted: if the metadata of a broker is
 //! lost or replaced, its records must not be lost with it (KIP-858 does the same).
 
 mod action;
@@ -33,8 +33,9 @@ use std::sync::Arc;
 use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicName, TopicPartition};
 
 use crate::metadata::{ConfigResource, ConfigValues, Diff, Image, Partition, Topic, TopicDiff};
+use crate::partition::Leadership;
 
-pub use action::{Action, CoordinatorKind, Leadership};
+pub use action::{Action, CoordinatorKind};
 pub use local::{Local, LocalPartition, LocalTopic, Origin, Role};
 
 /// Returns all actions that are missing for broker `me` to match `image`, in the order in which they have to be done.
@@ -153,17 +154,20 @@ impl Planner<'_> {
             return;
         }
         actions.push(match role {
-            Role::Leader { epoch, partition_epoch } => Action::Lead(Leadership {
-                partition,
-                epoch,
-                partition_epoch,
-                replicas: wanted.replicas.clone(),
-                settled: wanted.settled_replicas(),
-                isr: wanted.isr.clone(),
-                has_eligible: !wanted.eligible.is_empty(),
-            }),
+            Role::Leader { epoch, partition_epoch } => {
+                let leadership = Leadership {
+                    me: self.me,
+                    epoch,
+                    partition_epoch,
+                    assigned: wanted.replicas.to_vec(),
+                    settled: wanted.settled_replicas(),
+                    in_sync: wanted.isr.to_vec(),
+                    has_eligible: !wanted.eligible.is_empty(),
+                };
+                Action::Lead { partition, leadership }
+            }
             Role::Follower { leader, epoch } => Action::Follow { partition, leader, epoch },
-            Role::Idle { epoch } => Action::Rest { partition, epoch },
+            Role::Idle { epoch } => Action::Suspend { partition, epoch },
         });
     }
 
@@ -208,7 +212,7 @@ fn remove(topic: &TopicName, index: PartitionIndex, local: &LocalPartition) -> A
     let partition = TopicPartition { topic: topic.clone(), partition: index };
     let topic_id = local.topic_id;
     match local.origin {
-        Origin::Made => Action::Delete { partition, topic_id },
+        Origin::Assigned => Action::Delete { partition, topic_id },
         Origin::Found => Action::SetAside { partition, topic_id },
     }
 }

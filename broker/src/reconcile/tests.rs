@@ -26,18 +26,8 @@ fn topic(number: u128, topic: &str) -> Record {
 }
 
 fn partition(number: u128, index: i32, replicas: &[NodeId], leader: Option<NodeId>) -> Record {
-    let record = PartitionRecord {
-        topic_id: id(number),
-        partition: PartitionIndex(index),
-        replicas: replicas.into(),
-        isr: replicas.into(),
-        leader,
-        leader_epoch: LeaderEpoch(5),
-        partition_epoch: 7,
-        eligible: [].into(),
-        reassignment: Reassignment::none(),
-    };
-    record.into()
+    let new = PartitionRecord::new(id(number), PartitionIndex(index), replicas, replicas);
+    PartitionRecord { leader, leader_epoch: LeaderEpoch(5), partition_epoch: 7, ..new }.into()
 }
 
 fn lead(number: u128, index: i32, leader: Option<NodeId>, epoch: i32) -> Record {
@@ -94,21 +84,21 @@ fn carry_out(local: &mut Local, action: &Action) {
         Action::Create { partition, topic_id } => {
             let topic = local.topics.entry(partition.topic.clone()).or_default();
             let role = Role::Idle { epoch: LeaderEpoch::NONE };
-            let made = LocalPartition { topic_id: *topic_id, role, origin: Origin::Made };
+            let made = LocalPartition { topic_id: *topic_id, role, origin: Origin::Assigned };
             assert_eq!(topic.partitions.insert(partition.partition, made), None, "{partition}");
             return;
         }
-        Action::Rest { partition, epoch } => (partition, Role::Idle { epoch: *epoch }),
+        Action::Suspend { partition, epoch } => (partition, Role::Idle { epoch: *epoch }),
         Action::Follow { partition, leader, epoch } => {
             (partition, Role::Follower { leader: *leader, epoch: *epoch })
         }
-        Action::Lead(Leadership { partition, epoch, partition_epoch, .. }) => {
+        Action::Lead { partition, leadership: Leadership { epoch, partition_epoch, .. } } => {
             (partition, Role::Leader { epoch: *epoch, partition_epoch: *partition_epoch })
         }
     };
     let topic = local.topics.get_mut(&held.topic).expect("logs are created before roles");
     let held = topic.partitions.get_mut(&held.partition).expect("logs are created before roles");
-    (held.role, held.origin) = (role, Origin::Made);
+    (held.role, held.origin) = (role, Origin::Assigned);
 }
 
 /// Makes a plan, carries it out, and returns it as text.
@@ -130,12 +120,12 @@ fn line(action: &Action) -> String {
         Action::ConfigureBroker { all, own } => format!("configure broker {all:?} {own:?}"),
         Action::Configure { topic, values } => format!("configure {topic} {values:?}"),
         Action::Create { partition, .. } => format!("create {partition}"),
-        Action::Rest { partition, epoch } => format!("rest {partition} epoch {epoch}"),
+        Action::Suspend { partition, epoch } => format!("suspend {partition} epoch {epoch}"),
         Action::Follow { partition, leader, epoch } => {
             format!("follow {partition} leader {leader} epoch {epoch}")
         }
-        Action::Lead(lead) => {
-            format!("lead {} epoch {} isr {:?}", lead.partition, lead.epoch, lead.isr)
+        Action::Lead { partition, leadership } => {
+            format!("lead {partition} epoch {} isr {:?}", leadership.epoch, leadership.in_sync)
         }
     }
 }
@@ -163,7 +153,7 @@ fn a_new_topic_is_created_and_configured_and_its_partitions_are_led_or_followed(
         "create logs-0",
         "create logs-1",
         "create logs-3",
-        "rest logs-3 epoch 5",
+        "suspend logs-3 epoch 5",
         "follow logs-1 leader 2 epoch 5",
         "lead logs-0 epoch 5 isr [NodeId(1)]",
     ];
@@ -178,9 +168,9 @@ fn a_partition_follows_each_change_of_its_leader() {
     settle(&mut local, &first);
     let away = first.apply(&[lead(1, 0, Some(OTHER), 6)]);
     assert_eq!(settle(&mut local, &away), ["follow logs-0 leader 2 epoch 6"]);
-    let nobody = away.apply(&[lead(1, 0, None, 7)]);
-    assert_eq!(settle(&mut local, &nobody), ["rest logs-0 epoch 7"]);
-    let back = nobody.apply(&[lead(1, 0, Some(ME), 8)]);
+    let leaderless = away.apply(&[lead(1, 0, None, 7)]);
+    assert_eq!(settle(&mut local, &leaderless), ["suspend logs-0 epoch 7"]);
+    let back = leaderless.apply(&[lead(1, 0, Some(ME), 8)]);
     assert_eq!(settle(&mut local, &back), ["lead logs-0 epoch 8 isr [NodeId(1), NodeId(2)]"]);
 }
 
@@ -252,13 +242,13 @@ fn coordinators_follow_the_leadership_of_their_partitions() {
         "load Group 1 epoch 6",
     ];
     assert_eq!(settle(&mut local, &swapped), expected);
-    let anew = swapped.apply(&[lead(1, 1, Some(ME), 7)]);
+    let reelected = swapped.apply(&[lead(1, 1, Some(ME), 7)]);
     let expected = [
         "unload Group 1",
         "lead __consumer_offsets-1 epoch 7 isr [NodeId(1), NodeId(2)]",
         "load Group 1 epoch 7",
     ];
-    assert_eq!(settle(&mut local, &anew), expected);
+    assert_eq!(settle(&mut local, &reelected), expected);
 }
 
 #[test]

@@ -15,23 +15,23 @@ use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{debug, info, warn};
 
 use super::peer::{PeerError, connect};
-use super::session::{Length, Session};
+use super::session::{FetchKind, Session};
 use crate::node::Broker;
 use crate::node::following::Source;
 use crate::node::hosted::Hosted;
-use crate::partition::{AppendError, Cut, CutError, LeaderOffsets};
+use crate::partition::{LeaderOffsets, Truncation, TruncationError};
 
-/// The pause after an error of a partition, on the leader or here.
+/// The pause after a partition has failed, on the leader or here.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// The interval for checking whether a throttled or stopped copy may continue: the configuration may have changed.
-const REST_LOOK: Duration = Duration::from_secs(1);
+/// The interval for checking whether a throttled or paused partition may resume: the configuration may have changed.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The first delay before reconnecting to an unreachable leader. It doubles up to `replica.fetch.backoff.ms`.
-const REST_MIN: Duration = Duration::from_millis(50);
+const BACKOFF_MIN: Duration = Duration::from_millis(50);
 
 /// The maximum number of fetches in flight. The short ones are answered after the long one.
-const UNDER_WAY_MAX: usize = 100;
+const IN_FLIGHT_MAX: usize = 100;
 
 /// See the module documentation.
 pub(super) struct Fetcher {
@@ -45,75 +45,79 @@ impl Fetcher {
     }
 
     pub(super) async fn run(self) {
-        let mut is_told = false;
-        let mut rest = REST_MIN;
+        let mut is_logged = false;
+        let mut backoff = BACKOFF_MIN;
         loop {
             if self.source.is_empty() {
                 self.source.urgent_change().await;
                 continue;
             }
             if !self.has_room_for_any() {
-                sleep(REST_LOOK).await;
+                sleep(RECHECK_INTERVAL).await;
                 continue;
             }
             let leader = self.source.leader;
-            match self.run_session(&mut is_told, &mut rest).await {
+            match self.run_session(&mut is_logged, &mut backoff).await {
                 Ok(()) => debug!(%leader, "finished copying from a leader"),
-                Err(trouble) if is_told => {
-                    debug!(%leader, %trouble, "still cannot copy from a leader")
+                Err(error) if is_logged => {
+                    debug!(%leader, %error, "still cannot copy from a leader")
                 }
-                Err(trouble) => {
-                    is_told = true;
+                Err(error) => {
+                    is_logged = true;
                     self.broker
                         .peers
                         .recently_failed
                         .lost(leader, self.broker.platform.clock.instant());
-                    info!(%leader, %trouble, "cannot copy from a leader; trying again");
+                    info!(%leader, %error, "cannot copy from a leader; trying again");
                 }
             }
-            sleep(rest).await;
-            rest = (rest * 2).min(self.broker.config().replication.replica_fetch_backoff);
+            sleep(backoff).await;
+            backoff = (backoff * 2).min(self.broker.config().replication.replica_fetch_backoff);
         }
     }
 
     /// Returns whether a log dir accepts any partition copied from here. A leader creates no session for a fetch without partitions.
     fn has_room_for_any(&self) -> bool {
-        let intakes = self.broker.partitions.intakes();
-        self.source.any(|hosted| intakes[hosted.log_dir].takes(&hosted.id.topic))
+        let write_modes = self.broker.partitions.write_modes();
+        self.source.any(|hosted| write_modes[hosted.log_dir].accepts(&hosted.id.topic))
     }
 
     /// Copies until no partition is left to follow, or until an error.
-    async fn run_session(&self, is_told: &mut bool, rest: &mut Duration) -> Result<(), PeerError> {
+    async fn run_session(
+        &self,
+        is_logged: &mut bool,
+        backoff: &mut Duration,
+    ) -> Result<(), PeerError> {
         let connection = connect(&self.broker, self.source.leader, "fetcher").await?;
         self.source.begin_again();
         let mut session = Session::new(connection);
-        let first = session.ask(&self.broker, &self.source, Length::First).await?.await?;
+        let first = session.send(&self.broker, &self.source, FetchKind::First).await?.await?;
         session.id = first.session_id;
-        self.take(&mut session, 0, first).await?;
-        (*is_told, *rest) = (false, REST_MIN);
+        self.handle_response(&mut session, 0, first).await?;
+        (*is_logged, *backoff) = (false, BACKOFF_MIN);
         self.broker.peers.recently_failed.found(self.source.leader);
-        session.ask_long(&self.broker, &self.source).await?;
+        session.enqueue(&self.broker, &self.source, FetchKind::Long).await?;
         while !self.source.is_empty() && !session.is_spent() {
-            let again_at = session.next_resumes_at();
+            let resume_at = session.next_resumes_at();
             tokio::select! {
                 biased;
-                (asked, answer) = session.answer() => {
-                    self.take(&mut session, asked.number, answer?).await?;
-                    if asked.is_long {
-                        session.ask_long(&self.broker, &self.source).await?;
+                (number, kind, response) = session.next_response() => {
+                    self.handle_response(&mut session, number, response?).await?;
+                    if kind == FetchKind::Long {
+                        session.enqueue(&self.broker, &self.source, FetchKind::Long).await?;
                     }
                 }
-                () = self.source.urgent_change(), if session.under_way.len() < UNDER_WAY_MAX => {
-                    session.ask_short(&self.broker, &self.source).await?;
+                () = self.source.urgent_change(), if session.in_flight.len() < IN_FLIGHT_MAX => {
+                    session.enqueue(&self.broker, &self.source, FetchKind::Short).await?;
                 }
-                () = until(again_at) => {
+                () = until(resume_at) => {
                     let key = session.resume().expect("a paused partition is due");
                     let hosted = self.source.partition(key);
                     match hosted.and_then(|hosted| self.held_back(&hosted, 0)) {
-                        Some(until) => session.rest(key, until),
+                        Some(until) => session.postpone(key, until),
                         None => {
                             self.source.note(key);
-                            session.ask_short(&self.broker, &self.source).await?;
+                            session.enqueue(&self.broker, &self.source, FetchKind::Short).await?;
                         }
                     }
                 }
@@ -123,7 +127,7 @@ impl Fetcher {
     }
 
     /// Handles the response to the fetch with this number.
-    async fn take(
+    async fn handle_response(
         &self,
         session: &mut Session,
         number: i32,
@@ -137,14 +141,15 @@ impl Fetcher {
             for data in topic.partitions {
                 let key = (TopicId(topic.topic_id), PartitionIndex(data.partition_index));
                 // A response to a fetch from an earlier leadership may lack records.
-                let asked = session.asked.get(&key).filter(|asked| asked.since <= number).copied();
-                let (Some(hosted), Some(asked)) = (self.source.partition(key), asked) else {
+                let fetched =
+                    session.fetched.get(&key).filter(|fetched| fetched.since <= number).copied();
+                let (Some(hosted), Some(fetched)) = (self.source.partition(key), fetched) else {
                     continue;
                 };
                 if data.diverging_epoch.epoch >= 0 {
                     session.ignore_pending(key);
                 }
-                match self.copy(&hosted, asked.epoch, data).await {
+                match self.copy(&hosted, fetched.epoch, data).await {
                     Ok(None) => {}
                     Ok(Some(until)) => session.pause(key, until),
                     Err(why) => {
@@ -157,13 +162,13 @@ impl Fetcher {
         Ok(())
     }
 
-    /// Returns when to continue copying a partition that is throttled or has no room, after `bytes` more were copied.
+    /// Returns when to resume a partition that is throttled or out of disk space, after `bytes` more were copied.
     fn held_back(&self, hosted: &Hosted, bytes: usize) -> Option<Instant> {
         let Broker { platform, node_id, replication, partitions, .. } = &*self.broker;
         let (clock, throttles, registry) =
             (platform.clock, &replication.throttles, &partitions.registry);
         if !partitions.may_copy(hosted) {
-            return Some(clock.deadline(clock.instant().after(REST_LOOK)));
+            return Some(clock.deadline(clock.instant().after(RECHECK_INTERVAL)));
         }
         let rate = self.broker.config().replication.follower_replication_throttled_rate;
         if rate == i64::MAX {
@@ -171,16 +176,16 @@ impl Fetcher {
         }
         let topics = registry.topics();
         let config = &topics.by_id(hosted.topic_id)?.config;
-        let these = &config.follower_replication_throttled_replicas;
+        let throttled = &config.follower_replication_throttled_replicas;
         let image = self.broker.image();
         let known = image.partition(&hosted.id.topic, hosted.id.partition)?;
-        if !these.has(hosted.id.partition, *node_id) || known.isr.contains(node_id) {
+        if !throttled.has(hosted.id.partition, *node_id) || known.isr.contains(node_id) {
             return None;
         }
         let (rate, now) = (rate as f64, clock.instant());
         throttles.fetched.note(bytes, rate, now);
         let wait = throttles.fetched.wait(rate, now);
-        (!wait.is_zero()).then(|| clock.deadline(now.after(wait.min(REST_LOOK))))
+        (!wait.is_zero()).then(|| clock.deadline(now.after(wait.min(RECHECK_INTERVAL))))
     }
 
     /// Handles the response for one partition. Returns when to continue, if the partition is held back.
@@ -199,20 +204,18 @@ impl Fetcher {
             high_watermark: Offset(data.high_watermark),
             synced: replication::all_synced(&data),
         };
-        let diverging = Some((data.diverging_epoch.epoch, data.diverging_epoch.end_offset));
-        let diverging = diverging.filter(|(epoch, _)| *epoch >= 0);
         let end = hosted.lock().map_err(|code| code.to_string())?.offsets().end;
-        let cut = match diverging {
-            Some((epoch, end)) => Some(Cut::Part(LeaderEpoch(epoch), Offset(end))),
-            None => (leader.start > end).then_some(Cut::BeginAt(leader.start)),
+        let truncation = match (data.diverging_epoch.epoch, data.diverging_epoch.end_offset) {
+            (epoch @ 0.., end) => Some(Truncation::Diverging(LeaderEpoch(epoch), Offset(end))),
+            _ => (leader.start > end).then_some(Truncation::StartAt(leader.start)),
         };
-        if let Some(cut) = cut {
-            return self.cut(hosted, epoch, cut).await.map(|()| None);
+        if let Some(truncation) = truncation {
+            return self.truncate(hosted, epoch, truncation).await.map(|()| None);
         }
         let is_awaited = replication::is_sync_awaited(&data);
         let records = data.records.unwrap_or_default();
         let bytes = records.len();
-        let mut rests = None;
+        let mut resume_at = None;
         let now = self.broker.platform.clock.wall();
         let mut partition = hosted.lock().map_err(|code| code.to_string())?;
         let start = partition.log().start_offset();
@@ -220,7 +223,10 @@ impl Fetcher {
         let has_new_start = partition.log().start_offset() > start;
         let wants_sync = partition.log().config().wants_flushes();
         drop(partition);
-        copied.map_err(|error| self.append_failed(hosted, &error))?;
+        if let Err(error) = copied {
+            self.broker.partitions.append_failed(hosted, &error);
+            return Err(error.to_string());
+        }
         if has_new_start {
             self.source.note(hosted.key());
             self.broker.partitions.logs.want_checkpoints(hosted.log_dir);
@@ -229,8 +235,8 @@ impl Fetcher {
             self.source.note(hosted.key());
         }
         if bytes > 0 {
-            rests = self.held_back(hosted, bytes);
-            if rests.is_none() {
+            resume_at = self.held_back(hosted, bytes);
+            if resume_at.is_none() {
                 self.source.note(hosted.key());
             }
             match is_awaited {
@@ -239,29 +245,31 @@ impl Fetcher {
                 false => {}
             }
         }
-        Ok(rests)
-    }
-
-    fn append_failed(&self, hosted: &Hosted, error: &AppendError) -> String {
-        self.broker.partitions.append_failed(hosted, error);
-        error.to_string()
+        Ok(resume_at)
     }
 
     /// Truncates what the leader does not have.
-    async fn cut(&self, hosted: &Arc<Hosted>, epoch: LeaderEpoch, cut: Cut) -> Result<(), String> {
+    async fn truncate(
+        &self,
+        hosted: &Arc<Hosted>,
+        epoch: LeaderEpoch,
+        truncation: Truncation,
+    ) -> Result<(), String> {
         let held = Arc::clone(hosted);
         let work = move |broker: &Arc<Broker>| {
             // Must be taken before the partition's lock, in the same order as when checkpoints are written.
-            let turn = broker.partitions.logs.turn(held.log_dir);
+            let turn = broker.partitions.logs.lock_checkpoints(held.log_dir);
             let lower = |end| broker.partitions.logs.lower(&turn, &held.id, end);
-            held.lock().map_err(CutError::NotFollowing)?.cut(epoch, cut, lower)
+            held.lock()
+                .map_err(TruncationError::NotFollowing)?
+                .truncate_to_leader(epoch, truncation, lower)
         };
-        let cut_off = self.broker.blocking(work).await.map_err(|error| error.to_string())?;
-        match cut_off {
+        let truncated = self.broker.blocking(work).await.map_err(|error| error.to_string())?;
+        match truncated {
             Ok(end) => {
-                info!(partition = %hosted.id, ?cut, end = end.get(), "truncated a replica to where it matches its leader");
+                info!(partition = %hosted.id, ?truncation, end = end.get(), "truncated a replica to where it matches its leader");
                 self.source.note(hosted.key());
-                if let Cut::BeginAt(_) = cut {
+                if let Truncation::StartAt(_) = truncation {
                     self.broker.partitions.logs.want_checkpoints(hosted.log_dir);
                 }
                 Ok(())

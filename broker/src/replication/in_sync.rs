@@ -20,14 +20,14 @@ use crate::node::hosted::Hosted;
 use crate::partition::{IsrProposal, ProposalStatus};
 
 /// The timeout of a request to the controller.
-const ANSWER_WAIT_MAX: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The delay before a proposal without a response is repeated, or a rejected one is replaced.
-const AGAIN: Duration = Duration::from_millis(500);
+const RETRY_BACKOFF: Duration = Duration::from_millis(500);
 
 /// The interval at which followers report again if they are not in the ISR. A leader ignores what they reported before
 /// it learned that they had left, and an idle partition has nothing new to report.
-const REPORT: Duration = Duration::from_secs(3);
+const REPORT_INTERVAL: Duration = Duration::from_secs(3);
 
 /// A proposal in flight.
 struct Proposed {
@@ -38,24 +38,24 @@ struct Proposed {
 /// Runs until it is aborted.
 pub(super) async fn run(broker: Arc<Broker>) {
     let lag_max = broker.config().replication.replica_lag_time_max;
-    let mut look = interval((lag_max / 2).max(Duration::from_millis(1)));
-    look.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut report = interval(REPORT);
+    let mut lag_check = interval((lag_max / 2).max(Duration::from_millis(1)));
+    lag_check.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut report = interval(REPORT_INTERVAL);
     report.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut unsettled = Unsettled::default();
+    let mut retries = Retries::default();
     loop {
         let mut candidates = tokio::select! {
             biased;
             noted = broker.replication.candidates.next() => noted,
-            _ = look.tick() => broker.partitions.registry.partitions(),
-            () = sleep(AGAIN), if !unsettled.is_empty() => Vec::new(),
+            _ = lag_check.tick() => broker.partitions.registry.partitions(),
+            () = sleep(RETRY_BACKOFF), if !retries.is_empty() => Vec::new(),
             _ = report.tick() => {
                 let image = broker.image();
                 broker.replication.following.report_again(|hosted| is_out_of_sync(hosted, broker.node_id, &image));
                 Vec::new()
             }
         };
-        let Unsettled { mut open, refused } = std::mem::take(&mut unsettled);
+        let Retries { mut open, refused } = std::mem::take(&mut retries);
         candidates.extend(refused);
         let (now, image) = (broker.platform.clock.instant(), broker.image());
         let serves = |id, epoch| image.brokers().check_in_sync(id, epoch).is_ok();
@@ -65,7 +65,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
         };
         open.extend(candidates.into_iter().filter_map(propose));
         if !open.is_empty() {
-            unsettled = submit(&broker, open).await;
+            retries = submit(&broker, open).await;
         }
     }
 }
@@ -77,14 +77,14 @@ fn is_out_of_sync(hosted: &Hosted, me: NodeId, image: &Image) -> bool {
 
 /// The proposals to try again.
 #[derive(Default)]
-struct Unsettled {
+struct Retries {
     /// Proposals whose outcome is unknown.
     open: Vec<Proposed>,
     /// Partitions whose proposals were rejected. The controller may have newer metadata.
     refused: Vec<Arc<Hosted>>,
 }
 
-impl Unsettled {
+impl Retries {
     fn is_empty(&self) -> bool {
         self.open.is_empty() && self.refused.is_empty()
     }
@@ -101,7 +101,7 @@ impl Unsettled {
 }
 
 /// Submits proposals to the controller.
-async fn submit(broker: &Broker, mut proposed: Vec<Proposed>) -> Unsettled {
+async fn submit(broker: &Broker, mut proposed: Vec<Proposed>) -> Retries {
     let change = |Proposed { hosted, proposal }: &Proposed| IsrChange {
         topic_id: hosted.topic_id,
         partition: hosted.id.partition,
@@ -116,7 +116,7 @@ async fn submit(broker: &Broker, mut proposed: Vec<Proposed>) -> Unsettled {
         partitions: proposed.iter().map(change).collect(),
     };
     let refused = |refusal: &Refusal| vec![Err(refusal.clone()); proposed.len()];
-    let outcomes = match broker.controller.submit_within(request, ANSWER_WAIT_MAX).await {
+    let outcomes = match broker.controller.submit_within(request, REQUEST_TIMEOUT).await {
         Ok(Ok(outcomes)) => outcomes,
         Ok(Err(refusal)) => refused(&refusal),
         Err(error @ (SubmitError::NotController(_) | SubmitError::NoSpace)) => {
@@ -125,10 +125,10 @@ async fn submit(broker: &Broker, mut proposed: Vec<Proposed>) -> Unsettled {
         Err(error) => {
             debug!(%error, "the controller did not respond to ISR changes");
             proposed.iter_mut().for_each(|one| one.proposal.is_in_doubt = true);
-            return Unsettled { open: proposed, refused: Vec::new() };
+            return Retries { open: proposed, refused: Vec::new() };
         }
     };
-    let mut unsettled = Unsettled::default();
+    let mut retries = Retries::default();
     for (one, outcome) in proposed.into_iter().zip(outcomes) {
         let partition = &one.hosted.id;
         match outcome {
@@ -136,9 +136,9 @@ async fn submit(broker: &Broker, mut proposed: Vec<Proposed>) -> Unsettled {
             Ok(state) => info!(%partition, in_sync = ?state.isr, "the ISR of a partition changed"),
             Err(refusal) => {
                 debug!(%partition, %refusal, "the controller rejected an ISR change");
-                unsettled.rejected(one, refusal.code);
+                retries.rejected(one, refusal.code);
             }
         }
     }
-    unsettled
+    retries
 }

@@ -29,14 +29,14 @@ use crate::node::coordinator_map::Outbox;
 use crate::node::transactions::by_topic;
 use crate::txn::{Markers, Output, TransactionalId};
 
-/// The first delay before a marker is sent again. It doubles up to [`REST_MAX`].
-const REST_MIN: Duration = Duration::from_millis(10);
-const REST_MAX: Duration = Duration::from_secs(1);
+/// The first delay before a marker is sent again. It doubles up to [`BACKOFF_MAX`].
+const BACKOFF_MIN: Duration = Duration::from_millis(10);
+const BACKOFF_MAX: Duration = Duration::from_secs(1);
 
 const VERSION: i16 = 2;
 
 /// The level of `transaction.version` from which markers bump the producer epoch.
-const RAISING: i8 = 2;
+const EPOCH_BUMP_VERSION: i8 = 2;
 
 /// The decision of a coordinator for one transactional id.
 struct Delivery {
@@ -53,7 +53,7 @@ type DeliveryKey = (PartitionIndex, TransactionalId);
 pub(crate) async fn run(broker: Arc<Broker>, mut outbox: Outbox<Output>) {
     let mut deliveries = JoinSet::new();
     // The deliveries in progress, each with the one to start next.
-    let mut under_way: BTreeMap<DeliveryKey, Option<Delivery>> = BTreeMap::new();
+    let mut in_flight: BTreeMap<DeliveryKey, Option<Delivery>> = BTreeMap::new();
     loop {
         let next = tokio::select! {
             outgoing = outbox.recv() => match outgoing {
@@ -67,11 +67,11 @@ pub(crate) async fn run(broker: Arc<Broker>, mut outbox: Outbox<Output>) {
             },
             Some(done) = deliveries.join_next() => {
                 let key = done.expect("a delivery catches its panics");
-                under_way.remove(&key).flatten()
+                in_flight.remove(&key).flatten()
             }
         };
         let Some(delivery) = next else { continue };
-        match under_way.entry((delivery.partition, delivery.markers.id.clone())) {
+        match in_flight.entry((delivery.partition, delivery.markers.id.clone())) {
             Entry::Occupied(mut busy) => drop(busy.insert(Some(delivery))),
             Entry::Vacant(free) => {
                 let (key, broker) = (free.key().clone(), Arc::clone(&broker));
@@ -90,18 +90,18 @@ async fn deliver(broker: &Broker, delivery: Delivery) {
     let Delivery { partition, epoch, markers } = delivery;
     let is_ours = || {
         let image = broker.image();
-        let place =
+        let state =
             image.topic(TopicName::TRANSACTION_STATE).and_then(|one| one.partition(partition));
-        place.is_some_and(|place| place.leader_epoch == epoch)
+        state.is_some_and(|state| state.leader_epoch == epoch)
     };
-    let (mut left, mut rest) = (markers.partitions.clone(), REST_MIN);
+    let (mut left, mut backoff) = (markers.partitions.clone(), BACKOFF_MIN);
     while is_ours() && broker.coordinators.transactions.awaits(partition, &markers) {
         left = write(broker, epoch.get(), &markers, left).await;
         if left.is_empty() {
             return broker.coordinators.transactions.written(partition, markers);
         }
-        tokio::time::sleep(rest).await;
-        rest = (rest * 2).min(REST_MAX);
+        tokio::time::sleep(backoff).await;
+        backoff = (backoff * 2).min(BACKOFF_MAX);
     }
 }
 
@@ -123,11 +123,11 @@ async fn write(
             None => {}
         }
     }
-    let told = leaders.into_iter().map(async |(leader, partitions)| {
+    let writes = leaders.into_iter().map(async |(leader, partitions)| {
         let request = request(coordinator_epoch, markers, &partitions);
         match broker.peers.ask(leader, &request, VERSION).await {
-            Ok(answer) => {
-                let topics = answer.markers.iter().flat_map(|marker| &marker.topics);
+            Ok(response) => {
+                let topics = response.markers.iter().flat_map(|marker| &marker.topics);
                 let written = topics.flat_map(|topic| {
                     let done = topic.partitions.iter().filter(|one| is_settled(one.error_code));
                     done.map(|one| (topic.name.as_str(), one.partition_index))
@@ -140,7 +140,7 @@ async fn write(
             Err(_) => partitions,
         }
     });
-    left.extend(join_all(told).await.into_iter().flatten());
+    left.extend(join_all(writes).await.into_iter().flatten());
     left
 }
 
@@ -168,7 +168,7 @@ fn request(
         transaction_result: markers.outcome == Outcome::Commit,
         topics: topics.collect(),
         coordinator_epoch,
-        transaction_version: if markers.raises { RAISING } else { 0 },
+        transaction_version: if markers.bumps_epoch { EPOCH_BUMP_VERSION } else { 0 },
         ..WritableTxnMarker::default()
     };
     WriteTxnMarkersRequest::default().with_markers(vec![marker])

@@ -11,13 +11,13 @@
 //! [`partition`](crate::partition) decides what a leader concludes from its followers' fetches, and what a follower
 //! does with a response. This module has the tasks that carry it out: one [`fetcher`] per leader that this broker
 //! follows, [`in_sync`], and [`markers`], which tells partitions how transactions have ended. [`unclean`] elects the
-//! best leader where no complete replica is alive. [`mend()`] restores a segment that the disk has damaged.
+//! best leader where no in-sync or eligible replica is alive. [`repair()`] restores a segment that the disk has damaged.
 
 mod fetcher;
 mod in_sync;
 mod markers;
-mod mend;
 mod peer;
+mod repair;
 mod session;
 mod unclean;
 
@@ -31,13 +31,13 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use self::fetcher::Fetcher;
-pub(crate) use self::mend::mend;
+pub(crate) use self::repair::repair;
 use crate::node::Broker;
 use crate::node::following::Source;
 use crate::platform::pass_on;
 
 /// The delay before a fetcher restarts after a panic.
-const PANIC_REST: Duration = Duration::from_secs(5);
+const PANIC_BACKOFF: Duration = Duration::from_secs(5);
 
 /// Runs until it is aborted, which also aborts the tasks that it has started.
 pub(crate) async fn run(broker: Arc<Broker>) {
@@ -64,13 +64,13 @@ pub(crate) async fn run(broker: Arc<Broker>) {
 }
 
 /// Copies from one leader, and restarts after a panic, which is logged. Otherwise a record that makes the fetcher panic
-/// would end every follower, or leave it behind silently.
+/// would crash every follower, or silently leave it behind.
 async fn supervise_fetcher(broker: Arc<Broker>, source: Arc<Source>) {
     loop {
         let fetcher = Fetcher::new(Arc::clone(&broker), Arc::clone(&source));
         if AssertUnwindSafe(fetcher.run()).catch_unwind().await.is_ok() {
             return;
         }
-        sleep(PANIC_REST).await;
+        sleep(PANIC_BACKOFF).await;
     }
 }

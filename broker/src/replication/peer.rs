@@ -1,4 +1,4 @@
-//! Connections to the brokers from which this one copies.
+//! Connections to the brokers that this broker replicates from.
 
 use client::Error;
 use client::connection::Connection;

@@ -15,17 +15,17 @@ use tokio::time::Instant;
 
 use super::peer::PeerError;
 use crate::node::Broker;
-use crate::node::disk_space::Intake;
+use crate::node::disk_space::WriteMode;
 use crate::node::following::{FetchChanges, Key, Source};
 use crate::node::hosted::Hosted;
-use crate::partition::Wanted;
+use crate::partition::PartitionRequest;
 
-/// The first version in which a replica sends its broker epoch (KIP-903).
+/// The version of Fetch that followers send. It includes their broker epoch (KIP-903).
 const VERSION: i16 = 18;
 
 /// The kind of a fetch.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Length {
+pub(super) enum FetchKind {
     /// Starts the session, and is answered at once.
     First,
     /// Waits for records.
@@ -38,13 +38,13 @@ pub(super) enum Length {
 pub(super) struct InFlight {
     /// The session epoch.
     number: i32,
-    is_long: bool,
-    answer: BoxFuture<'static, Result<FetchResponse, Error>>,
+    kind: FetchKind,
+    response: BoxFuture<'static, Result<FetchResponse, Error>>,
 }
 
 /// The leader epoch under which a partition is fetched.
 #[derive(Clone, Copy)]
-pub(super) struct Asked {
+pub(super) struct FetchedEpoch {
     pub(super) epoch: LeaderEpoch,
     /// The first fetch with this epoch, or the first after a truncation.
     pub(super) since: i32,
@@ -56,16 +56,16 @@ pub(super) struct Session {
     pub(super) id: i32,
     /// The number of the next fetch.
     next: i32,
-    pub(super) asked: HashMap<Key, Asked>,
+    pub(super) fetched: HashMap<Key, FetchedEpoch>,
     /// The fetches in flight, in the order of their responses.
-    pub(super) under_way: VecDeque<InFlight>,
+    pub(super) in_flight: VecDeque<InFlight>,
     /// The paused partitions, each with the time at which it resumes.
     paused: BTreeSet<(Instant, Key)>,
     /// The keys of the paused partitions. Their progress is not reported either.
-    resting: HashSet<Key>,
+    paused_keys: HashSet<Key>,
     forgotten: Vec<Key>,
     /// The records that each log dir accepted at the last fetch.
-    intakes: Vec<Intake>,
+    write_modes: Vec<WriteMode>,
 }
 
 impl Session {
@@ -79,39 +79,39 @@ impl Session {
             connection,
             id: 0,
             next: 0,
-            asked: HashMap::new(),
-            under_way: VecDeque::new(),
+            fetched: HashMap::new(),
+            in_flight: VecDeque::new(),
             paused: BTreeSet::new(),
-            resting: HashSet::new(),
+            paused_keys: HashSet::new(),
             forgotten: Vec::new(),
-            intakes: Vec::new(),
+            write_modes: Vec::new(),
         }
     }
 
-    /// Waits for the next response.
-    pub(super) async fn answer(&mut self) -> (Passed, Result<FetchResponse, Error>) {
-        let first = self.under_way.front_mut().expect("a long fetch is always in flight");
-        let answer = (&mut first.answer).await;
-        let passed = Passed { number: first.number, is_long: first.is_long };
-        self.under_way.pop_front();
-        (passed, answer)
+    /// Waits for the next response. Returns it with the number and the kind of its fetch.
+    pub(super) async fn next_response(&mut self) -> (i32, FetchKind, Result<FetchResponse, Error>) {
+        let first = self.in_flight.front_mut().expect("a long fetch is always in flight");
+        let response = (&mut first.response).await;
+        let (number, kind) = (first.number, first.kind);
+        self.in_flight.pop_front();
+        (number, kind, response)
     }
 
     /// Ignores a partition in the responses to the fetches in flight, because they refer to its log before a truncation.
     pub(super) fn ignore_pending(&mut self, key: Key) {
-        self.asked.entry(key).and_modify(|asked| asked.since = self.next);
+        self.fetched.entry(key).and_modify(|fetched| fetched.since = self.next);
     }
 
     /// Removes a partition from the session until the given time.
     pub(super) fn pause(&mut self, key: Key, until: Instant) {
-        self.asked.remove(&key);
+        self.fetched.remove(&key);
         self.forgotten.push(key);
-        self.rest(key, until);
+        self.postpone(key, until);
     }
 
     /// Does not fetch a partition before the given time.
-    pub(super) fn rest(&mut self, key: Key, until: Instant) {
-        if self.resting.insert(key) {
+    pub(super) fn postpone(&mut self, key: Key, until: Instant) {
+        if self.paused_keys.insert(key) {
             self.paused.insert((until, key));
         }
     }
@@ -124,70 +124,62 @@ impl Session {
     /// Removes and returns the next partition to resume.
     pub(super) fn resume(&mut self) -> Option<Key> {
         let (_, key) = self.paused.pop_first()?;
-        self.resting.remove(&key);
+        self.paused_keys.remove(&key);
         Some(key)
     }
 
-    pub(super) async fn ask_long(
+    /// Sends a fetch, whose response [`Self::next_response`] returns later.
+    pub(super) async fn enqueue(
         &mut self,
         broker: &Broker,
         source: &Source,
+        kind: FetchKind,
     ) -> Result<(), PeerError> {
         let number = self.next;
-        let answer = Box::pin(self.ask(broker, source, Length::Long).await?);
-        self.under_way.push_back(InFlight { number, is_long: true, answer });
+        let response = Box::pin(self.send(broker, source, kind).await?);
+        self.in_flight.push_back(InFlight { number, kind, response });
         Ok(())
     }
 
-    pub(super) async fn ask_short(
-        &mut self,
-        broker: &Broker,
-        source: &Source,
-    ) -> Result<(), PeerError> {
-        let number = self.next;
-        let answer = Box::pin(self.ask(broker, source, Length::Short).await?);
-        self.under_way.push_back(InFlight { number, is_long: false, answer });
-        Ok(())
-    }
-
-    /// Marks the partitions in log dirs whose intake has changed since the last fetch.
+    /// Marks the partitions in log dirs whose write mode has changed since the last fetch.
     fn check_log_dirs(&mut self, broker: &Broker, source: &Source) {
-        let now = broker.partitions.intakes();
-        let before = std::mem::replace(&mut self.intakes, now);
-        let changed = self.intakes.iter().enumerate();
-        let changed = changed.filter(|(number, intake)| before.get(*number) != Some(*intake));
+        let now = broker.partitions.write_modes();
+        let before = std::mem::replace(&mut self.write_modes, now);
+        let changed = self.write_modes.iter().enumerate();
+        let changed = changed.filter(|(number, mode)| before.get(*number) != Some(*mode));
         let changed: Vec<usize> = changed.map(|(number, _)| number).collect();
         if !changed.is_empty() && !before.is_empty() {
             source.note_dirs(&changed);
         }
     }
 
-    /// Returns whether the log dir of a partition accepts records. If not, the leader must not hear of the partition: a
-    /// complete follower that cannot write would rejoin the ISR, and be removed again at its next heartbeat.
-    fn is_taken(&mut self, hosted: &Hosted) -> bool {
-        let is_taken = self.intakes[hosted.log_dir].takes(&hosted.id.topic);
-        if !is_taken && self.asked.remove(&hosted.key()).is_some() {
+    /// Returns whether the log dir of a partition accepts records. If not, the partition is removed from the session: a
+    /// caught-up follower that cannot write would rejoin the ISR, and be removed again at its next heartbeat.
+    fn is_writable(&mut self, hosted: &Hosted) -> bool {
+        let is_writable = self.write_modes[hosted.log_dir].accepts(&hosted.id.topic);
+        if !is_writable && self.fetched.remove(&hosted.key()).is_some() {
             self.forgotten.push(hosted.key());
         }
-        is_taken
+        is_writable
     }
 
-    /// Sends a fetch with all changes, and returns the future response.
-    pub(super) async fn ask(
+    /// Sends a fetch with all changes, and returns a future for its response.
+    pub(super) async fn send(
         &mut self,
         broker: &Broker,
         source: &Source,
-        length: Length,
+        kind: FetchKind,
     ) -> Result<impl Future<Output = Result<FetchResponse, Error>> + Send + use<>, PeerError> {
         let config = broker.config();
         let limits = &config.replication;
         self.check_log_dirs(broker, source);
         let FetchChanges { mut changed, mut gone } = source.take_changes();
-        changed.retain(|hosted| !self.resting.contains(&hosted.key()) && self.is_taken(hosted));
+        changed
+            .retain(|hosted| !self.paused_keys.contains(&hosted.key()) && self.is_writable(hosted));
         gone.append(&mut self.forgotten);
         // Some partitions were removed and added again.
         gone.retain(|key| changed.iter().all(|hosted| hosted.key() != *key));
-        self.asked.retain(|key, _| !gone.contains(key));
+        self.fetched.retain(|key, _| !gone.contains(key));
         let mut wanted: IndexMap<TopicId, Vec<FetchPartition>> = IndexMap::new();
         for hosted in changed {
             // The reconciler handles partitions that this broker no longer follows.
@@ -195,8 +187,8 @@ impl Session {
             let wants = held.and_then(|held| held.wants(limits.replica_fetch_max_bytes));
             let Some(wants) = wants else { continue };
             let (key, epoch) = (hosted.key(), wants.leader_epoch);
-            if self.asked.get(&key).is_none_or(|asked| asked.epoch != epoch) {
-                self.asked.insert(key, Asked { epoch, since: self.next });
+            if self.fetched.get(&key).is_none_or(|fetched| fetched.epoch != epoch) {
+                self.fetched.insert(key, FetchedEpoch { epoch, since: self.next });
             }
             wanted.entry(key.0).or_default().push(partition(key.1, &wants));
         }
@@ -207,9 +199,9 @@ impl Session {
             ForgottenTopic::default().with_topic_id(topic.0).with_partitions(vec![partition.get()])
         });
         let wait =
-            if length == Length::Long { limits.replica_fetch_wait_max } else { Duration::ZERO };
+            if kind == FetchKind::Long { limits.replica_fetch_wait_max } else { Duration::ZERO };
         let bytes =
-            if length == Length::Short { 0 } else { limits.replica_fetch_response_max_bytes };
+            if kind == FetchKind::Short { 0 } else { limits.replica_fetch_response_max_bytes };
         let replica = ReplicaState::default()
             .with_replica_id(BrokerId(broker.node_id.get()))
             .with_replica_epoch(broker.epoch());
@@ -227,13 +219,7 @@ impl Session {
     }
 }
 
-/// Identifies the fetch that a response belongs to.
-pub(super) struct Passed {
-    pub(super) number: i32,
-    pub(super) is_long: bool,
-}
-
-fn partition(index: PartitionIndex, wants: &Wanted) -> FetchPartition {
+fn partition(index: PartitionIndex, wants: &PartitionRequest) -> FetchPartition {
     let partition = FetchPartition::default()
         .with_partition(index.get())
         .with_current_leader_epoch(wants.leader_epoch.get())

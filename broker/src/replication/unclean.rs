@@ -16,22 +16,22 @@ use crate::node::Broker;
 use crate::node::leaderless::{candidates, leaderless};
 
 /// The timeout of a request to the controller.
-const ANSWER_WAIT_MAX: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The interval for checking partitions that still have no leader.
-const LOOK_AGAIN: Duration = Duration::from_secs(5);
+const RECHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The delay after a metadata change before partitions are checked, since changes often come in groups.
-const SETTLING: Duration = Duration::from_millis(50);
+const DEBOUNCE: Duration = Duration::from_millis(50);
 
 /// Elects leaders where the topic allows it and no complete replica is alive. Runs until it is aborted.
 pub(super) async fn run(broker: Arc<Broker>) {
     let mut images = broker.controller.subscribe();
     loop {
-        if let Ok(Err(_)) = timeout(LOOK_AGAIN, images.changed()).await {
+        if let Ok(Err(_)) = timeout(RECHECK_INTERVAL, images.changed()).await {
             return;
         }
-        tokio::time::sleep(SETTLING).await;
+        tokio::time::sleep(DEBOUNCE).await;
         let image = images.borrow_and_update().clone();
         let leaderless = leaderless(&image).filter(|of| is_responsible(&broker, &image, of));
         let leaderless: Vec<TopicPartition> = leaderless.collect();
@@ -40,7 +40,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
         }
         let partitions = candidates(&broker, &leaderless).await;
         let request = UncleanElections { partitions, only_if_enabled: true };
-        match broker.controller.submit_within(request, ANSWER_WAIT_MAX).await {
+        match broker.controller.submit_within(request, REQUEST_TIMEOUT).await {
             Ok(elections) => {
                 let elected = elections.iter().filter(|election| election.outcome.is_ok());
                 for election in elected {

@@ -17,7 +17,7 @@ use crate::controller::UserChange;
 use crate::metadata::ScramCredential;
 use crate::metadata::codec::{Field, Reader};
 
-/// The file in the metadata dir that stores them until the first start.
+/// The file in the metadata dir that stores the bootstrap metadata until the first start.
 const FILE_NAME: &str = "sapwood-first-users";
 
 /// The version of that file's format. Version 0 has no feature levels.
@@ -38,7 +38,7 @@ impl BootstrapMetadata {
     pub(crate) fn new(texts: &[String], levels: Vec<(String, i16)>) -> Result<Self, String> {
         let mut users: BTreeMap<String, UserChange> = BTreeMap::new();
         for text in texts {
-            let (name, hash, credential) = one(text).ok_or_else(|| text.clone())?;
+            let (name, hash, credential) = parse_user(text).ok_or_else(|| text.clone())?;
             let change = UserChange { user: name.as_str().into(), credentials: Vec::new() };
             let user = users.entry(name).or_insert(change);
             // As in Kafka, the last password for a mechanism wins.
@@ -48,7 +48,7 @@ impl BootstrapMetadata {
         Ok(Self { users: users.into_values().collect(), levels })
     }
 
-    /// Stores them in a metadata dir that has no log yet.
+    /// Stores the bootstrap metadata in a metadata dir that has no log yet.
     pub(crate) fn write(&self, dir: &Path) -> io::Result<()> {
         if self.users.is_empty() && self.levels.is_empty() {
             return Ok(());
@@ -60,7 +60,7 @@ impl BootstrapMetadata {
         OsDisk.sync_dir(dir)
     }
 
-    /// Reads them from a metadata dir.
+    /// Reads the bootstrap metadata from a metadata dir.
     pub(super) fn read(disk: &AnyDisk, dir: &Path) -> Result<Self, OpenError> {
         let doing = "read sapwood-first-users";
         let failed = |error| OpenError::Io { path: dir.into(), doing, error };
@@ -69,16 +69,16 @@ impl BootstrapMetadata {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Self::default()),
             Err(error) => return Err(failed(error)),
         };
-        let garbled = || failed(io::Error::new(io::ErrorKind::InvalidData, "it is damaged"));
-        let [version @ 0..=VERSION, fields @ ..] = bytes.as_slice() else { return Err(garbled()) };
+        let corrupt = || failed(io::Error::new(io::ErrorKind::InvalidData, "it is damaged"));
+        let [version @ 0..=VERSION, fields @ ..] = bytes.as_slice() else { return Err(corrupt()) };
         let mut fields = Reader::new(fields);
-        let users = Vec::take(&mut fields).map_err(|_| garbled())?;
+        let users = Vec::take(&mut fields).map_err(|_| corrupt())?;
         let levels = if *version == 0 { Ok(Vec::new()) } else { Vec::take(&mut fields) };
-        Ok(Self { users, levels: levels.map_err(|_| garbled())? })
+        Ok(Self { users, levels: levels.map_err(|_| corrupt())? })
     }
 }
 
-fn one(text: &str) -> Option<(String, ScramHash, ScramCredential)> {
+fn parse_user(text: &str) -> Option<(String, ScramHash, ScramCredential)> {
     let (mechanism, rest) = text.trim().split_once('=')?;
     let hash = ScramHash::ALL.into_iter().find(|hash| hash.mechanism() == mechanism)?;
     let parts = rest.trim().strip_prefix('[')?.strip_suffix(']')?;

@@ -72,5 +72,5 @@ fn of_listener(config: &BrokerConfig, listener: &Listener) -> Option<Problem> {
     };
     let what = format!("{peers} connect to the listener {} at {host}", listener.name);
     let remedy = format!("Use a certificate whose subjectAltName contains {host}");
-    Some(Problem::error(what, why, remedy).as_bad_as(severity))
+    Some(Problem::error(what, why, remedy).with_severity(severity))
 }

@@ -10,7 +10,7 @@ use crate::config::alter::{self, AlterError};
 use crate::controller::{ConfigChange, ConfigRules, Refusal, TopicRules};
 use crate::metadata::{ConfigResource, ConfigValues, ResourceKind};
 
-/// The rules of this release's rows, applied to the settings of this broker.
+/// Validates changes against this release's configuration rows and this broker's settings.
 #[derive(Debug)]
 pub(super) struct Rows(pub(super) Arc<ArcSwap<Settings>>);
 

@@ -28,7 +28,7 @@ pub struct DevOptions {
     /// Reject unknown topics instead of creating them on first use
     #[arg(long)]
     pub no_auto_create: bool,
-    /// Write ten JSON records per second to the topic "demo", to look at and to read from
+    /// Write ten JSON records per second to the topic "demo", as sample data
     #[arg(long)]
     pub demo: bool,
     /// Set a configuration key, as in server.properties

@@ -25,7 +25,7 @@ const TO_CONTROLLER_PORT: u16 = 1_000;
 const DEAD_FOR: Duration = Duration::from_secs(10);
 
 /// The interval at which the processes are checked.
-const LOOK: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The maximum time that brokers may take to stop.
 const STOP_MAX: Duration = Duration::from_secs(30);
@@ -84,7 +84,7 @@ impl Member {
     }
 
     /// Restarts the broker some time after it has ended.
-    fn look(&mut self) -> io::Result<()> {
+    fn poll(&mut self) -> io::Result<()> {
         let ended = match &mut self.process {
             Some(process) => process.try_wait()?,
             None => None,
@@ -124,14 +124,14 @@ pub(super) async fn run(options: &DevOptions, dir: PathBuf) -> io::Result<()> {
             eprintln!("error: broker {ended} did not start; stopping the other brokers");
             false
         }
-        _ = stop.given() => false,
+        _ = stop.recv() => false,
     };
     let mut outcome = Ok(());
     if served {
         print!("{}", banner(&members, &dir));
         let demo = options.demo.then(|| Demo::begin(addresses[0].clone()));
         outcome = tokio::select! {
-            _ = stop.given() => Ok(()),
+            _ = stop.recv() => Ok(()),
             failed = supervise(&mut members) => failed,
         };
         drop(demo);
@@ -140,7 +140,7 @@ pub(super) async fn run(options: &DevOptions, dir: PathBuf) -> io::Result<()> {
     outcome
 }
 
-/// Returns when the brokers know each other.
+/// Waits until all brokers appear in the metadata.
 async fn await_brokers(addresses: &[Address]) {
     let cluster = Cluster::lazily(ClusterOptions::new(addresses.to_vec()));
     loop {
@@ -148,7 +148,7 @@ async fn await_brokers(addresses: &[Address]) {
         if view.is_ok_and(|view| view.brokers.len() == addresses.len()) {
             return;
         }
-        sleep(LOOK / 4).await;
+        sleep(POLL_INTERVAL / 4).await;
     }
 }
 
@@ -161,14 +161,14 @@ async fn first_to_end(members: &mut [Member]) -> u16 {
                 return member.id;
             }
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 async fn supervise(members: &mut [Member]) -> io::Result<()> {
     loop {
-        members.iter_mut().try_for_each(Member::look)?;
-        sleep(LOOK).await;
+        members.iter_mut().try_for_each(Member::poll)?;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -180,7 +180,7 @@ async fn stop_all(members: &mut [Member]) -> io::Result<()> {
             if Instant::now() >= until {
                 process.kill()?;
             }
-            sleep(LOOK / 4).await;
+            sleep(POLL_INTERVAL / 4).await;
         }
     }
     Ok(())

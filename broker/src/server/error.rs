@@ -3,7 +3,7 @@
 use std::io;
 
 use crate::controller::Refusal;
-use crate::net::provider::NoKeys;
+use crate::net::provider::JwksError;
 use crate::net::tls_error::TlsError;
 use crate::node::logs::LogsError;
 use crate::raft::{self, SubmitError};
@@ -20,7 +20,7 @@ pub enum StartError {
     /// The controller refused to register this broker.
     #[error("the controller refused to register this broker: {0}")]
     Refused(Refusal),
-    /// The controller did not answer.
+    /// The controller did not respond.
     #[error("the controller did not register this broker: {0}")]
     Unregistered(#[from] SubmitError),
     /// A listener cannot be bound to its address.
@@ -35,7 +35,7 @@ pub enum StartError {
     },
     /// The keys of an OAuth provider cannot be read, so no client could log in with a token.
     #[error(transparent)]
-    Keys(#[from] NoKeys),
+    Keys(#[from] JwksError),
     /// The TLS settings of a listener, or of connections to other nodes, cannot be used.
     #[error("cannot set up TLS for {listener}: {error}")]
     Tls {

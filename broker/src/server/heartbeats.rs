@@ -1,4 +1,4 @@
-//! Heartbeats: show the active controller that this broker is alive, in a cluster of several nodes.
+//! Heartbeats: tell the active controller that this broker is alive, in a cluster of several nodes.
 //!
 //! The broker registers as fenced, and is unfenced once it serves clients: from then on it may lead. A single broker sends no heartbeats.
 
@@ -19,7 +19,7 @@ use crate::platform::watch;
 /// The pause after a heartbeat that had no response, or has not unfenced the broker.
 const SOON: Duration = Duration::from_millis(100);
 
-/// The maximum time that a stopping broker waits until others lead. Without a majority of controllers, this never happens.
+/// The maximum time that a stopping broker waits for other brokers to take over. Without a majority of controllers, this never happens.
 const HAND_OVER_MAX: Duration = Duration::from_secs(5);
 
 /// The maximum time that the controller may take to report on the handover. It may be about to stop itself.
@@ -28,8 +28,8 @@ const HAND_OVER_ANSWER_MAX: Duration = Duration::from_millis(500);
 /// The interval at which a stopping broker asks whether the handover is complete.
 const HAND_OVER_LOOK: Duration = Duration::from_millis(20);
 
-/// The time for which it still responds after that, so that its clients learn the new leaders from
-/// it (KIP-951), and need not look for them.
+/// The time for which the broker keeps responding after the handover, so that its clients learn the new
+/// leaders from its responses (KIP-951) without a metadata request.
 const FAREWELL: Duration = Duration::from_millis(250);
 
 /// Runs until it is aborted. `serves` is true once clients are served.

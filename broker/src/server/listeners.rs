@@ -20,13 +20,13 @@ use crate::auth::{Authorizer, ListenerAuth, PrincipalCell};
 use crate::config::{BrokerConfig, Listener, Settings};
 use crate::metadata::Endpoint;
 use crate::net::connection::Limits;
-use crate::net::controllers::FromControllers;
-use crate::net::listener::{self, Connections, HandlerFactory, Shared, SocketOptions, Turns};
+use crate::net::controllers::ControllerHandler;
+use crate::net::listener::{self, AcceptDelay, Connections, HandlerFactory, Shared, SocketOptions};
 use crate::net::memory::MemoryBudget;
 use crate::net::permit::{ConnectionCounts, ConnectionLimits};
 use crate::net::provider;
 use crate::net::scheduler::FairScheduler;
-use crate::net::tls::Certified;
+use crate::net::tls::ServerTls;
 use crate::node::Broker;
 use crate::node::descriptors::connections_max;
 use crate::platform::watch;
@@ -38,7 +38,7 @@ pub(super) struct Bound {
     socket: TcpListener,
     /// The address that it is bound to.
     pub(super) at: SocketAddr,
-    tls: Option<Arc<Certified>>,
+    tls: Option<Arc<ServerTls>>,
     auth: Option<Arc<ListenerAuth>>,
 }
 
@@ -64,7 +64,7 @@ pub(super) async fn bind_all(config: &BrokerConfig) -> Result<Vec<Bound>, StartE
             addresses.next().ok_or_else(|| failed(std::io::ErrorKind::AddrNotAvailable.into()))?;
         let socket = listener::bind(address, &options).map_err(failed)?;
         let at = socket.local_addr().map_err(failed)?;
-        let tls = listener.tls.clone().map(Certified::open).transpose().map_err(|error| {
+        let tls = listener.tls.clone().map(ServerTls::open).transpose().map_err(|error| {
             StartError::Tls { listener: listener.name.as_str().to_owned(), error }
         })?;
         let auth = match listener.logins.clone() {
@@ -111,10 +111,11 @@ pub(super) fn serve_clients(
     let config = broker.config();
     let (own, others): (Vec<_>, Vec<_>) =
         bound.into_iter().partition(|bound| bound.listener.name == config.cluster.inter_broker);
-    // If clients have no listener of their own, the connections of brokers wait for their turn with those of clients.
-    let turns = if others.is_empty() { Arc::clone(&resources.turns) } else { at_once() };
+    // If clients have no listener of their own, brokers share the connection rate limit with clients.
+    let accept_delay =
+        if others.is_empty() { Arc::clone(&resources.accept_delay) } else { at_once() };
     let mut tasks = serve(&resources, &handlers, others, shutdown);
-    tasks.extend(serve(&SharedResources { turns, ..resources }, &handlers, own, shutdown));
+    tasks.extend(serve(&SharedResources { accept_delay, ..resources }, &handlers, own, shutdown));
     tasks
 }
 
@@ -148,7 +149,7 @@ fn serve(
 }
 
 /// Returns a connection rate limit that never delays.
-fn at_once() -> Turns {
+fn at_once() -> AcceptDelay {
     Arc::new(|_| Some(Duration::ZERO))
 }
 
@@ -162,7 +163,7 @@ fn for_controllers(node: &OpenedNode) -> HandlerFactory {
     let authorizer = Authorizer::of(&node.settings.load().broker().authorization).map(Arc::new);
     Arc::new(move |peer| {
         let (host, authorizer) = (Arc::clone(&controller), authorizer.clone());
-        Box::new(FromControllers::new(host, authorizer, broker_handle.clone(), peer))
+        Box::new(ControllerHandler::new(host, authorizer, broker_handle.clone(), peer))
     })
 }
 
@@ -238,7 +239,7 @@ struct SharedResources {
     scheduler: Arc<FairScheduler>,
     counts: Arc<ConnectionCounts>,
     /// The rate limit for new client connections.
-    turns: Turns,
+    accept_delay: AcceptDelay,
 }
 
 impl SharedResources {
@@ -250,7 +251,7 @@ impl SharedResources {
             let now = broker.platform.clock.instant();
             broker.access.quotas.connection_delay(&broker.image(), &broker.config(), from, now)
         };
-        Self { turns: Arc::new(delay), ..resources }
+        Self { accept_delay: Arc::new(delay), ..resources }
     }
 
     fn new(settings: &Arc<ArcSwap<Settings>>, metrics: &Arc<Metrics>) -> Self {
@@ -280,8 +281,8 @@ impl SharedResources {
         // As many connections are served at once as there are threads: with fewer, all would wait
         // while those few wait for pages of a memory map.
         let scheduler = FairScheduler::new(Handle::current().metrics().num_workers());
-        let turns = at_once();
-        Self { metrics: Arc::clone(metrics), limits, budget, scheduler, counts, turns }
+        let accept_delay = at_once();
+        Self { metrics: Arc::clone(metrics), limits, budget, scheduler, counts, accept_delay }
     }
 
     fn for_listener(
@@ -297,7 +298,7 @@ impl SharedResources {
             budget: Arc::clone(&self.budget),
             scheduler: Arc::clone(&self.scheduler),
             counts: Arc::clone(&self.counts),
-            turns: Arc::clone(&self.turns),
+            accept_delay: Arc::clone(&self.accept_delay),
             metrics: self.metrics.listeners.of(name),
             shutdown: shutdown.subscribe(),
             tls: None,

@@ -1,7 +1,7 @@
-//! Lost replicas: a broker that starts tells the controller which of its replicas lack records, before it is unfenced.
+//! Lost replicas: a starting broker tells the controller which of its replicas lack records, before it is unfenced.
 //!
 //! Replicas in the ISR and eligible replicas (KIP-966) are assumed to have every acknowledged record, whether their brokers are up
-//! or not. A disk that was replaced or restored from an older copy, or a folder that was deleted, silently breaks that promise: the
+//! or not. A disk that was replaced or restored from an older copy, or a directory that was deleted, silently breaks that promise: the
 //! broker would create an empty log and could be elected, and the good replicas would be truncated to match it. So the broker
 //! reports it while it is still fenced, and nothing can put it back into an ISR before it has copied the records again.
 
@@ -46,7 +46,7 @@ impl Reconciler {
         lost
     }
 
-    /// Makes sure that a checkpoint lists a log before it gets records. Otherwise, a start could not tell a deleted folder from one that
+    /// Makes sure that a checkpoint lists a log before it gets records. Otherwise, a start could not tell a deleted directory from one that
     /// was never created. One write lists all new logs of the dir.
     pub(super) fn list(&mut self, hosted: &Hosted) -> Result<(), String> {
         let unlisted = self.unlisted.entry(hosted.log_dir).or_default();
@@ -66,7 +66,7 @@ impl Reconciler {
         let local = self.local.topics.get(&id.topic);
         let local = local.and_then(|local| local.partitions.get(&index));
         if local.is_none_or(|local| local.topic_id != topic) {
-            // A log that is not listed never had records. If a folder of a deleted topic has the name, the entry is that folder's.
+            // An unlisted log never had records. If a deleted topic left a directory with this name, the entry belongs to that one.
             let is_listed = (0..logs.dirs().len()).any(|log_dir| logs.lists(log_dir, id));
             return !logs.are_intact() || is_listed && local.is_none();
         }
@@ -106,7 +106,7 @@ fn log_losses(lost: &[Replica]) {
     error!(
         count,
         partitions,
-        "records of these replicas are missing: a disk or a folder was replaced, deleted or restored from an older copy. They are copied \
+        "records of these replicas are missing: a disk or a directory was replaced, deleted or restored from an older copy. They are copied \
          from other replicas, if those still have them"
     );
 }

@@ -19,7 +19,7 @@ pub(super) struct MetadataDir {
     pub(super) has_log: bool,
     /// The first controllers, if the dir was formatted with them and has no log yet.
     pub(super) initial: Option<InitialControllers>,
-    /// The first users and feature levels of the cluster, if this node founds it.
+    /// The first users and feature levels of the cluster, if this node bootstraps it.
     pub(super) bootstrap: BootstrapMetadata,
     /// `None` if it is one of the log dirs.
     own: Option<LogDir<AnyDisk>>,
@@ -28,7 +28,7 @@ pub(super) struct MetadataDir {
 impl MetadataDir {
     /// Opens `metadata.log.dir`. The default is the log dir that holds the log, wherever it is in `log.dirs`, or else the first one.
     pub(super) fn take(platform: &Platform, config: &BrokerConfig) -> Result<Self, OpenError> {
-        let Platform { disk, chance, .. } = platform;
+        let Platform { disk, random, .. } = platform;
         let log_dirs = &config.cluster.log_dirs;
         // All dirs are checked before the first one is written to.
         for path in log_dirs.iter().chain([&config.cluster.metadata_log_dir]) {
@@ -43,7 +43,7 @@ impl MetadataDir {
         let owner = || Owner {
             node_id: config.cluster.node_id,
             cluster_id: config.node.cluster_id.as_deref().and_then(ClusterId::new),
-            fresh_directory_id: DirectoryId::from_random(chance.uuid().as_u128()),
+            fresh_directory_id: DirectoryId::from_random(random.uuid().as_u128()),
         };
         let own = match log_dirs.iter().any(|dir| is_same(dir, &path)) {
             true => None,

@@ -3,33 +3,33 @@
 //! [`start`] opens the log dirs, starts the controller and its Raft log, registers the broker, opens the partitions
 //! that the metadata assigns to it ([`reconciler`]), and opens the listeners. The result is a [`crate::node::Broker`].
 
-mod arrival;
 mod bootstrap;
 mod certificates;
 mod config_rules;
-mod configured;
 mod created;
 mod demo;
 mod dev;
 mod dev_cluster;
 mod error;
-mod found;
 mod heartbeats;
 mod leaderships;
 mod listeners;
 mod logging;
 mod lost_replicas;
 mod metadata_dir;
+mod monitoring;
 mod node;
+mod open_logs;
 mod parts;
+mod quorum;
 mod reconciler;
+mod reconfigure;
 mod registration;
 mod removed;
 mod running;
 mod signals;
 pub mod start;
 mod supervisor;
-mod watched;
 
 pub(crate) use bootstrap::BootstrapMetadata;
 pub(crate) use certificates::load_checked;

@@ -1,4 +1,4 @@
-//! A node from its start to its end: all of a running broker except its sockets, in the order in which it starts and stops.
+//! The lifecycle of a node: starts and stops every part of a broker except its sockets.
 
 use std::sync::Arc;
 
@@ -12,13 +12,13 @@ use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tracing::warn;
 
-use super::arrival::{NodeIdentity, addresses, arrive, founders, named};
 use super::config_rules::Rows;
 use super::error::StartError;
 use super::heartbeats;
 use super::lost_replicas;
 use super::metadata_dir::MetadataDir;
 use super::parts::Parts;
+use super::quorum::{NodeIdentity, addresses, founders, join_quorum, named};
 use super::reconciler::Reconciler;
 use super::registration::{register, registration};
 use crate::api::BrokerHandle;
@@ -36,7 +36,7 @@ use crate::raft::{ControllerConnections, Deps, RaftHost, RaftOptions};
 use crate::replication;
 use crate::telemetry::Metrics;
 
-/// The number of flushers for each log dir. More than the disk's journal can merge are of no use.
+/// The number of flushers for each log dir. More would not help, since the file system's journal can only merge so many syncs.
 const FLUSHERS: usize = 4;
 
 /// The epoch of a node that is not a broker.
@@ -82,24 +82,24 @@ impl OpenedNode {
         &self.controller
     }
 
-    /// Founds the cluster or returns to it, registers as reachable at `endpoints`, and opens the
+    /// Bootstraps the cluster or rejoins it, registers as reachable at `endpoints`, and opens the
     /// partitions. The node leads and follows partitions once it has [entered](Node::enter).
     pub async fn join(self, endpoints: Vec<Endpoint>) -> Result<Node, StartError> {
         let controller = Arc::clone(self.controller());
-        let broker_handle = self.join_cluster(endpoints).await;
-        if broker_handle.is_err() {
+        let joined = self.join_cluster(endpoints).await;
+        if joined.is_err() {
             controller.shutdown().await;
         }
-        broker_handle
+        joined
     }
 
     async fn join_cluster(self, endpoints: Vec<Endpoint>) -> Result<Node, StartError> {
         let Self { platform, settings, mut metadata, mut logs, controller, metrics, broker_handle } =
             self;
         let config = Arc::clone(settings.load().broker());
-        arrive(&controller, &config, metadata.initial.as_ref()).await?;
+        join_quorum(&controller, &config, metadata.initial.as_ref()).await?;
         let (cluster_id, users) = (logs.cluster_id().map(Arc::from), &mut metadata.bootstrap.users);
-        controller.join_cluster(cluster_id, std::mem::take(users), &platform.chance).await?;
+        controller.join_cluster(cluster_id, std::mem::take(users), &platform.random).await?;
         let image = controller.image();
         let cluster_id = image.cluster_id().expect("a started controller belongs to a cluster");
         metadata.join(&mut logs, cluster_id)?;
@@ -128,14 +128,9 @@ impl OpenedNode {
         let broker = Arc::new(parts.into_broker(&config));
         broker_handle.set(&broker);
         let registration = registration.map(|registration| (registration, process));
-        match Node::open(&broker, metadata, background, registration).await {
-            Ok(node) => Ok(node),
-            Err(error) => {
-                // The flushers hold a reference to the broker, and end with the queue.
-                broker.partitions.flush_queue.close();
-                Err(error)
-            }
-        }
+        let node = Node::open(&broker, metadata, background, registration).await;
+        // The flushers hold a reference to the broker, and only end when the queue is closed.
+        node.inspect_err(|_| broker.partitions.flush_queue.close())
     }
 }
 
@@ -173,7 +168,7 @@ impl Node {
         let reconciler = reconciler.catch_up().await.map_err(failed)?;
         let cleaner = Arc::new(Cleaner::new(Arc::clone(broker)));
         let serves = watch::Sender::new(false);
-        let vital = Vital::new();
+        let vital = Vital::default();
         background.extend([
             vital.run("the metadata reconciler", reconciler.run()),
             vital.run("replication", replication::run(Arc::clone(broker))),
@@ -181,7 +176,7 @@ impl Node {
             tokio::spawn(housekeeping::run(Arc::clone(broker))),
             tokio::spawn(housekeeping::clock::run(Arc::clone(broker))),
             tokio::spawn(housekeeping::audit::run(Arc::clone(broker))),
-            tokio::spawn(housekeeping::pulse::run(Arc::clone(broker))),
+            tokio::spawn(housekeeping::disk_probe::run(Arc::clone(broker))),
             tokio::spawn(housekeeping::scrubber::run(Arc::clone(broker), Arc::clone(&cleaner))),
         ]);
         background.extend(registration.map(|(registration, _)| {
@@ -232,7 +227,7 @@ impl Node {
         }
     }
 
-    /// Syncs and closes every log, and leaves the marker that spares the next start the recovery.
+    /// Syncs and closes every log, and leaves the marker that lets the next start skip recovery.
     /// Must be called when clients are no longer served.
     pub async fn stop(self) {
         self.cleaner.stop();
@@ -277,10 +272,10 @@ fn wake_queue(
     if platform.workers.are_simulated() {
         return Ok(Arc::new(WakeQueue::at_once()));
     }
-    let (wakes, rings) = WakeQueue::new()?;
+    let (wakes, receiver) = WakeQueue::new()?;
     let wakes = Arc::new(wakes);
     let run = Arc::clone(&wakes);
-    background.push(tokio::spawn(async move { run.run(rings).await }));
+    background.push(tokio::spawn(async move { run.run(receiver).await }));
     Ok(wakes)
 }
 
@@ -338,10 +333,10 @@ async fn open_controller(
 
 /// Returns a connector to these nodes, which uses TLS if their listeners do.
 fn connector(
-    whom: &str,
+    peers: &str,
     tls: Option<&Tls>,
     platform: &Platform,
 ) -> Result<Arc<dyn Connector>, StartError> {
-    let failed = |error| StartError::Tls { listener: whom.into(), error };
+    let failed = |error| StartError::Tls { listener: peers.into(), error };
     tls::connector(tls, &platform.connector).map_err(failed)
 }

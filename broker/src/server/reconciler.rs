@@ -19,19 +19,20 @@ use super::leaderships;
 use crate::machine::Instant;
 use crate::metadata::{Diff, Image};
 use crate::node::Broker;
-use crate::node::disk_space::Intake;
+use crate::node::disk_space::WriteMode;
 use crate::node::hosted::{Hosted, Partition};
 use crate::node::topic::log_config;
+use crate::partition::Leadership;
 use crate::platform::pass_on;
 use crate::reconcile::{
-    self, Action, CoordinatorKind, Leadership, Local, LocalPartition, LocalTopic, Origin, Role,
+    self, Action, CoordinatorKind, Local, LocalPartition, LocalTopic, Origin, Role,
 };
 
-/// The maximum wait for a partition's lock, which is held for a copy in memory. If it takes longer,
-/// an append to a hung disk holds it.
-const LOCK_PATIENCE: Duration = Duration::from_secs(1);
+/// The maximum wait for a partition's lock, which is normally held only for a copy in memory. A longer wait means
+/// that an append to a hung disk holds it.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The time after a failure until everything is checked again.
+/// The delay after a failure before everything is checked again.
 const RETRY: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
@@ -53,15 +54,8 @@ pub(super) struct Reconciler {
 impl Reconciler {
     /// Opens every log in the log dirs, several at a time.
     pub(super) fn open(broker: Arc<Broker>) -> std::io::Result<Self> {
-        let mut reconciler = Self::new(broker);
-        let found = reconciler.broker.partitions.logs.find(&reconciler.broker.platform.chance)?;
-        reconciler.open_logs(&reconciler.broker.image(), &found);
-        Ok(reconciler)
-    }
-
-    /// Returns a reconciler that knows no partition yet.
-    fn new(broker: Arc<Broker>) -> Self {
-        Self {
+        let found = broker.partitions.logs.find(&broker.platform.random)?;
+        let mut reconciler = Self {
             broker,
             local: Local::default(),
             image: Arc::default(),
@@ -69,7 +63,9 @@ impl Reconciler {
             hanging: HashSet::new(),
             unlisted: BTreeMap::new(),
             open_again_at: Instant::default(),
-        }
+        };
+        reconciler.open_logs(&reconciler.broker.image(), &found);
+        Ok(reconciler)
     }
 
     /// Performs all missing actions.
@@ -146,7 +142,7 @@ impl Reconciler {
         broker.blocking(work).await
     }
 
-    /// Takes the partitions that are to be removed out of service, and waits until no flusher works in their folders.
+    /// Takes the partitions that are to be removed out of service, and waits until no flusher works in their directories.
     async fn retire_all(&self, actions: &[Action]) {
         for action in actions {
             if let Action::Delete { partition, topic_id } | Action::SetAside { partition, topic_id } =
@@ -200,24 +196,20 @@ impl Reconciler {
             Action::Create { partition, topic_id } => {
                 self.create(image, partition, *topic_id, created)?
             }
-            Action::Rest { partition, epoch } => {
+            Action::Suspend { partition, epoch } => {
                 let hosted = self.hosted(partition)?;
                 self.broker.replication.following.forget(&hosted);
-                let mut held = self.lock(&hosted)?;
-                held.go_offline(ErrorCode::LeaderNotAvailable);
-                drop(held);
+                self.lock(&hosted)?.go_offline(ErrorCode::LeaderNotAvailable);
                 self.note_role(partition, Role::Idle { epoch: *epoch });
             }
             Action::Follow { partition, leader, epoch } => {
                 let hosted = self.hosted(partition)?;
                 self.list(&hosted)?;
-                let mut held = self.lock(&hosted)?;
-                held.follow(*leader, *epoch);
-                drop(held);
+                self.lock(&hosted)?.follow(*leader, *epoch);
                 self.broker.replication.following.follow(*leader, &hosted);
                 self.note_role(partition, Role::Follower { leader: *leader, epoch: *epoch });
             }
-            Action::Lead(leadership) => self.lead(leadership)?,
+            Action::Lead { partition, leadership } => self.lead(partition, leadership)?,
             Action::LoadCoordinator { kind, partition, epoch } => {
                 self.load_coordinator(*kind, *partition, *epoch)?;
             }
@@ -236,8 +228,8 @@ impl Reconciler {
         let now = self.broker.platform.clock.wall();
         let logs = &self.broker.partitions.logs;
         // First the dirs that accept records, and among these the one with the fewest partitions.
-        let intakes = self.broker.partitions.intakes();
-        let rank = |number: usize| (intakes[number] != Intake::All, created.in_dir(number));
+        let write_modes = self.broker.partitions.write_modes();
+        let rank = |number: usize| (write_modes[number] != WriteMode::All, created.in_dir(number));
         let made = logs.create(id, topic_id, log_config(&config, id), now, rank);
         let (log_dir, log) = made.map_err(|error| error.to_string())?;
         self.unlisted.entry(log_dir).or_default().insert(id.clone());
@@ -248,15 +240,15 @@ impl Reconciler {
         let role = Role::Idle { epoch: protocol::ids::LeaderEpoch::NONE };
         topic
             .partitions
-            .insert(id.partition, LocalPartition { topic_id, role, origin: Origin::Made });
+            .insert(id.partition, LocalPartition { topic_id, role, origin: Origin::Assigned });
         let metrics = self.broker.metrics.topics.of(&id.topic);
         let partition = Partition::new(id.clone(), topic_id, log);
         created.push(Hosted::new(partition, log_dir, metrics), config);
         Ok(())
     }
 
-    fn lead(&mut self, leadership: &Leadership) -> Result<(), String> {
-        let Leadership { partition, epoch, partition_epoch, .. } = leadership;
+    fn lead(&mut self, partition: &TopicPartition, leadership: &Leadership) -> Result<(), String> {
+        let Leadership { epoch, partition_epoch, .. } = leadership;
         let hosted = self.hosted(partition)?;
         // A log without an error of its own may be in a dir that has failed: nothing is written there any more.
         if self.broker.partitions.logs.dir(hosted.log_dir).health().failure().is_some() {
@@ -265,10 +257,7 @@ impl Reconciler {
         self.list(&hosted)?;
         self.broker.replication.following.forget(&hosted);
         let mut held = self.lock(&hosted)?;
-        held.become_leader(
-            leadership.of(self.broker.node_id),
-            self.broker.platform.clock.instant(),
-        );
+        held.become_leader(leadership.clone(), self.broker.platform.clock.instant());
         drop(held);
         self.broker.replication.candidates.note(&hosted);
         self.note_role(
@@ -307,7 +296,7 @@ impl Reconciler {
         let topic = self.local.topics.get_mut(&id.topic);
         if let Some(partition) = topic.and_then(|topic| topic.partitions.get_mut(&id.partition)) {
             partition.role = role;
-            partition.origin = Origin::Made;
+            partition.origin = Origin::Assigned;
         }
     }
 
@@ -317,8 +306,8 @@ impl Reconciler {
         hosted: &'a Hosted,
     ) -> Result<MutexGuard<'a, Partition>, String> {
         let is_hanging = self.hanging.contains(&hosted.log_dir);
-        let patience = if is_hanging { Duration::ZERO } else { LOCK_PATIENCE };
-        match hosted.lock_within(patience) {
+        let timeout = if is_hanging { Duration::ZERO } else { LOCK_TIMEOUT };
+        match hosted.lock_within(timeout) {
             Some(held) => held.map_err(|code| code.to_string()),
             None => {
                 self.hanging.insert(hosted.log_dir);

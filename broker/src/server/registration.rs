@@ -1,4 +1,4 @@
-//! Registration: a broker that starts tells the controller its identity and its endpoints.
+//! Registration: a starting broker tells the controller its identity and its endpoints.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use crate::node::logs::Logs;
 use crate::platform::Platform;
 use crate::raft::RaftHost;
 
-/// The pause before a broker that starts asks the controller again.
+/// The backoff before a starting broker retries a request to the controller.
 pub(super) const AGAIN: Duration = Duration::from_millis(500);
 
 /// Returns the registration of this process.
@@ -31,7 +31,7 @@ pub(super) fn registration(
     RegisterBroker {
         id: config.cluster.node_id,
         cluster_id: logs.cluster_id().map(Arc::from),
-        incarnation: Process::new_id(platform.chance.uuid()),
+        incarnation: Process::new_id(platform.random.uuid()),
         log_dirs: ids.map(DirectoryId::get).collect(),
         endpoints,
         rack: config.node.broker_rack.as_deref().map(Arc::from),

@@ -1,4 +1,4 @@
-//! Removed partitions: deletes their folders, or sets them aside.
+//! Removed partitions: deletes their directories, or sets them aside.
 
 use protocol::ids::{TopicId, TopicPartition};
 use storage::dir::{Folder, Retire};
@@ -7,7 +7,7 @@ use tracing::warn;
 use super::reconciler::Reconciler;
 
 impl Reconciler {
-    /// Removes a partition that is out of service, with its folder.
+    /// Removes a partition that is out of service, with its directory.
     pub(super) fn remove(
         &mut self,
         id: &TopicPartition,
@@ -17,11 +17,11 @@ impl Reconciler {
         let hosted = self.hosted_of(id, topic_id).map(|hosted| hosted.log_dir);
         let log_dir = hosted.or_else(|| self.broker.partitions.logs.dir_of_unopened(id));
         if let Some(number) = log_dir {
-            let folder = self.take_name(id, number, how)?;
+            let folder = self.rename_away(id, number, how)?;
             if let Some(hosted) = self.hosted_of(id, topic_id) {
                 self.broker.replication.following.forget(&hosted);
             }
-            // Not earlier: a folder that could not be renamed is retried.
+            // Not earlier: a directory that could not be renamed is retried.
             self.broker.partitions.registry.remove(id, topic_id);
             self.broker.partitions.logs.forget_unopened(id);
             self.unlisted.entry(number).or_default().remove(id);
@@ -48,18 +48,15 @@ impl Reconciler {
         Ok(())
     }
 
-    /// Renames the folder of a partition. Returns `None` if that has already been done.
-    fn take_name(
+    /// Renames the directory of a partition. Returns `None` if that has already been done.
+    fn rename_away(
         &self,
         id: &TopicPartition,
         log_dir: usize,
         how: Retire,
     ) -> Result<Option<Folder>, String> {
-        match self.broker.partitions.logs.dir(log_dir).retire(
-            id,
-            how,
-            self.broker.platform.chance.uuid(),
-        ) {
+        let dir = self.broker.partitions.logs.dir(log_dir);
+        match dir.retire(id, how, self.broker.platform.random.uuid()) {
             Ok(folder) => Ok(Some(folder)),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(error.to_string()),

@@ -7,8 +7,8 @@ use tracing::info;
 
 use super::error::StartError;
 use super::listeners::{Bound, bind_all, endpoints, serve_clients, serve_controllers};
+use super::monitoring;
 use super::node::{Node, OpenedNode};
-use super::watched;
 use crate::config::Settings;
 use crate::platform::Platform;
 use crate::platform::watch;
@@ -36,7 +36,7 @@ impl Running {
         // Bound before anything is opened: two brokers with the same port must not fight over the log dirs first.
         let bound = bind_all(&config).await?;
         let shutdown = watch::Sender::new(false);
-        let console = watched::serve_console(&config, &shutdown).await?;
+        let console = monitoring::serve_console(&config, &shutdown).await?;
         let is_for_controllers = |bound: &Bound| bound.listener.for_controllers;
         let (for_controllers, bound): (Vec<_>, Vec<_>) =
             bound.into_iter().partition(is_for_controllers);

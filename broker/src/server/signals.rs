@@ -19,7 +19,7 @@ impl StopSignals {
     }
 
     /// Waits for a signal, and returns its name.
-    pub(super) async fn given(&mut self) -> &'static str {
+    pub(super) async fn recv(&mut self) -> &'static str {
         tokio::select! {
             _ = self.terminate.recv() => "SIGTERM",
             _ = self.interrupt.recv() => "SIGINT",

@@ -1,9 +1,10 @@
 //! Starting and stopping: from a command line to a running broker, and back.
 //!
-//! The order of a start: configuration; log dirs (locked, and known to be ours); the Raft log, from which the metadata is
+//! The startup order is: configuration; log dirs (locked, and known to be ours); the Raft log, from which the metadata is
 //! rebuilt; registration, which raises the leader epochs; partitions; listeners. Only then does the broker report that it
-//! is ready. A stop uses the reverse order. A clean stop leaves a marker that spares the next start the recovery.
+//! is ready. Shutdown uses the reverse order. A clean shutdown leaves a marker, so that the next start can skip recovery.
 
+use std::fmt::Display;
 use std::io;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
@@ -22,9 +23,6 @@ use super::running::Running;
 use super::signals::StopSignals;
 use super::supervisor;
 use crate::config::{Settings, Severity, Sources};
-
-/// The arguments of `sapwood dev`.
-pub type DevArguments = DevOptions;
 
 /// The arguments of `sapwood server start`.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -95,17 +93,7 @@ pub fn dev(options: &DevOptions) -> ExitCode {
         Ok((sources, dir))
     });
     match sources {
-        Ok((_, dir)) if options.nodes > 1 => {
-            let ended = runtime().and_then(|runtime| {
-                let ended = cli::block_on(&runtime, dev_cluster::run(options, dir));
-                runtime.shutdown_background();
-                ended
-            });
-            match ended {
-                Ok(()) => ExitCode::SUCCESS,
-                Err(error) => fail(exit::FAILED, &error.to_string()),
-            }
-        }
+        Ok((_, dir)) if options.nodes > 1 => run_to_end(dev_cluster::run(options, dir)),
         Ok((sources, dir)) => serve(&sources, move |running| {
             let address = running.first_address();
             print!("{}", banner(&address, running.http_address(), &dir, options));
@@ -150,7 +138,7 @@ fn runtime() -> io::Result<tokio::runtime::Runtime> {
         .worker_threads(processors.max(THREADS_MIN))
         .enable_all()
         .thread_name("network")
-        // Turns are long, and new events should not wait for many of them.
+        // Tasks run for long time slices, and new events should not wait for many of them.
         .event_interval(EVENT_INTERVAL)
         .build()
 }
@@ -176,11 +164,16 @@ fn serve<T>(sources: &Sources, announce: impl FnOnce(&Running) -> T) -> ExitCode
     };
     #[cfg(feature = "gssapi")]
     name_keytab(&settings);
+    run_to_end(run_until_asked(settings, announce))
+}
+
+/// Runs the main task of the process on a new runtime, and reports its error.
+fn run_to_end<E: Display>(task: impl Future<Output = Result<(), E>>) -> ExitCode {
     let runtime = match runtime() {
         Ok(runtime) => runtime,
         Err(error) => return fail(exit::FAILED, &format!("cannot start threads: {error}")),
     };
-    let ended = cli::block_on(&runtime, run_until_asked(settings, announce));
+    let ended = cli::block_on(&runtime, task);
     // After a clean stop there is nothing left to wait for, and a start that was interrupted must not be waited for.
     runtime.shutdown_background();
     match ended {
@@ -199,7 +192,7 @@ async fn run_until_asked<T>(
     let running = tokio::select! {
         running = Running::start(settings) => running?,
         // A start may be interrupted at any step: the next one continues with what is on disk.
-        why = stop.given() => {
+        why = stop.recv() => {
             supervisor::stopping(why);
             return Ok(());
         }
@@ -209,7 +202,7 @@ async fn run_until_asked<T>(
     let _watchdog = supervisor::watchdog();
     let beside = announce(&running);
     let why = tokio::select! {
-        why = stop.given() => why,
+        why = stop.recv() => why,
         failed = running.failed() => {
             supervisor::stopping("an error");
             return Err(failed);

@@ -1,4 +1,4 @@
-//! The values of labels that have only a few, such as the reasons for closing a connection.
+//! Labels with a small, fixed set of values, such as the reasons for closing a connection.
 
 use super::family::Choice;
 
@@ -31,7 +31,7 @@ choices! {
         /// It was idle for `connections.max.idle.ms`.
         Idle = "idle",
         /// It sent no complete request within `connection.first.request.timeout.ms` while connections ran short.
-        Unspoken = "unspoken",
+        NoRequest = "unspoken",
         /// A request did not arrive within `connection.stall.timeout.ms` while connections or memory ran short.
         Stalled = "stalled",
         /// The data was not valid in Kafka's protocol, or larger than `socket.request.max.bytes`.

@@ -2,7 +2,6 @@
 //!
 //! All operations are relaxed: metrics do not synchronize threads, and readers do not need more than a recent value.
 
-use std::cell::Cell;
 use std::sync::atomic::{AtomicI64, AtomicU64, AtomicUsize, Ordering};
 
 /// The number of shards of a [`Sharded`] counter: more than the threads that usually count at the same moment.
@@ -45,9 +44,9 @@ impl Gauge {
     }
 
     /// Adds one until the returned guard is dropped.
-    pub fn hold(&self) -> Held<'_> {
+    pub fn hold(&self) -> GaugeGuard<'_> {
         self.add(1);
-        Held(self)
+        GaugeGuard(self)
     }
 
     /// Returns the current value.
@@ -58,9 +57,9 @@ impl Gauge {
 
 /// A guard that keeps a gauge raised by one; see [`Gauge::hold`].
 #[derive(Debug)]
-pub struct Held<'a>(&'a Gauge);
+pub struct GaugeGuard<'a>(&'a Gauge);
 
-impl Drop for Held<'_> {
+impl Drop for GaugeGuard<'_> {
     fn drop(&mut self) {
         self.0.add(-1);
     }
@@ -97,9 +96,9 @@ impl Sharded {
 fn shard() -> usize {
     static NEXT: AtomicUsize = AtomicUsize::new(0);
     thread_local! {
-        static MINE: Cell<usize> = Cell::new(NEXT.fetch_add(1, Ordering::Relaxed) % SHARDS);
+        static MINE: usize = NEXT.fetch_add(1, Ordering::Relaxed) % SHARDS;
     }
-    MINE.with(Cell::get)
+    MINE.with(|shard| *shard)
 }
 
 #[cfg(test)]

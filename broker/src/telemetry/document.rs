@@ -47,7 +47,7 @@ pub fn document() -> String {
     table(&mut text, "Listeners", ListenerMetrics::ROWS);
     table(&mut text, "Topics", TopicMetrics::ROWS);
     table(&mut text, "State at the time of the request", OBSERVED);
-    table(&mut text, "Metrics with a name of the JMX exporter only", FOREIGN);
+    table(&mut text, "Metrics that only have a JMX exporter name", FOREIGN);
     text.push_str(LEFT_OUT);
     text
 }

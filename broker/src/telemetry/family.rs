@@ -103,20 +103,20 @@ pub trait Choice: Copy + 'static {
 /// A metric for each value of a label.
 #[derive(Debug)]
 pub struct ByChoice<C, T> {
-    places: Box<[T]>,
+    metrics: Box<[T]>,
     choice: PhantomData<C>,
 }
 
 impl<C: Choice, T> ByChoice<C, T> {
     /// Returns the metric of this value.
     pub fn of(&self, choice: C) -> &T {
-        &self.places[choice.index()]
+        &self.metrics[choice.index()]
     }
 }
 
 impl<C: Choice, T: Default> Default for ByChoice<C, T> {
     fn default() -> Self {
-        Self { places: C::ALL.iter().map(|_| T::default()).collect(), choice: PhantomData }
+        Self { metrics: C::ALL.iter().map(|_| T::default()).collect(), choice: PhantomData }
     }
 }
 
@@ -131,7 +131,7 @@ impl<C: Choice, T: Metric> Metric for ByChoice<C, T> {
     }
 
     fn absorb(&self, other: &Self) {
-        for (mine, theirs) in self.places.iter().zip(&other.places) {
+        for (mine, theirs) in self.metrics.iter().zip(&other.metrics) {
             mine.absorb(theirs);
         }
     }
@@ -147,8 +147,8 @@ pub struct ByApi<T>(Box<[T]>);
 impl<T> ByApi<T> {
     /// Returns the metric of this API.
     pub fn of(&self, api: ApiKey) -> &T {
-        let place = usize::try_from(api as i16).unwrap_or_default();
-        &self.0[place.min(APIS - 1)]
+        let index = usize::try_from(api as i16).unwrap_or_default();
+        &self.0[index.min(APIS - 1)]
     }
 }
 
@@ -163,8 +163,8 @@ impl<T: Metric> ByApi<T> {
     /// Returns the metrics of APIs that had requests, by name.
     pub fn used(&self) -> impl Iterator<Item = (String, &T)> {
         let used = self.0.iter().enumerate().filter(|(_, metric)| metric.is_used());
-        used.map(|(place, metric)| {
-            let api = i16::try_from(place).ok().and_then(|key| ApiKey::try_from(key).ok());
+        used.map(|(index, metric)| {
+            let api = i16::try_from(index).ok().and_then(|key| ApiKey::try_from(key).ok());
             (api.map_or_else(|| "unknown".to_owned(), |api| format!("{api:?}")), metric)
         })
     }
@@ -200,9 +200,9 @@ pub struct ByError<T>(Box<[T]>);
 impl<T> ByError<T> {
     /// Returns the metric of this code.
     pub fn of(&self, code: ErrorCode) -> &T {
-        let place =
+        let index =
             ErrorCode::ALL.binary_search(&code).expect("ErrorCode::ALL is sorted and complete");
-        &self.0[place]
+        &self.0[index]
     }
 }
 

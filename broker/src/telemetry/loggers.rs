@@ -1,6 +1,6 @@
-//! Log levels of the parts of the program, which can be changed at run time (KIP-412).
+//! Log levels per module, which can be changed at run time (KIP-412).
 //!
-//! A logger is a part of the program, named like the `target` of its log lines; `root` is the whole program. A logger
+//! A logger is a module, named like the `target` of its log lines; `root` is the whole program. A logger
 //! without a level of its own has that of its parent. Levels set at run time are lost when the process ends, as in Kafka:
 //! they are raised to investigate something, and a restart should reset them.
 //!
@@ -51,7 +51,7 @@ pub const LOGGERS: &[&str] = &[
 pub enum Level {
     /// Log nothing.
     Off,
-    /// Errors that end the process. Here, they are logged as errors.
+    /// Errors that end the process. Sapwood treats this level like `Error`.
     Fatal,
     /// Problems that need attention.
     Error,
@@ -61,7 +61,7 @@ pub enum Level {
     Info,
     /// Details of these events.
     Debug,
-    /// Each single step.
+    /// Every step.
     Trace,
 }
 
@@ -226,7 +226,7 @@ mod tests {
     #[test]
     fn every_module_of_the_broker_is_a_logger() {
         let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-        let entries = std::fs::read_dir(source).expect("the source folder exists").flatten();
+        let entries = std::fs::read_dir(source).expect("the source directory exists").flatten();
         let folders = entries.filter(|entry| entry.path().is_dir());
         let modules: BTreeSet<String> = folders
             .map(|entry| format!("broker::{}", entry.file_name().to_string_lossy()))

@@ -15,7 +15,7 @@ const SERIES_MAX: usize = 100_000;
 const BYTES_MAX: usize = 16 << 20;
 
 #[derive(Debug)]
-struct Gathered {
+struct Samples {
     row: &'static MetricRow,
     kind: MetricKind,
     lines: String,
@@ -27,7 +27,7 @@ struct Gathered {
 pub struct Page {
     compat: Vec<Compat>,
     is_native: bool,
-    names: BTreeMap<&'static str, Gathered>,
+    names: BTreeMap<&'static str, Samples>,
     dropped: usize,
 }
 
@@ -42,9 +42,9 @@ impl Page {
 
     /// Adds a sample. `labels` has the values of the row's labels, in the same order.
     pub fn sample(&mut self, row: &'static MetricRow, labels: &[&str], value: f64) {
-        self.under_each_name(row, labels, |gathered, name, labels| {
-            let _ = writeln!(gathered.lines, "{name}{} {}", braced(labels, None), number(value));
-            gathered.series += 1;
+        self.under_each_name(row, labels, |samples, name, labels| {
+            let _ = writeln!(samples.lines, "{name}{} {}", braced(labels, None), number(value));
+            samples.series += 1;
         });
     }
 
@@ -57,18 +57,15 @@ impl Page {
         sum: f64,
     ) {
         let count = buckets.last().map_or(0, |(_, count)| *count);
-        self.under_each_name(row, labels, |gathered, name, labels| {
+        self.under_each_name(row, labels, |samples, name, labels| {
             for (bound, count) in buckets {
-                let _ = writeln!(
-                    gathered.lines,
-                    "{name}_bucket{} {count}",
-                    braced(labels, Some(*bound))
-                );
+                let labels = braced(labels, Some(("le", &number(*bound))));
+                let _ = writeln!(samples.lines, "{name}_bucket{labels} {count}");
             }
             let plain = braced(labels, None);
-            let _ = writeln!(gathered.lines, "{name}_sum{plain} {}", number(sum));
-            let _ = writeln!(gathered.lines, "{name}_count{plain} {count}");
-            gathered.series += buckets.len() + 2;
+            let _ = writeln!(samples.lines, "{name}_sum{plain} {}", number(sum));
+            let _ = writeln!(samples.lines, "{name}_count{plain} {count}");
+            samples.series += buckets.len() + 2;
         });
     }
 
@@ -80,16 +77,15 @@ impl Page {
         quantiles: &[(&str, f64)],
         (sum, count): (f64, u64),
     ) {
-        self.under_each_name(row, labels, |gathered, name, labels| {
+        self.under_each_name(row, labels, |samples, name, labels| {
             for (quantile, value) in quantiles {
-                let all: Vec<(&str, &str)> =
-                    labels.iter().copied().chain([("quantile", *quantile)]).collect();
-                let _ = writeln!(gathered.lines, "{name}{} {}", braced(&all, None), number(*value));
+                let labels = braced(labels, Some(("quantile", *quantile)));
+                let _ = writeln!(samples.lines, "{name}{labels} {}", number(*value));
             }
             let plain = braced(labels, None);
-            let _ = writeln!(gathered.lines, "{name}_sum{plain} {}", number(sum));
-            let _ = writeln!(gathered.lines, "{name}_count{plain} {count}");
-            gathered.series += quantiles.len() + 2;
+            let _ = writeln!(samples.lines, "{name}_sum{plain} {}", number(sum));
+            let _ = writeln!(samples.lines, "{name}_count{plain} {count}");
+            samples.series += quantiles.len() + 2;
         });
     }
 
@@ -99,7 +95,7 @@ impl Page {
     }
 
     /// Adds samples under their aliases only, for sums that readers of the native names calculate themselves.
-    pub(super) fn aliases_alone(&mut self, write: impl FnOnce(&mut Self)) {
+    pub(super) fn aliases_only(&mut self, write: impl FnOnce(&mut Self)) {
         self.is_native = false;
         write(self);
         self.is_native = true;
@@ -110,10 +106,10 @@ impl Page {
         let dropped = self.dropped as f64;
         self.sample(dropped_row, &[], dropped);
         let mut text = String::new();
-        for (name, gathered) in &self.names {
-            let help = gathered.row.help.trim().replace('\\', "\\\\").replace('\n', " ");
-            let _ = write!(text, "# HELP {name} {help}\n# TYPE {name} {}\n", gathered.kind.name());
-            text.push_str(&gathered.lines);
+        for (name, samples) in &self.names {
+            let help = samples.row.help.trim().replace('\\', "\\\\").replace('\n', " ");
+            let _ = write!(text, "# HELP {name} {help}\n# TYPE {name} {}\n", samples.kind.name());
+            text.push_str(&samples.lines);
         }
         text
     }
@@ -122,7 +118,7 @@ impl Page {
         &mut self,
         row: &'static MetricRow,
         values: &[&str],
-        write: impl Fn(&mut Gathered, &str, &[(&str, &str)]),
+        write: impl Fn(&mut Samples, &str, &[(&str, &str)]),
     ) {
         let own: Vec<&str> = row.labels().collect();
         let is_wanted =
@@ -134,34 +130,30 @@ impl Page {
             (alias.name, labels, alias.kind.unwrap_or(row.kind))
         });
         for (name, labels, kind) in native.into_iter().chain(aliases) {
-            let gathered = self.names.entry(name).or_insert_with(|| Gathered {
+            let samples = self.names.entry(name).or_insert_with(|| Samples {
                 row,
                 kind,
                 lines: String::new(),
                 series: 0,
             });
-            if gathered.series >= SERIES_MAX || gathered.lines.len() >= BYTES_MAX {
+            if samples.series >= SERIES_MAX || samples.lines.len() >= BYTES_MAX {
                 self.dropped += 1;
                 continue;
             }
             let pairs: Vec<(&str, &str)> =
                 labels.iter().copied().zip(values.iter().copied()).collect();
-            write(gathered, name, &pairs);
+            write(samples, name, &pairs);
         }
     }
 }
 
-/// Formats labels as `{topic="a",le="0.1"}`. Returns nothing if there are none.
-fn braced(labels: &[(&str, &str)], bound: Option<f64>) -> String {
+/// Formats labels as `{topic="a",le="0.1"}`, with `extra` last. Returns an empty string if there are none.
+fn braced(labels: &[(&str, &str)], extra: Option<(&str, &str)>) -> String {
     let mut text = String::new();
-    for (name, value) in labels {
+    for (name, value) in labels.iter().copied().chain(extra) {
         let separator = if text.is_empty() { '{' } else { ',' };
         let value = value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
         let _ = write!(text, "{separator}{name}=\"{value}\"");
-    }
-    if let Some(bound) = bound {
-        let separator = if text.is_empty() { '{' } else { ',' };
-        let _ = write!(text, "{separator}le=\"{}\"", number(bound));
     }
     if !text.is_empty() {
         text.push('}');
@@ -186,9 +178,9 @@ mod tests {
         page.sample(&BUILD_INFO, &["0.1"], 1.0);
         page.sample(&PARTITION_SIZE, &["a", "0"], 1.5);
         let text = page.finish(&DROPPED_SERIES);
-        let story: Vec<&str> = text.lines().filter(|line| !line.starts_with("# HELP")).collect();
+        let lines: Vec<&str> = text.lines().filter(|line| !line.starts_with("# HELP")).collect();
         assert_eq!(
-            story,
+            lines,
             [
                 "# TYPE sapwood_build_info gauge",
                 "sapwood_build_info{version=\"0.1\"} 1",
@@ -213,7 +205,7 @@ mod tests {
     #[test]
     fn label_values_are_escaped() {
         assert_eq!(
-            braced(&[("a", "x\"y\\z\n")], Some(f64::INFINITY)),
+            braced(&[("a", "x\"y\\z\n")], Some(("le", &number(f64::INFINITY)))),
             "{a=\"x\\\"y\\\\z\\n\",le=\"+Inf\"}"
         );
     }

@@ -1,7 +1,7 @@
 //! Calculates the change over the last few minutes, for metrics that are not counters.
 //!
-//! The reader of such a metric also stores its current value now and then. Differences are relative to the oldest stored
-//! value. So the code that is measured has no extra work, and nothing is stored if the metric is not read.
+//! Reading such a metric periodically stores its current value. Differences are relative to the oldest stored
+//! value. The measured code therefore does no extra work, and nothing is stored if the metric is not read.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -18,20 +18,20 @@ const STEP: Duration = Duration::from_secs(30);
 pub struct Recent<T>(Mutex<VecDeque<(Duration, T)>>);
 
 impl<T: Clone + Default> Recent<T> {
-    /// Returns an earlier value and its age, and stores `now` if it is time for that. `at` is the time since the start, when
+    /// Returns an earlier value and its age, and stores `now` if the last sample is old enough. `at` is the time since the start, when
     /// the value was the default of `T`.
     pub fn since(&self, at: Duration, now: &T) -> (Duration, T) {
-        let mut moments = self.0.lock();
+        let mut samples = self.0.lock();
         // Keep only one value from before the window.
-        while moments.get(1).is_some_and(|(second, _)| *second + WINDOW <= at) {
-            moments.pop_front();
+        while samples.get(1).is_some_and(|(second, _)| *second + WINDOW <= at) {
+            samples.pop_front();
         }
-        if moments.is_empty() {
-            moments.push_back((Duration::ZERO, T::default()));
+        if samples.is_empty() {
+            samples.push_back((Duration::ZERO, T::default()));
         }
-        let (then, was) = moments.front().cloned().expect("there is at least one value");
-        if moments.back().is_some_and(|(last, _)| *last + STEP <= at) {
-            moments.push_back((at, now.clone()));
+        let (then, was) = samples.front().cloned().expect("there is at least one value");
+        if samples.back().is_some_and(|(last, _)| *last + STEP <= at) {
+            samples.push_back((at, now.clone()));
         }
         (at.saturating_sub(then), was)
     }

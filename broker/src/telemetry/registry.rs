@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-/// The maximum number of names. Further ones share the nameless metrics, so that a client that keeps creating topics
+/// The maximum number of names. Further ones share the unnamed metrics, so that a client that keeps creating topics
 /// cannot fill up the memory.
 const NAMES_MAX: usize = 20_000;
 
@@ -17,7 +17,7 @@ const NAMES_MAX: usize = 20_000;
 pub struct Registry<T> {
     names: Mutex<BTreeMap<Arc<str>, Arc<T>>>,
     /// The metrics that only appear in the total: those of removed names, and of names beyond the maximum.
-    nameless: Arc<T>,
+    unnamed: Arc<T>,
 }
 
 impl<T: Default> Registry<T> {
@@ -28,17 +28,17 @@ impl<T: Default> Registry<T> {
             return Arc::clone(handle);
         }
         if names.len() >= NAMES_MAX {
-            return Arc::clone(&self.nameless);
+            return Arc::clone(&self.unnamed);
         }
         let handle = Arc::new(T::default());
         names.insert(name.into(), Arc::clone(&handle));
         handle
     }
 
-    /// Removes a name. Calls `absorb` with the nameless metrics and those of the name.
+    /// Removes a name. Calls `absorb` with the unnamed metrics and those of the name.
     pub(super) fn remove(&self, name: &str, absorb: impl FnOnce(&T, &T)) {
         if let Some(handle) = self.names.lock().remove(name) {
-            absorb(&self.nameless, &handle);
+            absorb(&self.unnamed, &handle);
         }
     }
 
@@ -52,7 +52,7 @@ impl<T: Default> Registry<T> {
     }
 
     /// Returns the metrics without a name.
-    pub fn nameless(&self) -> &T {
-        &self.nameless
+    pub fn unnamed(&self) -> &T {
+        &self.unnamed
     }
 }

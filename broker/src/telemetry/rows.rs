@@ -49,7 +49,7 @@ counted! {
     /// Accepted connections.
     connections_accepted: Counter = "sapwood_connections_accepted_total";
     /// The time at which the listener's certificate expires, in seconds since 1970; 0 if it has none.
-    certificate_ends: Gauge = "sapwood_certificate_expiry_timestamp_seconds";
+    certificate_expiry: Gauge = "sapwood_certificate_expiry_timestamp_seconds";
     /// Bytes read from connections.
     bytes_received: Sharded = "sapwood_network_received_bytes_total";
     /// Bytes written to connections.
@@ -66,8 +66,8 @@ counted! {
 
     /// Requests received, by API.
     requests: ByApi<Sharded> = "sapwood_requests_total", jmx_as("kafka_network_requestmetrics_requests_total", &["request"]);
-    /// The duration of requests by API, from the last byte received until the response is handed to the socket. Long polls are expected to
-    /// take long.
+    /// The duration of requests by API, from the last byte received until the response is handed to the socket. Long polls are slow by
+    /// design.
     request_seconds: ByApi<Histogram> = "sapwood_request_seconds";
     /// Errors in responses, by code. A response counts once for each partition with an error.
     errors: ByError<Counter> = "sapwood_response_errors_total", jmx("kafka_network_requestmetrics_errors_total");
@@ -94,7 +94,7 @@ counted! {
     /// Segments that were found damaged on disk.
     damaged_segments: Counter = "sapwood_damaged_segments_total";
     /// Damaged segments that were restored from another replica.
-    mended_segments: Counter = "sapwood_mended_segments_total";
+    repaired_segments: Counter = "sapwood_mended_segments_total";
     /// The number of times that a partition led by this broker lost an in-sync replica.
     isr_shrinks: Counter = "sapwood_isr_shrinks_total", jmx("kafka_server_replicamanager_isrshrinks_total");
     /// The number of times that a partition led by this broker gained an in-sync replica.
@@ -226,7 +226,7 @@ observed! {
     CLIENT_CONNECTIONS: Gauge ["listener", "software", "version"] = "sapwood_client_connections", jmx_as("kafka_server_socket_server_metrics_connections_software", &["listener", "clientSoftwareName", "clientSoftwareVersion"]);
     /// The total time that the threads which serve clients were busy.
     THREADS_BUSY: Counter [] = "sapwood_network_threads_busy_seconds_total";
-    /// Threads that serve clients: they read, process and answer requests.
+    /// Threads that serve clients: they read requests, process them and send responses.
     SERVING_THREADS: Gauge [] = "sapwood_network_threads";
 
     /// Bytes that the process has read from disk, without reads from the page cache.
@@ -263,7 +263,7 @@ pub struct Metrics {
 impl Metrics {
     /// Removes a deleted topic. Its counts stay in the totals.
     pub fn forget_topic(&self, name: &str) {
-        self.topics.remove(name, |nameless, gone| nameless.absorb(gone));
+        self.topics.remove(name, |unnamed, gone| unnamed.absorb(gone));
     }
 
     /// Returns the page of `/metrics`. `observe` adds the observed metrics.
@@ -274,13 +274,13 @@ impl Metrics {
             metrics.write(&[&listener], &mut page);
         }
         let sum = TopicMetrics::default();
-        sum.absorb(self.topics.nameless());
+        sum.absorb(self.topics.unnamed());
         for (topic, metrics) in self.topics.all() {
             metrics.write(&[&topic], &mut page);
             sum.absorb(&metrics);
         }
         // The JMX exporter also reports the sum over all topics, without the label.
-        page.aliases_alone(|page| sum.write(&[], page));
+        page.aliases_only(|page| sum.write(&[], page));
         self.software.write(&CLIENT_CONNECTIONS, &mut page);
         page.sample(&BUILD_INFO, &[env!("CARGO_PKG_VERSION")], 1.0);
         observe(&mut page);

@@ -37,7 +37,7 @@ pub struct SoftwareGuard {
 
 impl Software {
     /// Counts a connection whose client has sent its name and version.
-    pub fn present(
+    pub fn track(
         self: &Arc<Self>,
         listener: &Arc<str>,
         name: &str,
@@ -94,8 +94,8 @@ mod tests {
     #[test]
     fn a_client_is_reported_while_it_has_connections() {
         let (software, listener) = (Arc::new(Software::default()), Arc::from("L"));
-        let first = software.present(&listener, "a", "1");
-        let second = software.present(&listener, "a", "1");
+        let first = software.track(&listener, "a", "1");
+        let second = software.track(&listener, "a", "1");
         let one = |count| vec![format!("{{listener=\"L\",software=\"a\",version=\"1\"}} {count}")];
         assert_eq!(lines(&software), one(2));
         drop(first);
@@ -107,14 +107,14 @@ mod tests {
     #[test]
     fn clients_beyond_the_maximum_are_counted_together() {
         let (software, listener) = (Arc::new(Software::default()), Arc::from("L"));
-        let present: Vec<SoftwareGuard> = (0..2 * NAMES_MAX)
-            .map(|number| software.present(&listener, "a", &number.to_string()))
+        let guards: Vec<SoftwareGuard> = (0..2 * NAMES_MAX)
+            .map(|number| software.track(&listener, "a", &number.to_string()))
             .collect();
         let shown = lines(&software);
         assert_eq!(shown.len(), NAMES_MAX + 1);
         let other = format!("{{listener=\"L\",software=\"other\",version=\"other\"}} {NAMES_MAX}");
         assert!(shown.contains(&other), "{shown:?}");
-        drop(present);
+        drop(guards);
         assert!(lines(&software).is_empty());
     }
 }

@@ -12,7 +12,7 @@ pub struct TransactionConfig {
     /// `transaction.remove.expired.transaction.cleanup.interval.ms`: the time between two searches for unused ids.
     pub sweep_interval: Duration,
     /// The time that a reply may wait for the log, or for the previous transaction's markers, before the client is told to retry.
-    pub patience: Duration,
+    pub reply_timeout: Duration,
 }
 
 impl Default for TransactionConfig {
@@ -22,7 +22,7 @@ impl Default for TransactionConfig {
             timeout_max: Duration::from_secs(15 * 60),
             id_expiration: Duration::from_secs(7 * 24 * 3600),
             sweep_interval: Duration::from_secs(3600),
-            patience: Duration::from_secs(5),
+            reply_timeout: Duration::from_secs(5),
         }
     }
 }

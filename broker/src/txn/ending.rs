@@ -1,4 +1,4 @@
-//! The end of a transaction: by its producer, by its timeout, or by the next producer; and what follows.
+//! Ends a transaction (by request, on a timeout, or for a new producer), and tracks its markers until they are written.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use protocol::control::Outcome;
 
 use super::ids::TransactionalId;
 use super::input::{EndTransaction, Markers, Output, Reply};
-use super::machine::{Answer, Coordinator, MARKERS_WAIT};
+use super::machine::{Coordinator, MARKERS_WAIT, Response};
 use super::records::Record;
 use super::timers::Timer;
 use super::transaction::{State, Transaction};
@@ -19,14 +19,14 @@ impl Coordinator {
         now: Now,
         request: &EndTransaction,
         out: &mut Out<Self>,
-    ) -> Answer {
+    ) -> Response {
         let EndTransaction { id, producer, outcome, next } = request;
-        let refused = |error| Answer::Now(Reply::EndTransaction(Err(error)));
-        let ended = |producer| Answer::Safe(Reply::EndTransaction(Ok(producer)));
-        let known = match self.of(id, *producer) {
+        let refused = |error| Response::Now(Reply::EndTransaction(Err(error)));
+        let ended = |producer| Response::Committed(Reply::EndTransaction(Ok(producer)));
+        let known = match self.transaction_of(id, *producer) {
             Ok(known) => known,
             Err(error) => {
-                let again = self.end_again(request).unwrap_or(Err(error));
+                let again = self.handle_retried_end(request).unwrap_or(Err(error));
                 return again.map_or_else(refused, ended);
             }
         };
@@ -38,8 +38,8 @@ impl Coordinator {
             }
             (State::Ongoing, Some(next)) => {
                 let next_id = (next.id != producer.id).then_some(next.id);
-                let value = Transaction { next_id, ..raised(known) };
-                self.before.insert(id.clone(), *producer);
+                let value = Transaction { next_id, ..with_next_epoch(known) };
+                self.previous_producers.insert(id.clone(), *producer);
                 self.decide(now, id.clone(), value, *outcome, out);
                 ended(next)
             }
@@ -47,12 +47,16 @@ impl Coordinator {
             (State::Preparing(decided) | State::Complete(decided), None) if decided == *outcome => {
                 ended(*producer)
             }
-            (State::Preparing(_), Some(_)) => Answer::Later,
-            // No partition was added to the transaction, but some of its records may be on their way.
+            (State::Preparing(_), Some(_)) => Response::Later,
+            // No partition was added to the transaction, but some of its records may be in flight.
             (State::Empty | State::Complete(_), Some(next)) if *outcome == Outcome::Abort => {
                 let state = State::Complete(Outcome::Abort);
-                let value =
-                    Transaction { producer: next, state, updated: now.wall, ..raised(known) };
+                let value = Transaction {
+                    producer: next,
+                    state,
+                    updated: now.wall,
+                    ..with_next_epoch(known)
+                };
                 out.record(Record { id: id.clone(), value: Some(value) });
                 ended(next)
             }
@@ -61,7 +65,7 @@ impl Coordinator {
     }
 
     /// Returns the response for a producer that has missed it, or whose transaction the coordinator has aborted. Otherwise returns `None`.
-    fn end_again(&self, request: &EndTransaction) -> Option<Result<Producer, ErrorCode>> {
+    fn handle_retried_end(&self, request: &EndTransaction) -> Option<Result<Producer, ErrorCode>> {
         let known = self.stored.get(&request.id)?;
         if request.next.is_none() || known.ended_by != Some(request.producer) {
             return None;
@@ -83,12 +87,12 @@ impl Coordinator {
         let Some(known) = self.stored.get(&id).filter(|known| known.state == State::Ongoing) else {
             return;
         };
-        let (ended, producer) = (raised(known), known.producer);
-        self.before.insert(id.clone(), producer);
+        let (ended, producer) = (with_next_epoch(known), known.producer);
+        self.previous_producers.insert(id.clone(), producer);
         self.decide(now, id, ended, Outcome::Abort, out);
     }
 
-    /// Decides how a transaction ends, which is final. The markers are written once that is on disk.
+    /// Makes the final decision on how a transaction ends. The markers are written once the decision is on disk.
     fn decide(
         &mut self,
         now: Now,
@@ -100,18 +104,18 @@ impl Coordinator {
         let value = Transaction { state: State::Preparing(outcome), updated: now.wall, ..ended };
         self.timers.cancel(&Timer::Open(id.clone()));
         self.timers.set(Timer::Markers(id.clone()), now.instant.after(MARKERS_WAIT));
-        let decision = self.number();
-        self.tell(&id, &value, outcome, decision, out);
+        let decision = self.next_decision();
+        self.request_markers(&id, &value, outcome, decision, out);
         out.record(Record { id, value: Some(value) });
     }
 
-    pub(super) fn number(&mut self) -> u64 {
-        self.told += 1;
-        self.told
+    pub(super) fn next_decision(&mut self) -> u64 {
+        self.decisions += 1;
+        self.decisions
     }
 
     /// Requests the markers, to be written once the decision is on disk.
-    pub(super) fn tell(
+    pub(super) fn request_markers(
         &mut self,
         id: &TransactionalId,
         known: &Transaction,
@@ -119,10 +123,10 @@ impl Coordinator {
         decision: u64,
         out: &mut Out<Self>,
     ) {
-        self.telling.insert(id.clone(), decision);
-        let (partitions, raises) = (known.partitions.clone(), known.ended_by.is_some());
+        self.pending_markers.insert(id.clone(), decision);
+        let (partitions, bumps_epoch) = (known.partitions.clone(), known.ended_by.is_some());
         let (id, producer) = (id.clone(), known.producer);
-        let markers = Markers { id, decision, producer, outcome, raises, partitions };
+        let markers = Markers { id, decision, producer, outcome, bumps_epoch, partitions };
         out.commit_then(Output::Markers(markers));
     }
 
@@ -136,7 +140,7 @@ impl Coordinator {
         if !self.awaits_markers(&id, decision) {
             return;
         }
-        self.telling.remove(&id);
+        self.pending_markers.remove(&id);
         let Some(known) = self.stored.get(&id) else { return };
         let State::Preparing(outcome) = known.state else { return };
         let value = Transaction {
@@ -157,7 +161,7 @@ impl Coordinator {
 }
 
 /// Returns the transaction under the next epoch, which fences the current one.
-fn raised(known: &Transaction) -> Transaction {
+fn with_next_epoch(known: &Transaction) -> Transaction {
     let (producer, ended_by) = (known.producer.fencing(), Some(known.producer));
     Transaction { producer, ended_by, ..known.clone() }
 }

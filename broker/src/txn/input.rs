@@ -20,7 +20,7 @@ pub enum Input {
     Written(TransactionalId, u64),
     /// Time has passed.
     Tick,
-    /// The same, while the wall clock cannot be trusted: nothing expires by age.
+    /// Time has passed, but the wall clock cannot be trusted, so nothing expires by age.
     UndatedTick,
 }
 
@@ -38,14 +38,14 @@ pub enum Output {
 pub struct Markers {
     /// The transactional id.
     pub id: TransactionalId,
-    /// The number of the decision, in this coordinator. The markers of one decision may be requested several times.
+    /// The sequence number of the decision within this coordinator. The markers of one decision may be requested several times.
     pub decision: u64,
     /// The producer of the markers.
     pub producer: Producer,
     /// The outcome of the transaction.
     pub outcome: Outcome,
-    /// True if the transaction's records have the previous epoch: then a transaction that is open under this epoch is a later one.
-    pub raises: bool,
+    /// True if the markers bump the producer epoch (KIP-890). A transaction that is open under the new epoch is then a later one.
+    pub bumps_epoch: bool,
     /// The partitions that need a marker.
     pub partitions: BTreeSet<TopicPartition>,
 }
@@ -59,7 +59,7 @@ pub struct InitProducer {
     pub timeout: Duration,
     /// The current id and epoch of a producer that continues after an error (KIP-360).
     pub expected: Option<Producer>,
-    /// An unused producer id, in case that one is needed.
+    /// An unused producer id, in case one is needed.
     pub fresh: ProducerId,
 }
 
@@ -163,7 +163,7 @@ impl Request {
         }
     }
 
-    /// Returns the reply with `error`.
+    /// Returns the error reply to this request.
     pub fn refused(self, error: ErrorCode) -> Reply {
         match self {
             Self::InitProducer(_) => Reply::InitProducer(Err(error)),

@@ -1,4 +1,4 @@
-//! The coordinator: the machine itself.
+//! The coordinator's state machine.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -25,20 +25,20 @@ pub struct Coordinator {
     /// Soft: the requests that wait for the markers of the previous transaction, with their deadlines.
     pub(super) waiting: BTreeMap<TransactionalId, VecDeque<(Instant, Ticket, Request)>>,
     /// Soft: the previous producer of each id, which may repeat a request if it has missed the response (KIP-360).
-    pub(super) before: BTreeMap<TransactionalId, Producer>,
+    pub(super) previous_producers: BTreeMap<TransactionalId, Producer>,
     /// Soft: for each id, the number of the decision whose markers are being written.
-    pub(super) telling: BTreeMap<TransactionalId, u64>,
+    pub(super) pending_markers: BTreeMap<TransactionalId, u64>,
     /// Soft: the number of decisions so far.
-    pub(super) told: u64,
+    pub(super) decisions: u64,
     pub(super) timers: Timers,
     /// Soft: true after the first input, which starts the timers of the stored transactions.
     awake: bool,
 }
 
 /// The result of a request.
-pub(super) enum Answer {
+pub(super) enum Response {
     /// A reply to send once everything that it depends on is on disk.
-    Safe(Reply),
+    Committed(Reply),
     /// A reply to send at once, because it promises nothing.
     Now(Reply),
     /// The request waits until the markers are written.
@@ -56,7 +56,7 @@ impl Machine for Coordinator {
     fn handle(&mut self, now: Now, input: Input, out: &mut Out<Self>) {
         self.wake(now);
         match input {
-            Input::Request(ticket, request) => self.ask(now, ticket, request, out),
+            Input::Request(ticket, request) => self.handle_request(now, ticket, request, out),
             Input::Written(id, decision) => self.written(now, id, decision, out),
             Input::Tick => self.tick(now, Some(now.wall), out),
             Input::UndatedTick => self.tick(now, None, out),
@@ -86,9 +86,9 @@ impl Coordinator {
             config,
             stored: BTreeMap::new(),
             waiting: BTreeMap::new(),
-            before: BTreeMap::new(),
-            telling: BTreeMap::new(),
-            told: 0,
+            previous_producers: BTreeMap::new(),
+            pending_markers: BTreeMap::new(),
+            decisions: 0,
             timers: Timers::default(),
             awake: false,
         }
@@ -101,7 +101,7 @@ impl Coordinator {
 
     /// Returns whether the markers of this decision are still being written. An id has one decision at a time.
     pub fn awaits_markers(&self, id: &TransactionalId, decision: u64) -> bool {
-        self.telling.get(id) == Some(&decision)
+        self.pending_markers.get(id) == Some(&decision)
     }
 
     /// Returns the tickets of the waiting requests; see [`Self::abandon`].
@@ -140,8 +140,8 @@ impl Coordinator {
         }
     }
 
-    fn ask(&mut self, now: Now, ticket: Ticket, request: Request, out: &mut Out<Self>) {
-        let answer = match &request {
+    fn handle_request(&mut self, now: Now, ticket: Ticket, request: Request, out: &mut Out<Self>) {
+        let response = match &request {
             Request::InitProducer(request) => self.init(now, request, out),
             Request::AddPartitions(request) => self.add(now, request, out),
             Request::VerifyPartitions(request) => self.verify(request),
@@ -150,26 +150,26 @@ impl Coordinator {
                 let found = self.stored.get(&request.id).cloned();
                 let found = found.ok_or(ErrorCode::TransactionalIdNotFound);
                 let described = Described { id: request.id.clone(), found };
-                Answer::Safe(Reply::DescribeTransaction(described))
+                Response::Committed(Reply::DescribeTransaction(described))
             }
             Request::ListTransactions(request) => {
-                Answer::Safe(Reply::ListTransactions(self.list(now.wall, request)))
+                Response::Committed(Reply::ListTransactions(self.list(now.wall, request)))
             }
         };
-        match answer {
-            Answer::Safe(reply) => out.commit_then(Output::Reply(ticket, reply)),
-            Answer::Now(reply) => out.now(Output::Reply(ticket, reply)),
-            Answer::Later => {
+        match response {
+            Response::Committed(reply) => out.commit_then(Output::Reply(ticket, reply)),
+            Response::Now(reply) => out.now(Output::Reply(ticket, reply)),
+            Response::Later => {
                 let id = request.id().expect("only requests with an id wait").clone();
-                let until = now.instant.after(self.config.patience);
+                let until = now.instant.after(self.config.reply_timeout);
                 self.waiting.entry(id.clone()).or_default().push_back((until, ticket, request));
                 self.schedule_waiting(&id);
             }
         }
     }
 
-    fn init(&mut self, now: Now, request: &InitProducer, out: &mut Out<Self>) -> Answer {
-        let refused = |error| Answer::Now(Reply::InitProducer(Err(error)));
+    fn init(&mut self, now: Now, request: &InitProducer, out: &mut Out<Self>) -> Response {
+        let refused = |error| Response::Now(Reply::InitProducer(Err(error)));
         let InitProducer { id, timeout, expected, fresh } = request;
         if timeout.is_zero() || *timeout > self.config.timeout_max {
             return refused(ErrorCode::InvalidTransactionTimeout);
@@ -177,16 +177,16 @@ impl Coordinator {
         let Some(known) = self.stored.get(id) else {
             return self.begin(now, request, Producer::first(*fresh), out);
         };
-        let before = self.before.get(id).copied().or(known.ended_by);
-        if expected.is_some_and(|it| !known.is_of(it)) && *expected != before {
+        let before = self.previous_producers.get(id).copied().or(known.ended_by);
+        if expected.is_some_and(|it| !known.belongs_to(it)) && *expected != before {
             return refused(ErrorCode::ProducerFenced);
         }
         match known.state {
             State::Ongoing => {
                 self.abort(now, id.clone(), out);
-                Answer::Later
+                Response::Later
             }
-            State::Preparing(_) => Answer::Later,
+            State::Preparing(_) => Response::Later,
             // The producer has missed a response, or its transaction was ended by the coordinator. Its next epoch is already stored.
             State::Empty | State::Complete(_)
                 if expected.is_some_and(|it| it != known.producer) =>
@@ -198,49 +198,49 @@ impl Coordinator {
                 let (last, next) = (known.producer, known.producer.next());
                 // Only a producer that sent its epoch may repeat the request. The predecessor of a new producer is fenced.
                 match expected {
-                    Some(_) => drop(self.before.insert(id.clone(), last)),
-                    None => drop(self.before.remove(id)),
+                    Some(_) => drop(self.previous_producers.insert(id.clone(), last)),
+                    None => drop(self.previous_producers.remove(id)),
                 }
                 self.begin(now, request, next.unwrap_or(Producer::first(*fresh)), out)
             }
         }
     }
 
-    /// Makes this the producer of the id, and fences all earlier ones.
+    /// Makes `producer` the current producer of the id, which fences all earlier ones.
     fn begin(
         &self,
         now: Now,
         request: &InitProducer,
         producer: Producer,
         out: &mut Out<Self>,
-    ) -> Answer {
+    ) -> Response {
         let value = Some(Transaction::empty(producer, request.timeout, now.wall));
         out.record(Record { id: request.id.clone(), value });
-        Answer::Safe(Reply::InitProducer(Ok(producer)))
+        Response::Committed(Reply::InitProducer(Ok(producer)))
     }
 
-    /// Returns the transaction of an id, if this is its current producer.
-    pub(super) fn of(
+    /// Returns the transaction of an id, if `producer` is its current producer.
+    pub(super) fn transaction_of(
         &self,
         id: &TransactionalId,
         producer: Producer,
     ) -> Result<&Transaction, ErrorCode> {
         match self.stored.get(id) {
-            Some(known) if known.is_of(producer) => Ok(known),
+            Some(known) if known.belongs_to(producer) => Ok(known),
             Some(known) if known.producer.id == producer.id => Err(ErrorCode::ProducerFenced),
             _ => Err(ErrorCode::InvalidProducerIdMapping),
         }
     }
 
-    fn add(&mut self, now: Now, request: &AddPartitions, out: &mut Out<Self>) -> Answer {
+    fn add(&mut self, now: Now, request: &AddPartitions, out: &mut Out<Self>) -> Response {
         let AddPartitions { id, producer, partitions } = request;
-        let known = match self.of(id, *producer) {
+        let known = match self.transaction_of(id, *producer) {
             Ok(known) => known,
-            Err(error) => return Answer::Now(Reply::AddPartitions(Err(error))),
+            Err(error) => return Response::Now(Reply::AddPartitions(Err(error))),
         };
         let is_open = known.state == State::Ongoing;
         if matches!(known.state, State::Preparing(_)) {
-            return Answer::Later;
+            return Response::Later;
         }
         if !known.partitions.is_superset(partitions) {
             let value = Transaction {
@@ -256,26 +256,26 @@ impl Coordinator {
             }
             out.record(Record { id: id.clone(), value: Some(value) });
         }
-        Answer::Safe(Reply::AddPartitions(Ok(())))
+        Response::Committed(Reply::AddPartitions(Ok(())))
     }
 
-    fn verify(&self, request: &VerifyPartitions) -> Answer {
-        let missing = self.of(&request.id, request.producer).map(|known| {
+    fn verify(&self, request: &VerifyPartitions) -> Response {
+        let missing = self.transaction_of(&request.id, request.producer).map(|known| {
             // Once its end is decided, a transaction accepts no more records.
             let open = if known.state == State::Ongoing { Some(&known.partitions) } else { None };
             let is_missing = |one: &&_| !open.is_some_and(|open| open.contains(*one));
             request.partitions.iter().filter(is_missing).cloned().collect::<BTreeSet<_>>()
         });
-        Answer::Safe(Reply::VerifyPartitions(missing))
+        Response::Committed(Reply::VerifyPartitions(missing))
     }
 
     /// Runs the timers that are due. It stops when something was recorded, so that the next timer sees it applied; the host ticks again at
-    /// once, because that timer is already due. `date`: the time for the expiry of ids, if it is known.
+    /// once, because that timer is already due. `date` is the time by which ids expire, if the wall clock can be trusted.
     fn tick(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
         while out.records().is_empty() {
             match self.timers.pop_due(now.instant) {
                 Some(Timer::Open(id)) => self.abort(now, id, out),
-                Some(Timer::Markers(id)) => self.ask_for_markers(now, id, out),
+                Some(Timer::Markers(id)) => self.retry_markers(now, id, out),
                 Some(Timer::Waiting(id)) => self.serve_waiting(now, &id, out),
                 Some(Timer::Sweep) => self.sweep(now, date, out),
                 None => return,
@@ -283,11 +283,12 @@ impl Coordinator {
         }
     }
 
-    fn ask_for_markers(&mut self, now: Now, id: TransactionalId, out: &mut Out<Self>) {
+    fn retry_markers(&mut self, now: Now, id: TransactionalId, out: &mut Out<Self>) {
         let Some(known) = self.stored.get(&id).cloned() else { return };
         let State::Preparing(outcome) = known.state else { return };
-        let decision = self.telling.get(&id).copied().unwrap_or_else(|| self.number());
-        self.tell(&id, &known, outcome, decision, out);
+        let decision =
+            self.pending_markers.get(&id).copied().unwrap_or_else(|| self.next_decision());
+        self.request_markers(&id, &known, outcome, decision, out);
         self.timers.set(Timer::Markers(id), now.instant.after(MARKERS_WAIT));
     }
 
@@ -301,7 +302,9 @@ impl Coordinator {
             self.waiting.remove(id);
         }
         match next {
-            Some((_, ticket, request)) if is_ready => self.ask(now, ticket, request, out),
+            Some((_, ticket, request)) if is_ready => {
+                self.handle_request(now, ticket, request, out)
+            }
             Some((_, ticket, request)) => {
                 let reply = request.refused(ErrorCode::ConcurrentTransactions);
                 out.now(Output::Reply(ticket, reply));
@@ -331,7 +334,7 @@ impl Coordinator {
             let is_idle = matches!(known.state, State::Empty | State::Complete(_));
             if is_idle && date.get().saturating_sub(known.updated.get()) >= kept {
                 out.record(Record { id: id.clone(), value: None });
-                self.before.remove(id);
+                self.previous_producers.remove(id);
             }
         }
     }

@@ -1,8 +1,8 @@
-//! Transactions: a producer writes to many partitions, and readers see all of it or nothing (KIP-98).
+//! Transactions: a producer writes to many partitions, and consumers see all of its records or none (KIP-98).
 //!
 //! A [`Coordinator`] manages one partition of `__transaction_state`: all transactional ids that hash to it (see
-//! [`place_of`](crate::machine::place_of)). It decides which producer may write under an id, tracks the partitions of
-//! the open transaction, and decides how it ends. The records of the transaction never come here.
+//! [`partition_for`](crate::machine::partition_for)). It decides which producer may write under an id, tracks the partitions of
+//! the open transaction, and decides how it ends. It never sees the transaction's records.
 //!
 //! # The states of a transactional id
 //!

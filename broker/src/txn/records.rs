@@ -53,8 +53,8 @@ const STATES: [State; 6] = [
     State::Complete(Outcome::Abort),
 ];
 
-/// The first level of `transaction.version` at which the end of a transaction raises the epoch.
-const RAISING: i16 = 2;
+/// The first level of `transaction.version` at which the end of a transaction bumps the epoch.
+const EPOCH_BUMP_VERSION: i16 = 2;
 
 /// Returns the value with its version.
 fn to_value(transaction: &Transaction) -> (i16, TransactionValue) {
@@ -79,7 +79,7 @@ fn to_value(transaction: &Transaction) -> (i16, TransactionValue) {
         transaction_partitions: (*state != State::Empty).then(|| topics.collect()),
         transaction_last_update_timestamp_ms: updated.get(),
         transaction_start_timestamp_ms: started.get(),
-        client_transaction_version: RAISING,
+        client_transaction_version: EPOCH_BUMP_VERSION,
         ..TransactionValue::default()
     };
     (ended_by.is_some().into(), value)
@@ -99,7 +99,7 @@ fn from_value(value: TransactionValue) -> Result<Transaction, FieldError> {
             .extend(indexes.map(|partition| TopicPartition { topic: topic.clone(), partition }));
     }
     let is_ended = matches!(state, State::Preparing(_) | State::Complete(_));
-    let is_raised = is_ended && value.client_transaction_version >= RAISING;
+    let is_bumped = is_ended && value.client_transaction_version >= EPOCH_BUMP_VERSION;
     Ok(Transaction {
         producer,
         timeout: duration(value.transaction_timeout_ms),
@@ -107,7 +107,7 @@ fn from_value(value: TransactionValue) -> Result<Transaction, FieldError> {
         partitions,
         started: TimestampMs(value.transaction_start_timestamp_ms),
         updated: TimestampMs(value.transaction_last_update_timestamp_ms),
-        ended_by: is_raised.then(|| producer.before(ProducerId(value.previous_producer_id))),
+        ended_by: is_bumped.then(|| producer.before(ProducerId(value.previous_producer_id))),
         next_id: Some(ProducerId(value.next_producer_id)).filter(|id| *id != ProducerId::NONE),
     })
 }
@@ -141,10 +141,10 @@ mod tests {
         }
     }
 
-    /// The bytes are those of Kafka 4.3.1's own serializer.
+    /// The expected bytes come from Kafka 4.3.1's own serializer.
     #[test]
     fn records_are_encoded_as_by_kafka() {
-        let raised = Transaction {
+        let bumped = Transaction {
             producer: at(7, i16::MAX),
             ended_by: Some(at(7, i16::MAX - 1)),
             next_id: Some(ProducerId(8)),
@@ -159,7 +159,7 @@ mod tests {
                  0000000000000005",
             ),
             (
-                raised,
+                bumped,
                 "000100000000000000077fff0000ea600202056c6f6773030000000000000001000000000000000006000000000000\
                  000503000800000000000000070108000000000000000802020002",
             ),
@@ -179,7 +179,7 @@ mod tests {
     #[test]
     fn a_record_contains_the_producer_that_ended_the_transaction() {
         let last = i16::MAX - 1;
-        let told = |producer, ended_by, next_id, state| {
+        let round_trip = |producer, ended_by, next_id, state| {
             let ended_by = Some(ended_by);
             let record = of(Transaction { producer, ended_by, next_id, ..open(state) });
             let Encoded { key, value } = record.encode();
@@ -187,10 +187,10 @@ mod tests {
         };
         let (committing, committed) =
             (State::Preparing(Outcome::Commit), State::Complete(Outcome::Commit));
-        told(at(7, 4), at(7, 3), None, committing);
-        told(at(7, 4), at(7, 3), None, committed);
-        told(at(7, i16::MAX), at(7, last), Some(ProducerId(8)), committing);
-        told(at(8, 0), at(7, last), None, committed);
+        round_trip(at(7, 4), at(7, 3), None, committing);
+        round_trip(at(7, 4), at(7, 3), None, committed);
+        round_trip(at(7, i16::MAX), at(7, last), Some(ProducerId(8)), committing);
+        round_trip(at(8, 0), at(7, last), None, committed);
     }
 
     #[test]

@@ -56,10 +56,10 @@ pub struct Transaction {
     pub started: TimestampMs,
     /// When this state was written.
     pub updated: TimestampMs,
-    /// The producer that ended the transaction, or should have, and continues under the next epoch: whatever it still
-    /// sends under the old one is refused (KIP-890). `None`: the epoch does not change, as in older versions.
+    /// The producer that ended the transaction, or should have, and continues under the next epoch: requests with the
+    /// old epoch are rejected (KIP-890). `None` if the epoch does not change, as in older versions.
     pub ended_by: Option<Producer>,
-    /// The producer id to continue with once the markers are written, if the current one has no epoch left.
+    /// The producer id to continue with once the markers are written, if the current one has exhausted its epochs.
     pub next_id: Option<ProducerId>,
 }
 
@@ -79,11 +79,11 @@ impl Transaction {
     }
 
     /// Returns whether the id belongs to this producer, now or once the markers are written.
-    pub(super) fn is_of(&self, producer: Producer) -> bool {
+    pub(super) fn belongs_to(&self, producer: Producer) -> bool {
         self.producer == producer || self.next_id.map(Producer::first) == Some(producer)
     }
 
-    /// Returns the producer for the next transaction; `None`: the current one has no epoch left.
+    /// Returns the producer for the next transaction, or `None` if the current one has exhausted its epochs.
     pub(super) fn successor(&self) -> Option<Producer> {
         match self.next_id {
             Some(id) => Some(Producer::first(id)),

@@ -1,4 +1,4 @@
-//! The arguments with which every command finds its cluster.
+//! The arguments that select a cluster, shared by all commands.
 //!
 //! In order of precedence: `-b`; `bootstrap.servers` in `-X` or in the file of `--command-config`; the profile given by
 //! `--profile`; `SAPWOOD_BROKERS`, then `KAFKA_BOOTSTRAP_SERVERS`; the profile in use; `127.0.0.1:9092`. Settings from
@@ -45,7 +45,7 @@ pub struct BrokerArgs {
     /// File with client settings in .properties format, as for Kafka's tools
     #[arg(long, value_name = "FILE", global = true)]
     command_config: Option<PathBuf>,
-    /// Time to keep trying, such as 500ms, 30s or 2m
+    /// Time limit for each operation, including retries, such as 500ms, 30s or 2m
     #[arg(long, value_name = "TIME", default_value = "30s", global = true)]
     timeout: DurationArg,
 }
@@ -57,16 +57,16 @@ impl BrokerArgs {
     }
 
     fn cluster_of(&self, endpoint_type: EndpointType) -> Result<Cluster, Failure> {
-        let known = self.known(&Profiles::load()?, |name| std::env::var_os(name))?;
-        let mut options = ClusterOptions::new(Address::parse_list(&known.brokers)?);
+        let resolved = self.resolve(&Profiles::load()?, |name| std::env::var_os(name))?;
+        let mut options = ClusterOptions::new(Address::parse_list(&resolved.brokers)?);
         let timeout = self.timeout();
         options.endpoint_type = endpoint_type;
         options.operation_timeout = timeout;
         options.connection.request_timeout = timeout;
         options.connection.connect_timeout = timeout.min(options.connection.connect_timeout);
-        known.settings.apply_to_cluster(&mut options)?;
+        resolved.settings.apply_to_cluster(&mut options)?;
         if let Some(path) = &self.command_config {
-            for key in known.settings.unknown() {
+            for key in resolved.settings.unknown() {
                 note(format!("warning: {}: unknown client setting \"{key}\"", path.display()));
             }
         }
@@ -84,8 +84,8 @@ impl BrokerArgs {
         Ok(Admin::new(named.cluster_of(EndpointType::Controllers)?))
     }
 
-    /// Adds settings that those on the command line override.
-    pub fn set_beneath(&mut self, settings: Vec<(String, String)>) {
+    /// Adds default settings, which the command line overrides.
+    pub fn add_defaults(&mut self, settings: Vec<(String, String)>) {
         self.settings.splice(0..0, settings);
     }
 
@@ -96,14 +96,14 @@ impl BrokerArgs {
 
     /// Returns the combined settings of the profile, the file and the command line.
     pub fn settings(&self) -> Result<Settings, Failure> {
-        Ok(self.known(&Profiles::load()?, |name| std::env::var_os(name))?.settings)
+        Ok(self.resolve(&Profiles::load()?, |name| std::env::var_os(name))?.settings)
     }
 
-    fn known(
+    fn resolve(
         &self,
         profiles: &Profiles,
         variable: impl Fn(&str) -> Option<OsString>,
-    ) -> Result<Known, Failure> {
+    ) -> Result<Resolved, Failure> {
         let variable = |name: &str| {
             let value = variable(name)?.into_string().ok()?;
             Some(value).filter(|value| !value.is_empty())
@@ -126,7 +126,7 @@ impl BrokerArgs {
                 (of(profile).unwrap_or_else(|| DEFAULT_BROKERS.into()), self.gather(profile)?)
             }
         };
-        Ok(Known { brokers, settings })
+        Ok(Resolved { brokers, settings })
     }
 
     fn gather(&self, profile: Option<&Profile>) -> Result<Settings, Failure> {
@@ -146,7 +146,7 @@ impl BrokerArgs {
 
 /// The brokers and settings from the command line, the environment and the profiles.
 #[derive(Debug)]
-struct Known {
+struct Resolved {
     brokers: String,
     settings: Settings,
 }
@@ -168,8 +168,9 @@ mod tests {
     fn brokers(line: &[&str], profiles: &Profiles, variables: &[(&str, &str)]) -> String {
         let line = Line::parse_from(std::iter::once("x").chain(line.iter().copied()));
         let variables: BTreeMap<&str, &str> = variables.iter().copied().collect();
-        let known = line.brokers.known(profiles, |name| variables.get(name).map(OsString::from));
-        known.expect("valid arguments").brokers
+        let resolved =
+            line.brokers.resolve(profiles, |name| variables.get(name).map(OsString::from));
+        resolved.expect("valid arguments").brokers
     }
 
     fn profiles() -> Profiles {
@@ -204,7 +205,7 @@ mod tests {
     #[test]
     fn an_unknown_profile_is_an_error() {
         let line = Line::parse_from(["x", "--profile", "othre"]);
-        let failure = line.brokers.known(&profiles(), |_| None).expect_err("no such profile");
+        let failure = line.brokers.resolve(&profiles(), |_| None).expect_err("no such profile");
         assert!(failure.to_string().contains("did you mean \"other\"?"), "{failure}");
     }
 }

@@ -1,7 +1,7 @@
 //! Shell completion for names that only the cluster knows: topics, groups and transactional ids.
 //!
 //! The shell runs this program with the incomplete command line. The user is waiting, so brokers get little time to
-//! answer, and errors result in no completions: an error message has no place on the command line.
+//! respond, and an error yields no completions: an error message has no place on the command line.
 
 use std::ffi::{OsStr, OsString};
 use std::time::Duration;
@@ -15,7 +15,7 @@ use client::error::Error;
 use crate::brokers::BrokerArgs;
 
 /// The time limit for completions.
-const PATIENCE: Duration = Duration::from_millis(800);
+const TIME_LIMIT: Duration = Duration::from_millis(800);
 
 /// Completes the name of a topic.
 pub fn topics() -> ArgValueCompleter {
@@ -38,11 +38,13 @@ async fn topic_names(admin: Admin) -> Result<Vec<String>, Error> {
     Ok(topics.map(|topic| topic.name.to_string()).collect())
 }
 
-async fn group_names(admin: Admin) -> Result<Vec<String>, Error> {
+/// Returns the ids of all groups.
+pub(crate) async fn group_names(admin: Admin) -> Result<Vec<String>, Error> {
     Ok(admin.list_groups().await?.into_iter().map(|group| group.group).collect())
 }
 
-async fn transactional_ids(admin: Admin) -> Result<Vec<String>, Error> {
+/// Returns all transactional ids.
+pub(crate) async fn transactional_ids(admin: Admin) -> Result<Vec<String>, Error> {
     let listed = admin.list_transactions(&TransactionFilter::default()).await?;
     Ok(listed.into_iter().map(|transaction| transaction.id).collect())
 }
@@ -63,7 +65,7 @@ where
 {
     let admin = brokers(std::env::args_os()).admin().ok()?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
-    runtime.block_on(async { tokio::time::timeout(PATIENCE, ask(admin)).await.ok()?.ok() })
+    runtime.block_on(async { tokio::time::timeout(TIME_LIMIT, ask(admin)).await.ok()?.ok() })
 }
 
 /// Parses the broker arguments in the incomplete command line, and ignores the rest.

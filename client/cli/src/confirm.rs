@@ -30,14 +30,14 @@ impl ConfirmArgs {
                 .because(format!("cannot ask without a terminal: {what}"))
                 .advise("use --yes to proceed, or --dry-run to see what would happen"));
         }
-        match agreed(what)? {
+        match confirmed(what)? {
             true => Ok(()),
             false => Err(unchanged.advise("answer y, or use --yes")),
         }
     }
 }
 
-fn agreed(what: &str) -> Result<bool, Failure> {
+fn confirmed(what: &str) -> Result<bool, Failure> {
     eprint!("{what} [y/N] ");
     io::stderr().flush().map_err(|error| Failure::other("ask", &error))?;
     let mut answer = String::new();

@@ -19,16 +19,16 @@ pub(super) fn unescape(text: &str) -> Result<Vec<u8>, Failure> {
             Some('\\') => bytes.push(b'\\'),
             Some('x') => {
                 let digits: String = rest.by_ref().take(2).collect();
-                let byte = u8::from_str_radix(&digits, 16).map_err(|_| wrong(&digits))?;
+                let byte = u8::from_str_radix(&digits, 16).map_err(|_| unknown(&digits))?;
                 bytes.push(byte);
             }
-            other => return Err(wrong(&other.map(String::from).unwrap_or_default())),
+            other => return Err(unknown(&other.map(String::from).unwrap_or_default())),
         }
     }
     Ok(bytes)
 }
 
-fn wrong(escape: &str) -> Failure {
+fn unknown(escape: &str) -> Failure {
     Failure::usage(format!("unknown escape \"\\{escape}\"; use \\n \\r \\t \\0 \\\\ and \\xHH"))
 }
 

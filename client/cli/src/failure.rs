@@ -23,9 +23,9 @@ pub enum Exit {
     Existence = 3,
     /// The user is not authorized.
     Denied = 4,
-    /// No broker was reachable, or none answered in time.
+    /// No broker was reachable, or none responded in time.
     Unreachable = 5,
-    /// The cluster answered, but has a problem.
+    /// The cluster responded, but has a problem.
     Unhealthy = 10,
 }
 
@@ -45,35 +45,38 @@ pub struct Failure {
 }
 
 impl Failure {
-    /// Creates a failure due to an invalid command line.
+    fn new(what: impl Into<String>, exit: Exit) -> Self {
+        Self { what: what.into(), why: None, advice: None, exit }
+    }
+
+    /// Creates a failure for an invalid command line.
     pub fn usage(what: impl Into<String>) -> Self {
-        Self { what: what.into(), why: None, advice: None, exit: Exit::Usage }
+        Self::new(what, Exit::Usage)
     }
 
-    /// Creates a failure due to something that does not exist.
+    /// Creates a failure for something that does not exist.
     pub fn missing(what: impl Into<String>) -> Self {
-        Self { what: what.into(), why: None, advice: None, exit: Exit::Existence }
+        Self::new(what, Exit::Existence)
     }
 
-    /// Creates a failure due to something that already exists.
+    /// Creates a failure for something that already exists.
     pub(super) fn existing(what: impl Into<String>) -> Self {
         Self::missing(what)
     }
 
-    /// Creates a failure due to a problem of the cluster.
+    /// Creates a failure for an unhealthy cluster.
     pub(super) fn unhealthy(what: impl Into<String>) -> Self {
-        Self { what: what.into(), why: None, advice: None, exit: Exit::Unhealthy }
+        Self::new(what, Exit::Unhealthy)
     }
 
     /// Creates a failure without a separate cause.
     pub fn failed(what: impl Into<String>) -> Self {
-        Self { what: what.into(), why: None, advice: None, exit: Exit::Failed }
+        Self::new(what, Exit::Failed)
     }
 
-    /// Creates a failure outside of Kafka. `doing` is a phrase that follows "cannot".
+    /// Creates a failure from a local error, such as an I/O error. `doing` is a phrase that follows "cannot".
     pub fn other(doing: &str, error: &dyn std::error::Error) -> Self {
-        let (what, why) = (format!("cannot {doing}"), Some(error.to_string()));
-        Self { what, why, advice: None, exit: Exit::Failed }
+        Self::failed(format!("cannot {doing}")).because(error.to_string())
     }
 
     /// Adds the cause.
@@ -152,11 +155,7 @@ impl From<InvalidSetting> for Failure {
             InvalidSetting::Unknown { nearest, .. } => nearest::question(nearest),
             InvalidSetting::File { .. } | InvalidSetting::Value { .. } => None,
         };
-        let failure = Self::usage(error.to_string());
-        match question {
-            Some(question) => failure.advise(question),
-            None => failure,
-        }
+        Self { advice: question, ..Self::usage(error.to_string()) }
     }
 }
 
@@ -164,9 +163,7 @@ impl From<io::Error> for Failure {
     /// Converts an error of standard output. It is not a failure if the reader closed the pipe, as `head` does.
     fn from(error: io::Error) -> Self {
         match error.kind() {
-            io::ErrorKind::BrokenPipe => {
-                Self { what: "".into(), why: None, advice: None, exit: Exit::Done }
-            }
+            io::ErrorKind::BrokenPipe => Self::new("", Exit::Done),
             _ => Self::other("write to standard output", &error),
         }
     }
@@ -201,8 +198,8 @@ impl Outcome {
     }
 
     /// Returns the value of a success, or adds the failure.
-    pub(super) fn note<T>(&mut self, result: Result<T, Failure>) -> Option<T> {
-        result.map_err(|failure| self.failed(failure)).ok()
+    pub(super) fn note<T>(&mut self, result: Result<T, impl Into<Failure>>) -> Option<T> {
+        result.map_err(|failure| self.failed(failure.into())).ok()
     }
 
     /// Returns the result of the command.

@@ -5,6 +5,8 @@ use regex::bytes::Regex;
 
 use client::consumer::Record;
 
+use crate::parse::header;
+
 /// The arguments. A record must match all of them.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Filters")]
@@ -20,17 +22,9 @@ pub(super) struct FilterArgs {
     headers: Vec<(String, String)>,
 }
 
-/// Parses `NAME=VALUE` or `NAME:VALUE` and keeps all blanks, like `topic produce -H`.
-fn header(text: &str) -> Result<(String, String), String> {
-    match text.find(['=', ':']) {
-        Some(at) if at > 0 => Ok((text[..at].to_owned(), text[at + 1..].to_owned())),
-        _ => Err("use the form NAME=VALUE".into()),
-    }
-}
-
 impl FilterArgs {
     /// Returns whether to print a record. A missing key or value does not match any expression.
-    pub(super) fn takes(&self, record: &Record) -> bool {
+    pub(super) fn accepts(&self, record: &Record) -> bool {
         let matches = |pattern: &Option<Regex>, bytes: Option<&[u8]>| {
             pattern.as_ref().is_none_or(|p| bytes.is_some_and(|bytes| p.is_match(bytes)))
         };

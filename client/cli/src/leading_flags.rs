@@ -2,7 +2,7 @@
 //!
 //! `sapwood -b h:1 topic list` means `sapwood topic list -b h:1`, as with rpk and kubectl. Each command only accepts
 //! the options that affect it, so that its help is accurate and `sapwood dev -b h:1` is rejected. So leading options
-//! are moved behind the command before parsing.
+//! are moved after the command before parsing.
 
 use std::ffi::OsString;
 
@@ -12,7 +12,7 @@ use crate::brokers::BrokerArgs;
 use crate::output::OutputArgs;
 
 /// Moves options for the cluster or the output format to after the command.
-pub fn behind_the_command(
+pub fn move_leading_flags(
     program: &Command,
     words: impl IntoIterator<Item = OsString>,
 ) -> Vec<OsString> {
@@ -89,13 +89,13 @@ mod tests {
     fn moved(line: &str) -> String {
         let words = format!("sapwood {line}");
         let program = <Line as clap::CommandFactory>::command();
-        let line = behind_the_command(&program, words.split(' ').map(OsString::from));
+        let line = move_leading_flags(&program, words.split(' ').map(OsString::from));
         let line: Vec<String> = line.iter().map(|word| word.to_string_lossy().into()).collect();
         line[1..].join(" ")
     }
 
     #[test]
-    fn flags_of_the_cluster_and_the_output_may_stand_anywhere() {
+    fn cluster_and_output_flags_may_appear_anywhere() {
         for (typed, meant) in [
             ("-b h:1 topic list", "topic list -b h:1"),
             ("topic -b h:1 list x", "topic list -b h:1 x"),

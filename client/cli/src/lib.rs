@@ -10,6 +10,7 @@
 mod args;
 mod brokers;
 mod clock;
+mod closed_pipe;
 pub mod commands;
 pub mod complete;
 mod confirm;
@@ -26,7 +27,6 @@ mod parse;
 mod profiles;
 mod progress;
 mod quantity;
-mod reader;
 mod record_json;
 mod signals;
 pub mod terminal;
@@ -44,7 +44,7 @@ pub use args::{AcksArg, Codec, DurationArg};
 pub use brokers::BrokerArgs;
 pub use commands::Commands;
 pub use failure::{Exit, Failure};
-pub use leading_flags::behind_the_command;
+pub use leading_flags::move_leading_flags;
 pub use parse::key_value;
 pub use quantity::scaled;
 pub use signals::Signals;
@@ -77,7 +77,7 @@ pub fn perform(act: impl AsyncFnOnce(&mut (dyn Write + Send)) -> Result<(), Fail
 
 /// Runs the main future of a process to completion.
 ///
-/// tokio's own `block_on` is compiled three times for each future, and a command's future takes a hundred KB. Boxing the
+/// tokio's own `block_on` is compiled three times for each future, and a command's future takes about 100 KB. Boxing the
 /// future avoids that, which makes the program two megabytes smaller.
 pub fn block_on<T>(runtime: &Runtime, act: impl Future<Output = T>) -> T {
     let act: Pin<Box<dyn Future<Output = T> + '_>> = Box::pin(act);

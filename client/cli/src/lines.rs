@@ -11,42 +11,42 @@ use tokio::sync::mpsc;
 use crate::failure::Failure;
 
 /// The number of chunks that are read ahead.
-const PIECES_AHEAD: usize = 4;
+const CHUNKS_AHEAD: usize = 4;
 /// The maximum number of lines in a chunk.
-const PIECE_TEXTS: usize = 512;
+const CHUNK_LINES_MAX: usize = 512;
 
 /// The lines that were available at the same time.
-pub(super) type Piece = Result<Vec<Bytes>, Failure>;
+pub(super) type Chunk = Result<Vec<Bytes>, Failure>;
 
 /// Reads lines that end with `end` from a file or standard input.
-pub(super) fn pieces(file: Option<&Path>, end: &[u8]) -> Result<mpsc::Receiver<Piece>, Failure> {
+pub(super) fn chunks(file: Option<&Path>, end: &[u8]) -> Result<mpsc::Receiver<Chunk>, Failure> {
     match file {
         Some(path) => {
             let reading = || format!("read {}", path.display());
             let file = File::open(path).map_err(|error| Failure::other(&reading(), &error))?;
-            Ok(cut(file, end))
+            Ok(spawn_reader(file, end))
         }
-        None => Ok(cut(io::stdin(), end)),
+        None => Ok(spawn_reader(io::stdin(), end)),
     }
 }
 
 /// Reads the lines of standard input.
-pub(super) fn lines() -> mpsc::Receiver<Piece> {
-    cut(io::stdin(), b"\n")
+pub(super) fn lines() -> mpsc::Receiver<Chunk> {
+    spawn_reader(io::stdin(), b"\n")
 }
 
 /// Reads lines on a separate thread.
-fn cut(input: impl Read + Send + 'static, end: &[u8]) -> mpsc::Receiver<Piece> {
-    let (sender, receiver) = mpsc::channel(PIECES_AHEAD);
+fn spawn_reader(input: impl Read + Send + 'static, end: &[u8]) -> mpsc::Receiver<Chunk> {
+    let (sender, receiver) = mpsc::channel(CHUNKS_AHEAD);
     let end = end.to_vec();
     tokio::task::spawn_blocking(move || {
         let mut input = io::BufReader::with_capacity(256 << 10, input);
         loop {
-            let piece = read_piece(&mut input, &end);
-            let done = !matches!(&piece, Ok(texts) if !texts.is_empty());
-            let piece = piece.map_err(|error| Failure::other("read the input", &error));
-            let empty = piece.as_ref().is_ok_and(Vec::is_empty);
-            if (!empty && sender.blocking_send(piece).is_err()) || done {
+            let chunk = read_chunk(&mut input, &end);
+            let done = !matches!(&chunk, Ok(texts) if !texts.is_empty());
+            let chunk = chunk.map_err(|error| Failure::other("read the input", &error));
+            let empty = chunk.as_ref().is_ok_and(Vec::is_empty);
+            if (!empty && sender.blocking_send(chunk).is_err()) || done {
                 return;
             }
         }
@@ -55,7 +55,7 @@ fn cut(input: impl Read + Send + 'static, end: &[u8]) -> mpsc::Receiver<Piece> {
 }
 
 /// Reads at least one line, and all others that are available without waiting.
-fn read_piece<R: Read>(input: &mut io::BufReader<R>, end: &[u8]) -> io::Result<Vec<Bytes>> {
+fn read_chunk<R: Read>(input: &mut io::BufReader<R>, end: &[u8]) -> io::Result<Vec<Bytes>> {
     let last = end.last().copied().unwrap_or(b'\n');
     let mut texts = Vec::new();
     loop {
@@ -68,7 +68,7 @@ fn read_piece<R: Read>(input: &mut io::BufReader<R>, end: &[u8]) -> io::Result<V
             text.truncate(text.len() - end.len());
         }
         texts.push(Bytes::from(text));
-        if texts.len() >= PIECE_TEXTS || !input.buffer().contains(&last) {
+        if texts.len() >= CHUNK_LINES_MAX || !input.buffer().contains(&last) {
             return Ok(texts);
         }
     }
@@ -82,16 +82,16 @@ mod tests {
         let mut input = io::BufReader::new(input);
         let mut texts = Vec::new();
         loop {
-            let piece = read_piece(&mut input, end).expect("memory is readable");
-            if piece.is_empty() {
+            let chunk = read_chunk(&mut input, end).expect("memory is readable");
+            if chunk.is_empty() {
                 return texts;
             }
-            texts.extend(piece);
+            texts.extend(chunk);
         }
     }
 
     #[test]
-    fn texts_are_split_at_delimiters_and_the_last_may_lack_one() {
+    fn lines_are_split_at_terminators_and_the_last_may_lack_one() {
         assert_eq!(texts(b"a\n\nb", b"\n"), ["a", "", "b"]);
         assert_eq!(texts(b"a\nb;\nc;\n", b";\n"), ["a\nb", "c"]);
         assert_eq!(texts(b"a\0b\0", b"\0"), ["a", "b"]);

@@ -9,3 +9,11 @@ pub fn key_value(text: &str) -> Result<(String, String), String> {
         _ => Err("use the form KEY=VALUE".into()),
     }
 }
+
+/// Parses a record header, `NAME=VALUE` or `NAME:VALUE`, and keeps all whitespace.
+pub(crate) fn header(text: &str) -> Result<(String, String), String> {
+    match text.split_once(['=', ':']) {
+        Some((name, value)) if !name.is_empty() => Ok((name.into(), value.into())),
+        _ => Err("use the form NAME=VALUE".into()),
+    }
+}

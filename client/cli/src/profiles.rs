@@ -1,4 +1,4 @@
-//! The storage of profiles: a TOML file that only its owner can read.
+//! Profile storage: a TOML file that only its owner can read.
 //!
 //! ```toml
 //! current = "production"
@@ -58,9 +58,8 @@ impl Profiles {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Self::default()),
             Err(error) => return Err(Failure::other(&reading(), &error)),
         };
-        toml::from_str(&text).map_err(|error| {
-            Failure::other(&reading(), &error).advise("correct the file, or move it away")
-        })
+        toml::from_str(&text)
+            .map_err(|error| Failure::other(&reading(), &error).advise("fix or remove the file"))
     }
 
     /// Replaces the file atomically.
@@ -111,7 +110,7 @@ impl Profiles {
     }
 }
 
-/// Returns the path of the file: below `XDG_CONFIG_HOME`, or below `.config` in the home directory.
+/// Returns the path of the file: under `XDG_CONFIG_HOME`, or under `.config` in the home directory.
 pub(super) fn path() -> Option<PathBuf> {
     let set = |name: &str| std::env::var_os(name).filter(|value| !value.is_empty());
     let base = set("XDG_CONFIG_HOME")

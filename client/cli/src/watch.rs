@@ -25,18 +25,18 @@ impl WatchArgs {
         self.watch
     }
 
-    /// Repeats `look` until it breaks or standard output is closed. A failure is printed and does not end the loop, since
+    /// Repeats `command` until it breaks or standard output is closed. A failure is printed and does not end the loop, since
     /// the cluster may be available again the next time.
-    pub(super) async fn looking(
+    pub(super) async fn repeat(
         self,
         out: &mut (dyn Write + Send),
-        mut look: impl AsyncFnMut(&mut (dyn Write + Send)) -> Result<ControlFlow<()>, Failure>,
+        mut command: impl AsyncFnMut(&mut (dyn Write + Send)) -> Result<ControlFlow<()>, Failure>,
     ) -> Result<(), Failure> {
         loop {
-            let mut seen = Vec::new();
-            let looked = look(&mut seen).await;
-            show(out, &seen)?;
-            match looked {
+            let mut output = Vec::new();
+            let result = command(&mut output).await;
+            show(out, &output)?;
+            match result {
                 Ok(ControlFlow::Break(())) => return Ok(()),
                 Ok(ControlFlow::Continue(())) => {}
                 Err(failure) => eprintln!("{failure}"),
@@ -46,12 +46,12 @@ impl WatchArgs {
     }
 }
 
-/// Prints an output. On a terminal, it replaces the previous one.
-fn show(out: &mut (dyn Write + Send), seen: &[u8]) -> io::Result<()> {
-    if !seen.is_empty() && io::stdout().is_terminal() {
+/// Prints the output of one run. On a terminal, it replaces the previous one.
+fn show(out: &mut (dyn Write + Send), output: &[u8]) -> io::Result<()> {
+    if !output.is_empty() && io::stdout().is_terminal() {
         // Move to the top left corner, and clear the screen.
         write!(out, "\x1b[H\x1b[J")?;
     }
-    out.write_all(seen)?;
+    out.write_all(output)?;
     out.flush()
 }

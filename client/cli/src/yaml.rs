@@ -128,18 +128,18 @@ fn is_plain(text: &str) -> bool {
         && !text.contains(": ")
         && !text.ends_with([':', ' '])
         && !text.starts_with("--")
-        && !is_word_of_yaml(text)
-        && !is_like_a_number(text)
+        && !is_keyword(text)
+        && !looks_like_a_number(text)
 }
 
 /// Returns whether YAML 1.1 or 1.2 reads this text as a boolean or null.
-fn is_word_of_yaml(text: &str) -> bool {
+fn is_keyword(text: &str) -> bool {
     let words = ["true", "false", "null", "yes", "no", "on", "off", "y", "n"];
     words.iter().any(|word| text.eq_ignore_ascii_case(word))
 }
 
 /// Returns whether this resembles a number, including other bases, and times, dates or separated digits in YAML 1.1.
-fn is_like_a_number(text: &str) -> bool {
+fn looks_like_a_number(text: &str) -> bool {
     let text = text.trim_start_matches('-');
     let based = ["0x", "0o", "0b"].iter().find_map(|base| text.strip_prefix(base));
     based.is_some_and(|digits| digits.chars().all(|c| c.is_ascii_hexdigit()))

@@ -73,10 +73,10 @@ impl Admin {
             .with_host_filter(wire.host_filter)
             .with_operation(wire.operation)
             .with_permission_type(wire.permission_type);
-        let answer = self.cluster.any().await?.call(&request).await?;
+        let response = self.cluster.any().await?.call(&request).await?;
         let doing = || "list ACLs".to_owned();
-        Error::check(answer.error_code, answer.error_message.as_deref(), doing)?;
-        let resources = answer.resources.iter().flat_map(|resource| {
+        Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+        let resources = response.resources.iter().flat_map(|resource| {
             resource.acls.iter().filter_map(|acl| {
                 Some(Acl {
                     resource: ResourceType::from_code(resource.resource_type)?,
@@ -106,9 +106,9 @@ impl Admin {
         });
         let request = &CreateAclsRequest::default().with_creations(creations.collect());
         self.on_controller(|connection| async move {
-            let answer = connection.call(request).await?;
+            let response = connection.call(request).await?;
             let doing = || "create ACLs".to_owned();
-            let results = answer.results.iter();
+            let results = response.results.iter();
             Ok(results
                 .map(|one| Error::check(one.error_code, one.error_message.as_deref(), doing))
                 .collect())
@@ -121,10 +121,10 @@ impl Admin {
         let filters = filters.iter().map(AclFilter::to_wire).collect();
         let request = &DeleteAclsRequest::default().with_filters(filters);
         self.on_controller(|connection| async move {
-            let answer = connection.call(request).await?;
+            let response = connection.call(request).await?;
             let doing = || "delete ACLs".to_owned();
             let mut deleted = Vec::new();
-            for result in &answer.filter_results {
+            for result in &response.filter_results {
                 Error::check(result.error_code, result.error_message.as_deref(), doing)?;
                 deleted.extend(result.matching_acls.iter().filter_map(|acl| {
                     Some(Acl {

@@ -46,11 +46,11 @@ impl Admin {
             let request = DescribeClusterRequest::default()
                 .with_include_fenced_brokers(version >= WITH_FENCED)
                 .with_endpoint_type(self.cluster.options().endpoint_type.code());
-            let answer = connection.call(&request).await?;
-            Error::check(answer.error_code, answer.error_message.as_deref(), || {
+            let response = connection.call(&request).await?;
+            Error::check(response.error_code, response.error_message.as_deref(), || {
                 "describe the cluster".into()
             })?;
-            let mut brokers: Vec<RegisteredBroker> = answer
+            let mut brokers: Vec<RegisteredBroker> = response
                 .brokers
                 .iter()
                 .map(|broker| RegisteredBroker {
@@ -65,8 +65,8 @@ impl Admin {
                 .collect();
             brokers.sort_by_key(|broker| broker.id);
             Ok(ClusterDescription {
-                id: answer.cluster_id.to_string(),
-                controller: Some(NodeId(answer.controller_id.0)).filter(|id| id.get() >= 0),
+                id: response.cluster_id.to_string(),
+                controller: Some(NodeId(response.controller_id.0)).filter(|id| id.get() >= 0),
                 brokers,
             })
         };

@@ -134,7 +134,7 @@ impl Admin {
             each.extend(describe(&self.cluster.any().await?, &anywhere, false).await?);
         }
         for resource in resources.iter().filter(is_broker) {
-            let connection = self.place_of(resource).await?;
+            let connection = self.connection_for(resource).await?;
             each.extend(describe(&connection, &[resource], false).await?);
         }
         Ok(each)
@@ -145,7 +145,7 @@ impl Admin {
         &self,
         resource: &Resource,
     ) -> Result<Vec<ConfigEntry>, Error> {
-        let connection = self.place_of(resource).await?;
+        let connection = self.connection_for(resource).await?;
         let mut each = describe(&connection, &[resource], true).await?;
         each.pop().map_or(Ok(Vec::new()), |(_, described)| described)
     }
@@ -173,8 +173,8 @@ impl Admin {
             .with_validate_only(validate_only);
         let request = &request;
         self.on_controller(|connection| async move {
-            let answer = connection.call(request).await?;
-            for result in &answer.responses {
+            let response = connection.call(request).await?;
+            for result in &response.responses {
                 Error::check(result.error_code, result.error_message.as_deref(), || {
                     format!("change the settings of {resource}")
                 })?;
@@ -185,7 +185,7 @@ impl Admin {
     }
 
     /// Returns a connection to the broker that knows a resource's configuration.
-    async fn place_of(&self, resource: &Resource) -> Result<Connection, Error> {
+    async fn connection_for(&self, resource: &Resource) -> Result<Connection, Error> {
         let (Resource::Broker(Some(id)) | Resource::BrokerLogger(id)) = resource else {
             return self.cluster.any().await;
         };
@@ -210,7 +210,7 @@ async fn describe(
     let request = DescribeConfigsRequest::default()
         .with_resources(wire.collect())
         .with_include_synonyms(synonyms);
-    let answer = connection.call(&request).await?;
+    let response = connection.call(&request).await?;
     let of = |result: &DescribeConfigsResult| {
         let same = |resource: &&&Resource| {
             resource.kind().code() == result.resource_type
@@ -222,7 +222,7 @@ async fn describe(
         });
         Some((resource, checked.map(|()| result.configs.iter().map(entry).collect())))
     };
-    Ok(answer.results.iter().filter_map(of).collect())
+    Ok(response.results.iter().filter_map(of).collect())
 }
 
 fn entry(config: &DescribeConfigsResourceResult) -> ConfigEntry {

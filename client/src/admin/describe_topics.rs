@@ -105,9 +105,9 @@ impl Admin {
             .with_response_partition_limit(partitions_max);
         let mut each: Each<TopicName, TopicDescription> = Vec::with_capacity(topics.len());
         loop {
-            let answer = connection.call(&request).await?;
-            answer.topics.iter().for_each(|topic| gather(&mut each, topic));
-            let Some(next) = answer.next_cursor else { return Ok(each) };
+            let response = connection.call(&request).await?;
+            response.topics.iter().for_each(|topic| gather(&mut each, topic));
+            let Some(next) = response.next_cursor else { return Ok(each) };
             let cursor = Cursor::default()
                 .with_topic_name(next.topic_name)
                 .with_partition_index(next.partition_index);

@@ -40,9 +40,9 @@ impl Admin {
             .with_topic_partitions(partitions.map(by_topic))
             .with_timeout_ms(self.change_timeout_ms());
         self.on_controller(|connection| async move {
-            let answer = connection.call(request).await?;
-            Error::check(answer.error_code, None, || "elect leaders".to_owned())?;
-            let results = answer.replica_election_results.iter().flat_map(|topic| {
+            let response = connection.call(request).await?;
+            Error::check(response.error_code, None, || "elect leaders".to_owned())?;
+            let results = response.replica_election_results.iter().flat_map(|topic| {
                 topic.partition_result.iter().filter_map(|result| {
                     let id = named(&topic.topic, result.partition_id)?;
                     let message = result.error_message.as_deref();

@@ -8,7 +8,7 @@ use protocol::messages::update_features_request::FeatureUpdateKey;
 
 use super::{Admin, text};
 use crate::cluster::Lane;
-use crate::connection::introduction;
+use crate::connection::api_versions_request;
 use crate::error::Error;
 
 /// A feature, as reported by one node.
@@ -58,21 +58,22 @@ impl Admin {
             Some(node) => self.cluster.node(node, Lane::Ordinary).await?,
             None => self.cluster.any().await?,
         };
-        let answer = connection.call(&introduction()).await?;
+        let response = connection.call(&api_versions_request()).await?;
         let doing = || format!("get the features of {}", connection.address());
-        Error::check(answer.error_code, None, doing)?;
+        Error::check(response.error_code, None, doing)?;
         let level = |name: &str| {
-            let finalized = answer.finalized_features.iter().find(|one| one.name.as_str() == name);
+            let finalized =
+                response.finalized_features.iter().find(|one| one.name.as_str() == name);
             finalized.map_or(0, |one| one.max_version_level)
         };
-        let known = answer.supported_features.iter().map(|known| Feature {
+        let known = response.supported_features.iter().map(|known| Feature {
             name: known.name.to_string(),
             supported: known.min_version..=known.max_version,
             level: level(&known.name),
         });
         let mut known: Vec<Feature> = known.collect();
         known.sort_by(|one, other| one.name.cmp(&other.name));
-        let epoch = Some(answer.finalized_features_epoch).filter(|epoch| *epoch >= 0);
+        let epoch = Some(response.finalized_features_epoch).filter(|epoch| *epoch >= 0);
         Ok(Features { known, epoch })
     }
 
@@ -94,10 +95,10 @@ impl Admin {
             .with_feature_updates(changes.iter().map(update).collect())
             .with_validate_only(validate_only);
         self.on_controller(|connection| async move {
-            let answer = connection.call(request).await?;
+            let response = connection.call(request).await?;
             let doing = || "update the features of the cluster".to_owned();
-            Error::check(answer.error_code, answer.error_message.as_deref(), doing)?;
-            answer.results.iter().try_for_each(|one| {
+            Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+            response.results.iter().try_for_each(|one| {
                 let doing = || format!("move {}", one.feature.as_str());
                 Error::check(one.error_code, one.error_message.as_deref(), doing)
             })

@@ -83,11 +83,11 @@ impl Admin {
         self.cluster
             .retrying(|| async {
                 let connection = self.cluster.node(id, Lane::Ordinary).await?;
-                let answer = connection.call(&ListGroupsRequest::default()).await?;
+                let response = connection.call(&ListGroupsRequest::default()).await?;
                 let doing = || format!("list the groups of broker {id}");
-                Error::check(answer.error_code, None, doing)?;
+                Error::check(response.error_code, None, doing)?;
                 let known = |text: &StrBytes| Some(text.to_string()).filter(|t| !t.is_empty());
-                let groups = answer.groups.iter().map(|group| ListedGroup {
+                let groups = response.groups.iter().map(|group| ListedGroup {
                     group: group.group_id.to_string(),
                     protocol_type: group.protocol_type.to_string(),
                     state: known(&group.group_state),
@@ -132,8 +132,8 @@ impl Admin {
                 CoordinatorType::Group,
                 group,
                 |_, connection| async move {
-                    let answer = connection.call(request).await?;
-                    for result in &answer.results {
+                    let response = connection.call(request).await?;
+                    for result in &response.results {
                         Error::check(result.error_code, None, || {
                             format!("delete group \"{group}\"")
                         })?;
@@ -153,9 +153,10 @@ async fn describe_group(
     coordinator: NodeId,
 ) -> Result<GroupDescription, Error> {
     let request = DescribeGroupsRequest::default().with_groups(vec![text(group).into()]);
-    let answer = connection.call(&request).await?;
-    let nothing = || Error::refused("x", ErrorCode::GroupIdNotFound, None);
-    match description(answer.groups.first().ok_or_else(nothing)?, coordinator) {
+    let response = connection.call(&request).await?;
+    let doing = || format!("describe group \"{group}\"");
+    let nothing = || Error::refused(doing(), ErrorCode::GroupIdNotFound, None);
+    match description(response.groups.first().ok_or_else(nothing)?, coordinator) {
         // Its members may use the consumer protocol, if the broker supports it.
         Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {
             describe_consumers(connection, group, coordinator).await?.ok_or(error)
@@ -171,11 +172,11 @@ async fn describe_consumers(
     coordinator: NodeId,
 ) -> Result<Option<GroupDescription>, Error> {
     let request = ConsumerGroupDescribeRequest::default().with_group_ids(vec![text(group).into()]);
-    let answer = match connection.call(&request).await {
+    let response = match connection.call(&request).await {
         Err(Error::Unsupported { .. }) => return Ok(None),
-        answer => answer?,
+        response => response?,
     };
-    let Some(found) = answer.groups.first() else { return Ok(None) };
+    let Some(found) = response.groups.first() else { return Ok(None) };
     // Brokers that know the protocol but have it disabled answer UNSUPPORTED_VERSION.
     let nowhere = [ErrorCode::GroupIdNotFound, ErrorCode::UnsupportedVersion];
     if nowhere.iter().any(|code| code.code() == found.error_code) {
@@ -201,11 +202,10 @@ fn consumer(member: &consumer_group_describe_response::Member) -> GroupMember {
             .iter()
             .filter_map(|topic| Some((TopicName::new(&topic.topic_name).ok()?, &topic.partitions)));
         let partitions = topics.flat_map(|(topic, partitions)| {
-            let partition = move |index: &i32| TopicPartition {
+            partitions.iter().map(move |index| TopicPartition {
                 topic: topic.clone(),
                 partition: PartitionIndex(*index),
-            };
-            partitions.iter().map(partition).collect::<Vec<_>>()
+            })
         });
         partitions.collect()
     };

@@ -11,9 +11,10 @@ use protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
 use protocol::messages::describe_log_dirs_response::DescribeLogDirsResult;
 use protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 
-use super::{Admin, Each, text};
+use super::{Admin, Each};
 use crate::cluster::{Lane, Wanted};
 use crate::error::Error;
+use crate::wire::by_topic;
 
 /// One directory of a broker's `log.dirs`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,16 +80,11 @@ impl Admin {
         broker: NodeId,
         partitions: &[TopicPartition],
     ) -> Result<Each<String, LogDir>, Error> {
-        let mut wanted: BTreeMap<&TopicName, Vec<i32>> = BTreeMap::new();
-        for of in partitions {
-            wanted.entry(&of.topic).or_default().push(of.partition.get());
-        }
-        let topics = wanted.into_iter().map(|(topic, partitions)| {
-            DescribableLogDirTopic::default()
-                .with_topic(text(topic).into())
-                .with_partitions(partitions)
+        let indexes = partitions.iter().map(|of| (of, of.partition.get()));
+        let topics = by_topic(indexes, |name, partitions| {
+            DescribableLogDirTopic::default().with_topic(name).with_partitions(partitions)
         });
-        self.described(broker, Some(topics.collect())).await
+        self.described(broker, Some(topics)).await
     }
 
     /// Describes a broker's log directories, limited to these topics, or with all topics if `None`.
@@ -97,8 +93,8 @@ impl Admin {
         id: NodeId,
         topics: Option<Vec<DescribableLogDirTopic>>,
     ) -> Result<Each<String, LogDir>, Error> {
-        let answer = self.describe_log_dirs(id, topics).await?;
-        let results = answer.results.iter();
+        let response = self.describe_log_dirs(id, topics).await?;
+        let results = response.results.iter();
         Ok(results.map(|result| (result.log_dir.to_string(), log_dir(id, result))).collect())
     }
 
@@ -106,8 +102,8 @@ impl Admin {
     pub async fn wrong_clocks(&self) -> Result<Each<NodeId, Option<ClockSkew>>, Error> {
         let view = self.cluster.refresh(Wanted::Brokers).await?;
         let each = view.brokers.keys().map(async |id| {
-            let answer = self.describe_log_dirs(*id, Some(Vec::new())).await;
-            (*id, answer.map(|answer| ClockSkew::of(&answer.unknown_tagged_fields)))
+            let response = self.describe_log_dirs(*id, Some(Vec::new())).await;
+            (*id, response.map(|response| ClockSkew::of(&response.unknown_tagged_fields)))
         });
         Ok(join_all(each).await)
     }
@@ -119,10 +115,10 @@ impl Admin {
     ) -> Result<DescribeLogDirsResponse, Error> {
         let connection = self.cluster.node(id, Lane::Ordinary).await?;
         let request = DescribeLogDirsRequest::default().with_topics(topics);
-        let answer = connection.call(&request).await?;
+        let response = connection.call(&request).await?;
         let doing = || format!("describe the log directories of broker {id}");
-        Error::check(answer.error_code, None, doing)?;
-        Ok(answer)
+        Error::check(response.error_code, None, doing)?;
+        Ok(response)
     }
 }
 

@@ -27,13 +27,15 @@ mod users;
 
 use std::time::Duration;
 
+use protocol::ErrorCode;
+use protocol::fields::text;
 use protocol::ids::NodeId;
 use protocol::messages::BrokerId;
-use protocol::{ErrorCode, StrBytes};
 
 use crate::cluster::{Cluster, Lane, Wanted};
 use crate::connection::Connection;
 use crate::error::Error;
+use crate::wire::millis;
 
 pub use crate::offsets::{
     Committed, CommittedOffset, GroupOffsets, Isolation, ListedOffset, OffsetAt,
@@ -81,7 +83,7 @@ impl Admin {
     }
 
     fn change_timeout_ms(&self) -> i32 {
-        i32::try_from(self.change_timeout.as_millis()).unwrap_or(i32::MAX)
+        millis(self.change_timeout)
     }
 
     /// Makes a change that only a controller can make. Current brokers forward it, so any connected broker is asked
@@ -94,31 +96,20 @@ impl Admin {
             Err(error) if error.is_retriable() => error,
             done => return done,
         };
-        if !is_redirection(&first) {
+        if first.code() != Some(ErrorCode::NotController) {
             // The broker may have made the change: a retry could report our own success as a conflict.
             return Err(first);
         }
         self.cluster
             .retrying(|| async {
                 let view = self.cluster.refresh(Wanted::Brokers).await?;
-                let nobody = || {
-                    let doing = "find the controller";
-                    Error::refused(doing, ErrorCode::NotController, None)
-                };
-                let controller = view.controller.ok_or_else(nobody)?;
+                let missing =
+                    || Error::refused("find the controller", ErrorCode::NotController, None);
+                let controller = view.controller.ok_or_else(missing)?;
                 change(self.cluster.node(controller, Lane::Ordinary).await?).await
             })
             .await
     }
-}
-
-fn is_redirection(error: &Error) -> bool {
-    error.code() == Some(ErrorCode::NotController)
-}
-
-/// Converts a string for the wire.
-fn text(text: &str) -> StrBytes {
-    StrBytes::from_string(text.to_owned())
 }
 
 /// Converts a broker id for the wire.

@@ -12,6 +12,7 @@ use super::{Admin, Each, text};
 use crate::cluster::CoordinatorType;
 use crate::error::Error;
 use crate::offsets::{self, Committed, GroupOffsets, Isolation, ListedOffset, OffsetAt};
+use crate::wire::by_topic;
 
 /// The range of offsets in a partition. A field is `None` if the leader does not answer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -45,8 +46,8 @@ impl Admin {
             self.list_offsets(&ends, Isolation::ReadUncommitted)
         )?;
         // Report wrongly advertised addresses as one error: they are not specific to a partition.
-        let misled = starts.values().filter_map(|start| start.as_ref().err());
-        if let Some(error) = misled.into_iter().find(|e| matches!(e, Error::Advertised { .. })) {
+        let mut errors = starts.values().filter_map(|start| start.as_ref().err());
+        if let Some(error) = errors.find(|e| matches!(e, Error::Advertised { .. })) {
             return Err(error.clone());
         }
         let offset = |listed: Option<&Result<ListedOffset, Error>>| listed?.as_ref().ok()?.offset;
@@ -75,8 +76,8 @@ impl Admin {
             .with_topics(offsets::to_commit(offsets));
         self.cluster
             .on_coordinator(CoordinatorType::Group, group, |_, connection| async move {
-                let answer = connection.call(request).await?;
-                for topic in &answer.topics {
+                let response = connection.call(request).await?;
+                for topic in &response.topics {
                     for partition in &topic.partitions {
                         Error::check(partition.error_code, None, || {
                             format!("set the offsets of group \"{group}\"")
@@ -95,27 +96,21 @@ impl Admin {
         group: &str,
         partitions: &[TopicPartition],
     ) -> Result<Each<TopicPartition, ()>, Error> {
-        let mut topics: BTreeMap<&TopicName, Vec<OffsetDeleteRequestPartition>> = BTreeMap::new();
-        for of in partitions {
-            let index = of.partition.get();
-            let partition = OffsetDeleteRequestPartition::default().with_partition_index(index);
-            topics.entry(&of.topic).or_default().push(partition);
-        }
-        let topics = topics.into_iter().map(|(name, partitions)| {
-            OffsetDeleteRequestTopic::default()
-                .with_name(text(name).into())
-                .with_partitions(partitions)
+        let partitions = partitions.iter().map(|of| {
+            (of, OffsetDeleteRequestPartition::default().with_partition_index(of.partition.get()))
         });
-        let request = &OffsetDeleteRequest::default()
-            .with_group_id(text(group).into())
-            .with_topics(topics.collect());
+        let topics = by_topic(partitions, |name, partitions| {
+            OffsetDeleteRequestTopic::default().with_name(name).with_partitions(partitions)
+        });
+        let request =
+            &OffsetDeleteRequest::default().with_group_id(text(group).into()).with_topics(topics);
         self.cluster
             .on_coordinator(CoordinatorType::Group, group, |_, connection| async move {
-                let answer = connection.call(request).await?;
+                let response = connection.call(request).await?;
                 let doing = || format!("delete offsets of group \"{group}\"");
-                Error::check(answer.error_code, None, doing)?;
+                Error::check(response.error_code, None, doing)?;
                 let mut each = Each::new();
-                for topic in &answer.topics {
+                for topic in &response.topics {
                     let Ok(name) = TopicName::new(&topic.name) else { continue };
                     each.extend(topic.partitions.iter().map(|partition| {
                         let index = PartitionIndex(partition.partition_index);

@@ -13,8 +13,9 @@ use protocol::messages::{self, DescribeProducersRequest, WriteTxnMarkersRequest}
 
 use super::{Admin, text};
 use crate::cluster::Lane;
-use crate::cluster::leaders::{Answers, ask_leaders_patiently};
+use crate::cluster::leaders::{Answers, ask_leaders_with_retries};
 use crate::error::Error;
+use crate::wire::by_topic;
 
 /// The number of partitions per request, since each may have thousands of producers.
 const PARTITIONS_MAX: usize = 500;
@@ -68,7 +69,7 @@ impl Admin {
         partitions: impl IntoIterator<Item = TopicPartition>,
     ) -> Result<ProducersByPartition, Error> {
         let wanted = partitions.into_iter().map(|of| (of, ())).collect();
-        ask_leaders_patiently(&self.cluster, &wanted, |leader, wanted| async move {
+        ask_leaders_with_retries(&self.cluster, &wanted, |leader, wanted| async move {
             let partitions: Vec<TopicPartition> = wanted.into_iter().map(|(of, ())| of).collect();
             self.producers_of(leader, &partitions).await
         })
@@ -92,8 +93,8 @@ impl Admin {
         let connection = self.cluster.node(broker, Lane::Ordinary).await?;
         let mut answers = Answers::new();
         for some in partitions.chunks(PARTITIONS_MAX) {
-            let answer = connection.call(&request(some)).await?;
-            for topic in &answer.topics {
+            let response = connection.call(&request(some)).await?;
+            for topic in &response.topics {
                 let Ok(name) = TopicName::new(&topic.name) else { continue };
                 answers.extend(topic.partitions.iter().map(|partition| {
                     let index = PartitionIndex(partition.partition_index);
@@ -113,7 +114,7 @@ impl Admin {
         transaction: TransactionInPartition,
     ) -> Result<(), Error> {
         let wanted = BTreeMap::from([(of.clone(), transaction)]);
-        let each = ask_leaders_patiently(&self.cluster, &wanted, |leader, wanted| async move {
+        let each = ask_leaders_with_retries(&self.cluster, &wanted, |leader, wanted| async move {
             let mut answers = Answers::new();
             for (of, transaction) in wanted {
                 let aborted = self.abort_on(leader, &of, transaction).await;
@@ -144,8 +145,8 @@ impl Admin {
             ..WritableTxnMarker::default()
         };
         let request = WriteTxnMarkersRequest::default().with_markers(vec![marker]);
-        let answer = self.cluster.node(leader, Lane::Ordinary).await?.call(&request).await?;
-        let topics = answer.markers.iter().flat_map(|marker| &marker.topics);
+        let response = self.cluster.node(leader, Lane::Ordinary).await?.call(&request).await?;
+        let topics = response.markers.iter().flat_map(|marker| &marker.topics);
         for partition in topics.flat_map(|topic| &topic.partitions) {
             Error::check(partition.error_code, None, || {
                 format!("abort the transaction of producer {} in {of}", transaction.producer)
@@ -156,23 +157,19 @@ impl Admin {
 }
 
 fn request(partitions: &[TopicPartition]) -> DescribeProducersRequest {
-    let mut topics: BTreeMap<&TopicName, Vec<i32>> = BTreeMap::new();
-    for of in partitions {
-        topics.entry(&of.topic).or_default().push(of.partition.get());
-    }
-    let topics = topics.into_iter().map(|(name, partitions)| {
-        TopicRequest::default().with_name(text(name).into()).with_partition_indexes(partitions)
-    });
-    DescribeProducersRequest::default().with_topics(topics.collect())
+    let indexes = partitions.iter().map(|of| (of, of.partition.get()));
+    DescribeProducersRequest::default().with_topics(by_topic(indexes, |name, partitions| {
+        TopicRequest::default().with_name(name).with_partition_indexes(partitions)
+    }))
 }
 
 fn producers(
     of: &TopicPartition,
-    answer: &PartitionResponse,
+    response: &PartitionResponse,
 ) -> Result<Vec<ActiveProducer>, Error> {
     let doing = || format!("describe the producers of {of}");
-    Error::check(answer.error_code, answer.error_message.as_deref(), doing)?;
-    Ok(answer.active_producers.iter().map(producer).collect())
+    Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+    Ok(response.active_producers.iter().map(producer).collect())
 }
 
 fn producer(state: &ProducerState) -> ActiveProducer {

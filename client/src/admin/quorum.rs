@@ -54,21 +54,19 @@ impl Admin {
             .with_partitions(vec![partition]);
         let request = &DescribeQuorumRequest::default().with_topics(vec![topic]);
         self.on_controller(|connection| async move {
-            let answer = connection.call(request).await?;
+            let response = connection.call(request).await?;
             let doing = || "describe the metadata quorum".to_owned();
-            Error::check(answer.error_code, answer.error_message.as_deref(), doing)?;
+            Error::check(response.error_code, response.error_message.as_deref(), doing)?;
             let nothing =
                 || Error::Invalid("the response does not contain the metadata partition".into());
-            let mut partitions = answer.topics.iter().flat_map(|topic| &topic.partitions);
+            let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
             let partition = partitions.next().ok_or_else(nothing)?;
             Error::check(partition.error_code, partition.error_message.as_deref(), doing)?;
-            Ok(quorum(partition, &answer.nodes))
+            Ok(quorum(partition, &response.nodes))
         })
         .await
     }
-}
 
-impl Admin {
     /// Returns the active controller. The Metadata response does not reveal it: in a cluster with a quorum, each broker names itself
     /// there, since any broker forwards requests to the controller (KIP-590).
     pub async fn active_controller(&self) -> Result<Option<NodeId>, Error> {
@@ -105,9 +103,9 @@ impl Admin {
             .with_listeners(endpoints.iter().map(listener).collect())
             .with_timeout_ms(self.change_timeout_ms());
         self.on_controller(|connection| async move {
-            let answer = connection.call(request).await?;
+            let response = connection.call(request).await?;
             let doing = || format!("add controller {} to the voters", voter.node);
-            Error::check(answer.error_code, answer.error_message.as_deref(), doing)
+            Error::check(response.error_code, response.error_message.as_deref(), doing)
         })
         .await
     }
@@ -119,9 +117,9 @@ impl Admin {
             .with_voter_id(voter.node.get())
             .with_voter_directory_id(Uuid::from_bytes(voter.directory));
         self.on_controller(|connection| async move {
-            let answer = connection.call(request).await?;
+            let response = connection.call(request).await?;
             let doing = || format!("remove controller {} from the voters", voter.node);
-            Error::check(answer.error_code, answer.error_message.as_deref(), doing)
+            Error::check(response.error_code, response.error_message.as_deref(), doing)
         })
         .await
     }

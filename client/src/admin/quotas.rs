@@ -31,10 +31,10 @@ impl Admin {
         let request = DescribeClientQuotasRequest::default()
             .with_components(components.collect())
             .with_strict(!filter.is_empty());
-        let answer = self.cluster.any().await?.call(&request).await?;
+        let response = self.cluster.any().await?.call(&request).await?;
         let doing = || "list the quotas".to_owned();
-        Error::check(answer.error_code, answer.error_message.as_deref(), doing)?;
-        let entries = answer.entries.unwrap_or_default().into_iter().map(|entry| {
+        Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+        let entries = response.entries.unwrap_or_default().into_iter().map(|entry| {
             let name = |name: Option<protocol::StrBytes>| name.map(|name| name.to_string());
             let entity = entry.entity.into_iter();
             let entity = entity.map(|part| (part.entity_type.to_string(), name(part.entity_name)));
@@ -64,10 +64,10 @@ impl Admin {
         let entry = EntryData::default().with_entity(parts.collect()).with_ops(ops.collect());
         let request = &AlterClientQuotasRequest::default().with_entries(vec![entry]);
         self.on_controller(|connection| async move {
-            let answer = connection.call(request).await?;
+            let response = connection.call(request).await?;
             let doing = || "change a quota".to_owned();
             let unknown = (ErrorCode::UnknownServerError.code(), None);
-            let (code, message) = answer
+            let (code, message) = response
                 .entries
                 .first()
                 .map_or(unknown, |one| (one.error_code, one.error_message.as_deref()));

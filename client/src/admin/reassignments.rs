@@ -87,11 +87,11 @@ impl Admin {
             .with_allow_replication_factor_change(factor == ReplicationFactor::MayChange)
             .with_timeout_ms(self.change_timeout_ms());
         self.on_controller(|connection| async move {
-            let answer = connection.call(request).await?;
+            let response = connection.call(request).await?;
             let doing = || "reassign partitions".to_owned();
-            Error::check(answer.error_code, answer.error_message.as_deref(), doing)?;
+            Error::check(response.error_code, response.error_message.as_deref(), doing)?;
             let mut each = Vec::with_capacity(targets.len());
-            for topic in &answer.responses {
+            for topic in &response.responses {
                 for partition in &topic.partitions {
                     let Some(id) = named(&topic.name, partition.partition_index) else { continue };
                     let message = partition.error_message.as_deref();
@@ -111,10 +111,10 @@ impl Admin {
             .with_topics(None)
             .with_timeout_ms(self.change_timeout_ms());
         self.on_controller(|connection| async move {
-            let answer = connection.call(request).await?;
+            let response = connection.call(request).await?;
             let doing = || "list partition reassignments".to_owned();
-            Error::check(answer.error_code, answer.error_message.as_deref(), doing)?;
-            let partitions = answer.topics.iter().flat_map(|topic| {
+            Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+            let partitions = response.topics.iter().flat_map(|topic| {
                 topic.partitions.iter().filter_map(|partition| {
                     let under_way = Reassignment {
                         replicas: node_ids(&partition.replicas),

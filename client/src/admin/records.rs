@@ -6,9 +6,10 @@ use protocol::ids::{NodeId, Offset, PartitionIndex, TopicName, TopicPartition};
 use protocol::messages::DeleteRecordsRequest;
 use protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 
-use super::{Admin, Each, text};
+use super::{Admin, Each};
 use crate::cluster::Lane;
 use crate::error::Error;
+use crate::wire::by_topic;
 
 impl Admin {
     /// Deletes the records before the given offset of each partition, or all records if it is `None`. Returns the new
@@ -37,22 +38,19 @@ impl Admin {
         leader: NodeId,
         partitions: &[(&TopicPartition, Offset)],
     ) -> Result<Each<TopicPartition, Offset>, Error> {
-        let mut topics: BTreeMap<&TopicName, Vec<DeleteRecordsPartition>> = BTreeMap::new();
-        for (of, offset) in partitions {
-            let partition = DeleteRecordsPartition::default()
-                .with_partition_index(of.partition.get())
-                .with_offset(offset.get());
-            topics.entry(&of.topic).or_default().push(partition);
-        }
-        let topics = topics.into_iter().map(|(name, partitions)| {
-            DeleteRecordsTopic::default().with_name(text(name).into()).with_partitions(partitions)
+        let partitions = partitions.iter().map(|(of, offset)| {
+            let partition = DeleteRecordsPartition::default().with_offset(offset.get());
+            (*of, partition.with_partition_index(of.partition.get()))
+        });
+        let topics = by_topic(partitions, |name, partitions| {
+            DeleteRecordsTopic::default().with_name(name).with_partitions(partitions)
         });
         let request = DeleteRecordsRequest::default()
-            .with_topics(topics.collect())
+            .with_topics(topics)
             .with_timeout_ms(self.change_timeout_ms());
-        let answer = self.cluster.node(leader, Lane::Ordinary).await?.call(&request).await?;
+        let response = self.cluster.node(leader, Lane::Ordinary).await?.call(&request).await?;
         let mut each = Each::new();
-        for topic in &answer.topics {
+        for topic in &response.topics {
             let Ok(name) = TopicName::new(&topic.name) else { continue };
             each.extend(topic.partitions.iter().map(|partition| {
                 let index = PartitionIndex(partition.partition_index);

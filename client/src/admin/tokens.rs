@@ -11,7 +11,7 @@ use protocol::messages::{
 use super::{Admin, text};
 use crate::error::Error;
 
-/// A delegation token. To log in with it, use SCRAM with the id as user name, the base64 secret as password, and `tokenauth`.
+/// A delegation token. To authenticate with it, use SCRAM with the id as user name, the base64 secret as password, and `tokenauth`.
 #[derive(Clone, PartialEq, Eq)]
 #[expect(missing_debug_implementations, reason = "it would reveal the secret")]
 pub struct DelegationToken {
@@ -58,20 +58,20 @@ impl Admin {
             .with_owner_principal_name(owner.map(|(_, name)| text(name)))
             .with_renewers(renewers.iter().map(renewer).collect())
             .with_max_lifetime_ms(lifetime);
-        let made = self.cluster.any().await?.call(&request).await?;
-        Error::check(made.error_code, None, || "create a delegation token".to_owned())?;
+        let created = self.cluster.any().await?.call(&request).await?;
+        Error::check(created.error_code, None, || "create a delegation token".to_owned())?;
         Ok(DelegationToken {
-            id: made.token_id.to_string(),
-            secret: made.hmac,
-            owner: format!("{}:{}", made.principal_type, made.principal_name),
+            id: created.token_id.to_string(),
+            secret: created.hmac,
+            owner: format!("{}:{}", created.principal_type, created.principal_name),
             requester: format!(
                 "{}:{}",
-                made.token_requester_principal_type, made.token_requester_principal_name
+                created.token_requester_principal_type, created.token_requester_principal_name
             ),
             renewers: renewers.to_vec(),
-            issued: made.issue_timestamp_ms,
-            until: made.expiry_timestamp_ms,
-            latest: made.max_timestamp_ms,
+            issued: created.issue_timestamp_ms,
+            until: created.expiry_timestamp_ms,
+            latest: created.max_timestamp_ms,
         })
     }
 
@@ -80,9 +80,9 @@ impl Admin {
         let request = RenewDelegationTokenRequest::default()
             .with_hmac(secret.into())
             .with_renew_period_ms(period);
-        let answer = self.cluster.any().await?.call(&request).await?;
-        Error::check(answer.error_code, None, || "renew a delegation token".to_owned())?;
-        Ok(answer.expiry_timestamp_ms)
+        let response = self.cluster.any().await?.call(&request).await?;
+        Error::check(response.error_code, None, || "renew a delegation token".to_owned())?;
+        Ok(response.expiry_timestamp_ms)
     }
 
     /// Expires a token in `period` milliseconds, or now if −1. Returns the new expiry time.
@@ -90,9 +90,9 @@ impl Admin {
         let request = ExpireDelegationTokenRequest::default()
             .with_hmac(secret.into())
             .with_expiry_time_period_ms(period);
-        let answer = self.cluster.any().await?.call(&request).await?;
-        Error::check(answer.error_code, None, || "expire a delegation token".to_owned())?;
-        Ok(answer.expiry_timestamp_ms)
+        let response = self.cluster.any().await?.call(&request).await?;
+        Error::check(response.error_code, None, || "expire a delegation token".to_owned())?;
+        Ok(response.expiry_timestamp_ms)
     }
 
     /// Lists the tokens of these owners that the caller may see, or all that it may see if `owners` is empty.
@@ -105,9 +105,9 @@ impl Admin {
         };
         let owners = (!owners.is_empty()).then(|| owners.iter().map(owner).collect());
         let request = DescribeDelegationTokenRequest::default().with_owners(owners);
-        let answer = self.cluster.any().await?.call(&request).await?;
-        Error::check(answer.error_code, None, || "list delegation tokens".to_owned())?;
-        let tokens = answer.tokens.into_iter().map(|one| {
+        let response = self.cluster.any().await?.call(&request).await?;
+        Error::check(response.error_code, None, || "list delegation tokens".to_owned())?;
+        let tokens = response.tokens.into_iter().map(|one| {
             let renewers = one.renewers.iter();
             let renewers =
                 renewers.map(|by| format!("{}:{}", by.principal_type, by.principal_name));

@@ -104,9 +104,9 @@ impl Admin {
             .with_validate_only(validate_only);
         let request = &request;
         self.on_controller(|connection| async move {
-            let answer = connection.call(request).await?;
-            redirected(answer.topics.iter().map(|topic| topic.error_code))?;
-            Ok(answer.topics.iter().map(created).collect())
+            let response = connection.call(request).await?;
+            redirected(response.topics.iter().map(|topic| topic.error_code))?;
+            Ok(response.topics.iter().map(created).collect())
         })
         .await
     }
@@ -126,9 +126,9 @@ impl Admin {
                 6.. => request.clone().with_topics(states()),
                 _ => request.clone().with_topic_names(names()),
             };
-            let answer = connection.call(&request).await?;
-            redirected(answer.responses.iter().map(|topic| topic.error_code))?;
-            let each = answer.responses.iter().map(|topic| {
+            let response = connection.call(&request).await?;
+            redirected(response.responses.iter().map(|topic| topic.error_code))?;
+            let each = response.responses.iter().map(|topic| {
                 let name = topic.name.as_ref().map_or("", |name| name.as_str()).to_owned();
                 let message = topic.error_message.as_deref();
                 let done =
@@ -163,8 +163,8 @@ impl Admin {
             .with_timeout_ms(self.change_timeout_ms());
         let request = &request;
         self.on_controller(|connection| async move {
-            let answer = connection.call(request).await?;
-            for result in &answer.results {
+            let response = connection.call(request).await?;
+            for result in &response.results {
                 Error::check(result.error_code, result.error_message.as_deref(), || {
                     format!("increase the partitions of topic \"{topic}\" to {count}")
                 })?;

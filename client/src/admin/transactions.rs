@@ -20,7 +20,7 @@ use crate::error::Error;
 /// The first version that can filter by a pattern (KIP-1152).
 const WITH_PATTERN: i16 = 2;
 /// The number of ids described at a time, since there may be thousands.
-const ASKED_AT_ONCE: usize = 32;
+const CONCURRENT_MAX: usize = 32;
 
 /// Selects transactional ids that match all of these fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -96,10 +96,10 @@ impl Admin {
                     let what = "it cannot filter transactions by pattern".into();
                     return Err(Error::Unsupported { address: connection.address().clone(), what });
                 }
-                let answer = connection.call(&request(filter)).await?;
+                let response = connection.call(&request(filter)).await?;
                 let doing = || format!("list the transactions of broker {id}");
-                Error::check(answer.error_code, None, doing)?;
-                let listed = answer.transaction_states.iter().map(|one| ListedTransaction {
+                Error::check(response.error_code, None, doing)?;
+                let listed = response.transaction_states.iter().map(|one| ListedTransaction {
                     id: one.transactional_id.to_string(),
                     producer: ProducerId(one.producer_id.0),
                     state: one.transaction_state.to_string(),
@@ -119,7 +119,7 @@ impl Admin {
             let described = self.describe_transaction(id).await;
             ((*id).to_owned(), described)
         });
-        stream::iter(describing).buffered(ASKED_AT_ONCE).collect().await
+        stream::iter(describing).buffered(CONCURRENT_MAX).collect().await
     }
 
     async fn describe_transaction(&self, id: &str) -> Result<TransactionDescription, Error> {
@@ -131,10 +131,10 @@ impl Admin {
                 CoordinatorType::Transaction,
                 id,
                 |coordinator, connection| async move {
-                    let answer = connection.call(request).await?;
+                    let response = connection.call(request).await?;
                     let nothing =
                         || Error::refused(doing(), ErrorCode::TransactionalIdNotFound, None);
-                    let state = answer.transaction_states.first().ok_or_else(nothing)?;
+                    let state = response.transaction_states.first().ok_or_else(nothing)?;
                     Error::check(state.error_code, None, doing)?;
                     Ok(description(state, coordinator))
                 },
@@ -151,8 +151,10 @@ impl Admin {
             .with_producer_epoch(ProducerEpoch::NONE.get());
         self.cluster
             .on_coordinator(CoordinatorType::Transaction, id, |_, connection| async move {
-                let answer = connection.call(request).await?;
-                Error::check(answer.error_code, None, || format!("fence transactional id \"{id}\""))
+                let response = connection.call(request).await?;
+                Error::check(response.error_code, None, || {
+                    format!("fence transactional id \"{id}\"")
+                })
             })
             .await
     }

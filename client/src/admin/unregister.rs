@@ -11,9 +11,9 @@ impl Admin {
     pub async fn unregister_broker(&self, id: NodeId) -> Result<(), Error> {
         let request = &UnregisterBrokerRequest::default().with_broker_id(broker_id(id));
         self.on_controller(|connection| async move {
-            let answer = connection.call(request).await?;
+            let response = connection.call(request).await?;
             let doing = || format!("unregister broker {id}");
-            Error::check(answer.error_code, answer.error_message.as_deref(), doing)
+            Error::check(response.error_code, response.error_message.as_deref(), doing)
         })
         .await
     }

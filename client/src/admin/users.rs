@@ -41,10 +41,10 @@ impl Admin {
         let names = users.iter().map(|name| UserName::default().with_name(text(name)));
         let names = (!users.is_empty()).then(|| names.collect());
         let request = DescribeUserScramCredentialsRequest::default().with_users(names);
-        let answer = self.cluster.any().await?.call(&request).await?;
+        let response = self.cluster.any().await?.call(&request).await?;
         let doing = || "list the users".to_owned();
-        Error::check(answer.error_code, answer.error_message.as_deref(), doing)?;
-        let results = answer.results.into_iter().map(|one| {
+        Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+        let results = response.results.into_iter().map(|one| {
             let doing = || format!("look up user {:?}", one.user.as_str());
             let known = Error::check(one.error_code, one.error_message.as_deref(), doing);
             let infos = one.credential_infos.iter().filter_map(|info| {
@@ -62,7 +62,7 @@ impl Admin {
         for change in changes {
             match change {
                 CredentialChange::Set { hash, iterations, password } => {
-                    let salt = self.cluster.options().platform.chance.text();
+                    let salt = self.cluster.options().platform.random.text();
                     let salted = hash.salt(password, salt.as_bytes(), *iterations);
                     let change = ScramCredentialUpsertion::default()
                         .with_name(text(user))
@@ -80,9 +80,9 @@ impl Admin {
         }
         let request = &request;
         self.on_controller(|connection| async move {
-            let answer = connection.call(request).await?;
+            let response = connection.call(request).await?;
             let doing = || format!("change the password of user {user:?}");
-            let result = answer.results.first();
+            let result = response.results.first();
             let (code, message) = result
                 .map_or((ErrorCode::UnknownServerError.code(), None), |one| {
                     (one.error_code, one.error_message.as_deref())

@@ -19,10 +19,10 @@ pub(super) async fn ask(
     }
     let wanted = EndpointType::Controllers.code();
     let request = DescribeClusterRequest::default().with_endpoint_type(wanted);
-    let answer = connection.call(&request).await?;
+    let response = connection.call(&request).await?;
     let doing = || format!("get the controllers from {}", connection.address());
-    Error::check(answer.error_code, answer.error_message.as_deref(), doing)?;
-    let controllers = answer.brokers.into_iter().map(|controller| {
+    Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+    let controllers = response.brokers.into_iter().map(|controller| {
         MetadataResponseBroker::default()
             .with_node_id(controller.broker_id)
             .with_host(controller.host)
@@ -30,8 +30,8 @@ pub(super) async fn ask(
             .with_rack(controller.rack)
     });
     Ok(MetadataResponse::default()
-        .with_cluster_id(Some(answer.cluster_id))
-        .with_controller_id(answer.controller_id)
+        .with_cluster_id(Some(response.cluster_id))
+        .with_controller_id(response.controller_id)
         .with_brokers(controllers.collect()))
 }
 

@@ -44,7 +44,7 @@ where
 }
 
 /// Like [`ask_leaders`], but retries partitions with a retriable error until the operation timeout.
-pub(crate) async fn ask_leaders_patiently<Q: Clone, A, F>(
+pub(crate) async fn ask_leaders_with_retries<Q: Clone, A, F>(
     cluster: &Cluster,
     questions: &BTreeMap<TopicPartition, Q>,
     ask: impl Fn(NodeId, Vec<(TopicPartition, Q)>) -> F,
@@ -57,7 +57,7 @@ where
     let mut missing = questions.clone();
     loop {
         for (partition, result) in ask_leaders(cluster, &missing, &ask).await {
-            if result.as_ref().map_or_else(|error| !error.is_retriable(), |_| true) {
+            if !result.as_ref().is_err_and(Error::is_retriable) {
                 missing.remove(&partition);
             }
             answers.insert(partition, result);

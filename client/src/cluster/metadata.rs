@@ -53,30 +53,24 @@ impl Cluster {
 
     /// Fetches metadata of topics that must exist. Fails if one is missing or may not be described.
     pub async fn require(&self, topics: &[TopicName]) -> Result<Arc<ClusterView>, Error> {
-        let (view, answer) = self.ask(&Wanted::Topics(topics.to_vec())).await?;
-        for topic in &answer.topics {
+        let (view, response) = self.ask(&Wanted::Topics(topics.to_vec())).await?;
+        for topic in &response.topics {
             let name = topic.name.as_ref().map_or("", |name| name.as_str());
             Error::check(topic.error_code, None, || format!("find topic \"{name}\""))?;
         }
         Ok(view)
     }
 
-    /// Fetches metadata of a topic that the broker may create, and waits until all its partitions have leaders.
+    /// Fetches metadata of a topic that the broker may create, and waits until at least one of its partitions has a leader.
     pub async fn require_or_create(&self, topic: &TopicName) -> Result<Arc<ClusterView>, Error> {
         self.retrying(|| async {
-            let (view, answer) = self.ask(&Wanted::Create(vec![topic.clone()])).await?;
-            for topic in &answer.topics {
+            let (view, response) = self.ask(&Wanted::Create(vec![topic.clone()])).await?;
+            for topic in &response.topics {
                 let name = topic.name.as_ref().map_or("", |name| name.as_str());
                 Error::check(topic.error_code, None, || format!("find topic \"{name}\""))?;
             }
-            let led = |view: &ClusterView| {
-                let topic = view.topics.get(topic)?;
-                Some(
-                    !topic.partitions.is_empty()
-                        && topic.partitions.iter().any(|p| p.leader.is_some()),
-                )
-            };
-            if led(&view) == Some(true) {
+            let known = view.topics.get(topic);
+            if known.is_some_and(|known| known.partitions.iter().any(|p| p.leader.is_some())) {
                 return Ok(view);
             }
             let doing = format!("find a leader for topic \"{topic}\"");
@@ -104,7 +98,7 @@ impl Cluster {
 
     async fn ask(&self, wanted: &Wanted) -> Result<(Arc<ClusterView>, MetadataResponse), Error> {
         let connection = self.any().await?;
-        let answer = match self.options().endpoint_type {
+        let response = match self.options().endpoint_type {
             EndpointType::Controllers => controllers::ask(&connection, wanted).await?,
             EndpointType::Brokers => {
                 let request = MetadataRequest::default()
@@ -113,13 +107,13 @@ impl Cluster {
                 connection.call(&request).await?
             }
         };
-        Error::check(answer.error_code, None, || "describe the cluster".into())?;
+        Error::check(response.error_code, None, || "describe the cluster".into())?;
 
         let mut current = self.shared.view.write();
-        let view = Arc::new(current.updated(&answer, *wanted == Wanted::All));
+        let view = Arc::new(current.updated(&response, *wanted == Wanted::All));
         *current = Arc::clone(&view);
         drop(current);
-        self.shared.nodes.lock().recognise(&view);
-        Ok((view, answer))
+        self.shared.nodes.lock().identify_bootstrap(&view);
+        Ok((view, response))
     }
 }

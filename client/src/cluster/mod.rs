@@ -6,8 +6,8 @@
 //!
 //! A broker may have several connections, one for each [`Lane`]: it answers the requests of a connection in order, so a
 //! fetch that waits for records must not block a heartbeat. For the same reason each consumer has its own lanes for
-//! requests that may wait ([`Cluster::apart`]): a JoinGroup that waits for another member must not block that member's
-//! heartbeat.
+//! requests that may wait ([`Cluster::with_own_lanes`]): a JoinGroup that waits for another member must not block
+//! that member's heartbeat.
 
 mod controllers;
 pub(crate) mod leaders;
@@ -118,7 +118,7 @@ impl Cluster {
 
     /// Returns a handle with its own connections for requests that may wait at the broker. It shares the view and the
     /// ordinary connections.
-    pub fn apart(&self) -> Self {
+    pub fn with_own_lanes(&self) -> Self {
         Self { shared: Arc::clone(&self.shared), waiting: Arc::default() }
     }
 
@@ -145,7 +145,7 @@ impl Cluster {
     /// Limits attempts to this duration, with the cluster's backoff.
     pub fn attempts(&self, limit: Duration) -> Attempts {
         let options = self.options();
-        Attempts::within(options.backoff, limit, options.platform.chance.clone())
+        Attempts::within(options.backoff, limit, options.platform.random.clone())
     }
 
     /// Retries `attempt` until it succeeds, fails permanently, or reaches the operation timeout. Refreshes the metadata
@@ -177,9 +177,8 @@ impl Cluster {
             return Ok(connection);
         }
         let cluster = self.clone();
-        on_its_own(async move {
-            let turn = cluster.turn_to_connect(None);
-            let _turn = turn.lock().await;
+        detached(async move {
+            let _guard = cluster.connect_lock(None).lock_owned().await;
             if let Some(connection) = cluster.shared.nodes.lock().any() {
                 return Ok(connection);
             }
@@ -194,9 +193,8 @@ impl Cluster {
             return Ok(connection);
         }
         let cluster = self.clone();
-        on_its_own(async move {
-            let turn = cluster.turn_to_connect(Some(id));
-            let _turn = turn.lock().await;
+        detached(async move {
+            let _guard = cluster.connect_lock(Some(id)).lock_owned().await;
             if let Some(connection) = cluster.nodes(lane).lock().get(id, lane) {
                 return Ok(connection);
             }
@@ -205,7 +203,7 @@ impl Cluster {
         .await
     }
 
-    fn turn_to_connect(&self, to: Option<NodeId>) -> Arc<tokio::sync::Mutex<()>> {
+    fn connect_lock(&self, to: Option<NodeId>) -> Arc<tokio::sync::Mutex<()>> {
         Arc::clone(self.shared.connecting.lock().entry(to).or_default())
     }
 
@@ -287,7 +285,7 @@ impl Cluster {
 
 /// Runs work that others may wait for in its own task. A caller may keep a future without polling it (a consumer does
 /// not poll its fetches during a commit). If that future held the lock for connecting, the commit would wait forever.
-async fn on_its_own<T: Send + 'static>(
+async fn detached<T: Send + 'static>(
     work: impl Future<Output = Result<T, Error>> + Send + 'static,
 ) -> Result<T, Error> {
     // The task ends without a result only if its runtime shuts down.

@@ -72,7 +72,7 @@ impl Nodes {
     }
 
     /// Assigns the bootstrap connection to the broker that advertises the same address.
-    pub(super) fn recognise(&mut self, view: &ClusterView) {
+    pub(super) fn identify_bootstrap(&mut self, view: &ClusterView) {
         let Some(connection) = &self.bootstrap else { return };
         let known = view.brokers.values().find(|broker| broker.address == *connection.address());
         if let (Some(broker), Some(connection)) =

@@ -1,12 +1,9 @@
 //! Finding the coordinator of a group or of a transactional id.
 
-use std::collections::BTreeMap;
-
 use protocol::ErrorCode;
-use protocol::StrBytes;
+use protocol::fields::text;
 use protocol::ids::NodeId;
-use protocol::messages::find_coordinator_response::Coordinator;
-use protocol::messages::{ApiKey, FindCoordinatorRequest, FindCoordinatorResponse};
+use protocol::messages::{ApiKey, FindCoordinatorRequest};
 
 use super::{Cluster, Lane, Wanted};
 use crate::connection::Connection;
@@ -47,48 +44,31 @@ impl Cluster {
         if let Some(known) = self.shared.coordinators.lock().get(&(of, id.to_owned())) {
             return Ok(*known);
         }
-        self.retrying(|| async {
-            let mut found = self.find_coordinators(of, &[id]).await?;
-            let missing = || Error::refused(of.doing(id), ErrorCode::CoordinatorNotAvailable, None);
-            found.remove(id).ok_or_else(missing)?
-        })
-        .await
+        self.retrying(|| self.find_coordinator(of, id)).await
     }
 
-    /// Finds the coordinators of these ids, or the reason why there is none. Uses one request if the broker supports it.
-    pub async fn find_coordinators(
-        &self,
-        of: CoordinatorType,
-        ids: &[&str],
-    ) -> Result<BTreeMap<String, Result<NodeId, Error>>, Error> {
+    /// Asks any broker for a coordinator, and caches it.
+    async fn find_coordinator(&self, of: CoordinatorType, id: &str) -> Result<NodeId, Error> {
         let connection = self.any().await?;
         let version = connection.versions().pick(ApiKey::FindCoordinator, connection.address())?;
-        let mut found = BTreeMap::new();
-        if version >= BATCHED {
-            let keys = ids.iter().map(|id| StrBytes::from_string((*id).into())).collect();
-            let request = FindCoordinatorRequest::default()
-                .with_key_type(of.code())
-                .with_coordinator_keys(keys);
-            let answer = connection.call(&request).await?;
-            found.extend(answer.coordinators.iter().map(|one| from_batched(of, one)));
+        let request = FindCoordinatorRequest::default().with_key_type(of.code());
+        let (code, message, node) = if version >= BATCHED {
+            let response = connection.call(&request.with_coordinator_keys(vec![text(id)])).await?;
+            let missing = || Error::refused(of.doing(id), ErrorCode::CoordinatorNotAvailable, None);
+            let found = response.coordinators.into_iter().find(|one| one.key.as_str() == id);
+            let found = found.ok_or_else(missing)?;
+            (found.error_code, found.error_message, NodeId(found.node_id.0))
         } else {
-            for id in ids {
-                let request = FindCoordinatorRequest::default()
-                    .with_key_type(of.code())
-                    .with_key(StrBytes::from_string((*id).into()));
-                let answer = connection.call(&request).await?;
-                found.insert((*id).to_owned(), from_single(of, id, &answer));
-            }
+            let response = connection.call(&request.with_key(text(id))).await?;
+            (response.error_code, response.error_message, NodeId(response.node_id.0))
+        };
+        Error::check(code, message.as_deref(), || of.doing(id))?;
+        // The client can only connect to brokers that are in its view.
+        if !self.view().brokers.contains_key(&node) {
+            self.refresh(Wanted::Brokers).await?;
         }
-        self.learn(found.values().flatten()).await?;
-        let mut coordinators = self.shared.coordinators.lock();
-        for (id, node) in &found {
-            if let Ok(node) = node {
-                coordinators.insert((of, id.clone()), *node);
-            }
-        }
-        drop(coordinators);
-        Ok(found)
+        self.shared.coordinators.lock().insert((of, id.to_owned()), node);
+        Ok(node)
     }
 
     /// Sends a request to the coordinator of a group or transactional id. Finds the new coordinator if it has moved.
@@ -112,31 +92,4 @@ impl Cluster {
     pub fn forget_coordinator(&self, of: CoordinatorType, id: &str) {
         self.shared.coordinators.lock().remove(&(of, id.to_owned()));
     }
-
-    /// Makes sure that the view includes these brokers, so that the client can connect to them.
-    async fn learn(&self, nodes: impl Iterator<Item = &NodeId>) -> Result<(), Error> {
-        let view = self.view();
-        if nodes.into_iter().any(|node| !view.brokers.contains_key(node)) {
-            self.refresh(Wanted::Brokers).await?;
-        }
-        Ok(())
-    }
-}
-
-fn from_batched(of: CoordinatorType, found: &Coordinator) -> (String, Result<NodeId, Error>) {
-    let id = found.key.to_string();
-    let message = found.error_message.as_deref();
-    let checked = Error::check(found.error_code, message, || of.doing(&id));
-    let node = checked.map(|()| NodeId(found.node_id.0));
-    (id, node)
-}
-
-fn from_single(
-    of: CoordinatorType,
-    id: &str,
-    answer: &FindCoordinatorResponse,
-) -> Result<NodeId, Error> {
-    let message = answer.error_message.as_deref();
-    Error::check(answer.error_code, message, || of.doing(id))?;
-    Ok(NodeId(answer.node_id.0))
 }

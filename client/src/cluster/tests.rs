@@ -172,7 +172,7 @@ async fn separate_group_connections_do_not_block_each_other() {
     // other until the request timed out.
     let (cluster, connections) = cluster(honest());
     let leader = cluster.leader_of(&partition()).await.expect("the partition has a leader");
-    let (one, other) = (cluster.apart(), cluster.apart());
+    let (one, other) = (cluster.with_own_lanes(), cluster.with_own_lanes());
     let mut lanes = Vec::new();
     for member in [&one, &other, &one.clone()] {
         lanes.push(member.node(leader, Lane::Group).await.expect("a lane"));
@@ -211,7 +211,8 @@ async fn a_broker_that_advertises_a_dead_address_is_explained() {
     assert!(!error.is_retriable(), "waiting does not change a configuration");
 }
 
-/// Found by a seed: all brokers were fenced while a consumer connected to one of them, and the consumer failed for good.
+/// Regression test (found by simulation): all brokers were fenced while a consumer connected to one of them,
+/// and the consumer failed permanently.
 #[tokio::test(start_paused = true)]
 async fn a_bootstrap_address_is_not_wrong_because_the_view_has_no_brokers() {
     let (cluster, _) = cluster(honest());

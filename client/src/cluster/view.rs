@@ -74,16 +74,29 @@ impl ClusterView {
         self.topics.get(&of.topic)?.partition(of.partition)
     }
 
+    /// Returns the id of a topic, or [`TopicId::ZERO`] if it is unknown.
+    pub(crate) fn topic_id(&self, topic: &TopicName) -> TopicId {
+        self.topics.get(topic).map_or(TopicId::ZERO, |topic| topic.id)
+    }
+
+    /// Resolves a topic in a response, which has either its name or its id, depending on the version.
+    pub(crate) fn topic_name(&self, name: &str, id: TopicId) -> Option<TopicName> {
+        TopicName::new(name).ok().or_else(|| {
+            let known = self.topics.values().find(|known| known.id == id && id != TopicId::ZERO);
+            known.map(|known| known.name.clone())
+        })
+    }
+
     /// Applies a Metadata response. If it covers all topics, topics that it does not mention are removed.
-    pub(super) fn updated(&self, answer: &MetadataResponse, of_all: bool) -> Self {
-        let brokers = answer.brokers.iter().map(|broker| {
+    pub(super) fn updated(&self, response: &MetadataResponse, of_all: bool) -> Self {
+        let brokers = response.brokers.iter().map(|broker| {
             let id = NodeId(broker.node_id.0);
             let address =
                 Address::new(broker.host.as_str(), u16::try_from(broker.port).unwrap_or(0));
             (id, Broker { id, address, rack: broker.rack.as_ref().map(ToString::to_string) })
         });
         let mut topics = if of_all { BTreeMap::new() } else { self.topics.clone() };
-        for topic in &answer.topics {
+        for topic in &response.topics {
             let Some(name) = topic.name.as_ref().and_then(|name| TopicName::new(name).ok()) else {
                 continue;
             };
@@ -99,8 +112,8 @@ impl ClusterView {
             }
         }
         Self {
-            cluster_id: answer.cluster_id.as_ref().map(ToString::to_string),
-            controller: node(answer.controller_id.0),
+            cluster_id: response.cluster_id.as_ref().map(ToString::to_string),
+            controller: node(response.controller_id.0),
             brokers: brokers.collect(),
             topics,
         }

@@ -26,11 +26,6 @@ pub struct Versions {
 }
 
 impl Versions {
-    /// The versions of a broker that has not been asked yet.
-    pub(super) fn unknown() -> Self {
-        Self::default()
-    }
-
     /// Returns the broker's versions of an API, if it supports it. Includes APIs that this client does not know.
     pub fn of(&self, key: i16) -> Option<RangeInclusive<i16>> {
         self.ranges.get(&key).cloned()
@@ -106,33 +101,33 @@ impl fmt::Display for Range<'_> {
 /// Asks the broker for its API versions.
 pub(super) async fn negotiate(connection: &Connection) -> Result<Versions, Error> {
     let highest = wire::supported(ApiKey::ApiVersions).map_or(0, |range| *range.end());
-    let mut answer = ask(connection, highest).await?;
-    if answer.error_code == ErrorCode::UnsupportedVersion.code() {
-        answer = ask(connection, second_try(&answer, highest)).await?;
+    let mut response = ask(connection, highest).await?;
+    if response.error_code == ErrorCode::UnsupportedVersion.code() {
+        response = ask(connection, fallback_version(&response, highest)).await?;
     }
-    Error::check(answer.error_code, None, || {
+    Error::check(response.error_code, None, || {
         format!("negotiate API versions with {}", connection.address())
     })?;
-    let ranges = answer.api_keys.iter();
+    let ranges = response.api_keys.iter();
     let ranges = ranges.map(|api| (api.api_key, api.min_version..=api.max_version)).collect();
-    let features = answer.finalized_features.iter();
+    let features = response.finalized_features.iter();
     let features = features.map(|one| (one.name.to_string(), one.max_version_level)).collect();
     Ok(Versions { ranges, features })
 }
 
 /// Returns the version for the second attempt: the highest one below `refused` that the broker supports.
-fn second_try(refusal: &ApiVersionsResponse, refused: i16) -> i16 {
+fn fallback_version(refusal: &ApiVersionsResponse, refused: i16) -> i16 {
     let key = ApiKey::ApiVersions as i16;
     let theirs = refusal.api_keys.iter().find(|api| api.api_key == key);
     theirs.map_or(0, |api| api.max_version.min(refused - 1).max(0))
 }
 
 async fn ask(connection: &Connection, version: i16) -> Result<ApiVersionsResponse, Error> {
-    connection.send(&introduction(), version, Duration::ZERO).await?.await
+    connection.send(&api_versions_request(), version, Duration::ZERO).await?.await
 }
 
 /// The ApiVersions request, which also identifies the client software (KIP-511).
-pub(crate) fn introduction() -> ApiVersionsRequest {
+pub(crate) fn api_versions_request() -> ApiVersionsRequest {
     ApiVersionsRequest::default()
         .with_client_software_name(StrBytes::from_static_str("sapwood"))
         .with_client_software_version(StrBytes::from_static_str(env!("CARGO_PKG_VERSION")))

@@ -3,7 +3,7 @@
 //! ```text
 //! send ──► [room] ──► queue ──► writer task ──► socket
 //!                       │                          │
-//!                       └── waiting (in order) ◄── reader task ──► the caller's answer
+//!                       └── waiting (in order) ◄── reader task ──► the caller's response
 //! ```
 //!
 //! Kafka answers the requests of a connection in the order in which they were sent, so the pending requests form a
@@ -17,8 +17,8 @@
 
 mod exchange;
 pub mod handshake;
+mod io_error;
 mod reader;
-mod words;
 mod writer;
 
 use std::collections::VecDeque;
@@ -43,8 +43,8 @@ use crate::wire;
 
 pub use crate::wire::{Call, supported as supported_versions};
 pub use handshake::Versions;
-pub(crate) use handshake::introduction;
-use words::say;
+pub(crate) use handshake::api_versions_request;
+use io_error::describe;
 
 /// Options for a connection.
 #[derive(Clone, Debug)]
@@ -76,16 +76,16 @@ impl Default for ConnectionOptions {
     }
 }
 
-/// The fraction of a login's lifetime after which its connection is replaced.
-const FRESH: f64 = 0.8;
+/// The fraction of a SASL session's lifetime after which its connection is replaced.
+const USABLE_LIFETIME: f64 = 0.8;
 
 /// A handle to a connection. Clones share it. It closes when the last handle and the last pending response are gone.
 #[derive(Clone)]
 pub struct Connection {
     shared: Arc<Shared>,
     versions: Arc<Versions>,
-    /// The time at which to replace the connection, because its login expires soon.
-    good_until: Option<Instant>,
+    /// The time at which to replace the connection, because its SASL session expires soon.
+    replace_at: Option<Instant>,
 }
 
 /// The state shared by the handles and the two tasks.
@@ -134,7 +134,7 @@ impl Connection {
         let connecting = async {
             let stream = connector.connect(address).await.map_err(|error| Error::Unreachable {
                 address: address.to_string(),
-                cause: say(&error),
+                cause: describe(&error),
             })?;
             Self::over(stream, address.clone(), options.clone()).await
         };
@@ -155,8 +155,9 @@ impl Connection {
         let mut connection = Self::raw(stream, address, options);
         connection.versions = Arc::new(handshake::negotiate(&connection).await?);
         if let Some(login) = connection.shared.options.login.clone() {
-            let holds = sasl::log_in(&connection, &login).await?;
-            connection.good_until = holds.map(|holds| Instant::now() + holds.mul_f64(FRESH));
+            let lifetime = sasl::log_in(&connection, &login).await?;
+            connection.replace_at =
+                lifetime.map(|lifetime| Instant::now() + lifetime.mul_f64(USABLE_LIFETIME));
         }
         Ok(connection)
     }
@@ -180,7 +181,7 @@ impl Connection {
         let frame_max = shared.options.frame_bytes_max;
         let reader = tokio::spawn(reader::run(stream.reader, frame_max, Arc::downgrade(&shared)));
         let _ = shared.tasks.set([writer.abort_handle(), reader.abort_handle()]);
-        Self { shared, versions: Arc::new(Versions::unknown()), good_until: None }
+        Self { shared, versions: Arc::default(), replace_at: None }
     }
 
     /// The address of the peer.
@@ -198,9 +199,10 @@ impl Connection {
         self.shared.pipeline.lock().ended.clone()
     }
 
-    /// Returns whether new requests need a new connection: this one has ended, or its login expires soon. Pending requests continue.
+    /// Returns whether new requests need a new connection: this one has ended, or its SASL session expires soon.
+    /// Pending requests continue.
     pub fn is_spent(&self) -> bool {
-        self.good_until.is_some_and(|until| until <= Instant::now()) || self.ended().is_some()
+        self.replace_at.is_some_and(|until| until <= Instant::now()) || self.ended().is_some()
     }
 
     /// Sends a request in the highest version that both sides support, and waits for the response.
@@ -211,12 +213,12 @@ impl Connection {
 
     /// Queues a request. Requests of one caller are sent in the order in which these calls return. The response is a
     /// separate future, so more requests can be sent before it arrives. Dropping that future discards the response, not
-    /// the request. `patience` is the time that the request asks the broker to wait.
+    /// the request. `broker_wait` is the time that the request asks the broker to wait.
     pub async fn send<R: Call>(
         &self,
         request: &R,
         version: i16,
-        patience: Duration,
+        broker_wait: Duration,
     ) -> Result<impl Future<Output = Result<R::Response, Error>> + Send + use<R>, Error> {
         let (correlation, chunks) = self.encode(request, version)?;
         let room = self.room_for(&chunks).await?;
@@ -226,7 +228,7 @@ impl Connection {
 
         let shared = Arc::clone(&self.shared);
         Ok(async move {
-            let frame = shared.wait(answered, patience, R::KEY).await?;
+            let frame = shared.wait(answered, broker_wait, R::KEY).await?;
             wire::decode::<R>(version, frame).map_err(|cause| Error::Malformed {
                 address: shared.address.clone(),
                 cause: format!("invalid {:?} v{version} response: {cause}", R::KEY),
@@ -300,10 +302,10 @@ impl Shared {
     async fn wait(
         &self,
         answered: oneshot::Receiver<Result<Bytes, Error>>,
-        patience: Duration,
+        broker_wait: Duration,
         api: impl fmt::Debug,
     ) -> Result<Bytes, Error> {
-        let after = self.options.request_timeout + patience;
+        let after = self.options.request_timeout + broker_wait;
         match tokio::time::timeout(after, answered).await {
             Ok(Ok(result)) => result,
             Ok(Err(_)) => Err(self.why_ended()),

@@ -5,7 +5,7 @@ use std::sync::Weak;
 use protocol::frame::{FrameDecoder, FrameLimits};
 use tokio::io::{AsyncRead, AsyncReadExt};
 
-use super::{Shared, say};
+use super::{Shared, describe};
 use crate::error::Error;
 
 /// Delivers frames to the pending requests until the socket closes or the peer violates the protocol.
@@ -21,7 +21,7 @@ pub(super) async fn run(
         let result = match read {
             Ok(0) => Err(shared.disconnected("the broker closed the connection")),
             Ok(_) => deliver(&mut decoder, &shared),
-            Err(error) => Err(shared.disconnected(say(&error))),
+            Err(error) => Err(shared.disconnected(describe(&error))),
         };
         if let Err(error) = result {
             return shared.end(&error);

@@ -10,7 +10,7 @@ use bytes::{Buf, Bytes};
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 use tokio::sync::mpsc;
 
-use super::{Outgoing, Shared, say};
+use super::{Outgoing, Shared, describe};
 
 /// The maximum number of requests per write.
 const GATHER_MAX: usize = 64;
@@ -33,7 +33,7 @@ pub(super) async fn run(
         let result = write_all(&mut socket, &mut chunks).await;
         if let Err(error) = result {
             if let Some(shared) = shared.upgrade() {
-                shared.end(&shared.disconnected(say(&error)));
+                shared.end(&shared.disconnected(describe(&error)));
             }
             return;
         }

@@ -14,7 +14,7 @@ use crate::error::Error;
 use crate::offsets::{self, Committed, Isolation};
 
 /// The longest time that an automatic commit may block the consumer: the coordinator may be down.
-const COMMIT_PATIENCE: Duration = Duration::from_secs(5);
+const AUTO_COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Consumer {
     /// Commits the position of every partition, which marks all records returned by polls as processed.
@@ -63,15 +63,7 @@ impl Consumer {
         gone.map_or(Ok(()), Err)
     }
 
-    /// Returns the group's committed offsets for these partitions. Partitions without one are left out.
-    ///
-    /// Errors: [`Error::Invalid`] without a group.
-    pub async fn committed(&mut self, partitions: &[TopicPartition]) -> Result<Committed, Error> {
-        let (cluster, group) = (self.cluster.clone(), self.group()?);
-        committed(&cluster, &group, partitions, self.options.isolation).await
-    }
-
-    /// Makes an automatic commit if it is due. If it fails, the next one makes up for it.
+    /// Makes an automatic commit if it is due. If it fails, the next one covers its offsets.
     pub(super) async fn commit_if_due(&mut self) {
         let now = Instant::now();
         let (Some(due), Some(every)) = (self.commit_at, self.options.auto_commit) else { return };
@@ -79,23 +71,23 @@ impl Consumer {
             return;
         }
         self.commit_at = Some(now + every);
-        self.commit_quietly().await;
+        self.auto_commit().await;
     }
 
     /// Commits before partitions are revoked.
     pub(super) async fn commit_before_rebalance(&mut self) {
         if self.commit_at.is_some() {
-            self.commit_quietly().await;
+            self.auto_commit().await;
         }
     }
 
     /// Makes the final commit. Of the group's events since the last poll, only those that change the member's identity matter.
-    pub(super) async fn commit_at_the_end(&mut self) -> Result<(), Error> {
+    pub(super) async fn commit_on_close(&mut self) -> Result<(), Error> {
         while let Some(event) = self.next_event() {
-            self.heed_at_the_end(event);
+            self.handle_while_closing(event);
         }
         match self.commit().await {
-            Err(error) if has_gone_on(&error) => {
+            Err(error) if is_generation_over(&error) => {
                 tracing::info!(%error, "the last offsets were not committed; records may be read again");
                 Ok(())
             }
@@ -103,12 +95,12 @@ impl Consumer {
         }
     }
 
-    async fn commit_quietly(&mut self) {
+    async fn auto_commit(&mut self) {
         let late = |_| {
             let doing = "committing offsets".to_owned();
-            Err(Error::TimedOut { doing, after: COMMIT_PATIENCE })
+            Err(Error::TimedOut { doing, after: AUTO_COMMIT_TIMEOUT })
         };
-        let committed = tokio::time::timeout(COMMIT_PATIENCE, self.commit()).await;
+        let committed = tokio::time::timeout(AUTO_COMMIT_TIMEOUT, self.commit()).await;
         if let Err(error) = committed.unwrap_or_else(late) {
             tracing::warn!(%error, "offsets were not committed; records may be read again");
         }
@@ -136,7 +128,7 @@ pub(super) async fn committed(
 }
 
 /// Returns whether the group is rebalancing, or has removed this member.
-fn has_gone_on(error: &Error) -> bool {
+fn is_generation_over(error: &Error) -> bool {
     matches!(
         error.code(),
         Some(

@@ -28,6 +28,7 @@ use super::positions::{Position, Positions};
 use super::record::Record;
 use crate::cluster::{Cluster, ClusterView, Lane};
 use crate::error::Error;
+use crate::wire::millis;
 
 /// The last version that uses topic names. Later ones use topic ids.
 const BY_NAME_MAX: i16 = 12;
@@ -35,7 +36,7 @@ const BY_NAME_MAX: i16 = 12;
 pub(super) struct Fetcher {
     cluster: Cluster,
     options: ConsumerOptions,
-    under_way: FuturesUnordered<BoxFuture<'static, Answer>>,
+    in_flight: FuturesUnordered<BoxFuture<'static, Answer>>,
     /// The leaders with a fetch in flight.
     busy: BTreeSet<NodeId>,
     completed: VecDeque<CompletedFetch>,
@@ -52,19 +53,12 @@ pub(super) struct Answer {
     result: Result<FetchResponse, Error>,
 }
 
-/// The consequences of a response.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Taken {
-    /// True if the metadata is stale.
-    pub(super) wants_metadata: bool,
-}
-
 impl Fetcher {
     pub(super) fn new(cluster: Cluster, options: ConsumerOptions) -> Self {
         Self {
             cluster,
             options,
-            under_way: FuturesUnordered::new(),
+            in_flight: FuturesUnordered::new(),
             busy: BTreeSet::new(),
             completed: VecDeque::new(),
             late_error: None,
@@ -73,21 +67,21 @@ impl Fetcher {
 
     /// Returns whether a fetch is in flight.
     pub(super) fn is_waiting(&self) -> bool {
-        !self.under_way.is_empty()
+        !self.in_flight.is_empty()
     }
 
     /// Waits for the next response. Returns `None` at once if no fetch is in flight.
     pub(super) async fn answer(&mut self) -> Option<Answer> {
-        self.under_way.next().await
+        self.in_flight.next().await
     }
 
     /// Returns a response that has already arrived, if any. Also starts the fetches that were added last.
     pub(super) fn answer_now(&mut self) -> Option<Answer> {
-        futures::FutureExt::now_or_never(self.under_way.next()).flatten()
+        futures::FutureExt::now_or_never(self.in_flight.next()).flatten()
     }
 
     /// Saves an error, which the next call to [`Fetcher::drain`] returns.
-    pub(super) fn tell_later(&mut self, error: Error) {
+    pub(super) fn defer_error(&mut self, error: Error) {
         self.late_error.get_or_insert(error);
     }
 
@@ -97,7 +91,7 @@ impl Fetcher {
         let view = self.cluster.view();
         let ready: BTreeSet<&TopicPartition> =
             self.completed.iter().map(|fetched| &fetched.partition).collect();
-        // Paused partitions do not count, since their records may stay buffered for long.
+        // Paused partitions do not count, since their records may stay buffered for a long time.
         let handed_out =
             ready.iter().filter(|of| positions.get(of).is_some_and(|slot| !slot.paused));
         let has_ready: BTreeSet<NodeId> =
@@ -138,12 +132,12 @@ impl Fetcher {
         view: &Arc<ClusterView>,
     ) {
         let request = self.request(partitions, view);
-        let by_id = partitions.keys().all(|of| id_of(view, &of.topic) != TopicId::ZERO);
+        let by_id = partitions.keys().all(|of| view.topic_id(&of.topic) != TopicId::ZERO);
         let limit = if by_id { i16::MAX } else { BY_NAME_MAX };
         let asked = partitions.clone();
         let (cluster, view) = (self.cluster.clone(), Arc::clone(view));
         let wait = self.options.fetch_wait;
-        self.under_way.push(Box::pin(async move {
+        self.in_flight.push(Box::pin(async move {
             let result = fetch(&cluster, leader, &request, limit, wait).await;
             Answer { leader, asked, view, result }
         }));
@@ -169,14 +163,12 @@ impl Fetcher {
         let topics = topics.into_iter().map(|(name, partitions)| {
             FetchTopic::default()
                 .with_topic(StrBytes::from_string(name.to_string()).into())
-                .with_topic_id(id_of(view, name).0)
+                .with_topic_id(view.topic_id(name).0)
                 .with_partitions(partitions)
         });
         FetchRequest::default()
             .with_replica_id(BrokerId(-1))
-            .with_max_wait_ms(
-                i32::try_from(self.options.fetch_wait.as_millis()).unwrap_or(i32::MAX),
-            )
+            .with_max_wait_ms(millis(self.options.fetch_wait))
             .with_min_bytes(bytes(self.options.fetch_bytes_min))
             .with_max_bytes(bytes(self.options.fetch_bytes_max))
             .with_isolation_level(self.options.isolation.code())
@@ -186,15 +178,15 @@ impl Fetcher {
             .with_topics(topics.collect())
     }
 
-    /// Processes a response: buffers its records, and resets positions that are out of range.
+    /// Processes a response: buffers its records, and resets positions that are out of range. Returns whether the metadata is stale.
     ///
-    /// Errors: those that the application must know, such as a missing permission, or an offset out of range without a reset policy.
-    pub(super) fn take_in(
+    /// Errors: those that the application must handle, such as a missing permission, or an offset out of range without a reset policy.
+    pub(super) fn handle_response(
         &mut self,
         answer: Answer,
         positions: &mut Positions,
         now: Instant,
-    ) -> Result<Taken, Error> {
+    ) -> Result<bool, Error> {
         let Answer { leader, asked, view, result } = answer;
         self.busy.remove(&leader);
         let rest = now + self.cluster.options().backoff.initial;
@@ -211,11 +203,11 @@ impl Fetcher {
                         slot.not_before = Some(rest);
                     }
                 }
-                return Ok(Taken { wants_metadata: true });
+                return Ok(true);
             }
             Err(error) => return Err(error),
         };
-        let mut taken = Taken::default();
+        let mut wants_metadata = false;
         let mut failed = None;
         for (partition, data) in by_partition(response, &view) {
             // After a seek or a rebalance, the response is obsolete.
@@ -226,7 +218,7 @@ impl Fetcher {
             match self.take_partition(&partition, *place, data, positions) {
                 Ok(()) => {}
                 Err(error) if error.is_retriable() => {
-                    taken.wants_metadata |= error.wants_metadata();
+                    wants_metadata |= error.wants_metadata();
                     if let Some(slot) = positions.get_mut(&partition) {
                         slot.not_before = Some(rest);
                     }
@@ -234,7 +226,7 @@ impl Fetcher {
                 Err(error) => failed = Some(error),
             }
         }
-        failed.map_or(Ok(taken), Err)
+        failed.map_or(Ok(wants_metadata), Err)
     }
 
     fn take_partition(
@@ -341,23 +333,13 @@ async fn fetch(
     connection.send(request, version, wait).await?.await
 }
 
-fn id_of(view: &ClusterView, topic: &TopicName) -> TopicId {
-    view.topics.get(topic).map_or(TopicId::ZERO, |topic| topic.id)
-}
-
 /// Iterates over the partitions in a response, by topic name.
 fn by_partition(
     response: FetchResponse,
     view: &ClusterView,
 ) -> impl Iterator<Item = (TopicPartition, PartitionData)> {
     let topics = response.responses.into_iter().filter_map(|topic| {
-        let id = TopicId(topic.topic_id);
-        let by_id = || {
-            let known = view.topics.values().find(|known| known.id == id && id != TopicId::ZERO);
-            known.map(|known| known.name.clone())
-        };
-        let name = TopicName::new(&topic.topic).ok().or_else(by_id)?;
-        Some((name, topic.partitions))
+        Some((view.topic_name(&topic.topic, TopicId(topic.topic_id))?, topic.partitions))
     });
     topics.flat_map(|(topic, partitions)| {
         partitions.into_iter().map(move |data| {

@@ -37,6 +37,7 @@ use super::options::ConsumerOptions;
 use crate::cluster::{Cluster, CoordinatorType, Lane, Wanted};
 use crate::connection::Connection;
 use crate::error::Error;
+use crate::wire::millis;
 
 /// The protocol type of consumers.
 const CONSUMER: &str = "consumer";
@@ -77,7 +78,7 @@ enum State {
     Outside,
     Member,
     /// The consumer has been asked to rejoin.
-    Asked,
+    Rejoining,
 }
 
 struct Task {
@@ -121,7 +122,7 @@ impl Task {
                     tokio::select! {
                         biased;
                         joined = self.join(&topics, &owned) => self.joined(joined),
-                        command = commands.recv() => next = command.or(Some(leave_unheard())),
+                        command = commands.recv() => next = command.or(Some(leave_without_reply())),
                     }
                     beat.reset();
                 }
@@ -141,17 +142,17 @@ impl Task {
             Ok(Joined { partitions, leads }) => {
                 self.state = State::Member;
                 let identity = self.identity.clone();
-                self.tell(Event::Assigned { identity, partitions, leads });
+                self.notify(Event::Assigned { identity, partitions, leads });
             }
             Err(error) => {
                 self.state = State::Outside;
-                let lost = is_forgotten(&error);
-                self.tell(if lost { Event::Lost(error) } else { Event::Failed(error) });
+                let lost = is_evicted(&error);
+                self.notify(if lost { Event::Lost(error) } else { Event::Failed(error) });
             }
         }
     }
 
-    fn tell(&self, event: Event) {
+    fn notify(&self, event: Event) {
         // If the consumer is gone, the closed command channel will end this task.
         let _ = self.events.send(event);
     }
@@ -162,28 +163,28 @@ impl Task {
         if silent > self.options.poll_interval_max {
             self.leave("the consumer was not polled in time").await;
             let doing = "waiting for the application to poll the consumer".into();
-            self.tell(Event::Lost(Error::TimedOut { doing, after: silent }));
+            self.notify(Event::Lost(Error::TimedOut { doing, after: silent }));
             return;
         }
         let Err(error) = self.heartbeat().await else { return };
         match error.code() {
             Some(ErrorCode::RebalanceInProgress) => {
                 if self.state == State::Member {
-                    self.state = State::Asked;
-                    self.tell(Event::Rebalancing);
+                    self.state = State::Rejoining;
+                    self.notify(Event::Rebalancing);
                 }
             }
             Some(ErrorCode::FencedInstanceId) => {
                 self.forget();
-                self.tell(Event::Failed(error));
+                self.notify(Event::Failed(error));
             }
-            _ if is_forgotten(&error) => {
+            _ if is_evicted(&error) => {
                 self.forget();
-                self.tell(Event::Lost(error));
+                self.notify(Event::Lost(error));
             }
             _ => {
                 tracing::debug!(%error, "a heartbeat failed; retrying");
-                self.seek_coordinator();
+                self.forget_coordinator();
             }
         }
     }
@@ -213,19 +214,19 @@ impl Task {
             match error.code() {
                 // The coordinator has assigned an id to rejoin with (KIP-394), or another rebalance has begun.
                 Some(ErrorCode::MemberIdRequired | ErrorCode::RebalanceInProgress) => continue,
-                _ if is_forgotten(&error) => {
+                _ if is_evicted(&error) => {
                     self.forget();
                     if !owned.is_empty() {
                         return Err(error);
                     }
                 }
-                _ if error.is_retriable() => self.seek_coordinator(),
+                _ if error.is_retriable() => self.forget_coordinator(),
                 _ => return Err(error),
             }
             failures += 1;
             let options = self.cluster.options();
-            let chance = options.platform.chance.fraction();
-            tokio::time::sleep(options.backoff.wait(failures, chance)).await;
+            let random = options.platform.random.fraction();
+            tokio::time::sleep(options.backoff.wait(failures, random)).await;
         }
     }
 
@@ -237,9 +238,9 @@ impl Task {
     ) -> Result<Joined, Error> {
         let connection = self.connection().await?;
         let request = self.join_request(topics, owned);
-        let patience = self.options.poll_interval_max + JOIN_SLACK;
+        let wait = self.options.poll_interval_max + JOIN_SLACK;
         let version = connection.versions().pick(ApiKey::JoinGroup, connection.address())?;
-        let answer = connection.send(&request, version, patience).await?.await?;
+        let answer = connection.send(&request, version, wait).await?.await?;
         if !answer.member_id.is_empty() {
             self.identity.member = answer.member_id.clone();
         }
@@ -269,8 +270,8 @@ impl Task {
         });
         JoinGroupRequest::default()
             .with_group_id(self.group.clone().into())
-            .with_session_timeout_ms(ms(self.options.session_timeout))
-            .with_rebalance_timeout_ms(ms(self.options.poll_interval_max))
+            .with_session_timeout_ms(millis(self.options.session_timeout))
+            .with_rebalance_timeout_ms(millis(self.options.poll_interval_max))
             .with_member_id(self.identity.member.clone())
             .with_group_instance_id(self.instance())
             .with_protocol_type(StrBytes::from_static_str(CONSUMER))
@@ -330,9 +331,9 @@ impl Task {
             .with_protocol_type(Some(StrBytes::from_static_str(CONSUMER)))
             .with_protocol_name(joined.protocol_name.clone())
             .with_assignments(assignments);
-        let patience = self.options.poll_interval_max + JOIN_SLACK;
+        let wait = self.options.poll_interval_max + JOIN_SLACK;
         let version = connection.versions().pick(ApiKey::SyncGroup, connection.address())?;
-        let answer = connection.send(&request, version, patience).await?.await?;
+        let answer = connection.send(&request, version, wait).await?.await?;
         Error::check(answer.error_code, None, || self.doing("join"))?;
         let bytes: &Bytes = &answer.assignment;
         let assignment = Assignment::decode(bytes)
@@ -375,7 +376,7 @@ impl Task {
     }
 
     /// Forgets the coordinator, since it may have moved.
-    fn seek_coordinator(&mut self) {
+    fn forget_coordinator(&mut self) {
         self.coordinator = None;
         self.cluster.forget_coordinator(CoordinatorType::Group, &self.group);
     }
@@ -397,15 +398,11 @@ impl Task {
 }
 
 /// A Leave command without a consumer to reply to.
-fn leave_unheard() -> Command {
+fn leave_without_reply() -> Command {
     Command::Leave(oneshot::channel().0)
 }
 
 /// Returns whether the coordinator has removed this member.
-fn is_forgotten(error: &Error) -> bool {
+fn is_evicted(error: &Error) -> bool {
     matches!(error.code(), Some(ErrorCode::UnknownMemberId | ErrorCode::IllegalGeneration))
-}
-
-fn ms(time: Duration) -> i32 {
-    i32::try_from(time.as_millis()).unwrap_or(i32::MAX)
 }

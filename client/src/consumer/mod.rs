@@ -19,10 +19,10 @@ mod completed_fetch;
 mod fetch;
 mod group;
 mod group_metadata;
+mod initial_positions;
 mod messages;
 mod options;
 mod pending_request;
-mod place;
 mod positions;
 mod rebalance;
 mod record;
@@ -47,7 +47,7 @@ use subscription::Subscribed;
 pub use assignors::Assignor;
 pub use group_metadata::GroupMetadata;
 pub use options::{ConsumerOptions, Isolation};
-pub use rebalance::{RebalanceListener, Silent};
+pub use rebalance::{NoopListener, RebalanceListener};
 pub use record::Record;
 
 /// A consumer. It must be created on a tokio runtime, which runs its heartbeats.
@@ -84,7 +84,7 @@ impl Consumer {
     )]
     pub fn new(cluster: Cluster, options: ConsumerOptions) -> Self {
         // Its fetches and its JoinGroup wait at the broker, and must not block other requests.
-        let cluster = cluster.apart();
+        let cluster = cluster.with_own_lanes();
         let fetcher = Fetcher::new(cluster.clone(), options.clone());
         let now = Instant::now();
         Self {
@@ -97,7 +97,7 @@ impl Consumer {
             identity: None,
             leads: false,
             is_outdated: false,
-            listener: Box::new(Silent),
+            listener: Box::new(NoopListener),
             commit_at: options.auto_commit.filter(|_| options.group.is_some()).map(|t| now + t),
             view_until: now + options.view_age_max,
             wants_metadata: false,
@@ -135,13 +135,13 @@ impl Consumer {
         self.start_subscription(Subscribed::pattern(pattern))
     }
 
-    /// Waits up to `patience` for records, which are in order within each partition. The result is empty if none arrive in time. Each call
-    /// marks the records of the previous one as processed.
+    /// Waits up to `max_wait` for records, which are in order within each partition. The result is empty if none arrive in time.
+    /// Each call marks the records of the previous one as processed.
     ///
     /// Errors concern the consumer as a whole or the first partition that fails; temporary failures are not reported.
     /// The consumer can be polled again after any error.
-    pub async fn poll(&mut self, patience: Duration) -> Result<Vec<Record>, Error> {
-        let deadline = Instant::now() + patience;
+    pub async fn poll(&mut self, max_wait: Duration) -> Result<Vec<Record>, Error> {
+        let deadline = Instant::now() + max_wait;
         if let Some(membership) = &self.membership {
             *membership.polled.lock() = Instant::now();
         }
@@ -167,7 +167,7 @@ impl Consumer {
                 return match self.fetch_ahead() {
                     // The positions are already past these records: they would be lost if they were not returned.
                     Err(error) if !records.is_empty() => {
-                        self.fetcher.tell_later(error);
+                        self.fetcher.defer_error(error);
                         Ok(records)
                     }
                     ahead => ahead.map(|()| records),
@@ -254,7 +254,7 @@ impl Consumer {
     /// other members may read some records again, which every group must be prepared for.
     pub async fn close(mut self) -> Result<(), Error> {
         let committed = match self.options.auto_commit {
-            Some(_) if self.options.group.is_some() => self.commit_at_the_end().await,
+            Some(_) if self.options.group.is_some() => self.commit_on_close().await,
             _ => Ok(()),
         };
         if let Some(membership) = self.membership.take() {
@@ -272,8 +272,8 @@ impl Consumer {
     /// Prepares for fetching. A poll may end before this is done: slow requests are kept as a
     /// [`PendingRequest`], and the next poll continues with them.
     async fn prepare(&mut self) -> Result<(), Error> {
-        self.look_around().await?;
-        self.place_unplaced().await?;
+        self.refresh_metadata().await?;
+        self.init_positions().await?;
         self.resolve_resets().await?;
         self.validate_positions().await
     }
@@ -312,8 +312,8 @@ impl Consumer {
     }
 
     fn take_answer(&mut self, answer: fetch::Answer) -> Result<(), Error> {
-        let taken = self.fetcher.take_in(answer, &mut self.positions, Instant::now())?;
-        self.wants_metadata |= taken.wants_metadata;
+        self.wants_metadata |=
+            self.fetcher.handle_response(answer, &mut self.positions, Instant::now())?;
         Ok(())
     }
 
@@ -370,9 +370,9 @@ mod tests {
         let topic = TopicName::new("t").expect("a valid name");
         consumer.subscribe([topic]).expect("there is a group");
         let began = Instant::now();
-        let patience = Duration::from_secs(3);
-        assert_eq!(consumer.poll(patience).await, Ok(Vec::new()));
-        assert!(began.elapsed() >= patience, "it waits");
+        let max_wait = Duration::from_secs(3);
+        assert_eq!(consumer.poll(max_wait).await, Ok(Vec::new()));
+        assert!(began.elapsed() >= max_wait, "it waits");
     }
 
     /// Creates a member of a group whose brokers are down, and returns it with the task's ends of the channels.

@@ -32,9 +32,9 @@ pub trait RebalanceListener: Send {
 
 /// A listener that does nothing.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Silent;
+pub struct NoopListener;
 
-impl RebalanceListener for Silent {}
+impl RebalanceListener for NoopListener {}
 
 impl Consumer {
     pub(super) async fn take_event(&mut self, event: Event) -> Result<(), Error> {
@@ -47,7 +47,7 @@ impl Consumer {
                 self.commit_before_rebalance().await;
                 if !self.options.is_cooperative() {
                     let all = self.positions.partitions();
-                    self.give_up(&all);
+                    self.unassign(&all);
                     self.listener.revoked(&all);
                 }
                 self.join();
@@ -55,12 +55,12 @@ impl Consumer {
             }
             Event::Lost(error) => {
                 tracing::warn!(%error, "the member was removed from the group; rejoining");
-                self.lose_everything();
+                self.lose_partitions();
                 self.join();
                 Ok(())
             }
             Event::Failed(error) => {
-                self.lose_everything();
+                self.lose_partitions();
                 // The next poll tries again.
                 self.membership = None;
                 Err(error)
@@ -70,11 +70,11 @@ impl Consumer {
 
     /// Handles an event while the consumer is closing: it updates the identity but neither rejoins nor takes over partitions.
     /// The consumer can still commit partitions that it must revoke, since no other member gets them before it has rejoined.
-    pub(super) fn heed_at_the_end(&mut self, event: Event) {
+    pub(super) fn handle_while_closing(&mut self, event: Event) {
         match event {
             Event::Assigned { identity, .. } => self.identity = Some(identity),
             Event::Rebalancing => {}
-            Event::Lost(_) | Event::Failed(_) => self.lose_everything(),
+            Event::Lost(_) | Event::Failed(_) => self.lose_partitions(),
         }
     }
 
@@ -92,7 +92,7 @@ impl Consumer {
         self.leads = leads;
         if !revoked.is_empty() {
             self.commit_before_rebalance().await;
-            self.give_up(&revoked);
+            self.unassign(&revoked);
             self.listener.revoked(&revoked);
         }
         added.iter().cloned().for_each(|partition| self.positions.add(partition));
@@ -104,14 +104,14 @@ impl Consumer {
         }
     }
 
-    fn give_up(&mut self, partitions: &[TopicPartition]) {
+    fn unassign(&mut self, partitions: &[TopicPartition]) {
         partitions.iter().for_each(|partition| self.positions.remove(partition));
     }
 
-    fn lose_everything(&mut self) {
+    fn lose_partitions(&mut self) {
         self.identity = None;
         let all = self.positions.partitions();
-        self.give_up(&all);
+        self.unassign(&all);
         if !all.is_empty() {
             self.listener.lost(&all);
         }

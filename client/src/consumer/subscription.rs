@@ -17,14 +17,14 @@ pub(super) enum Subscribed {
     /// No subscription: the application assigns partitions.
     Nothing,
     /// These topics.
-    Topics(Vec<TopicName>, Seen),
+    Topics(Vec<TopicName>, TopicCounts),
     /// All topics whose names match.
-    Pattern(Regex, Seen),
+    Pattern(Regex, TopicCounts),
 }
 
 /// The existing topics of a subscription, with their partition counts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Seen {
+pub(super) struct TopicCounts {
     counts: BTreeMap<TopicName, usize>,
 }
 
@@ -33,11 +33,11 @@ impl Subscribed {
         let mut topics: Vec<TopicName> = topics.into_iter().collect();
         topics.sort();
         topics.dedup();
-        Self::Topics(topics, Seen::default())
+        Self::Topics(topics, TopicCounts::default())
     }
 
     pub(super) fn pattern(pattern: Regex) -> Self {
-        Self::Pattern(pattern, Seen::default())
+        Self::Pattern(pattern, TopicCounts::default())
     }
 
     /// Returns the topics for JoinGroup.
@@ -59,7 +59,7 @@ impl Subscribed {
     }
 
     /// Returns the topics of a view that belong to the subscription.
-    fn look(&self, view: &ClusterView) -> Seen {
+    fn matching(&self, view: &ClusterView) -> TopicCounts {
         let fits = |topic: &crate::cluster::Topic| match self {
             Self::Nothing => false,
             Self::Topics(topics, _) => topics.contains(&topic.name),
@@ -67,16 +67,18 @@ impl Subscribed {
             Self::Pattern(pattern, _) => !topic.internal && pattern.is_match(&topic.name),
         };
         let known = view.topics.values().filter(|topic| fits(topic));
-        Seen { counts: known.map(|topic| (topic.name.clone(), topic.partitions.len())).collect() }
+        TopicCounts {
+            counts: known.map(|topic| (topic.name.clone(), topic.partitions.len())).collect(),
+        }
     }
 
     /// Remembers the topics of this view as those of the current assignment.
     pub(super) fn joined(&mut self, view: &ClusterView) {
-        let now = self.look(view);
+        let now = self.matching(view);
         self.set_seen(now);
     }
 
-    fn set_seen(&mut self, now: Seen) {
+    fn set_seen(&mut self, now: TopicCounts) {
         match self {
             Self::Nothing => {}
             Self::Topics(_, seen) | Self::Pattern(_, seen) => *seen = now,
@@ -85,12 +87,12 @@ impl Subscribed {
 
     /// Returns whether the group has to rebalance: other topics match the pattern, or this member is the leader and a
     /// topic has been added, deleted or extended.
-    fn is_outdated(&self, now: &Seen, leads: bool) -> bool {
+    fn is_outdated(&self, now: &TopicCounts, leads: bool) -> bool {
         match self {
             Self::Nothing => false,
             Self::Topics(_, seen) => leads && seen != now,
             Self::Pattern(_, seen) => {
-                let names = |seen: &Seen| seen.counts.keys().cloned().collect::<Vec<_>>();
+                let names = |seen: &TopicCounts| seen.counts.keys().cloned().collect::<Vec<_>>();
                 names(seen) != names(now) || (leads && seen != now)
             }
         }
@@ -118,7 +120,7 @@ impl Consumer {
     }
 
     /// Refreshes the metadata when it is due, and joins or rejoins the group if necessary.
-    pub(super) async fn look_around(&mut self) -> Result<(), Error> {
+    pub(super) async fn refresh_metadata(&mut self) -> Result<(), Error> {
         let now = Instant::now();
         let joins = self.membership.is_none() && !matches!(self.subscribed, Subscribed::Nothing);
         if !joins && !self.wants_metadata && now < self.view_until {
@@ -137,7 +139,7 @@ impl Consumer {
         };
         self.wants_metadata = false;
         self.view_until = now + self.options.view_age_max;
-        let seen = self.subscribed.look(&view);
+        let seen = self.subscribed.matching(&view);
         if joins {
             self.subscribed.set_seen(seen);
             let group = self.options.group.clone().unwrap_or_default();
@@ -192,7 +194,7 @@ mod tests {
         let mut subscribed = Subscribed::pattern(Regex::new("^logs|offsets").expect("legal"));
         subscribed.joined(&view(&[("logs-a", 1), ("other", 1), ("__consumer_offsets", 50)]));
         assert_eq!(subscribed.names().len(), 1);
-        let grown = subscribed.look(&view(&[("logs-a", 1), ("logs-b", 1)]));
+        let grown = subscribed.matching(&view(&[("logs-a", 1), ("logs-b", 1)]));
         assert!(subscribed.is_outdated(&grown, false));
     }
 
@@ -200,7 +202,7 @@ mod tests {
     fn only_the_leader_reacts_to_new_partitions() {
         let mut subscribed = Subscribed::topics([TopicName::new("t").expect("legal")]);
         subscribed.joined(&view(&[("t", 1)]));
-        let grown = subscribed.look(&view(&[("t", 2)]));
+        let grown = subscribed.matching(&view(&[("t", 2)]));
         assert!(subscribed.is_outdated(&grown, true));
         assert!(!subscribed.is_outdated(&grown, false));
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use protocol::StrBytes;
+use protocol::fields::text;
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName, TopicPartition};
 use protocol::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -15,6 +16,7 @@ use protocol::messages::{ApiKey, OffsetFetchRequest, OffsetFetchResponse};
 use super::listed::Isolation;
 use crate::connection::Connection;
 use crate::error::Error;
+use crate::wire::by_topic;
 
 /// A committed offset, with its metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -113,9 +115,9 @@ fn single(group: &str, topics: Option<BTreeMap<&TopicName, Vec<i32>>>) -> Offset
 }
 
 /// Reads a response in either of its two forms. Partitions without a committed offset have offset −1.
-fn from_wire(group: &str, answer: &OffsetFetchResponse) -> Result<GroupOffsets, Error> {
+fn from_wire(group: &str, response: &OffsetFetchResponse) -> Result<GroupOffsets, Error> {
     let doing = || format!("read the offsets of group \"{group}\"");
-    Error::check(answer.error_code, None, doing)?;
+    Error::check(response.error_code, None, doing)?;
     let mut committed = GroupOffsets::new();
     let mut keep = |topic: &str, index, code, offset, epoch, metadata: Option<&StrBytes>| {
         Error::check(code, None, doing)?;
@@ -127,14 +129,14 @@ fn from_wire(group: &str, answer: &OffsetFetchResponse) -> Result<GroupOffsets, 
         committed.insert(of, Some(found).filter(|found| found.offset >= Offset::ZERO));
         Ok::<(), Error>(())
     };
-    for topic in &answer.topics {
+    for topic in &response.topics {
         for p in &topic.partitions {
             let epoch = p.committed_leader_epoch;
             let index = p.partition_index;
             keep(&topic.name, index, p.error_code, p.committed_offset, epoch, p.metadata.as_ref())?;
         }
     }
-    for group in &answer.groups {
+    for group in &response.groups {
         Error::check(group.error_code, None, doing)?;
         for topic in &group.topics {
             for p in &topic.partitions {
@@ -156,21 +158,15 @@ fn from_wire(group: &str, answer: &OffsetFetchResponse) -> Result<GroupOffsets, 
 
 /// Converts offsets for an OffsetCommit request.
 pub(crate) fn to_commit(offsets: &Committed) -> Vec<OffsetCommitRequestTopic> {
-    let mut topics: BTreeMap<&TopicName, Vec<OffsetCommitRequestPartition>> = BTreeMap::new();
-    for (of, committed) in offsets {
+    let partitions = offsets.iter().map(|(of, committed)| {
         let partition = OffsetCommitRequestPartition::default()
             .with_partition_index(of.partition.get())
             .with_committed_offset(committed.offset.get())
             .with_committed_leader_epoch(committed.leader_epoch.get())
             .with_committed_metadata(Some(text(&committed.metadata)));
-        topics.entry(&of.topic).or_default().push(partition);
-    }
-    let topic = |(name, partitions): (&TopicName, _)| {
-        OffsetCommitRequestTopic::default().with_name(text(name).into()).with_partitions(partitions)
-    };
-    topics.into_iter().map(topic).collect()
-}
-
-fn text(text: &str) -> StrBytes {
-    StrBytes::from_string(text.to_owned())
+        (of, partition)
+    });
+    by_topic(partitions, |name, partitions| {
+        OffsetCommitRequestTopic::default().with_name(name).with_partitions(partitions)
+    })
 }

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use protocol::StrBytes;
 use protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, TopicName, TopicPartition};
 use protocol::messages::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
@@ -12,6 +11,7 @@ use protocol::messages::{BrokerId, OffsetForLeaderEpochRequest};
 use crate::cluster::leaders::{Answers, ask_leaders};
 use crate::cluster::{Cluster, Lane};
 use crate::error::Error;
+use crate::wire::by_topic;
 
 /// The end of a leader epoch in a leader's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,30 +52,27 @@ async fn ask(
     leader: NodeId,
     wanted: Vec<(TopicPartition, ReadEpoch)>,
 ) -> Result<EpochEnds, Error> {
-    let mut topics: BTreeMap<&TopicName, Vec<OffsetForLeaderPartition>> = BTreeMap::new();
-    for (of, epoch) in &wanted {
+    let partitions = wanted.iter().map(|(of, epoch)| {
         let partition = OffsetForLeaderPartition::default()
             .with_partition(of.partition.get())
             .with_current_leader_epoch(epoch.leader.get())
             .with_leader_epoch(epoch.read.get());
-        topics.entry(&of.topic).or_default().push(partition);
-    }
-    let topics = topics.into_iter().map(|(name, partitions)| {
-        let name = StrBytes::from_string(name.to_string());
-        OffsetForLeaderTopic::default().with_topic(name.into()).with_partitions(partitions)
+        (of, partition)
     });
-    let request = OffsetForLeaderEpochRequest::default()
-        .with_replica_id(BrokerId(-1))
-        .with_topics(topics.collect());
-    let answer = cluster.node(leader, Lane::Ordinary).await?.call(&request).await?;
-    let each = answer.topics.iter().flat_map(|topic| {
+    let topics = by_topic(partitions, |name, partitions| {
+        OffsetForLeaderTopic::default().with_topic(name).with_partitions(partitions)
+    });
+    let request =
+        OffsetForLeaderEpochRequest::default().with_replica_id(BrokerId(-1)).with_topics(topics);
+    let response = cluster.node(leader, Lane::Ordinary).await?.call(&request).await?;
+    let each = response.topics.iter().flat_map(|topic| {
         let name = TopicName::new(&topic.topic).ok();
-        topic.partitions.iter().filter_map(move |answer| {
-            let partition = PartitionIndex(answer.partition);
+        topic.partitions.iter().filter_map(move |response| {
+            let partition = PartitionIndex(response.partition);
             let of = TopicPartition { topic: name.clone()?, partition };
             let doing = || format!("find the end offset of an epoch of {of}");
-            let checked = Error::check(answer.error_code, None, doing);
-            let end = EpochEnd::from_wire(answer.leader_epoch, answer.end_offset);
+            let checked = Error::check(response.error_code, None, doing);
+            let end = EpochEnd::from_wire(response.leader_epoch, response.end_offset);
             Some((of.clone(), checked.map(|()| end)))
         })
     });

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 pub use protocol::Isolation;
-use protocol::StrBytes;
 use protocol::ids::{
     LeaderEpoch, NodeId, Offset, PartitionIndex, TimestampMs, TopicName, TopicPartition,
 };
@@ -11,9 +10,10 @@ use protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsets
 use protocol::messages::list_offsets_response::ListOffsetsPartitionResponse;
 use protocol::messages::{BrokerId, ListOffsetsRequest};
 
-use crate::cluster::leaders::{Answers, ask_leaders_patiently};
+use crate::cluster::leaders::{Answers, ask_leaders_with_retries};
 use crate::cluster::{Cluster, Lane};
 use crate::error::Error;
+use crate::wire::by_topic;
 
 /// A position in a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -60,7 +60,7 @@ pub(crate) async fn list(
     isolation: Isolation,
 ) -> Result<Listed, Error> {
     let ask = |leader, wanted| ask(cluster, leader, wanted, isolation);
-    ask_leaders_patiently(cluster, wanted, ask).await
+    ask_leaders_with_retries(cluster, wanted, ask).await
 }
 
 async fn ask(
@@ -70,26 +70,24 @@ async fn ask(
     isolation: Isolation,
 ) -> Result<Answers<ListedOffset>, Error> {
     let view = cluster.view();
-    let mut topics: BTreeMap<&TopicName, Vec<ListOffsetsPartition>> = BTreeMap::new();
-    for (of, at) in &wanted {
+    let partitions = wanted.iter().map(|(of, at)| {
         let epoch = view.partition(of).map_or(LeaderEpoch::NONE, |known| known.leader_epoch);
         let partition = ListOffsetsPartition::default()
             .with_partition_index(of.partition.get())
             .with_current_leader_epoch(epoch.get())
             .with_timestamp(at.to_wire());
-        topics.entry(&of.topic).or_default().push(partition);
-    }
-    let topics = topics.into_iter().map(|(name, partitions)| {
-        let name = StrBytes::from_string(name.to_string());
-        ListOffsetsTopic::default().with_name(name.into()).with_partitions(partitions)
+        (of, partition)
+    });
+    let topics = by_topic(partitions, |name, partitions| {
+        ListOffsetsTopic::default().with_name(name).with_partitions(partitions)
     });
     let request = ListOffsetsRequest::default()
         .with_replica_id(BrokerId(-1))
         .with_isolation_level(isolation.code())
         .with_timeout_ms(30_000)
-        .with_topics(topics.collect());
-    let answer = cluster.node(leader, Lane::Ordinary).await?.call(&request).await?;
-    let each = answer.topics.iter().flat_map(|topic| {
+        .with_topics(topics);
+    let response = cluster.node(leader, Lane::Ordinary).await?.call(&request).await?;
+    let each = response.topics.iter().flat_map(|topic| {
         let name = TopicName::new(&topic.name).ok();
         topic.partitions.iter().filter_map(move |partition| {
             let index = PartitionIndex(partition.partition_index);
@@ -103,13 +101,13 @@ async fn ask(
 
 fn listed(
     of: &TopicPartition,
-    answer: &ListOffsetsPartitionResponse,
+    response: &ListOffsetsPartitionResponse,
 ) -> Result<ListedOffset, Error> {
-    Error::check(answer.error_code, None, || format!("find an offset of {of}"))?;
+    Error::check(response.error_code, None, || format!("find an offset of {of}"))?;
     let known = |number: i64| Some(number).filter(|number| *number >= 0);
     Ok(ListedOffset {
-        offset: known(answer.offset).map(Offset),
-        timestamp: known(answer.timestamp).map(TimestampMs),
-        leader_epoch: LeaderEpoch(answer.leader_epoch),
+        offset: known(response.offset).map(Offset),
+        timestamp: known(response.timestamp).map(TimestampMs),
+        leader_epoch: LeaderEpoch(response.leader_epoch),
     })
 }

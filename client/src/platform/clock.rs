@@ -17,7 +17,7 @@ impl Clock {
     }
 
     /// Uses the time that `now` returns.
-    pub fn telling(now: impl Fn() -> TimestampMs + Send + Sync + 'static) -> Self {
+    pub fn from_fn(now: impl Fn() -> TimestampMs + Send + Sync + 'static) -> Self {
         Self(Some(Arc::new(now)))
     }
 
@@ -35,6 +35,6 @@ fn system_time() -> TimestampMs {
 
 impl fmt::Debug for Clock {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if self.0.is_some() { "Clock(told)" } else { "Clock(system)" })
+        f.write_str(if self.0.is_some() { "Clock(custom)" } else { "Clock(system)" })
     }
 }

@@ -4,17 +4,17 @@
 //! runs over sockets and in a simulation, where streams are in-memory pipes, the clock jumps from event to event, and a
 //! seed determines all random choices, which makes every run reproducible.
 
-mod chance;
 mod clock;
 mod connector;
 mod loopback;
 #[cfg(test)]
 pub(crate) mod network;
+mod random;
 
-pub use chance::Chance;
 pub use clock::Clock;
 pub use connector::{Connector, Stream, Tcp};
 pub use loopback::is_loopback;
+pub use random::Random;
 
 use std::sync::Arc;
 
@@ -26,13 +26,13 @@ pub struct Platform {
     /// The current date, for records without a timestamp.
     pub clock: Clock,
     /// The randomness for retries, and for records without a key.
-    pub chance: Chance,
+    pub random: Random,
 }
 
 impl Platform {
     /// The platform of the running process.
     pub fn system() -> Self {
-        Self { connector: Arc::new(Tcp), clock: Clock::system(), chance: Chance::system() }
+        Self { connector: Arc::new(Tcp), clock: Clock::system(), random: Random::system() }
     }
 }
 

@@ -34,7 +34,7 @@ impl Network {
         let mut options = ClusterOptions::new(bootstrap);
         let connector = Arc::new(self.clone());
         options.platform =
-            Platform { connector, chance: super::Chance::seeded(1), ..Platform::system() };
+            Platform { connector, random: super::Random::seeded(1), ..Platform::system() };
         options
     }
 }

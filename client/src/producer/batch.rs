@@ -6,7 +6,7 @@ use protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs, To
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use super::delivery::{Delivery, Outcome, Share};
+use super::delivery::{Delivery, Outcome, SharedOutcome};
 use super::record::Record;
 use super::watch::Note;
 use crate::error::Error;
@@ -53,13 +53,13 @@ pub(super) struct Batch {
     /// The number of times it has been sent.
     pub(super) sent: u32,
     /// True if a broker may have written it without confirming that.
-    pub(super) is_doubtful: bool,
+    pub(super) may_be_written: bool,
     body: Body,
     count: i32,
     /// The user data attached to each record, if there is a watcher.
     notes: Vec<Note>,
     outcome: oneshot::Sender<Outcome>,
-    share: Share,
+    share: SharedOutcome,
 }
 
 impl Batch {
@@ -78,7 +78,7 @@ impl Batch {
             bytes: HEADER_LEN,
             stamp: None,
             sent: 0,
-            is_doubtful: false,
+            may_be_written: false,
             body: Body::Open(BatchBuilder::with_capacity(BatchOptions::default(), expected)),
             count: 0,
             notes: Vec::new(),
@@ -156,7 +156,7 @@ impl Batch {
     }
 
     /// Returns a future of its outcome.
-    pub(super) fn share(&self) -> Share {
+    pub(super) fn share(&self) -> SharedOutcome {
         self.share.clone()
     }
 

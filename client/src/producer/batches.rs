@@ -10,7 +10,7 @@ use protocol::ids::{NodeId, TimestampMs, TopicName, TopicPartition};
 use tokio::time::Instant;
 
 use super::batch::{Batch, Identity};
-use super::delivery::Share;
+use super::delivery::SharedOutcome;
 use super::queue::{Appended, Limits, Queue};
 use super::record::Record;
 use super::watch::Note;
@@ -26,11 +26,11 @@ pub(super) struct Plan {
     /// Topics with batches to send but without a leader.
     pub(super) leaderless: Vec<TopicName>,
     /// Partitions that must first be added to the transaction.
-    pub(super) unannounced: Vec<TopicPartition>,
+    pub(super) unregistered: Vec<TopicPartition>,
     /// True if a partition needs a new epoch.
     pub(super) wants_identity: bool,
     /// The time at which to check again, if nothing happens before.
-    pub(super) look_again: Option<Instant>,
+    pub(super) wake_at: Option<Instant>,
 }
 
 /// The brokers that batches can be sent to, and the producer's identity.
@@ -42,7 +42,7 @@ pub(super) struct SendContext<'a> {
     /// The producer's identity; `Err` while it is unknown and nothing can be sent.
     pub(super) identity: Result<Option<Identity>, ()>,
     /// Returns whether records can be sent to a partition: it must have been added to the transaction.
-    pub(super) is_announced: &'a dyn Fn(&TopicPartition) -> bool,
+    pub(super) is_registered: &'a dyn Fn(&TopicPartition) -> bool,
     /// The maximum size of a request.
     pub(super) request_bytes: usize,
 }
@@ -55,14 +55,14 @@ pub(super) struct Batches {
     /// The number of callers that are waiting for a flush.
     pub(super) flushes: usize,
     /// The queue at which the last plan began. It rotates, so that full requests do not always leave out the same partitions.
-    turn: usize,
+    first_queue: usize,
     /// The index of the queue that got the last record.
     recent: usize,
 }
 
 impl Batches {
     pub(super) fn new(limits: Limits) -> Self {
-        Self { limits, queues: IndexMap::new(), flushes: 0, turn: 0, recent: 0 }
+        Self { limits, queues: IndexMap::new(), flushes: 0, first_queue: 0, recent: 0 }
     }
 
     /// Adds a record to its partition.
@@ -105,16 +105,16 @@ impl Batches {
         for step in 0..count {
             let (partition, queue) = self
                 .queues
-                .get_index_mut((self.turn + step) % count)
+                .get_index_mut((self.first_queue + step) % count)
                 .expect("the index is below the count");
             plan.expired.extend(queue.expire(now, &self.limits));
             if queue.is_idle() {
                 continue;
             }
-            plan.look_at(queue.expires_at(&self.limits));
+            plan.wake_by(queue.expires_at(&self.limits));
             let Some(due) = queue.due(&self.limits, self.flushes > 0) else { continue };
             if due > now {
-                plan.look_at(Some(due));
+                plan.wake_by(Some(due));
                 continue;
             }
             let Some(leader) = (context.leader)(partition) else {
@@ -125,8 +125,8 @@ impl Batches {
                 plan.wants_identity = true;
                 continue;
             };
-            if !(context.is_announced)(partition) {
-                plan.unannounced.push(partition.clone());
+            if !(context.is_registered)(partition) {
+                plan.unregistered.push(partition.clone());
                 continue;
             }
             let weight = weights.entry(leader).or_default();
@@ -141,12 +141,12 @@ impl Batches {
                 None => plan.wants_identity |= queue.wants_identity(identity),
             }
         }
-        self.turn = if count == 0 { 0 } else { (self.turn + 1) % count };
+        self.first_queue = if count == 0 { 0 } else { (self.first_queue + 1) % count };
         plan
     }
 
     /// Returns futures of the outcomes of all pending batches.
-    pub(super) fn shares(&self) -> Vec<Share> {
+    pub(super) fn shares(&self) -> Vec<SharedOutcome> {
         self.queues.values().flat_map(Queue::shares).collect()
     }
 
@@ -162,15 +162,15 @@ impl Batches {
     }
 
     /// Remembers why these partitions cannot send.
-    pub(super) fn held_up(&mut self, which: impl Fn(&TopicPartition) -> bool, error: &Error) {
+    pub(super) fn note_blocked(&mut self, which: impl Fn(&TopicPartition) -> bool, error: &Error) {
         let chosen = self.queues.iter_mut().filter(|(partition, _)| which(partition));
-        chosen.for_each(|(_, queue)| queue.held_up(error.clone()));
+        chosen.for_each(|(_, queue)| queue.note_blocked(error.clone()));
     }
 }
 
 impl Plan {
-    fn look_at(&mut self, at: Option<Instant>) {
-        self.look_again = match (self.look_again, at) {
+    fn wake_by(&mut self, at: Option<Instant>) {
+        self.wake_at = match (self.wake_at, at) {
             (Some(a), Some(b)) => Some(a.min(b)),
             (a, b) => a.or(b),
         };

@@ -22,7 +22,7 @@ pub(super) struct Acked {
 }
 
 pub(super) type Outcome = Result<Acked, Error>;
-pub(super) type Share = Shared<oneshot::Receiver<Outcome>>;
+pub(super) type SharedOutcome = Shared<oneshot::Receiver<Outcome>>;
 
 /// The position of a record in the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,14 +42,7 @@ pub struct Delivery {
     pub(super) partition: TopicPartition,
     pub(super) place: i64,
     pub(super) timestamp: TimestampMs,
-    pub(super) share: Share,
-}
-
-impl Delivery {
-    /// The partition that the record is sent to.
-    pub fn partition(&self) -> &TopicPartition {
-        &self.partition
-    }
+    pub(super) share: SharedOutcome,
 }
 
 impl Future for Delivery {

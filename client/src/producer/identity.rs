@@ -10,6 +10,7 @@ use super::batch::Identity;
 use crate::cluster::Cluster;
 use crate::connection::Connection;
 use crate::error::Error;
+use crate::wire::millis;
 
 /// Requests a new identity, or the next epoch of the previous one (KIP-360).
 pub(super) async fn init_producer_id(
@@ -29,7 +30,7 @@ pub(super) fn request(
     let id = transactional_id.map(|id| TransactionalId(StrBytes::from_string(id.to_owned())));
     InitProducerIdRequest::default()
         .with_transactional_id(id)
-        .with_transaction_timeout_ms(i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX))
+        .with_transaction_timeout_ms(millis(timeout))
         .with_producer_id(before.map_or(-1, |before| before.id.get()).into())
         .with_producer_epoch(before.map_or(-1, |before| before.epoch.get()))
 }
@@ -40,13 +41,13 @@ pub(super) async fn ask(
     mut request: InitProducerIdRequest,
 ) -> Result<Identity, Error> {
     /// The first version that can bump an epoch.
-    const RAISES: i16 = 3;
+    const BUMPS_EPOCH: i16 = 3;
     let api = protocol::ApiKey::InitProducerId;
-    if connection.versions().pick(api, connection.address())? < RAISES {
+    if connection.versions().pick(api, connection.address())? < BUMPS_EPOCH {
         request = request.with_producer_id((-1).into()).with_producer_epoch(-1);
     }
-    let answer = connection.call(&request).await?;
-    Error::check(answer.error_code, None, || "get a producer id".into())?;
-    let id = ProducerId(answer.producer_id.0);
-    Ok(Identity { id, epoch: ProducerEpoch(answer.producer_epoch) })
+    let response = connection.call(&request).await?;
+    Error::check(response.error_code, None, || "get a producer id".into())?;
+    let id = ProducerId(response.producer_id.0);
+    Ok(Identity { id, epoch: ProducerEpoch(response.producer_epoch) })
 }

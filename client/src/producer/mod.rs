@@ -38,18 +38,17 @@ use tokio::time::Instant;
 
 use crate::cluster::{Cluster, Topic};
 use crate::error::Error;
-use crate::platform::Chance;
+use crate::platform::Random;
 use batch::Batch;
 use batches::Batches;
 use delivery::Outcome;
-use partitioner::Sticky;
+use partitioner::{Sticky, partition_of_key};
 use queue::Limits;
 use txn::Transaction;
 
 pub use batch::Identity;
 pub use delivery::{Delivered, Delivery};
 pub use options::{Acks, ProducerOptions};
-pub use partitioner::{murmur2, partition_of_key};
 pub use protocol::batch::{Compression, Header};
 pub use record::Record;
 pub use watch::{Note, Settled, Watcher};
@@ -139,17 +138,17 @@ impl Producer {
         let permits = self.permits(bytes)?;
         let Ok(room) = self.shared.room.try_acquire_many(permits) else { return Ok(false) };
         room.forget();
-        self.append_or_give_back(topic, record, bytes, Some(note), now).map(|_| true)
+        self.append_or_release(topic, record, bytes, Some(note), now).map(|_| true)
     }
 
     async fn take(&self, record: &Record, note: Option<Note>) -> Result<Option<Delivery>, Error> {
         let topic = self.topic(&record.topic).await?;
         let bytes = record.size_in_bytes();
         self.room_for(bytes).await?;
-        self.append_or_give_back(&topic, record, bytes, note, Instant::now())
+        self.append_or_release(&topic, record, bytes, note, Instant::now())
     }
 
-    fn append_or_give_back(
+    fn append_or_release(
         &self,
         topic: &Topic,
         record: &Record,
@@ -244,7 +243,7 @@ impl Producer {
             return Err(Error::Closed);
         }
         state.transaction.as_ref().map_or(Ok(()), Transaction::takes_records)?;
-        let index = state.partition_for(topic, record, bytes, &platform.chance)?;
+        let index = state.partition_for(topic, record, bytes, &platform.random)?;
         let partition = TopicPartition { topic: topic.name.clone(), partition: index };
         let appended = state.batches.append(now, timestamp, &partition, record, note);
         drop(state);
@@ -309,8 +308,8 @@ impl Shared {
         self.wake.notify_one();
     }
 
-    /// Notifies the callers that wait for a batch, and releases its space. The transaction already knows of failed ones: see
-    /// [`State::gave_up`].
+    /// Notifies the callers that wait for a batch, and releases its space. A failure has already been reported to the transaction:
+    /// see [`State::fail_batch`].
     fn settle(&self, batch: Batch, outcome: Outcome) {
         if let Some(watcher) = &self.watcher {
             let outcome = outcome.as_ref().map(|acked| acked.base_offset);
@@ -342,7 +341,7 @@ impl State {
         topic: &Topic,
         record: &Record,
         bytes: usize,
-        chance: &Chance,
+        random: &Random,
     ) -> Result<PartitionIndex, Error> {
         let count = topic.partitions.len();
         let missing = |index: i32| {
@@ -359,13 +358,13 @@ impl State {
         if let Some(key) = &record.key {
             return Ok(partition_of_key(key, count));
         }
-        let chance = |limit| chance.below(limit);
+        let random = |limit| random.below(limit);
         let batch_bytes = self.batches.limits.batch_bytes;
         let chosen = match self.sticky.get_mut(&topic.name) {
-            Some(sticky) => sticky.choose(topic, bytes, batch_bytes, chance),
+            Some(sticky) => sticky.choose(topic, bytes, batch_bytes, random),
             None => {
                 let sticky = self.sticky.entry(topic.name.clone()).or_default();
-                sticky.choose(topic, bytes, batch_bytes, chance)
+                sticky.choose(topic, bytes, batch_bytes, random)
             }
         };
         chosen.ok_or_else(|| missing(0))

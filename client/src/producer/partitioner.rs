@@ -9,7 +9,7 @@ use protocol::ids::PartitionIndex;
 use crate::cluster::Topic;
 
 /// The 32-bit MurmurHash2 of Kafka's Java client, with its seed and a signed result.
-pub fn murmur2(data: &[u8]) -> i32 {
+fn murmur2(data: &[u8]) -> i32 {
     const SEED: u32 = 0x9747_b28c;
     const M: u32 = 0x5bd1_e995;
     const R: u32 = 24;
@@ -32,7 +32,7 @@ pub fn murmur2(data: &[u8]) -> i32 {
 }
 
 /// Returns the partition for a key, where `count` is at least 1.
-pub fn partition_of_key(key: &[u8], count: usize) -> PartitionIndex {
+pub(super) fn partition_of_key(key: &[u8], count: usize) -> PartitionIndex {
     let positive = murmur2(key) & i32::MAX;
     let count = i32::try_from(count).expect("a topic has fewer than 2^31 partitions");
     PartitionIndex(positive % count)
@@ -46,13 +46,13 @@ pub(super) struct Sticky {
 }
 
 impl Sticky {
-    /// Returns the partition for a record of this size. `chance` returns a random number below its argument.
+    /// Returns the partition for a record of this size. `random` returns a random number below its argument.
     pub(super) fn choose(
         &mut self,
         topic: &Topic,
         bytes: usize,
         batch_bytes: usize,
-        chance: impl FnOnce(usize) -> usize,
+        random: impl FnOnce(usize) -> usize,
     ) -> Option<PartitionIndex> {
         let led =
             |index| topic.partition(index).is_some_and(|partition| partition.leader.is_some());
@@ -61,7 +61,7 @@ impl Sticky {
             Some(partition) => partition,
             None => {
                 self.bytes = 0;
-                pick(topic, self.partition, chance)?
+                pick(topic, self.partition, random)?
             }
         };
         self.partition = Some(partition);
@@ -74,7 +74,7 @@ impl Sticky {
 fn pick(
     topic: &Topic,
     last: Option<PartitionIndex>,
-    chance: impl FnOnce(usize) -> usize,
+    random: impl FnOnce(usize) -> usize,
 ) -> Option<PartitionIndex> {
     let all = || topic.partitions.iter().map(|partition| partition.index);
     let led = topic.partitions.iter().filter(|partition| partition.leader.is_some());
@@ -89,7 +89,7 @@ fn pick(
     if count == 0 {
         return None;
     }
-    choices.get(chance(count) % count).copied()
+    choices.get(random(count) % count).copied()
 }
 
 #[cfg(test)]

@@ -41,7 +41,7 @@ use protocol::ids::{Sequence, TimestampMs, TopicPartition};
 use tokio::time::Instant;
 
 use super::batch::{Batch, Identity, Stamp};
-use super::delivery::{Delivery, Share};
+use super::delivery::{Delivery, SharedOutcome};
 use super::record::Record;
 use super::watch::Note;
 use crate::error::Error;
@@ -78,7 +78,7 @@ pub(super) struct Queue {
     /// The batches that are not in flight, oldest first. Only the last one may accept more records.
     waiting: VecDeque<Batch>,
     /// The numbers of the batches in flight, with futures of their outcomes.
-    in_flight: BTreeMap<u64, Share>,
+    in_flight: BTreeMap<u64, SharedOutcome>,
     /// True after a batch came back, until none is in flight.
     unwinding: bool,
     /// The number and sequence of a permanently rejected batch: the next one gets its sequence.
@@ -146,10 +146,10 @@ impl Queue {
     /// Returns when the first batch can be sent, or `None` if there is none or it must wait for batches in flight.
     pub(super) fn due(&self, limits: &Limits, is_flushing: bool) -> Option<Instant> {
         let head = self.waiting.front()?;
-        let ahead_max = if self.is_strange() { 1 } else { limits.in_flight_max };
+        let ahead_max = if self.is_unestablished() { 1 } else { limits.in_flight_max };
         let is_too_far = |oldest: &u64| head.number >= oldest + ahead_max as u64;
         let flying = self.in_flight.keys().next();
-        if flying.is_some_and(is_too_far) || (self.unwinding && self.is_flying()) {
+        if flying.is_some_and(is_too_far) || (self.unwinding && self.has_in_flight()) {
             return None;
         }
         let closed = self.waiting.len() > 1 || head.sent > 0 || head.bytes >= limits.batch_bytes;
@@ -164,7 +164,7 @@ impl Queue {
 
     /// Takes the first batch, to be sent under the `current` identity if the producer is idempotent.
     pub(super) fn take(&mut self, current: Option<Identity>) -> Option<Batch> {
-        if !self.is_flying() {
+        if !self.has_in_flight() {
             self.unwinding = false;
             self.close_gap();
             self.adopt(current);
@@ -187,7 +187,7 @@ impl Queue {
 
     /// Handles a batch that the broker has written.
     pub(super) fn acked(&mut self, batch: &Batch) {
-        self.landed(batch);
+        self.remove_in_flight(batch);
         self.established |= batch.stamp.is_some_and(|stamp| Some(stamp.identity) == self.identity);
         self.failures = 0;
         self.not_before = None;
@@ -195,7 +195,7 @@ impl Queue {
     }
 
     /// Returns a batch to the queue. `lost_track`: the broker has lost or no longer accepts the sequence.
-    pub(super) fn came_back(
+    pub(super) fn requeue(
         &mut self,
         now: Instant,
         mut batch: Batch,
@@ -203,8 +203,8 @@ impl Queue {
         lost_track: bool,
         limits: &Limits,
     ) {
-        self.landed(&batch);
-        batch.is_doubtful |= !says_unwritten(&error);
+        self.remove_in_flight(&batch);
+        batch.may_be_written |= !proves_unwritten(&error);
         self.unwinding = true;
         self.broken |= lost_track;
         self.failures += 1;
@@ -215,16 +215,16 @@ impl Queue {
         self.waiting.insert(place, batch);
     }
 
-    /// Handles an abandoned batch. `certain`: the broker confirmed that it did not write it.
-    pub(super) fn gave_up(&mut self, batch: &Batch, certain: bool) {
-        self.landed(batch);
+    /// Handles a batch that has failed permanently. `certain`: the broker confirmed that it did not write it.
+    pub(super) fn fail_batch(&mut self, batch: &Batch, certain: bool) {
+        self.remove_in_flight(batch);
         self.forget(batch, certain);
     }
 
     /// Returns whether a sequence error for this batch means that the broker has lost the producer's state. It does not if an earlier batch
     /// is also being retried, or if a new leader may have written this batch and the error comes from a former one.
     pub(super) fn has_lost_track(&self, batch: &Batch) -> bool {
-        !batch.is_doubtful && !self.is_behind_another(batch)
+        !batch.may_be_written && !self.is_behind_another(batch)
     }
 
     /// Returns whether an earlier batch is still in flight or waiting.
@@ -238,7 +238,7 @@ impl Queue {
     pub(super) fn expire(&mut self, now: Instant, limits: &Limits) -> Vec<(Batch, Error)> {
         let mut expired = Vec::new();
         while let Some(head) = self.waiting.front() {
-            if self.is_flying() || now < head.opened + limits.delivery_timeout {
+            if self.has_in_flight() || now < head.opened + limits.delivery_timeout {
                 break;
             }
             let batch = self.waiting.pop_front().expect("the queue is not empty");
@@ -254,7 +254,7 @@ impl Queue {
 
     /// Returns the time limit of the first batch, or `None` while batches are in flight: their return triggers a new check anyway.
     pub(super) fn expires_at(&self, limits: &Limits) -> Option<Instant> {
-        let head = self.waiting.front().filter(|_| !self.is_flying());
+        let head = self.waiting.front().filter(|_| !self.has_in_flight());
         head.map(|head| head.opened + limits.delivery_timeout)
     }
 
@@ -265,30 +265,30 @@ impl Queue {
 
     /// Returns whether no batch is waiting or in flight.
     pub(super) fn is_idle(&self) -> bool {
-        self.waiting.is_empty() && !self.is_flying()
+        self.waiting.is_empty() && !self.has_in_flight()
     }
 
     /// Returns futures of the outcomes of all pending batches.
-    pub(super) fn shares(&self) -> impl Iterator<Item = Share> + '_ {
+    pub(super) fn shares(&self) -> impl Iterator<Item = SharedOutcome> + '_ {
         let waiting = self.waiting.iter().map(Batch::share);
         waiting.chain(self.in_flight.values().cloned())
     }
 
     /// Remembers why batches cannot be sent, for those that expire meanwhile.
-    pub(super) fn held_up(&mut self, error: Error) {
+    pub(super) fn note_blocked(&mut self, error: Error) {
         self.last_error = Some(error);
     }
 
     /// Returns whether the broker might accept any sequence number as the first one.
-    fn is_strange(&self) -> bool {
+    fn is_unestablished(&self) -> bool {
         self.identity.is_some() && !self.established
     }
 
-    fn is_flying(&self) -> bool {
+    fn has_in_flight(&self) -> bool {
         !self.in_flight.is_empty()
     }
 
-    fn landed(&mut self, batch: &Batch) {
+    fn remove_in_flight(&mut self, batch: &Batch) {
         let was = self.in_flight.remove(&batch.number);
         assert!(was.is_some(), "batch {} of {} was not in flight", batch.number, self.partition);
     }
@@ -331,7 +331,7 @@ impl Queue {
 }
 
 /// Returns whether the error means that the broker has not written the batch.
-fn says_unwritten(error: &Error) -> bool {
+fn proves_unwritten(error: &Error) -> bool {
     use ErrorCode as E;
     matches!(
         error.code(),
@@ -418,7 +418,7 @@ mod tests {
         }
 
         fn come_back(&mut self, batch: Batch, code: ErrorCode, lost_track: bool) {
-            self.queue.came_back(self.now, batch, trouble(code), lost_track, &self.limits);
+            self.queue.requeue(self.now, batch, trouble(code), lost_track, &self.limits);
         }
 
         fn rest(&mut self) {
@@ -513,7 +513,7 @@ mod tests {
         }
         let mut taken = story.take_all().into_iter();
         let (a, b) = (taken.next().expect("taken"), taken.next().expect("taken"));
-        story.queue.gave_up(&a, true);
+        story.queue.fail_batch(&a, true);
         a.settle(Err(trouble(ErrorCode::MessageTooLarge)));
         story.come_back(b, ErrorCode::OutOfOrderSequenceNumber, false);
         story.rest();
@@ -528,7 +528,7 @@ mod tests {
         }
         let mut taken = story.take_all().into_iter();
         let (a, b) = (taken.next().expect("taken"), taken.next().expect("taken"));
-        story.queue.gave_up(&a, false);
+        story.queue.fail_batch(&a, false);
         story.come_back(b, ErrorCode::NetworkException, false);
         story.rest();
         assert!(story.take_all().is_empty());

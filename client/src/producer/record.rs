@@ -59,7 +59,7 @@ impl Record {
 
     /// Returns the maximum size of the record in a batch before compression.
     pub(super) fn size_in_bytes(&self) -> usize {
-        /// The attributes, and five variable-length integers of at most five or ten bytes.
+        /// The attributes, and six variable-length integers of at most five or ten bytes.
         const FRAME: usize = 1 + 5 + 10 + 5 + 5 + 5 + 5;
         let length = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
         let header = |header: &Header| 10 + header.key.len() + length(&header.value);

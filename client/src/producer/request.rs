@@ -14,6 +14,7 @@ use super::options::ProducerOptions;
 use crate::cluster::ClusterView;
 use crate::connection::Connection;
 use crate::error::Error;
+use crate::wire::millis;
 
 /// The last version that uses topic names. Later ones use topic ids.
 const BY_NAME_MAX: i16 = 12;
@@ -25,7 +26,7 @@ pub(super) fn version(
     batches: &[Batch],
     limit: i16,
 ) -> Result<i16, Error> {
-    let known = |batch: &Batch| id_of(view, &batch.partition.topic) != TopicId::ZERO;
+    let known = |batch: &Batch| view.topic_id(&batch.partition.topic) != TopicId::ZERO;
     let limit = if batches.iter().all(known) { limit } else { limit.min(BY_NAME_MAX) };
     connection.versions().pick_up_to(ApiKey::Produce, limit, connection.address())
 }
@@ -46,19 +47,15 @@ pub(super) fn build(
     let topics = topics.into_iter().map(|(name, partitions)| {
         TopicProduceData::default()
             .with_name(StrBytes::from_string(name.to_string()).into())
-            .with_topic_id(id_of(view, name).0)
+            .with_topic_id(view.topic_id(name).0)
             .with_partition_data(partitions)
     });
     let id = options.transactional_id.clone();
     ProduceRequest::default()
         .with_transactional_id(id.map(|id| TransactionalId(StrBytes::from_string(id))))
         .with_acks(options.acks.code())
-        .with_timeout_ms(i32::try_from(options.ack_timeout.as_millis()).unwrap_or(i32::MAX))
+        .with_timeout_ms(millis(options.ack_timeout))
         .with_topic_data(topics.collect())
-}
-
-fn id_of(view: &ClusterView, topic: &TopicName) -> TopicId {
-    view.topics.get(topic).map_or(TopicId::ZERO, |topic| topic.id)
 }
 
 /// The outcome for each partition in a response.
@@ -68,20 +65,16 @@ pub(super) struct Outcomes {
 
 impl Outcomes {
     /// Reads a response, given the view with which the request was created.
-    pub(super) fn read(answer: &ProduceResponse, view: &ClusterView) -> Self {
+    pub(super) fn read(response: &ProduceResponse, view: &ClusterView) -> Self {
         let mut by_partition = BTreeMap::new();
-        for topic in &answer.responses {
-            let by_id = || {
-                let same = |known: &&std::sync::Arc<crate::cluster::Topic>| {
-                    known.id == TopicId(topic.topic_id) && known.id != TopicId::ZERO
-                };
-                view.topics.values().find(same).map(|known| known.name.clone())
+        for topic in &response.responses {
+            let Some(name) = view.topic_name(&topic.name, TopicId(topic.topic_id)) else {
+                continue;
             };
-            let Some(name) = TopicName::new(&topic.name).ok().or_else(by_id) else { continue };
-            for answer in &topic.partition_responses {
-                let index = PartitionIndex(answer.index);
+            for response in &topic.partition_responses {
+                let index = PartitionIndex(response.index);
                 let partition = TopicPartition { topic: name.clone(), partition: index };
-                let outcome = outcome(&partition, answer);
+                let outcome = outcome(&partition, response);
                 by_partition.insert(partition, outcome);
             }
         }
@@ -98,14 +91,14 @@ impl Outcomes {
     }
 }
 
-fn outcome(partition: &TopicPartition, answer: &PartitionProduceResponse) -> Outcome {
-    let of_record = answer.record_errors.first();
+fn outcome(partition: &TopicPartition, response: &PartitionProduceResponse) -> Outcome {
+    let of_record = response.record_errors.first();
     let of_record = of_record.and_then(|error| error.batch_index_error_message.as_deref());
-    let message = of_record.or(answer.error_message.as_deref());
-    Error::check(answer.error_code, message, || format!("write to {partition}"))?;
+    let message = of_record.or(response.error_message.as_deref());
+    Error::check(response.error_code, message, || format!("write to {partition}"))?;
     let known = |number: i64| Some(number).filter(|number| *number >= 0);
     Ok(Acked {
-        base_offset: known(answer.base_offset).map(Offset),
-        append_time: known(answer.log_append_time_ms).map(TimestampMs),
+        base_offset: known(response.base_offset).map(Offset),
+        append_time: known(response.log_append_time_ms).map(TimestampMs),
     })
 }

@@ -27,7 +27,7 @@ fn style() -> impl Strategy<Value = Style> {
     ]
 }
 
-fn sign() -> impl Strategy<Value = char> {
+fn character() -> impl Strategy<Value = char> {
     prop_oneof![
         4 => proptest::char::range('a', 'z'),
         3 => proptest::sample::select("=:#!\\ \t\n\r\u{c}u".chars().collect::<Vec<_>>()),
@@ -36,7 +36,7 @@ fn sign() -> impl Strategy<Value = char> {
 }
 
 fn word(least: usize) -> impl Strategy<Value = Vec<(char, Style)>> {
-    vec((sign(), style()), least..8)
+    vec((character(), style()), least..8)
 }
 
 fn plain(word: &[(char, Style)]) -> String {
@@ -44,15 +44,15 @@ fn plain(word: &[(char, Style)]) -> String {
 }
 
 fn written(word: &[(char, Style)], line_end: &str) -> String {
-    word.iter().map(|(c, style)| written_sign(*c, *style, line_end)).collect()
+    word.iter().map(|(c, style)| written_character(*c, *style, line_end)).collect()
 }
 
-fn written_sign(c: char, style: Style, line_end: &str) -> String {
+fn written_character(c: char, style: Style, line_end: &str) -> String {
     let has_meaning = "=:#!\\ \t\n\r\u{c}".contains(c);
     match style {
         Style::Plain if !has_meaning => c.to_string(),
         Style::Continued => {
-            format!("\\{line_end} \t{}", written_sign(c, Style::Escaped, line_end))
+            format!("\\{line_end} \t{}", written_character(c, Style::Escaped, line_end))
         }
         // After a backslash, these letters have a special meaning.
         Style::Escaped if "tnrfu".contains(c) => c.to_string(),

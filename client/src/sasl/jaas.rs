@@ -10,13 +10,13 @@ use std::fmt;
 pub enum BadJaas {
     /// The semicolon at the end is missing.
     #[error("it does not end with a semicolon")]
-    Unended,
+    MissingSemicolon,
     /// The login module or the flag after it is missing.
     #[error("it does not begin with a login module and `required`")]
-    Nameless,
+    MissingModule,
     /// An option has no quoted value.
     #[error("one of its options is not name=\"value\"")]
-    Valueless,
+    MissingValue,
 }
 
 /// A JAAS line.
@@ -42,7 +42,7 @@ impl Jaas {
         let flag = word(&mut rest).to_ascii_lowercase();
         let flags = ["required", "requisite", "sufficient", "optional"];
         if module.is_empty() || !flags.contains(&flag.as_str()) {
-            return Err(BadJaas::Nameless);
+            return Err(BadJaas::MissingModule);
         }
         let mut options = BTreeMap::new();
         loop {
@@ -51,14 +51,14 @@ impl Jaas {
                 return Ok(Self { module, options });
             }
             if rest.is_empty() {
-                return Err(BadJaas::Unended);
+                return Err(BadJaas::MissingSemicolon);
             }
             let name = word(&mut rest);
-            rest = rest.strip_prefix('=').ok_or(BadJaas::Valueless)?;
+            rest = rest.strip_prefix('=').ok_or(BadJaas::MissingValue)?;
             let value = match rest.strip_prefix('"') {
                 Some(quoted) => {
                     rest = quoted;
-                    quoted_text(&mut rest).ok_or(BadJaas::Valueless)?
+                    quoted_text(&mut rest).ok_or(BadJaas::MissingValue)?
                 }
                 None => word(&mut rest),
             };
@@ -114,11 +114,11 @@ mod tests {
     #[test]
     fn an_invalid_line_says_what_is_missing() {
         let table = [
-            ("", BadJaas::Nameless),
-            ("x.Module username=\"a\";", BadJaas::Nameless),
-            ("x.Module required username=\"a\"", BadJaas::Unended),
-            ("x.Module required username;", BadJaas::Valueless),
-            ("x.Module required username=\"a;", BadJaas::Valueless),
+            ("", BadJaas::MissingModule),
+            ("x.Module username=\"a\";", BadJaas::MissingModule),
+            ("x.Module required username=\"a\"", BadJaas::MissingSemicolon),
+            ("x.Module required username;", BadJaas::MissingValue),
+            ("x.Module required username=\"a;", BadJaas::MissingValue),
         ];
         for (line, expected) in table {
             assert_eq!(Jaas::parse(line), Err(expected), "{line}");

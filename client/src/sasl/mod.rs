@@ -11,7 +11,7 @@ use protocol::{ErrorCode, StrBytes};
 
 use crate::connection::Connection;
 use crate::error::Error;
-use crate::platform::Chance;
+use crate::platform::Random;
 use scram::{BadScram, ScramHash};
 
 pub use jaas::{BadJaas, Jaas};
@@ -49,7 +49,7 @@ impl Login {
     }
 
     /// Describes the user in error messages.
-    fn whom(&self) -> String {
+    fn describe_user(&self) -> String {
         match self {
             Self::Plain(user) | Self::Scram(_, user) => format!("{:?}", user.name),
             Self::Bearer(tokens) => format!("the owner of a token from {}", tokens.from),
@@ -62,64 +62,65 @@ pub(crate) async fn log_in(
     connection: &Connection,
     login: &Login,
 ) -> Result<Option<Duration>, Error> {
-    let doing = || format!("log in as {} at {}", login.whom(), connection.address());
+    let doing = || format!("log in as {} at {}", login.describe_user(), connection.address());
     let mechanism = login.mechanism().name();
     let handshake =
         SaslHandshakeRequest::default().with_mechanism(StrBytes::from_static_str(mechanism));
-    let answer = connection.call(&handshake).await?;
+    let response = connection.call(&handshake).await?;
     let others = || {
-        let names: Vec<&str> = answer.mechanisms.iter().map(StrBytes::as_str).collect();
+        let names: Vec<&str> = response.mechanisms.iter().map(StrBytes::as_str).collect();
         format!("the listener does not support {mechanism}, only {}", names.join(", "))
     };
-    let is_other = answer.error_code == ErrorCode::UnsupportedSaslMechanism.code();
-    Error::check(answer.error_code, is_other.then(others).as_deref(), doing)?;
+    let is_other = response.error_code == ErrorCode::UnsupportedSaslMechanism.code();
+    Error::check(response.error_code, is_other.then(others).as_deref(), doing)?;
     let refused =
         |why: String| Error::refused(doing(), ErrorCode::SaslAuthenticationFailed, Some(&why));
     match login {
         Login::Plain(user) => {
             let token = format!("\0{}\0{}", user.name, user.password);
-            Ok(say(connection, token, doing).await?.holds)
+            Ok(send_token(connection, token, doing).await?.lifetime)
         }
         Login::Bearer(tokens) => {
             let token = tokens.get().await.map_err(|error| refused(error.to_string()))?;
-            let said =
-                say(connection, format!("n,,\x01auth=Bearer {token}\x01\x01"), doing).await?;
-            if said.token.is_empty() {
-                return Ok(said.holds);
+            let reply =
+                send_token(connection, format!("n,,\x01auth=Bearer {token}\x01\x01"), doing)
+                    .await?;
+            if reply.token.is_empty() {
+                return Ok(reply.lifetime);
             }
             // The response contains an error, and the client must send a final message (RFC 7628, section 3.2.3).
-            Ok(say(connection, "\x01".into(), doing).await?.holds)
+            Ok(send_token(connection, "\x01".into(), doing).await?.lifetime)
         }
         Login::Scram(hash, user) => {
             let refused = |why: BadScram| refused(why.to_string());
             // The nonce must be unpredictable, even in a simulation.
-            let nonce = Chance::system().text();
+            let nonce = Random::system().text();
             let mut client = scram::Client::new(*hash, user, nonce);
-            let challenge = say(connection, client.first(), doing).await?;
+            let challenge = send_token(connection, client.first(), doing).await?;
             let proof = client.prove(&challenge.token).map_err(refused)?;
-            let last = say(connection, proof, doing).await?;
+            let last = send_token(connection, proof, doing).await?;
             client.check(&last.token).map_err(refused)?;
-            Ok(last.holds)
+            Ok(last.lifetime)
         }
     }
 }
 
 /// The broker's response to a token.
-struct Said {
+struct AuthResponse {
     token: Bytes,
     /// The session lifetime, if authentication has succeeded and it is limited.
-    holds: Option<Duration>,
+    lifetime: Option<Duration>,
 }
 
 /// Sends an authentication token, and returns the response.
-async fn say(
+async fn send_token(
     connection: &Connection,
     token: String,
     doing: impl FnOnce() -> String,
-) -> Result<Said, Error> {
+) -> Result<AuthResponse, Error> {
     let request = SaslAuthenticateRequest::default().with_auth_bytes(token.into_bytes().into());
-    let answer = connection.call(&request).await?;
-    Error::check(answer.error_code, answer.error_message.as_deref(), doing)?;
-    let holds = u64::try_from(answer.session_lifetime_ms).ok().filter(|millis| *millis > 0);
-    Ok(Said { token: answer.auth_bytes, holds: holds.map(Duration::from_millis) })
+    let response = connection.call(&request).await?;
+    Error::check(response.error_code, response.error_message.as_deref(), doing)?;
+    let lifetime = u64::try_from(response.session_lifetime_ms).ok().filter(|millis| *millis > 0);
+    Ok(AuthResponse { token: response.auth_bytes, lifetime: lifetime.map(Duration::from_millis) })
 }

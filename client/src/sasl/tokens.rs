@@ -37,11 +37,11 @@ impl Tokens {
             body.push_str(&escape(scope));
         }
         let authorization = format!("Basic {client}");
-        let answer = self.from.send(Form { authorization: &authorization, body: &body }).await?;
-        let answer = std::str::from_utf8(&answer).map_err(io::Error::other)?;
+        let response = self.from.send(Form { authorization: &authorization, body: &body }).await?;
+        let response = std::str::from_utf8(&response).map_err(io::Error::other)?;
         let token = match &self.from {
-            Url::File(_) => Some(answer.trim()),
-            Url::Web(_) => access_token(answer),
+            Url::File(_) => Some(response.trim()),
+            Url::Web(_) => access_token(response),
         };
         let is_token = |text: &&str| text.split('.').count() == 3;
         let token = token.filter(is_token).map(str::to_owned);
@@ -72,9 +72,9 @@ mod tests {
 
     #[test]
     fn the_access_token_is_read_from_the_providers_response() {
-        let answer =
+        let response =
             "{ \"token_type\": \"Bearer\", \"access_token\" : \"a.b.c\", \"expires_in\": 5 }";
-        assert_eq!(access_token(answer), Some("a.b.c"));
+        assert_eq!(access_token(response), Some("a.b.c"));
         assert_eq!(access_token("{\"error\":\"invalid_client\"}"), None);
         assert_eq!(escape("read write"), "read%20write");
     }

@@ -1,6 +1,6 @@
 //! The reasons why the value of a setting is invalid.
 //!
-//! The wording depends on the program: [`fmt::Display`] has that of this program's own commands, and Kafka's scripts
+//! The wording depends on the program: [`fmt::Display`] is for Sapwood's own commands, and Kafka's scripts
 //! use Kafka's messages instead.
 
 use std::fmt;
@@ -41,7 +41,7 @@ pub enum Unit {
     /// Milliseconds.
     Milliseconds,
     /// Bytes, or a plain count.
-    Things,
+    Count,
 }
 
 /// Java's integer types.
@@ -76,7 +76,7 @@ impl fmt::Display for Unit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Milliseconds => "milliseconds",
-            Self::Things => "a whole number",
+            Self::Count => "a whole number",
         })
     }
 }

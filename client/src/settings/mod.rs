@@ -11,7 +11,7 @@
 //! ignores settings for other kinds of clients. It reports invalid values as [`InvalidValue`], for which the scripts
 //! use Kafka's messages.
 //!
-//! A setting that would silently weaken security is an error, such as a kind of login that is not supported.
+//! A setting that would silently weaken security is an error, such as an unsupported authentication mechanism.
 
 mod invalid_value;
 mod parse;
@@ -270,13 +270,13 @@ mod tests {
         assert_eq!(options.fetch_wait, Duration::from_millis(250));
         assert_eq!(settings.get("bootstrap.servers"), Some("a:1,b:2"));
         assert_eq!(settings.unknown(), ["no.such.key"]);
-        std::fs::remove_file(&file.0).expect("the file goes");
+        std::fs::remove_file(&file.0).expect("the file is removed");
     }
 
     fn tempfile() -> (std::path::PathBuf, std::fs::File) {
         let name = format!("sapwood-settings-{}.properties", std::process::id());
         let path = std::env::temp_dir().join(name);
-        let file = std::fs::File::create(&path).expect("a file is made");
+        let file = std::fs::File::create(&path).expect("a file is created");
         (path, file)
     }
 }

@@ -9,32 +9,32 @@ use crate::producer::{Acks, Compression};
 
 /// Parses a number of milliseconds, from 0.
 pub(super) fn millis(text: &str) -> Result<Duration, InvalidValue> {
-    Integer { unit: Unit::Milliseconds, width: Width::Int, least: 0 }.of(text).map(span)
+    duration(text, Width::Int, 0)
 }
 
 /// Parses a number of milliseconds, from 1.
 pub(super) fn millis_from_one(text: &str) -> Result<Duration, InvalidValue> {
-    Integer { unit: Unit::Milliseconds, width: Width::Int, least: 1 }.of(text).map(span)
+    duration(text, Width::Int, 1)
 }
 
 /// Parses a 64-bit number of milliseconds, from 0.
 pub(super) fn long_millis(text: &str) -> Result<Duration, InvalidValue> {
-    Integer { unit: Unit::Milliseconds, width: Width::Long, least: 0 }.of(text).map(span)
+    duration(text, Width::Long, 0)
 }
 
 /// Parses a number of bytes or a count.
 pub(super) fn count(text: &str) -> Result<usize, InvalidValue> {
-    Integer { unit: Unit::Things, width: Width::Int, least: 0 }.of(text).map(size)
+    Integer { unit: Unit::Count, width: Width::Int, least: 0 }.of(text).map(size)
 }
 
 /// Parses a count, from 1.
 pub(super) fn count_from_one(text: &str) -> Result<usize, InvalidValue> {
-    Integer { unit: Unit::Things, width: Width::Int, least: 1 }.of(text).map(size)
+    Integer { unit: Unit::Count, width: Width::Int, least: 1 }.of(text).map(size)
 }
 
 /// Parses a 64-bit number of bytes or a count.
 pub(super) fn long_count(text: &str) -> Result<usize, InvalidValue> {
-    Integer { unit: Unit::Things, width: Width::Long, least: 0 }.of(text).map(size)
+    Integer { unit: Unit::Count, width: Width::Long, least: 0 }.of(text).map(size)
 }
 
 impl Integer {
@@ -48,8 +48,8 @@ impl Integer {
     }
 }
 
-fn span(ms: u64) -> Duration {
-    Duration::from_millis(ms)
+fn duration(text: &str, width: Width, least: i64) -> Result<Duration, InvalidValue> {
+    Integer { unit: Unit::Milliseconds, width, least }.of(text).map(Duration::from_millis)
 }
 
 /// Converts a number, limited to the address space.

@@ -1,24 +1,24 @@
 //! The settings for SASL. They are evaluated together, like those for TLS.
 
 use super::table::{Setting, row};
-use super::tls::TOGETHER;
+use super::tls::DEFERRED;
 use super::{InvalidSetting, InvalidValue, Settings};
 use crate::sasl::{Jaas, Login, Mechanism, Tokens, User};
 
 /// The rows of the table, with librdkafka's names.
 pub(super) const ROWS: &[Setting] = &[
-    row("sasl.mechanism", &["sasl.mechanisms"], TOGETHER),
-    row("sasl.jaas.config", &[], TOGETHER),
-    row("sasl.username", &[], TOGETHER),
-    row("sasl.password", &[], TOGETHER),
-    row("sasl.oauthbearer.token.endpoint.url", &[], TOGETHER),
-    row("sasl.oauthbearer.client.credentials.client.id", &["sasl.oauthbearer.client.id"], TOGETHER),
+    row("sasl.mechanism", &["sasl.mechanisms"], DEFERRED),
+    row("sasl.jaas.config", &[], DEFERRED),
+    row("sasl.username", &[], DEFERRED),
+    row("sasl.password", &[], DEFERRED),
+    row("sasl.oauthbearer.token.endpoint.url", &[], DEFERRED),
+    row("sasl.oauthbearer.client.credentials.client.id", &["sasl.oauthbearer.client.id"], DEFERRED),
     row(
         "sasl.oauthbearer.client.credentials.client.secret",
         &["sasl.oauthbearer.client.secret"],
-        TOGETHER,
+        DEFERRED,
     ),
-    row("sasl.oauthbearer.scope", &[], TOGETHER),
+    row("sasl.oauthbearer.scope", &[], DEFERRED),
 ];
 
 impl Settings {

@@ -15,7 +15,7 @@ pub(super) struct Setting {
     /// The name in the Java client.
     pub(super) name: &'static str,
     /// Other names in librdkafka.
-    also: &'static [&'static str],
+    aliases: &'static [&'static str],
     /// Its effects.
     pub(super) effects: &'static [Effect],
 }
@@ -35,13 +35,13 @@ pub(super) enum Effect {
 
 pub(super) const fn row(
     name: &'static str,
-    also: &'static [&'static str],
+    aliases: &'static [&'static str],
     effects: &'static [Effect],
 ) -> Setting {
-    Setting { name, also, effects }
+    Setting { name, aliases, effects }
 }
 
-const fn idle(name: &'static str) -> Setting {
+const fn ignored(name: &'static str) -> Setting {
     row(name, &[], &[])
 }
 
@@ -264,50 +264,50 @@ const SETTINGS: &[Setting] = &[
         &[Consumer(|options, text| parse::boolean(text).map(|is| options.check_crcs = is))],
     ),
     // Internals of other clients.
-    idle("allow.auto.create.topics"),
-    idle("api.version.request"),
-    idle("auto.include.jmx.reporter"),
-    idle("broker.address.family"),
-    idle("broker.version.fallback"),
-    idle("client.dns.lookup"),
-    idle("client.rack"),
-    idle("connections.max.idle.ms"),
-    idle("debug"),
-    idle("enable.metrics.push"),
-    idle("exclude.internal.topics"),
-    idle("interceptor.classes"),
-    idle("key.deserializer"),
-    idle("key.serializer"),
-    idle("log_level"),
-    idle("max.block.ms"),
-    idle("metadata.max.age.ms"),
-    idle("metadata.recovery.strategy"),
-    idle("metric.reporters"),
-    idle("metrics.num.samples"),
-    idle("metrics.recording.level"),
-    idle("metrics.sample.window.ms"),
-    idle("receive.buffer.bytes"),
-    idle("reconnect.backoff.max.ms"),
-    idle("reconnect.backoff.ms"),
-    idle("retries"),
-    idle("retry.backoff.max.ms"),
-    idle("retry.backoff.ms"),
-    idle("send.buffer.bytes"),
-    idle("socket.connection.setup.timeout.max.ms"),
-    idle("socket.keepalive.enable"),
-    idle("statistics.interval.ms"),
-    idle("value.deserializer"),
-    idle("value.serializer"),
+    ignored("allow.auto.create.topics"),
+    ignored("api.version.request"),
+    ignored("auto.include.jmx.reporter"),
+    ignored("broker.address.family"),
+    ignored("broker.version.fallback"),
+    ignored("client.dns.lookup"),
+    ignored("client.rack"),
+    ignored("connections.max.idle.ms"),
+    ignored("debug"),
+    ignored("enable.metrics.push"),
+    ignored("exclude.internal.topics"),
+    ignored("interceptor.classes"),
+    ignored("key.deserializer"),
+    ignored("key.serializer"),
+    ignored("log_level"),
+    ignored("max.block.ms"),
+    ignored("metadata.max.age.ms"),
+    ignored("metadata.recovery.strategy"),
+    ignored("metric.reporters"),
+    ignored("metrics.num.samples"),
+    ignored("metrics.recording.level"),
+    ignored("metrics.sample.window.ms"),
+    ignored("receive.buffer.bytes"),
+    ignored("reconnect.backoff.max.ms"),
+    ignored("reconnect.backoff.ms"),
+    ignored("retries"),
+    ignored("retry.backoff.max.ms"),
+    ignored("retry.backoff.ms"),
+    ignored("send.buffer.bytes"),
+    ignored("socket.connection.setup.timeout.max.ms"),
+    ignored("socket.keepalive.enable"),
+    ignored("statistics.interval.ms"),
+    ignored("value.deserializer"),
+    ignored("value.serializer"),
 ];
 
 /// The default commit interval of Java's consumer.
 const AUTO_COMMIT_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Prefixes of keys for features that are not supported. They have no effect without `security.protocol`, which is validated.
-const IDLE_PREFIXES: &[&str] = &["ssl.", "sasl.", "security."];
+const IGNORED_PREFIXES: &[&str] = &["ssl.", "sasl.", "security."];
 
 /// The row for all keys with these prefixes.
-static LATER: Setting = idle("ssl.");
+static PREFIXED: Setting = ignored("ssl.");
 
 /// Values that librdkafka names differently: the key, librdkafka's word and Java's.
 const WORDS: &[(&str, &str, &str)] = &[
@@ -325,9 +325,9 @@ fn all() -> impl Iterator<Item = &'static Setting> {
 impl Setting {
     /// Returns the setting with this name in either client.
     pub(super) fn named(name: &str) -> Option<&'static Self> {
-        let later = || IDLE_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
-        let also = || all().find(|row| row.also.contains(&name));
-        Self::of_java(name).or_else(also).or_else(|| later().then_some(&LATER))
+        let prefixed = || IGNORED_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
+        let aliases = || all().find(|row| row.aliases.contains(&name));
+        Self::of_java(name).or_else(aliases).or_else(|| prefixed().then_some(&PREFIXED))
     }
 
     /// Returns the setting with this name in the Java client.
@@ -388,7 +388,7 @@ mod tests {
     #[test]
     fn names_are_unique() {
         let mut names: Vec<&str> =
-            all().flat_map(|row| row.also.iter().chain([&row.name])).copied().collect();
+            all().flat_map(|row| row.aliases.iter().chain([&row.name])).copied().collect();
         let all = names.len();
         names.sort_unstable();
         names.dedup();

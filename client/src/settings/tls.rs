@@ -9,22 +9,22 @@ use super::{InvalidSetting, Settings};
 use crate::cluster::ClusterOptions;
 use crate::tls::{BadStore, Identity, Passwords, Store, TlsOptions};
 
-pub(super) const TOGETHER: &[Effect] = &[Effect::Cluster(|_, _| Ok(()))];
+pub(super) const DEFERRED: &[Effect] = &[Effect::Cluster(|_, _| Ok(()))];
 
 /// The rows of the table, with librdkafka's names.
 pub(super) const ROWS: &[Setting] = &[
-    row("ssl.truststore.location", &["ssl.ca.location"], TOGETHER),
-    row("ssl.truststore.certificates", &["ssl.ca.pem"], TOGETHER),
-    row("ssl.truststore.password", &[], TOGETHER),
-    row("ssl.keystore.location", &[], TOGETHER),
-    row("ssl.keystore.password", &[], TOGETHER),
-    row("ssl.keystore.certificate.chain", &["ssl.certificate.pem"], TOGETHER),
-    row("ssl.keystore.key", &["ssl.key.pem"], TOGETHER),
-    row("ssl.key.password", &[], TOGETHER),
-    row("ssl.endpoint.identification.algorithm", &[], TOGETHER),
+    row("ssl.truststore.location", &["ssl.ca.location"], DEFERRED),
+    row("ssl.truststore.certificates", &["ssl.ca.pem"], DEFERRED),
+    row("ssl.truststore.password", &[], DEFERRED),
+    row("ssl.keystore.location", &[], DEFERRED),
+    row("ssl.keystore.password", &[], DEFERRED),
+    row("ssl.keystore.certificate.chain", &["ssl.certificate.pem"], DEFERRED),
+    row("ssl.keystore.key", &["ssl.key.pem"], DEFERRED),
+    row("ssl.key.password", &[], DEFERRED),
+    row("ssl.endpoint.identification.algorithm", &[], DEFERRED),
     // librdkafka uses a separate file for each.
-    row("ssl.certificate.location", &[], TOGETHER),
-    row("ssl.key.location", &[], TOGETHER),
+    row("ssl.certificate.location", &[], DEFERRED),
+    row("ssl.key.location", &[], DEFERRED),
 ];
 
 impl Settings {

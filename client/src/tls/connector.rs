@@ -19,7 +19,7 @@ use rustls::{
 use tokio_rustls::TlsConnector;
 
 use super::records::Records;
-use super::{Ahead, Identity, Unreadable, ends};
+use super::{Identity, ReadAhead, Unreadable, ends};
 use crate::address::Address;
 use crate::platform::{Connector, Stream};
 
@@ -96,7 +96,8 @@ impl Connector for Tls {
         async move {
             let host = host.map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
             let Stream { reader, writer } = stream.await?;
-            let secured = connector.connect(host, tokio::io::join(Ahead::of(reader), writer)).await;
+            let secured =
+                connector.connect(host, tokio::io::join(ReadAhead::of(reader), writer)).await;
             Ok(Stream::new(Records(secured?)))
         }
         .boxed()
@@ -108,7 +109,7 @@ impl Connector for Tls {
         async move {
             let Stream { reader, writer } = stream.await.ok()?;
             let secured =
-                connector.connect(host.ok()?, tokio::io::join(Ahead::of(reader), writer)).await;
+                connector.connect(host.ok()?, tokio::io::join(ReadAhead::of(reader), writer)).await;
             ends(secured.ok()?.get_ref().1.peer_certificates()?)
         }
         .boxed()

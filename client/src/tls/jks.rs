@@ -31,39 +31,39 @@ pub(super) fn open(
     password: Option<&str>,
     key_password: Option<&str>,
 ) -> Result<Jks, Unreadable> {
-    let torn = || Unreadable::Damaged("key store".into());
-    let (content, digest) = bytes.split_last_chunk::<SHA1_OUTPUT_LEN>().ok_or_else(torn)?;
+    let damaged = || Unreadable::Damaged("key store".into());
+    let (content, digest) = bytes.split_last_chunk::<SHA1_OUTPUT_LEN>().ok_or_else(damaged)?;
     if let Some(password) = password
-        && sha1(&[&in_java(password), SALT, content]) != *digest
+        && sha1(&[&utf16(password), SALT, content]) != *digest
     {
         return Err(Unreadable::WrongPassword);
     }
-    let mut rest = Rest(content.strip_prefix(&MAGIC).ok_or_else(torn)?);
-    let version = rest.number().ok_or_else(torn)?;
-    let count = rest.number().ok_or_else(torn)?;
+    let mut rest = Input(content.strip_prefix(&MAGIC).ok_or_else(damaged)?);
+    let version = rest.number().ok_or_else(damaged)?;
+    let count = rest.number().ok_or_else(damaged)?;
     let mut found = Jks::default();
     for _ in 0..count {
-        let kind = rest.number().ok_or_else(torn)?;
-        let _alias = rest.text().ok_or_else(torn)?;
-        let _date = rest.take(8).ok_or_else(torn)?;
+        let kind = rest.number().ok_or_else(damaged)?;
+        let _alias = rest.text().ok_or_else(damaged)?;
+        let _date = rest.take(8).ok_or_else(damaged)?;
         if kind != 1 {
-            found.trusted.push(rest.certificate(version).ok_or_else(torn)?);
+            found.trusted.push(rest.certificate(version).ok_or_else(damaged)?);
             continue;
         }
-        let covered = rest.bytes().ok_or_else(torn)?;
-        let length = rest.number().ok_or_else(torn)?;
+        let encrypted = rest.bytes().ok_or_else(damaged)?;
+        let length = rest.number().ok_or_else(damaged)?;
         let chain: Option<Vec<_>> = (0..length).map(|_| rest.certificate(version)).collect();
-        let chain = chain.ok_or_else(torn)?;
+        let chain = chain.ok_or_else(damaged)?;
         if found.identity.is_none() {
             let password = key_password.ok_or(Unreadable::Locked)?;
-            found.identity = Some((uncover(covered, password)?, chain));
+            found.identity = Some((decrypt(encrypted, password)?, chain));
         }
     }
     Ok(found)
 }
 
 /// Encodes a password like Java: in UTF-16, big-endian.
-fn in_java(password: &str) -> Vec<u8> {
+fn utf16(password: &str) -> Vec<u8> {
     password.encode_utf16().flat_map(u16::to_be_bytes).collect()
 }
 
@@ -74,14 +74,14 @@ fn sha1(parts: &[&[u8]]) -> [u8; SHA1_OUTPUT_LEN] {
 }
 
 /// Decrypts a private key. Each digest is an input of the next one.
-fn uncover(covered: &[u8], password: &str) -> Result<PrivateKeyDer<'static>, Unreadable> {
+fn decrypt(encrypted: &[u8], password: &str) -> Result<PrivateKeyDer<'static>, Unreadable> {
     let damaged = || Unreadable::Damaged("private key".into());
-    let covered = sealed(covered).map_err(|_| damaged())?;
-    let (salt, rest) = covered.split_first_chunk::<SHA1_OUTPUT_LEN>().ok_or_else(damaged)?;
-    let (covered, digest) = rest.split_last_chunk::<SHA1_OUTPUT_LEN>().ok_or_else(damaged)?;
-    let (password, mut mask) = (in_java(password), *salt);
-    let mut key = Vec::with_capacity(covered.len());
-    for part in covered.chunks(SHA1_OUTPUT_LEN) {
+    let encrypted = encrypted_data(encrypted).map_err(|_| damaged())?;
+    let (salt, rest) = encrypted.split_first_chunk::<SHA1_OUTPUT_LEN>().ok_or_else(damaged)?;
+    let (encrypted, digest) = rest.split_last_chunk::<SHA1_OUTPUT_LEN>().ok_or_else(damaged)?;
+    let (password, mut mask) = (utf16(password), *salt);
+    let mut key = Vec::with_capacity(encrypted.len());
+    for part in encrypted.chunks(SHA1_OUTPUT_LEN) {
         mask = sha1(&[&password, &mask]);
         key.extend(part.iter().zip(mask).map(|(byte, mask)| byte ^ mask));
     }
@@ -92,7 +92,7 @@ fn uncover(covered: &[u8], password: &str) -> Result<PrivateKeyDer<'static>, Unr
 }
 
 /// Extracts the encrypted key from an `EncryptedPrivateKeyInfo`.
-fn sealed(info: &[u8]) -> Result<&[u8], Error> {
+fn encrypted_data(info: &[u8]) -> Result<&[u8], Error> {
     SliceReader::new(info)?.sequence(|reader| {
         reader.decode::<AnyRef<'_>>()?;
         Ok::<_, Error>(reader.decode::<&OctetStringRef>()?.as_bytes())
@@ -100,9 +100,9 @@ fn sealed(info: &[u8]) -> Result<&[u8], Error> {
 }
 
 /// The remaining bytes to read.
-struct Rest<'a>(&'a [u8]);
+struct Input<'a>(&'a [u8]);
 
-impl<'a> Rest<'a> {
+impl<'a> Input<'a> {
     fn take(&mut self, count: usize) -> Option<&'a [u8]> {
         let (taken, rest) = self.0.split_at_checked(count)?;
         self.0 = rest;

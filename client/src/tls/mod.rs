@@ -2,16 +2,16 @@
 //!
 //! Brokers also read their certificates here, and connect to each other like any client.
 
-mod ahead;
 mod connector;
 mod expiry;
 mod jks;
 mod pem;
+mod read_ahead;
 mod records;
 mod store;
 
-pub use ahead::Ahead;
 pub use connector::{Tls, TlsOptions, check_host, why};
 pub use expiry::ends;
+pub use read_ahead::ReadAhead;
 pub use records::poll_read_record;
 pub use store::{BadStore, Identity, Passwords, Store, Unreadable};

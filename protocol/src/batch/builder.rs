@@ -152,11 +152,6 @@ impl BatchBuilder {
         self.options = options;
     }
 
-    /// Returns the number of records.
-    pub fn record_count(&self) -> usize {
-        self.count as usize
-    }
-
     /// Returns whether there are no records.
     pub fn is_empty(&self) -> bool {
         self.count == 0

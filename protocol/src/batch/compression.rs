@@ -282,10 +282,7 @@ impl<'a> SnappyReader<'a> {
 
     /// Decompresses the next block. Returns false at the end.
     fn next_block(&mut self) -> io::Result<bool> {
-        let packed = match self.take_packed()? {
-            Some(packed) => packed,
-            None => return Ok(false),
-        };
+        let Some(packed) = self.take_packed()? else { return Ok(false) };
         let len = snap::raw::decompress_len(packed).map_err(io::Error::other)?;
         if len > packed.len().saturating_mul(Self::EXPANSION_MAX) {
             return Err(io::Error::other("a block declares an impossible size"));

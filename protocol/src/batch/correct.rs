@@ -2,7 +2,7 @@
 
 use super::compression::{Compression, CompressionError, repack};
 use super::header::{BatchHeader, TimestampType};
-use super::validate::{Rejected, Rules, Seen, check_size, invalid, rejected};
+use super::validate::{Rejected, Rules, Summary, check_size, invalid, rejected};
 use super::{BatchBuilder, BatchOptions, HEADER_LEN, RecordBatch, patch};
 use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, Offset};
@@ -10,12 +10,12 @@ use crate::ids::{LeaderEpoch, Offset};
 /// Returns the batch to be stored. It has the same bytes if nothing needs to be corrected.
 pub(super) fn correct(
     batch: RecordBatch,
-    seen: &Seen,
+    seen: &Summary,
     rules: &Rules,
 ) -> Result<RecordBatch, Rejected> {
     let mut header = *batch.header();
     let target = rules.compression.unwrap_or((header.compression(), None));
-    if !seen.offsets_in_line {
+    if !seen.offsets_consecutive {
         let rebuilt = rebuild(&batch, target)?;
         check_size(rebuilt.size_in_bytes(), rules)?;
         return Ok(rebuilt);
@@ -28,7 +28,7 @@ pub(super) fn correct(
     }
     match header == *batch.header() {
         true => Ok(batch),
-        false => Ok(patch::reheaded(&batch, header)),
+        false => Ok(patch::with_header(&batch, header)),
     }
 }
 
@@ -53,7 +53,7 @@ fn repacked(
         error => invalid(error.to_string()),
     })?;
     header.attributes = header.attributes.with_compression(target.0);
-    Ok(patch::refilled(header, packed.into()))
+    Ok(patch::from_parts(header, packed.into()))
 }
 
 /// The maximum uncompressed size of a batch with wrong offsets, which must be rebuilt in memory. No current client sends such batches.

@@ -30,7 +30,7 @@ pub const LOG_OVERHEAD: usize = 12;
 /// The magic byte of the only format that is stored.
 pub const MAGIC: u8 = 2;
 
-/// The position of each field. Also used to patch stored batches.
+/// The position of each field.
 pub mod at {
     /// Base offset, 8 bytes.
     pub const BASE_OFFSET: usize = 0;

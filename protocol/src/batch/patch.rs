@@ -7,8 +7,8 @@
 use bytes::{Bytes, BytesMut};
 
 use super::RecordBatch;
-use super::header::{Attributes, BatchHeader, HEADER_LEN, LOG_OVERHEAD, TimestampType, at};
-use crate::crc32c::{crc32c, crc32c_of_two};
+use super::header::{BatchHeader, HEADER_LEN, LOG_OVERHEAD, TimestampType, at};
+use crate::crc32c::crc32c_of_two;
 use crate::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
 
 /// The fields that a broker assigns when it appends a batch.
@@ -73,55 +73,27 @@ impl RecordBatch {
     pub fn by_producer(&self, id: ProducerId, epoch: ProducerEpoch, first: Sequence) -> Self {
         let mut header = self.header;
         (header.producer_id, header.producer_epoch, header.base_sequence) = (id, epoch, first);
-        reheaded(self, header)
+        with_header(self, header)
     }
 }
 
 /// Returns the batch with another header and a matching CRC. Copies the records.
-pub(super) fn reheaded(batch: &RecordBatch, header: BatchHeader) -> RecordBatch {
-    refilled(header, batch.stored_records())
+pub(super) fn with_header(batch: &RecordBatch, header: BatchHeader) -> RecordBatch {
+    from_parts(header, batch.stored_records())
 }
 
 /// Returns a batch with this header and these records, with a matching length and CRC. Copies the records.
 ///
 /// # Panics
 /// If the records are too long for the length field. Callers must have checked them against a limit.
-pub(super) fn refilled(mut header: BatchHeader, tail: Bytes) -> RecordBatch {
+pub(super) fn from_parts(mut header: BatchHeader, tail: Bytes) -> RecordBatch {
     let len = HEADER_LEN + tail.len() - LOG_OVERHEAD;
     header.batch_length = i32::try_from(len).expect("the length was checked against a limit");
     header.crc = crc32c_of_two(covered(&header.to_bytes()), &tail);
     StampedBatch { header, head: header.to_bytes(), tail }.to_batch()
 }
 
-/// Sets the base offset of a batch in place. The CRC stays valid.
-pub fn base_offset(batch: &mut [u8], offset: Offset) {
-    put(batch, at::BASE_OFFSET, offset.0.to_be_bytes());
-}
-
-/// Sets the leader epoch of a batch in place. The CRC stays valid.
-pub fn leader_epoch(batch: &mut [u8], epoch: LeaderEpoch) {
-    put(batch, at::LEADER_EPOCH, epoch.0.to_be_bytes());
-}
-
-/// Sets the append time of a batch in place, and updates the CRC.
-///
-/// # Panics
-/// If `batch` is shorter than a header. Callers must have parsed it.
-pub fn log_append_time(batch: &mut [u8], time: TimestampMs) {
-    let bits = batch.get(at::ATTRIBUTES..).and_then(<[u8]>::first_chunk).expect("a parsed batch");
-    let attributes = Attributes::from_bits(i16::from_be_bytes(*bits)).expect("a parsed batch");
-    let attributes = attributes.with_timestamp_type(TimestampType::LogAppendTime);
-    put(batch, at::ATTRIBUTES, attributes.bits().to_be_bytes());
-    put(batch, at::MAX_TIMESTAMP, time.0.to_be_bytes());
-    let crc = crc32c(covered(batch));
-    put(batch, at::CRC, crc.to_be_bytes());
-}
-
 /// Returns the part of a batch that its CRC covers.
 pub(super) fn covered(batch: &[u8]) -> &[u8] {
     batch.get(at::ATTRIBUTES..).expect("a batch is longer than its header")
-}
-
-fn put<const N: usize>(batch: &mut [u8], at: usize, value: [u8; N]) {
-    batch.get_mut(at..at + N).expect("the batch was parsed before").copy_from_slice(&value);
 }

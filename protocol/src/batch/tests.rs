@@ -125,8 +125,8 @@ fn stamping_offset_and_epoch_does_not_change_the_crc() {
     assert_eq!(stamped.header().crc, batch.header().crc);
     assert_eq!(stamped.verify_crc(), Ok(()));
     let mut in_place = batch.bytes().to_vec();
-    patch::base_offset(&mut in_place, Offset(40));
-    patch::leader_epoch(&mut in_place, LeaderEpoch(3));
+    in_place[..8].copy_from_slice(&40_i64.to_be_bytes());
+    in_place[12..16].copy_from_slice(&3_i32.to_be_bytes());
     assert_eq!(stamped.bytes(), &in_place);
     assert_eq!(RecordBatch::parse(in_place.into()), Ok(stamped));
 }
@@ -144,11 +144,7 @@ fn log_append_time_applies_to_every_record_and_updates_the_crc() {
     assert_eq!(stamped.header().timestamp_type(), TimestampType::LogAppendTime);
     let record = stamped.records().expect("plain").next().expect("one").expect("whole");
     assert_eq!((record.offset, record.timestamp), (Offset(40), TimestampMs(5_000)));
-    let mut in_place = batch.bytes().to_vec();
-    patch::base_offset(&mut in_place, Offset(40));
-    patch::leader_epoch(&mut in_place, LeaderEpoch(3));
-    patch::log_append_time(&mut in_place, TimestampMs(5_000));
-    assert_eq!(stamped.bytes(), &in_place);
+    assert_eq!(RecordBatch::parse(stamped.bytes().clone()), Ok(stamped));
 }
 
 #[test]

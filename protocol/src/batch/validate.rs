@@ -236,25 +236,25 @@ fn check_producer(header: &BatchHeader) -> Result<(), Rejected> {
 }
 
 /// The result of reading all records.
-pub(super) struct Seen {
+pub(super) struct Summary {
     pub(super) max_timestamp: TimestampMs,
-    pub(super) offsets_in_line: bool,
+    pub(super) offsets_consecutive: bool,
     unpacked_len: usize,
 }
 
 /// Reads all records and checks them against the rules.
-fn inspect(batch: &RecordBatch, rules: &Rules) -> Result<Seen, Rejected> {
+fn inspect(batch: &RecordBatch, rules: &Rules) -> Result<Summary, Rejected> {
     let base = batch.header().base_timestamp;
     let range = TimestampRange::of(rules);
     let mut faults = Faults::default();
     let mut seen =
-        Seen { max_timestamp: TimestampMs::NONE, offsets_in_line: true, unpacked_len: 0 };
+        Summary { max_timestamp: TimestampMs::NONE, offsets_consecutive: true, unpacked_len: 0 };
     let walked = batch.walk(rules.unpacked_len_max, |step| {
         // A timestamp that overflows would stop every reader that calculates it.
         let sum = base.0.checked_add(step.timestamp_delta);
         let timestamp = TimestampMs(sum.unwrap_or(i64::MIN));
         seen.max_timestamp = seen.max_timestamp.max(timestamp);
-        seen.offsets_in_line &= step.offset_delta == step.at;
+        seen.offsets_consecutive &= step.offset_delta == step.at;
         if step.unpacked_len > rules.max_unpacked_record_size {
             faults.too_large(step, rules.max_unpacked_record_size);
         } else if rules.compacted && !step.has_key {

@@ -1,4 +1,4 @@
-//! The guard: rejects bodies whose declared lengths and counts cannot be true.
+//! The guard: rejects bodies whose declared lengths and counts are impossible.
 //!
 //! The codec reserves memory for as many elements as a peer declares: eight bytes of a Metadata request can make it request 150 GB (Kafka
 //! had the same bug, CVE-2022-34917). So the guard reads each body once before it is decoded, according to its *schema*. It checks that
@@ -17,7 +17,7 @@
 //! memory as soon as it has read one. A fork of its five hundred generated files would cut us off from upstream maintenance. A list
 //! of schemas, which a test compares with the codec, is small and has other uses too.
 
-mod mended;
+mod sanitized;
 mod schema;
 mod schemas;
 
@@ -30,7 +30,7 @@ mod tests;
 
 use crate::ApiKey;
 use crate::varint;
-use mended::Mended;
+use sanitized::Sanitized;
 use schema::{Element, Field, Kind, Schema};
 
 /// The memory that decoding may allocate for each byte of a body.
@@ -73,7 +73,7 @@ pub enum GuardProblem {
     Text,
     /// Decoding would need too much memory for the size of the body.
     #[error("decoding it would need too much memory")]
-    TooDear,
+    TooExpensive,
     /// The length of a tagged field differs from the declared one.
     #[error("its length differs from the {0} bytes declared for its tag")]
     Tag(usize),
@@ -94,8 +94,8 @@ pub fn check_response(key: ApiKey, version: i16, body: &[u8]) -> Result<usize, G
 /// Copies the body of a request, and replaces text that is not UTF-8 with U+FFFD, as Kafka does.
 pub fn replace_text(key: ApiKey, version: i16, body: &[u8]) -> Result<Vec<u8>, GuardError> {
     let schema = schemas::of(key).map(|(request, _)| request);
-    let walked = walk(schema, key, version, body, Some(Mended::new(body)))?;
-    Ok(walked.mended.map(Mended::finish).unwrap_or_default())
+    let walked = walk(schema, key, version, body, Some(Sanitized::new(body)))?;
+    Ok(walked.sanitized.map(Sanitized::finish).unwrap_or_default())
 }
 
 fn walk<'a>(
@@ -103,12 +103,12 @@ fn walk<'a>(
     key: ApiKey,
     version: i16,
     body: &'a [u8],
-    mended: Option<Mended<'a>>,
+    sanitized: Option<Sanitized<'a>>,
 ) -> Result<Walk<'a>, GuardError> {
     let schema = schema.filter(|_| crate::versions::is_supported(key, version));
     let schema = schema.ok_or(GuardError { field: "version", problem: GuardProblem::Version })?;
     let mut walk = Walk {
-        mended,
+        sanitized,
         rest: body,
         version,
         flexible: version >= schema.flexible_from,
@@ -134,7 +134,7 @@ struct Walk<'a> {
     /// The current field, for errors.
     field: &'static str,
     /// The copy with replaced text. Without it, text that is not UTF-8 is an error.
-    mended: Option<Mended<'a>>,
+    sanitized: Option<Sanitized<'a>>,
 }
 
 type Step<T> = Result<T, GuardProblem>;
@@ -174,8 +174,8 @@ impl Walk<'_> {
         let Some(len) = self.length(len, nullable)? else { return Ok(()) };
         let text = self.rest.get(..len).ok_or(GuardProblem::Truncated)?;
         if std::str::from_utf8(text).is_err() {
-            let mended = self.mended.as_mut().ok_or(GuardProblem::Text)?;
-            mended.replace(left, text, self.rest.len() - len, self.flexible)?;
+            let sanitized = self.sanitized.as_mut().ok_or(GuardProblem::Text)?;
+            sanitized.replace(left, text, self.rest.len() - len, self.flexible)?;
         }
         self.skip(len)
     }
@@ -225,11 +225,13 @@ impl Walk<'_> {
             let len = len.ok_or(GuardProblem::Length { declared, left })?;
             match fields.iter().find(|field| field.has_tag(tag)) {
                 Some(field) => {
-                    let before =
-                        self.mended.as_mut().map(|mended| mended.begin_tagged(len_at, left));
+                    let before = self
+                        .sanitized
+                        .as_mut()
+                        .map(|sanitized| sanitized.begin_tagged(len_at, left));
                     self.tagged(field, len)?;
-                    if let Some((mended, before)) = self.mended.as_mut().zip(before) {
-                        mended.end_tagged(before, self.rest.len());
+                    if let Some((sanitized, before)) = self.sanitized.as_mut().zip(before) {
+                        sanitized.end_tagged(before, self.rest.len());
                     }
                 }
                 None => {
@@ -299,7 +301,7 @@ impl Walk<'_> {
     }
 
     fn pay(&mut self, cost: usize) -> Step<()> {
-        self.budget = self.budget.checked_sub(cost).ok_or(GuardProblem::TooDear)?;
+        self.budget = self.budget.checked_sub(cost).ok_or(GuardProblem::TooExpensive)?;
         Ok(())
     }
 }

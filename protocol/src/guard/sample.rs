@@ -5,9 +5,9 @@ use crate::varint;
 
 /// A small pseudorandom number generator (SplitMix64). The same seed gives the same numbers.
 #[derive(Clone, Debug)]
-pub(super) struct Dice(pub(super) u64);
+pub(super) struct Random(pub(super) u64);
 
-impl Dice {
+impl Random {
     pub(super) fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = self.0;
@@ -38,14 +38,14 @@ pub(super) enum Shape {
 }
 
 /// Returns a body in which all tagged fields have their default and are therefore missing.
-pub(super) fn without_tags(schema: &Schema, version: i16, dice: &mut Dice) -> Vec<u8> {
-    body(schema, version, Shape::Untagged, dice)
+pub(super) fn without_tags(schema: &Schema, version: i16, random: &mut Random) -> Vec<u8> {
+    body(schema, version, Shape::Untagged, random)
 }
 
 /// Returns a body for this schema and version.
-pub(super) fn body(schema: &Schema, version: i16, shape: Shape, dice: &mut Dice) -> Vec<u8> {
+pub(super) fn body(schema: &Schema, version: i16, shape: Shape, random: &mut Random) -> Vec<u8> {
     let flexible = version >= schema.flexible_from;
-    let mut sample = Sample { out: Vec::new(), version, flexible, shape, dice };
+    let mut sample = Sample { out: Vec::new(), version, flexible, shape, random };
     sample.fields(schema.fields);
     sample.out
 }
@@ -55,7 +55,7 @@ struct Sample<'a> {
     version: i16,
     flexible: bool,
     shape: Shape,
-    dice: &'a mut Dice,
+    random: &'a mut Random,
 }
 
 impl Sample<'_> {
@@ -72,7 +72,7 @@ impl Sample<'_> {
 
     fn value(&mut self, field: &Field) {
         let nullable = field.is_nullable_in(self.version);
-        let null = nullable && self.shape == Shape::Odd && self.dice.one_in(2);
+        let null = nullable && self.shape == Shape::Odd && self.random.one_in(2);
         match field.kind {
             Kind::Fixed(len) => self.fixed(len),
             Kind::String => self.string(null),
@@ -98,8 +98,8 @@ impl Sample<'_> {
             return self.count(None);
         }
         let count = match self.shape {
-            Shape::Odd => self.dice.below(4),
-            Shape::Plain | Shape::Untagged => 1 + self.dice.below(2),
+            Shape::Odd => self.random.below(4),
+            Shape::Plain | Shape::Untagged => 1 + self.random.below(2),
         };
         self.count(Some(count));
         for _ in 0..count {
@@ -115,7 +115,7 @@ impl Sample<'_> {
     fn fixed(&mut self, len: usize) {
         let start = self.out.len();
         self.out.resize(start + len, 0);
-        self.out[start..].fill_with(|| 1 + (self.dice.next() % 100) as u8);
+        self.out[start..].fill_with(|| 1 + (self.random.next() % 100) as u8);
         if len == 1 {
             // A bool is encoded as 1.
             self.out[start] = 1;
@@ -124,8 +124,8 @@ impl Sample<'_> {
 
     fn len(&mut self) -> usize {
         match self.shape {
-            Shape::Odd => self.dice.below(3),
-            Shape::Plain | Shape::Untagged => 3 + self.dice.below(6),
+            Shape::Odd => self.random.below(3),
+            Shape::Plain | Shape::Untagged => 3 + self.random.below(6),
         }
     }
 
@@ -141,7 +141,7 @@ impl Sample<'_> {
 
     fn letters(&mut self, len: usize) {
         for _ in 0..len {
-            let letter = b'a' + self.dice.below(26) as u8;
+            let letter = b'a' + self.random.below(26) as u8;
             self.out.push(letter);
         }
     }
@@ -161,14 +161,14 @@ impl Sample<'_> {
         for field in fields.iter().filter(|field| field.exists_in(version)) {
             if let Some(tag) = field.tag_in(self.version)
                 && self.shape != Shape::Untagged
-                && (self.shape == Shape::Plain || self.dice.one_in(2))
+                && (self.shape == Shape::Plain || self.random.one_in(2))
             {
                 tagged.push((tag, self.apart(|sample| sample.value(field))));
             }
         }
-        if self.shape == Shape::Odd && self.dice.one_in(8) {
-            for tag in 0..self.dice.below(3) as u32 {
-                tagged.push((1000 + tag, b"unknown"[..self.dice.below(8)].to_vec()));
+        if self.shape == Shape::Odd && self.random.one_in(8) {
+            for tag in 0..self.random.below(3) as u32 {
+                tagged.push((1000 + tag, b"unknown"[..self.random.below(8)].to_vec()));
             }
         }
         tagged.sort_by_key(|(tag, _)| *tag);

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use super::counting::peak_of;
-use super::sample::{Dice, Shape, body};
+use super::sample::{Random, Shape, body};
 use super::*;
 use crate::message::{ApiBody, ChunkWriter, Wire};
 use crate::messages::*;
@@ -57,7 +57,7 @@ fn every_api_has_schemas_with_the_same_flexible_version() {
 
 #[test]
 fn generated_bodies_round_trip() {
-    struct ThereAndBack(Dice);
+    struct ThereAndBack(Random);
     impl Visit for ThereAndBack {
         fn body<B: ApiBody + std::fmt::Debug>(&mut self, version: i16, schema: &'static Schema) {
             for _ in 0..4 {
@@ -77,12 +77,12 @@ fn generated_bodies_round_trip() {
             }
         }
     }
-    visit_all(&mut ThereAndBack(Dice(1)));
+    visit_all(&mut ThereAndBack(Random(1)));
 }
 
 #[test]
 fn odd_but_valid_bodies_pass_and_decode() {
-    struct Passes(Dice);
+    struct Passes(Random);
     impl Visit for Passes {
         fn body<B: ApiBody + std::fmt::Debug>(&mut self, version: i16, schema: &'static Schema) {
             for _ in 0..6 {
@@ -91,7 +91,7 @@ fn odd_but_valid_bodies_pass_and_decode() {
                 match checked::<B>(version, &sample) {
                     Ok(()) => {}
                     // All fields are empty, so the sample looks like an attack.
-                    Err(GuardError { problem: GuardProblem::TooDear, .. }) => continue,
+                    Err(GuardError { problem: GuardProblem::TooExpensive, .. }) => continue,
                     Err(error) => panic!("{what}: {error}"),
                 }
                 let mut rest = Bytes::from(sample);
@@ -100,11 +100,11 @@ fn odd_but_valid_bodies_pass_and_decode() {
             }
         }
     }
-    visit_all(&mut Passes(Dice(2)));
+    visit_all(&mut Passes(Random(2)));
 }
 
 /// Damages a body: wrong lengths and counts, flipped bits, truncation, repetition.
-fn mutate(body: &mut Vec<u8>, dice: &mut Dice) {
+fn mutate(body: &mut Vec<u8>, random: &mut Random) {
     const LIES: [&[u8]; 9] = [
         &[0x7f, 0xff, 0xff, 0xff],
         &[0xff, 0xff, 0xff, 0xff],
@@ -116,19 +116,19 @@ fn mutate(body: &mut Vec<u8>, dice: &mut Dice) {
         &[0x00],
         &[0xff, 0x7f],
     ];
-    for _ in 0..1 + dice.below(3) {
-        let at = dice.below(body.len() + 1);
-        match dice.below(5) {
+    for _ in 0..1 + random.below(3) {
+        let at = random.below(body.len() + 1);
+        match random.below(5) {
             0 => {
-                let lie = LIES[dice.below(LIES.len())];
+                let lie = LIES[random.below(LIES.len())];
                 let end = body.len().min(at + lie.len());
                 body.splice(at..end, lie.iter().copied());
             }
-            1 if at < body.len() => body[at] ^= 1 << dice.below(8),
+            1 if at < body.len() => body[at] ^= 1 << random.below(8),
             2 if at < body.len() => body[at] = body[at].wrapping_add(1),
             3 => body.truncate(at),
             // Append zeros, which decode as empty elements, enough of them to satisfy a large count.
-            _ => body.extend(std::iter::repeat_n(0, dice.below(64))),
+            _ => body.extend(std::iter::repeat_n(0, random.below(64))),
         }
     }
 }
@@ -136,10 +136,10 @@ fn mutate(body: &mut Vec<u8>, dice: &mut Dice) {
 #[test]
 fn a_frame_never_costs_more_than_forty_times_its_size() {
     struct Costs {
-        dice: Dice,
+        random: Random,
         passed: usize,
         refused: usize,
-        dearest: f64,
+        highest: f64,
     }
     impl Costs {
         fn decode<B: ApiBody>(&mut self, version: i16, body: Vec<u8>) {
@@ -152,7 +152,7 @@ fn a_frame_never_costs_more_than_forty_times_its_size() {
             });
             let what = (B::KEY, version, B::IS_REQUEST);
             assert!(cost <= 40 * frame_len, "{what:?}: {cost} bytes for a frame of {frame_len}");
-            self.dearest = self.dearest.max(cost as f64 / frame_len as f64);
+            self.highest = self.highest.max(cost as f64 / frame_len as f64);
             match passed {
                 Some(Ok(_)) => self.passed += 1,
                 Some(Err(error)) => panic!("{what:?}: accepted, but does not decode: {error}"),
@@ -164,8 +164,8 @@ fn a_frame_never_costs_more_than_forty_times_its_size() {
         fn body<B: ApiBody + std::fmt::Debug>(&mut self, version: i16, schema: &'static Schema) {
             for shape in [Shape::Plain, Shape::Odd] {
                 for _ in 0..200 {
-                    let mut sample = body(schema, version, shape, &mut self.dice);
-                    mutate(&mut sample, &mut self.dice);
+                    let mut sample = body(schema, version, shape, &mut self.random);
+                    mutate(&mut sample, &mut self.random);
                     self.decode::<B>(version, sample);
                 }
             }
@@ -181,11 +181,11 @@ fn a_frame_never_costs_more_than_forty_times_its_size() {
             }
         }
     }
-    let mut costs = Costs { dice: Dice(3), passed: 0, refused: 0, dearest: 0.0 };
+    let mut costs = Costs { random: Random(3), passed: 0, refused: 0, highest: 0.0 };
     visit_all(&mut costs);
     assert!(costs.passed > 10_000, "{} passed: the damage is too coarse", costs.passed);
     assert!(costs.refused > 10_000, "{} were refused: the damage is too fine", costs.refused);
-    assert!(costs.dearest > 10.0, "the highest cost is {}: the test is too weak", costs.dearest);
+    assert!(costs.highest > 10.0, "the highest cost is {}: the test is too weak", costs.highest);
 }
 
 #[test]
@@ -218,8 +218,8 @@ fn default_values_of_tagged_fields_are_never_sent() {
                 return;
             }
             // Encoding must not add tagged fields, because those with default values are not sent.
-            let mut dice = Dice(u64::from(version.cast_unsigned()));
-            let sample = sample::without_tags(schema, version, &mut dice);
+            let mut random = Random(u64::from(version.cast_unsigned()));
+            let sample = sample::without_tags(schema, version, &mut random);
             let what = format!("{:?} {version}, request: {}", B::KEY, B::IS_REQUEST);
             let mut rest = Bytes::from(sample.clone());
             let message = B::read(&mut rest, version).unwrap_or_else(|e| panic!("{what}: {e}"));
@@ -245,7 +245,7 @@ fn a_count_that_needs_too_much_memory_is_rejected() {
     thin[0] = 0xe7;
     thin[1] = 0x07;
     let error = check(ApiKey::OffsetFetch, 8, &thin).expect_err("1,000 empty groups");
-    assert_eq!(error.problem, GuardProblem::TooDear);
+    assert_eq!(error.problem, GuardProblem::TooExpensive);
 }
 
 #[test]
@@ -260,8 +260,11 @@ fn elements_are_counted_at_any_depth() {
 #[test]
 fn a_tagged_field_with_a_wrong_length_is_rejected() {
     // Fetch 12, with a cluster id (tag 0) of three bytes, but a declared length of two.
-    let mut body =
-        sample::without_tags(schemas::of(ApiKey::Fetch).expect("there is one").0, 12, &mut Dice(4));
+    let mut body = sample::without_tags(
+        schemas::of(ApiKey::Fetch).expect("there is one").0,
+        12,
+        &mut Random(4),
+    );
     assert_eq!(body.pop(), Some(0));
     let good = [body.as_slice(), &[1, 0, 3, 3, b'i', b'd']].concat();
     assert!(check(ApiKey::Fetch, 12, &good).is_ok());
@@ -277,14 +280,14 @@ fn negative_lengths_below_null_are_refused() {
     assert_eq!(error.problem, GuardProblem::Length { declared: -2, left: 0 });
     let error = check(ApiKey::FindCoordinator, 0, &[0xff, 0xff]).expect_err("it is null");
     assert_eq!(error.problem, GuardProblem::Null);
-    let error = check(ApiKey::FindCoordinator, 0, &[0, 1, 0xff]).expect_err("it is no text");
+    let error = check(ApiKey::FindCoordinator, 0, &[0, 1, 0xff]).expect_err("it is not UTF-8");
     assert_eq!(error.problem, GuardProblem::Text);
 }
 
 /// Regression test: a group id or topic name with arbitrary bytes closed the connection. Kafka replaces them and answers.
 #[test]
 fn text_that_is_not_utf_8_is_replaced_in_every_field_of_every_request() {
-    struct Replaced(Dice);
+    struct Replaced(Random);
     impl Visit for Replaced {
         fn body<B: ApiBody + std::fmt::Debug>(&mut self, version: i16, schema: &'static Schema) {
             if !B::IS_REQUEST {
@@ -303,5 +306,5 @@ fn text_that_is_not_utf_8_is_replaced_in_every_field_of_every_request() {
             assert_eq!(replace_text(B::KEY, version, &sample), Ok(sample), "{what}");
         }
     }
-    visit_all(&mut Replaced(Dice(3)));
+    visit_all(&mut Replaced(Random(3)));
 }

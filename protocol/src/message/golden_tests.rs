@@ -69,9 +69,9 @@ impl Golden {
     }
 }
 
-macro_rules! there_and_back {
+macro_rules! round_trip {
     ($($key:ident: $request:ident => $response:ident, $versions:expr, flexible from $flexible:expr, $kind:ident;)*) => {
-        fn there_and_back(golden: &Golden) {
+        fn round_trip(golden: &Golden) {
             match golden.api {
                 $(
                     stringify!($key) if golden.is_request => drop(golden.request::<$request>()),
@@ -82,12 +82,12 @@ macro_rules! there_and_back {
         }
     };
 }
-with_apis!(there_and_back);
+with_apis!(round_trip);
 
 #[test]
 fn every_captured_frame_decodes_and_encodes_to_the_same_bytes() {
     assert!(Golden::all().count() > 90);
-    Golden::all().for_each(|golden| there_and_back(&golden));
+    Golden::all().for_each(|golden| round_trip(&golden));
 }
 
 #[test]

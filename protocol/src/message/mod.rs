@@ -65,6 +65,20 @@ fn write_by_crate<T: Encodable>(
     body.encode(out, version).map_err(|error| error.to_string())
 }
 
+/// Implements [`Wire::read`] and [`Wire::write`] with the crate's codec. Versions after `$last` have the format of that version.
+macro_rules! crate_codec {
+    ($(up to $last:expr)?) => {
+        fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
+            read_by_crate(body, version $(.min($last))?)
+        }
+
+        fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
+            write_by_crate(self, out, version $(.min($last))?)
+        }
+    };
+}
+pub(crate) use crate_codec;
+
 macro_rules! wire_by_crate {
     ($($key:ident: $request:ident => $response:ident, $versions:expr, flexible from $flexible:expr, $kind:ident;)*) => {
         $(wire_by_crate!(@$kind $request $response);)*
@@ -75,13 +89,7 @@ macro_rules! wire_by_crate {
     };
     (@one $body:ident) => {
         impl Wire for crate::messages::$body {
-            fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
-                read_by_crate(body, version)
-            }
-
-            fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
-                write_by_crate(self, out, version)
-            }
+            crate_codec!();
         }
     };
     (@shared $request:ident $response:ident) => {};

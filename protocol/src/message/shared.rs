@@ -2,17 +2,11 @@
 
 use bytes::Bytes;
 
-use super::{ChunkWriter, Wire, read_by_crate, write_by_crate};
+use super::{ChunkWriter, Wire, crate_codec, read_by_crate, write_by_crate};
 use crate::messages::{FetchRequest, FetchResponse, ProduceRequest, ProduceResponse};
 
 impl Wire for ProduceRequest {
-    fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
-        read_by_crate(body, version)
-    }
-
-    fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
-        write_by_crate(self, out, version)
-    }
+    crate_codec!();
 
     fn shared(&self) -> Vec<Bytes> {
         let partitions = self.topic_data.iter().flat_map(|topic| &topic.partition_data);
@@ -21,13 +15,7 @@ impl Wire for ProduceRequest {
 }
 
 impl Wire for FetchResponse {
-    fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
-        read_by_crate(body, version)
-    }
-
-    fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
-        write_by_crate(self, out, version)
-    }
+    crate_codec!();
 
     fn shared(&self) -> Vec<Bytes> {
         let partitions = self.responses.iter().flat_map(|topic| &topic.partitions);
@@ -36,21 +24,9 @@ impl Wire for FetchResponse {
 }
 
 impl Wire for ProduceResponse {
-    fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
-        read_by_crate(body, version)
-    }
-
-    fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
-        write_by_crate(self, out, version)
-    }
+    crate_codec!();
 }
 
 impl Wire for FetchRequest {
-    fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
-        read_by_crate(body, version)
-    }
-
-    fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
-        write_by_crate(self, out, version)
-    }
+    crate_codec!();
 }

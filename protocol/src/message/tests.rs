@@ -10,7 +10,7 @@ use crate::messages::offset_commit_request::{
 use crate::messages::*;
 use crate::versions::with_apis;
 
-fn request_there_and_back<R>(request: &R, version: i16)
+fn request_round_trip<R>(request: &R, version: i16)
 where
     R: RequestBody + PartialEq + std::fmt::Debug,
 {
@@ -27,7 +27,7 @@ where
     assert!(frame.is_empty());
 }
 
-fn response_there_and_back<R>(response: &R, version: i16)
+fn response_round_trip<R>(response: &R, version: i16)
 where
     R: ApiBody + PartialEq + std::fmt::Debug,
 {
@@ -44,8 +44,8 @@ where
 macro_rules! defaults {
     ($($key:ident: $request:ident => $response:ident, $versions:expr, flexible from $flexible:expr, $kind:ident;)*) => {
         $(for version in $versions {
-            request_there_and_back(&$request::default(), version);
-            response_there_and_back(&$response::default(), version);
+            request_round_trip(&$request::default(), version);
+            response_round_trip(&$response::default(), version);
         })*
     };
 }
@@ -77,7 +77,7 @@ fn topic_ids_of_offset_commit_10_survive_the_round_trip() {
         .with_group_id(GroupId("group".into()))
         .with_member_id("member".into())
         .with_topics(vec![topic]);
-    request_there_and_back(&request, 10);
+    request_round_trip(&request, 10);
 }
 
 #[test]
@@ -91,7 +91,7 @@ fn fetched_records_are_slices_of_the_log_and_not_copies() {
         assert_eq!(chunks.as_slice()[1].as_ptr(), records.as_ptr());
         let small = chunks.len() - records.len();
         assert!(small < 100, "{small} bytes beside the records");
-        response_there_and_back(&response, version);
+        response_round_trip(&response, version);
     }
 }
 

@@ -7,7 +7,7 @@
 //! | client | `c=biws,r=<both nonces>,p=<proof>` |
 //! | server | `v=<signature>`, or `e=<error>` |
 //!
-//! The server only stores [`Keys`], which can verify a login but not perform one.
+//! The server only stores [`Keys`], which can verify a client but not impersonate it.
 
 use std::num::NonZeroU32;
 
@@ -113,16 +113,16 @@ impl Keys {
         Self { stored: hash.digest(&client), server: hash.sign(salted, b"Server Key") }
     }
 
-    /// Returns whether `proof` was made with the password, for the messages in `said`.
-    pub fn accept(&self, hash: ScramHash, said: &str, proof: &[u8]) -> bool {
-        let signature = hash.sign(&self.stored, said.as_bytes());
+    /// Returns whether `proof` was made with the password, for the messages in `transcript`.
+    pub fn accept(&self, hash: ScramHash, transcript: &str, proof: &[u8]) -> bool {
+        let signature = hash.sign(&self.stored, transcript.as_bytes());
         let client = xor(&signature, proof);
         constant_time::verify_slices_are_equal(&hash.digest(&client), &self.stored).is_ok()
     }
 
     /// Returns the server's proof.
-    pub fn signature(&self, hash: ScramHash, said: &str) -> Vec<u8> {
-        hash.sign(&self.server, said.as_bytes())
+    pub fn signature(&self, hash: ScramHash, transcript: &str) -> Vec<u8> {
+        hash.sign(&self.server, transcript.as_bytes())
     }
 }
 
@@ -130,18 +130,18 @@ fn xor(one: &[u8], other: &[u8]) -> Vec<u8> {
     one.iter().zip(other).map(|(one, other)| one ^ other).collect()
 }
 
-/// An error in a message of the other side.
+/// An error in the peer's message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadScram {
     /// It is not a SCRAM message.
     #[error("the peer sent an invalid SCRAM message")]
-    Garbled,
+    Malformed,
     /// It does not prove knowledge of the password.
     #[error("the broker did not prove that it knows the password: it may be an impostor")]
     Unproven,
     /// It reports an error.
     #[error("{0}")]
-    Told(String),
+    Reported(String),
 }
 
 /// A message: `a=value,b=value`.
@@ -195,7 +195,7 @@ pub fn unescape(user: &str) -> String {
     user.replace("=2C", ",").replace("=3D", "=")
 }
 
-/// The client's side of a login.
+/// The client's side of the exchange.
 #[derive(Debug)]
 pub struct Client<'a> {
     hash: ScramHash,
@@ -208,7 +208,7 @@ pub struct Client<'a> {
 }
 
 impl<'a> Client<'a> {
-    /// Begins a login. The nonce must be unique and printable, without a comma.
+    /// Begins an exchange. The nonce must be unique and printable, without a comma.
     pub fn new(hash: ScramHash, user: &'a User, nonce: String) -> Self {
         let for_token = if user.is_token { TOKEN_AUTH } else { "" };
         let bare = format!("n={},r={nonce}{for_token}", escape(&user.name));
@@ -222,34 +222,34 @@ impl<'a> Client<'a> {
 
     /// Returns the second message, in response to the server's challenge.
     pub fn prove(&mut self, challenge: &[u8]) -> Result<String, BadScram> {
-        let message = Message::parse(challenge).ok_or(BadScram::Garbled)?;
+        let message = Message::parse(challenge).ok_or(BadScram::Malformed)?;
         if let Some(why) = message.get('e') {
-            return Err(BadScram::Told(why.into()));
+            return Err(BadScram::Reported(why.into()));
         }
         let nonce = message.get('r').filter(|nonce| nonce.starts_with(&self.nonce));
         let iterations = message.get('i').and_then(|count| count.parse::<NonZeroU32>().ok());
         let iterations = iterations.filter(|count| count.get() <= ITERATIONS_MAX);
         let (Some(nonce), Some(salt), Some(iterations)) = (nonce, message.bytes('s'), iterations)
         else {
-            return Err(BadScram::Garbled);
+            return Err(BadScram::Malformed);
         };
         let salted = self.hash.salt(self.password, &salt, iterations);
         let keys = Keys::of(self.hash, &salted);
         let unproven = format!("c={},r={nonce}", to_base64(GS2_HEADER.as_bytes()));
-        let said = format!("{},{},{unproven}", self.bare, message.text());
-        self.signature = keys.signature(self.hash, &said);
+        let transcript = format!("{},{},{unproven}", self.bare, message.text());
+        self.signature = keys.signature(self.hash, &transcript);
         let client = self.hash.sign(&salted, b"Client Key");
-        let proof = xor(&client, &self.hash.sign(&keys.stored, said.as_bytes()));
+        let proof = xor(&client, &self.hash.sign(&keys.stored, transcript.as_bytes()));
         Ok(format!("{unproven},p={}", to_base64(&proof)))
     }
 
     /// Checks that the server knows the password too.
     pub fn check(&self, last: &[u8]) -> Result<(), BadScram> {
-        let message = Message::parse(last).ok_or(BadScram::Garbled)?;
+        let message = Message::parse(last).ok_or(BadScram::Malformed)?;
         if let Some(why) = message.get('e') {
-            return Err(BadScram::Told(why.into()));
+            return Err(BadScram::Reported(why.into()));
         }
-        let signature = message.bytes('v').ok_or(BadScram::Garbled)?;
+        let signature = message.bytes('v').ok_or(BadScram::Malformed)?;
         constant_time::verify_slices_are_equal(&signature, &self.signature)
             .map_err(|_| BadScram::Unproven)
     }
@@ -275,7 +275,7 @@ mod tests {
         assert_eq!(proof.as_deref(), Ok(expected));
         assert_eq!(client.check(b"v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="), Ok(()));
         assert_eq!(client.check(b"v=AAAA"), Err(BadScram::Unproven));
-        assert_eq!(client.check(b"e=other-error"), Err(BadScram::Told("other-error".into())));
+        assert_eq!(client.check(b"e=other-error"), Err(BadScram::Reported("other-error".into())));
     }
 
     #[test]
@@ -291,7 +291,7 @@ mod tests {
             "r=mineandyours,s=AAAA,i=999999999",
             "",
         ] {
-            assert_eq!(client.prove(garbled.as_bytes()), Err(BadScram::Garbled), "{garbled}");
+            assert_eq!(client.prove(garbled.as_bytes()), Err(BadScram::Malformed), "{garbled}");
         }
     }
 }

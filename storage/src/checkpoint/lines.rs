@@ -93,7 +93,7 @@ pub(crate) fn parse<T>(
     for (at, line) in lines.enumerate() {
         let mut fields = line.split_ascii_whitespace();
         let good = entry(&mut fields).filter(|_| fields.next().is_none());
-        entries.push(good.ok_or_else(|| misfit(at + 3, expected, line))?);
+        entries.push(good.ok_or_else(|| invalid_line(at + 3, expected, line))?);
     }
     if entries.len() != announced {
         return Err(Malformed::Count { announced, found: entries.len() });
@@ -112,10 +112,10 @@ fn head<'a>(lines: &mut impl Iterator<Item = &'a str>) -> Result<usize, Malforme
     }
     let expected = "the number of entries";
     let count = lines.next().ok_or(Malformed::Short { line: 2, expected })?;
-    count.trim().parse().map_err(|_| misfit(2, expected, count))
+    count.trim().parse().map_err(|_| invalid_line(2, expected, count))
 }
 
-fn misfit(line: usize, expected: &'static str, found: &str) -> Malformed {
+fn invalid_line(line: usize, expected: &'static str, found: &str) -> Malformed {
     Malformed::Line { line, expected, found: shortened(found) }
 }
 
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_reads_back() {
+    fn entries_round_trip() {
         assert_eq!(format([7i64, -1].iter()), "0\n2\n7\n-1\n");
         assert_eq!(numbers("0\n2\n7\n-1\n"), Ok(vec![7, -1]));
         assert_eq!(numbers(&format([0i64; 0].iter())), Ok(vec![]));

@@ -1,11 +1,11 @@
 //! Checkpoints: small files that are replaced atomically, so that a crash leaves either the old or the new content.
 //!
-//! A log dir has Kafka's four offset checkpoints, text files with one offset per partition ([`Checkpoint`]). Each partition's folder has
+//! A log dir has Kafka's four offset checkpoints, text files with one offset per partition ([`Checkpoint`]). Each partition's directory has
 //! `leader-epoch-checkpoint` ([`crate::log::epoch`]) and `partition.metadata` ([`partition_metadata`]).
 //!
 //! [`replace`] is the only way to write them. It writes a temporary file next to the old one, syncs it, renames it over the old one, and
-//! syncs the folder. Without the last step the rename may be lost (measured: after a power cut, the old content is back). The new content
-//! is durable when `replace` returns.
+//! syncs the directory. Without the last step the rename may be lost (measured: after a power cut, the old content is back). The new
+//! content is durable when `replace` returns.
 //!
 //! A checkpoint may be outdated but never wrong, since it is written after the state that it describes. Every reader can continue without
 //! it, see `FORMAT.md`.
@@ -14,15 +14,12 @@ pub mod lines;
 pub mod offsets;
 pub mod partition_metadata;
 
-use std::io::{self, IoSlice};
+use std::io;
 use std::path::{Path, PathBuf};
 
 pub use self::lines::Malformed;
 pub use self::offsets::{Checkpoint, Offsets};
-use crate::disk::{Disk, DiskFile, OpenMode, read_file};
-
-/// The suffix of the temporary file. A file left over from a crash is overwritten by the next replacement.
-pub const TEMPORARY_SUFFIX: &str = ".tmp";
+use crate::disk::{Disk, if_exists, read_file, write_file};
 
 /// An error when reading a checkpoint.
 #[derive(Debug, thiserror::Error)]
@@ -52,24 +49,13 @@ pub enum ReadError {
 /// # Errors
 /// After a failed write, the old content is still there. After a failed sync, the content is unknown: the log dir has failed.
 pub fn replace<D: Disk>(disk: &D, dir: &Path, name: &str, content: &[u8]) -> io::Result<()> {
-    let temporary = dir.join(format!("{name}{TEMPORARY_SUFFIX}"));
-    let file = disk.open(&temporary, OpenMode::Create)?;
-    // A longer file may be left over from a crash.
-    file.set_len(0)?;
-    file.write_at(&[IoSlice::new(content)], 0)?;
-    file.sync()?;
-    drop(file);
-    disk.rename(&temporary, &dir.join(name))?;
+    write_file(disk, &dir.join(name), content)?;
     disk.sync_dir(dir)
 }
 
 /// Reads a small file. Returns `None` if it does not exist.
-pub fn read_if_there<D: Disk>(disk: &D, path: &Path) -> io::Result<Option<Vec<u8>>> {
-    match read_file(disk, path) {
-        Ok(content) => Ok(Some(content)),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(error),
-    }
+pub fn read_if_exists<D: Disk>(disk: &D, path: &Path) -> io::Result<Option<Vec<u8>>> {
+    if_exists(read_file(disk, path))
 }
 
 #[cfg(test)]
@@ -90,7 +76,7 @@ mod tests {
                 let replaced = replace(&disk, dir, "meta", b"new and longer").is_ok();
                 disk.crash(seed);
                 let found =
-                    read_if_there(&disk, &dir.join("meta")).expect("readable").expect("there");
+                    read_if_exists(&disk, &dir.join("meta")).expect("readable").expect("there");
                 let good = if replaced {
                     found == b"new and longer"
                 } else {

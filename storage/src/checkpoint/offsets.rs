@@ -8,13 +8,12 @@
 //! ```
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::path::Path;
 
 use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
 
 use super::lines::{self, Malformed};
-use super::{ReadError, read_if_there, replace};
+use super::{ReadError, read_if_exists, replace};
 use crate::disk::Disk;
 
 /// One offset for each partition.
@@ -56,7 +55,7 @@ impl Checkpoint {
     /// See [`ReadError`]. The offsets are not compared with the logs here.
     pub fn read<D: Disk>(self, disk: &D, log_dir: &Path) -> Result<Offsets, ReadError> {
         let path = log_dir.join(self.file_name());
-        let content = match read_if_there(disk, &path) {
+        let content = match read_if_exists(disk, &path) {
             Ok(content) => content.unwrap_or_default(),
             Err(error) => return Err(ReadError::Io { path, error }),
         };
@@ -76,7 +75,9 @@ impl Checkpoint {
 
 /// Formats the content of a checkpoint file.
 pub fn to_text(offsets: &Offsets) -> String {
-    lines::format(offsets.iter().map(|(partition, offset)| Line { partition, offset: *offset }))
+    lines::format(
+        offsets.iter().map(|(of, offset)| format!("{} {} {offset}", of.topic, of.partition)),
+    )
 }
 
 /// Parses the content of a checkpoint file. If a partition is listed twice, the later line counts, as in Kafka.
@@ -93,18 +94,6 @@ pub fn parse(content: &[u8]) -> Result<Offsets, Malformed> {
         Some((partition, Offset(offset)))
     })?;
     Ok(entries.into_iter().collect())
-}
-
-/// One partition's line.
-struct Line<'a> {
-    partition: &'a TopicPartition,
-    offset: Offset,
-}
-
-impl fmt::Display for Line<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {} {}", self.partition.topic, self.partition.partition, self.offset)
-    }
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! `partition.metadata`: the ID of the topic that a partition's folder belongs to (KIP-516).
+//! `partition.metadata`: the ID of the topic that a partition's directory belongs to (KIP-516).
 //!
 //! ```text
 //! version: 0
@@ -12,10 +12,10 @@ use std::path::Path;
 
 use protocol::ids::TopicId;
 
-use super::{Malformed, ReadError, read_if_there, replace};
+use super::{Malformed, ReadError, read_if_exists, replace};
 use crate::disk::Disk;
 
-/// The file's name in a partition's folder.
+/// The file's name in a partition's directory.
 pub const FILE_NAME: &str = "partition.metadata";
 
 /// Reads the topic ID. Returns `None` if the file does not exist.
@@ -24,7 +24,7 @@ pub const FILE_NAME: &str = "partition.metadata";
 /// See [`ReadError`]. Do not treat a malformed file as missing: it is unknown which topic the records belong to.
 pub fn read<D: Disk>(disk: &D, partition_dir: &Path) -> Result<Option<TopicId>, ReadError> {
     let path = partition_dir.join(FILE_NAME);
-    match read_if_there(disk, &path) {
+    match read_if_exists(disk, &path) {
         Ok(None) => Ok(None),
         Ok(Some(content)) => match parse(&content) {
             Ok(id) => Ok(Some(id)),

@@ -18,7 +18,7 @@ use crate::segment::txn_index::AbortedTransaction;
 
 /// The last batch of a tracked producer. Compaction keeps this batch, or at least its header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct LastWord {
+pub struct LastRecord {
     /// The last offset of the producer's last data batch in its current epoch; `None` if the epoch has only a marker.
     pub last_data_offset: Option<Offset>,
     /// The producer's current epoch.
@@ -29,7 +29,7 @@ pub struct LastWord {
 #[derive(Debug)]
 pub(super) struct Retain<'a> {
     pub(super) map: &'a OffsetMap,
-    pub(super) producers: &'a BTreeMap<ProducerId, LastWord>,
+    pub(super) producers: &'a BTreeMap<ProducerId, LastRecord>,
     pub(super) transactions: Transactions,
     pub(super) now: TimestampMs,
     pub(super) delete_retention_ms: i64,
@@ -47,7 +47,7 @@ pub(super) enum Kept {
 }
 
 /// The decisions about a batch as a whole.
-struct Worth {
+struct Decision {
     /// True if none of its records is kept.
     discard: bool,
     /// True if it is a marker whose transaction has no records left: it is dropped after `delete.retention.ms`.
@@ -64,12 +64,12 @@ impl Retain<'_> {
         group_end: Offset,
     ) -> Result<Kept, BatchError> {
         let header = batch.header();
-        let worth = self.worth(batch, group_end)?;
+        let decision = self.decide(batch, group_end)?;
         let packed = batch.stored_records();
         let records = decompress(header.compression(), &packed, self.unpacked_bytes_max)?;
-        let kept = if worth.discard { Vec::new() } else { self.records(header, &records)? };
+        let kept = if decision.discard { Vec::new() } else { self.records(header, &records)? };
         if kept.is_empty() {
-            return match (worth.header, header.record_count) {
+            return match (decision.header, header.record_count) {
                 (false, _) => Ok(Kept::Nothing),
                 (true, 0) => Ok(Kept::Original),
                 (true, _) => Ok(Kept::Rewritten(empty(header))),
@@ -77,7 +77,7 @@ impl Retain<'_> {
         }
         let has_tombstone =
             !header.is_control() && kept.iter().any(|record| record.value.is_none());
-        let starts_clock = (has_tombstone || worth.spent) && delete_horizon(header).is_none();
+        let starts_clock = (has_tombstone || decision.spent) && delete_horizon(header).is_none();
         if !starts_clock && Ok(kept.len()) == usize::try_from(header.record_count) {
             return Ok(Kept::Original);
         }
@@ -86,27 +86,28 @@ impl Retain<'_> {
         Ok(Kept::Rewritten(rewritten(header, &kept, horizon)?))
     }
 
-    fn worth(&mut self, batch: &RecordBatch, group_end: Offset) -> Result<Worth, BatchError> {
+    fn decide(&mut self, batch: &RecordBatch, group_end: Offset) -> Result<Decision, BatchError> {
         let header = batch.header();
-        let is_last_word = self.is_last_word(header);
-        let mut worth = Worth {
+        let is_producers_last = self.is_producers_last(header);
+        let mut decision = Decision {
             discard: false,
             spent: false,
-            header: is_last_word || header.next_offset() == group_end,
+            header: is_producers_last || header.next_offset() == group_end,
         };
         if header.is_control() {
             match self.marker_use(batch)? {
                 Some(MarkerUse::Spent) => {
-                    worth.spent = true;
-                    worth.discard = self.is_past(delete_horizon(header)) && !is_last_word;
+                    decision.spent = true;
+                    decision.discard = self.is_past(delete_horizon(header)) && !is_producers_last;
                 }
                 Some(MarkerUse::NeededForAbort(transaction)) => self.aborted.push(transaction),
                 Some(MarkerUse::Needed) | None => {}
             }
         } else if header.is_transactional() {
-            worth.discard = self.transactions.is_aborted(header.producer_id, header.last_offset());
+            decision.discard =
+                self.transactions.is_aborted(header.producer_id, header.last_offset());
         }
-        Ok(worth)
+        Ok(decision)
     }
 
     /// Returns `None` for a control batch that does not end a transaction.
@@ -116,7 +117,7 @@ impl Retain<'_> {
         Ok(Some(self.transactions.end(header.producer_id, marker.outcome, header.base_offset)))
     }
 
-    fn is_last_word(&self, header: &BatchHeader) -> bool {
+    fn is_producers_last(&self, header: &BatchHeader) -> bool {
         let Some(last) = self.producers.get(&header.producer_id) else { return false };
         match last.last_data_offset {
             Some(offset) => header.last_offset() == offset,

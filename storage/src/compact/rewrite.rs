@@ -24,8 +24,8 @@ use protocol::control::EndTransactionMarker;
 use protocol::ids::{ProducerId, TimestampMs};
 
 use super::offset_map::{Full, OffsetMap};
-use super::retain::{Kept, LastWord, Retain};
-use super::schedule::{Dirt, Segment, groups};
+use super::retain::{Kept, LastRecord, Retain};
+use super::schedule::{DirtyRange, Segment, groups};
 use super::swap::{self, Swap, cleaned_path, live_path};
 use super::transactions::Transactions;
 use crate::disk::{Disk, DiskFile, OpenMode};
@@ -82,16 +82,17 @@ impl fmt::Debug for Pace<'_> {
 pub struct Round<'a, D: Disk> {
     /// The log's disk.
     pub disk: &'a D,
-    /// The partition's folder.
+    /// The partition's directory.
     pub dir: &'a Path,
     /// All sealed segments, in order.
     pub segments: &'a [Segment],
     /// The dirty part of the log.
-    pub dirt: Dirt,
-    /// The aborted transactions with records below `dirt.up_to`, from the log's start on. Their markers may lie after the last segment.
+    pub dirty_range: DirtyRange,
+    /// The aborted transactions with records below `dirty_range.up_to`, from the log's start on. Their markers may lie after the last
+    /// segment.
     pub aborted: &'a [AbortedTransaction],
     /// The last batch of each tracked producer.
-    pub producers: &'a BTreeMap<ProducerId, LastWord>,
+    pub producers: &'a BTreeMap<ProducerId, LastRecord>,
     /// The current time, for tombstones.
     pub now: TimestampMs,
     /// The limits.
@@ -147,16 +148,17 @@ impl<'a, D: Disk> Round<'a, D> {
     /// Reads the dirty part into a map, as far as the map's memory allows. The last segment may be read only in part.
     pub fn read(&self) -> Result<OffsetMap, CompactError> {
         let dirty = || {
-            let is_dirty = |s: &&Segment| s.end > self.dirt.from && s.base < self.dirt.up_to;
+            let is_dirty =
+                |s: &&Segment| s.end > self.dirty_range.from && s.base < self.dirty_range.up_to;
             self.segments.iter().filter(is_dirty)
         };
         let records =
             dirty().map(|s| usize::try_from(s.end.get() - s.base.get()).unwrap_or(usize::MAX));
         let records = records.fold(0usize, usize::saturating_add);
         let mut map = OffsetMap::new(records, self.rules.map_bytes_max);
-        map.advance_end(self.dirt.from);
+        map.advance_end(self.dirty_range.from);
         // Transactions whose markers precede the dirty part would never end here.
-        let first = dirty().next().map_or(self.dirt.from, |first| first.base);
+        let first = dirty().next().map_or(self.dirty_range.from, |first| first.base);
         let aborted = self.aborted.iter().filter(|one| one.marker_offset >= first);
         let mut transactions = Transactions::new(aborted.copied());
         for segment in dirty() {
@@ -179,7 +181,7 @@ impl<'a, D: Disk> Round<'a, D> {
         while let Some(batch) = batches.next_intact()? {
             self.pace.ask(batch.size_in_bytes())?;
             let header = batch.header();
-            let is_read = header.next_offset() <= self.dirt.from;
+            let is_read = header.next_offset() <= self.dirty_range.from;
             let aborted = !header.is_control()
                 && header.is_transactional()
                 && transactions.is_aborted(header.producer_id, header.last_offset());
@@ -192,7 +194,9 @@ impl<'a, D: Disk> Round<'a, D> {
                 for record in batch.records_within(self.rules.unpacked_bytes_max)? {
                     let record = record?;
                     let Some(key) = record.key else { continue };
-                    if record.offset >= self.dirt.from && map.put(&key, record.offset).is_err() {
+                    if record.offset >= self.dirty_range.from
+                        && map.put(&key, record.offset).is_err()
+                    {
                         map.advance_end(record.offset);
                         return Ok(Err(Full));
                     }

@@ -35,7 +35,7 @@ pub struct Policy {
 
 /// The dirty part of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Dirt {
+pub struct DirtyRange {
     /// The offset at which a round starts to read: the cleaner point, or the log's start if the cleaner point lies outside the log.
     pub from: Offset,
     /// The offset at which the round must stop, exclusive.
@@ -48,7 +48,7 @@ pub struct Dirt {
     pub overdue: bool,
 }
 
-impl Dirt {
+impl DirtyRange {
     /// Returns the dirty part of a log with these sealed segments. `cleaner_point` is the offset from the checkpoint; after a truncation or
     /// deletion it may lie outside the log, and then the log's start replaces it. Records from `last_stable` (the last stable offset) on
     /// belong to open transactions or are not replicated.
@@ -92,20 +92,20 @@ impl Dirt {
     }
 
     /// Returns whether enough of the log is dirty, or a record has waited too long.
-    pub fn is_worth_a_round(&self, policy: &Policy) -> bool {
+    pub fn needs_compaction(&self, policy: &Policy) -> bool {
         self.dirty_bytes > 0 && (self.overdue || self.ratio() > policy.dirty_ratio_min)
     }
 }
 
 /// Returns the index of the log to compact first: overdue logs precede the others, then the dirtiest goes first.
-pub fn choose(logs: &[Dirt]) -> Option<usize> {
-    let urgency = |dirt: &Dirt| (dirt.overdue, dirt.ratio());
-    let by_urgency = |(_, a): &(usize, &Dirt), (_, b): &(usize, &Dirt)| {
+pub fn choose(logs: &[DirtyRange]) -> Option<usize> {
+    let urgency = |dirty_range: &DirtyRange| (dirty_range.overdue, dirty_range.ratio());
+    let by_urgency = |(_, a): &(usize, &DirtyRange), (_, b): &(usize, &DirtyRange)| {
         urgency(a).partial_cmp(&urgency(b)).expect("a ratio is a number")
     };
     logs.iter()
         .enumerate()
-        .filter(|(_, dirt)| dirt.dirty_bytes > 0)
+        .filter(|(_, dirty_range)| dirty_range.dirty_bytes > 0)
         .max_by(by_urgency)
         .map(|(at, _)| at)
 }
@@ -153,44 +153,47 @@ mod tests {
         (0..).zip(bytes).map(one).collect()
     }
 
-    fn dirt(point: i64, last_stable: i64, now: i64, policy: &Policy) -> Dirt {
+    fn dirty_range(point: i64, last_stable: i64, now: i64, policy: &Policy) -> DirtyRange {
         let segments = segments(&[100, 200, 300, 400]);
-        Dirt::of(&segments, Offset(point), Offset(last_stable), TimestampMs(now), policy)
+        DirtyRange::of(&segments, Offset(point), Offset(last_stable), TimestampMs(now), policy)
     }
 
     #[test]
     fn the_dirty_part_excludes_young_and_undecided_records() {
-        let whole = dirt(10, 40, 9000, &POLICY);
+        let whole = dirty_range(10, 40, 9000, &POLICY);
         assert_eq!((whole.from, whole.up_to), (Offset(10), Offset(40)));
         assert_eq!((whole.clean_bytes, whole.dirty_bytes), (100, 900));
-        assert_eq!(dirt(10, 35, 9000, &POLICY).up_to, Offset(30), "whole segments");
-        assert_eq!(dirt(10, 5, 9000, &POLICY).dirty_bytes, 0);
+        assert_eq!(dirty_range(10, 35, 9000, &POLICY).up_to, Offset(30), "whole segments");
+        assert_eq!(dirty_range(10, 5, 9000, &POLICY).dirty_bytes, 0);
         let slow = Policy { lag_ms_min: 1500, ..POLICY };
-        assert_eq!(dirt(10, 40, 4000, &slow).up_to, Offset(20), "2999 is 1001 ms old");
+        assert_eq!(dirty_range(10, 40, 4000, &slow).up_to, Offset(20), "2999 is 1001 ms old");
     }
 
     #[test]
     fn a_cleaner_point_outside_the_log_counts_as_its_start() {
-        assert_eq!(dirt(41, 40, 9000, &POLICY).from, Offset(0));
-        assert_eq!(dirt(40, 40, 9000, &POLICY).dirty_bytes, 0);
+        assert_eq!(dirty_range(41, 40, 9000, &POLICY).from, Offset(0));
+        assert_eq!(dirty_range(40, 40, 9000, &POLICY).dirty_bytes, 0);
     }
 
     #[test]
-    fn a_round_is_worth_it_when_enough_is_dirty_or_a_record_waited_too_long() {
-        assert!(dirt(10, 40, 9000, &POLICY).is_worth_a_round(&POLICY));
-        assert!(!dirt(30, 40, 9000, &POLICY).is_worth_a_round(&POLICY), "400 of 1000");
+    fn a_log_needs_compaction_if_enough_is_dirty_or_a_record_is_overdue() {
+        assert!(dirty_range(10, 40, 9000, &POLICY).needs_compaction(&POLICY));
+        assert!(!dirty_range(30, 40, 9000, &POLICY).needs_compaction(&POLICY), "400 of 1000");
         let urgent = Policy { lag_ms_max: 5999, ..POLICY };
-        assert!(dirt(30, 40, 9000, &urgent).is_worth_a_round(&urgent), "3000 is 6000 ms old");
-        assert!(!dirt(40, 40, 9000, &urgent).is_worth_a_round(&urgent), "nothing to do");
+        assert!(
+            dirty_range(30, 40, 9000, &urgent).needs_compaction(&urgent),
+            "3000 is 6000 ms old"
+        );
+        assert!(!dirty_range(40, 40, 9000, &urgent).needs_compaction(&urgent), "nothing to do");
     }
 
     #[test]
     fn overdue_logs_precede_dirtier_ones() {
-        let some = dirt(20, 40, 9000, &POLICY);
-        let most = dirt(10, 40, 9000, &POLICY);
-        let none = dirt(40, 40, 9000, &POLICY);
+        let some = dirty_range(20, 40, 9000, &POLICY);
+        let most = dirty_range(10, 40, 9000, &POLICY);
+        let none = dirty_range(40, 40, 9000, &POLICY);
         assert_eq!(choose(&[none, some, most]), Some(2));
-        assert_eq!(choose(&[none, Dirt { overdue: true, ..some }, most]), Some(1));
+        assert_eq!(choose(&[none, DirtyRange { overdue: true, ..some }, most]), Some(1));
         assert_eq!(choose(&[none]), None);
     }
 

@@ -22,19 +22,16 @@ use std::sync::Arc;
 use protocol::ids::Offset;
 
 use super::rewrite::{CompactError, Stats};
-use crate::disk::{Disk, DiskFile, OpenMode};
+use crate::disk::{Disk, DiskFile, OpenMode, if_exists};
 use crate::producer::snapshot;
 use crate::segment::Batches;
+use crate::segment::name::FileKind::{self, Log, OffsetIndex, TimeIndex, TransactionIndex};
+use crate::segment::name::FileName;
+use crate::segment::name::FileState::{self, Cleaned, Deleted, Live};
 use crate::segment::txn_index::AbortedTransaction;
 
-const LOG: &str = ".log";
-const TXN_INDEX: &str = ".txnindex";
-const CLEANED: &str = ".cleaned";
-const SWAP: &str = ".swap";
-const DELETED: &str = ".deleted";
-
-/// The suffixes of a segment's files, without its snapshot.
-const KINDS: [&str; 4] = [LOG, ".index", ".timeindex", TXN_INDEX];
+/// The kinds of a segment's files, without its snapshot.
+const KINDS: [FileKind; 4] = [Log, OffsetIndex, TimeIndex, TransactionIndex];
 
 /// A rewritten segment that is about to replace a group of segments.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,7 +43,7 @@ pub struct Swap {
     stats: Stats,
 }
 
-/// The treatment of the old segments' files.
+/// The action to take on the old segments' files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Old {
     /// Rename them to `.deleted`, since readers may still open them by name. They are removed later.
@@ -66,7 +63,7 @@ impl Swap {
         stats: Stats,
     ) -> io::Result<Self> {
         let swap = Self { dir: dir.into(), replaced, end, stats };
-        let file = disk.open(&swap.path(TXN_INDEX, CLEANED), OpenMode::Create)?;
+        let file = disk.open(&swap.path(TransactionIndex, Cleaned), OpenMode::Create)?;
         file.set_len(0)?;
         file.write_at(&[IoSlice::new(&AbortedTransaction::to_bytes(aborted))], 0)?;
         file.sync()?;
@@ -76,8 +73,8 @@ impl Swap {
 
     /// Commits the swap durably.
     pub fn commit<D: Disk>(&self, disk: &D) -> io::Result<()> {
-        for kind in [TXN_INDEX, LOG] {
-            disk.rename(&self.path(kind, CLEANED), &self.path(kind, SWAP))?;
+        for kind in [TransactionIndex, Log] {
+            disk.rename(&self.path(kind, Cleaned), &self.path(kind, FileState::Swap))?;
             disk.sync_dir(&self.dir)?;
         }
         Ok(())
@@ -86,13 +83,16 @@ impl Swap {
     /// Puts the rewritten segment in place. Call this under the log's lock, and replace the segments in memory before you release it. This
     /// takes only a few file operations, but each waits for the device.
     pub fn install<D: Disk>(&self, disk: &D, old: Old) -> io::Result<()> {
-        if is_there(disk, &self.path(TXN_INDEX, SWAP))? {
+        if exists(disk, &self.path(TransactionIndex, FileState::Swap))? {
             self.clear(disk, old)?;
             disk.sync_dir(&self.dir)?;
-            disk.rename(&self.path(TXN_INDEX, SWAP), &self.path(TXN_INDEX, ""))?;
+            disk.rename(
+                &self.path(TransactionIndex, FileState::Swap),
+                &self.path(TransactionIndex, Live),
+            )?;
             disk.sync_dir(&self.dir)?;
         }
-        disk.rename(&self.path(LOG, SWAP), &self.path(LOG, ""))?;
+        disk.rename(&self.path(Log, FileState::Swap), &self.path(Log, Live))?;
         disk.sync_dir(&self.dir)
     }
 
@@ -103,7 +103,7 @@ impl Swap {
 
     /// Returns the paths of the old segments' files after [`Old::Retire`]. Some of the files may not exist.
     pub fn retired_paths(&self) -> Vec<PathBuf> {
-        let of = |base: &Offset| KINDS.map(|kind| path(&self.dir, *base, kind, DELETED));
+        let of = |base: &Offset| KINDS.map(|kind| path(&self.dir, *base, kind, Deleted));
         self.replaced.iter().flat_map(of).collect()
     }
 
@@ -131,50 +131,51 @@ impl Swap {
     fn clear<D: Disk>(&self, disk: &D, old: Old) -> io::Result<()> {
         for base in &self.replaced {
             for kind in KINDS {
-                let path = path(&self.dir, *base, kind, "");
+                let path = path(&self.dir, *base, kind, Live);
                 match old {
-                    _ if !is_there(disk, &path)? => {}
+                    _ if !exists(disk, &path)? => {}
                     Old::Remove => disk.remove_file(&path)?,
                     Old::Retire => {
-                        disk.rename(&path, &self::path(&self.dir, *base, kind, DELETED))?
+                        disk.rename(&path, &self::path(&self.dir, *base, kind, Deleted))?
                     }
                 }
             }
         }
         for base in self.replaced.iter().skip(1) {
             let snapshot = self.dir.join(snapshot::file_name(*base));
-            if is_there(disk, &snapshot)? {
+            if exists(disk, &snapshot)? {
                 disk.remove_file(&snapshot)?;
             }
         }
         Ok(())
     }
 
-    fn path(&self, kind: &str, fate: &str) -> PathBuf {
-        path(&self.dir, self.base(), kind, fate)
+    fn path(&self, kind: FileKind, state: FileState) -> PathBuf {
+        path(&self.dir, self.base(), kind, state)
     }
 }
 
-/// Prepares a partition's folder before its log is opened: completes a committed swap, and removes the files of other swaps. Can be
+/// Prepares a partition's directory before its log is opened: completes a committed swap, and removes the files of other swaps. Can be
 /// repeated after any crash.
 pub fn finish<D: Disk>(disk: &D, dir: &Path) -> Result<(), CompactError> {
     let names: Vec<String> = disk.list(dir)?.into_iter().map(|entry| entry.name).collect();
-    let live: Vec<_> = names.iter().filter_map(|name| parse(name, LOG, "")).collect();
-    for base in names.iter().filter_map(|name| parse(name, LOG, SWAP)) {
-        let end = end_of(disk, &path(dir, base, LOG, SWAP))?.unwrap_or(base.next());
+    let live: Vec<_> = names.iter().filter_map(|name| log_base(name, Live)).collect();
+    for base in names.iter().filter_map(|name| log_base(name, FileState::Swap)) {
+        let end = end_of(disk, &path(dir, base, Log, FileState::Swap))?.unwrap_or(base.next());
         let between = live.iter().filter(|old| (base.next()..end).contains(*old));
         let replaced = std::iter::once(base).chain(between.copied()).collect();
         let swap = Swap { dir: dir.into(), replaced, end, stats: Stats::default() };
         swap.install(disk, Old::Remove)?;
     }
-    let mut litter = false;
+    let mut has_leftovers = false;
     for entry in disk.list(dir)? {
-        if entry.name.ends_with(CLEANED) || entry.name.ends_with(SWAP) {
+        if entry.name.ends_with(Cleaned.suffix()) || entry.name.ends_with(FileState::Swap.suffix())
+        {
             disk.remove_file(&dir.join(&entry.name))?;
-            litter = true;
+            has_leftovers = true;
         }
     }
-    if litter {
+    if has_leftovers {
         disk.sync_dir(dir)?;
     }
     Ok(())
@@ -182,9 +183,9 @@ pub fn finish<D: Disk>(disk: &D, dir: &Path) -> Result<(), CompactError> {
 
 /// Removes the files of an unfinished rewrite, if there are any.
 pub(crate) fn remove_cleaned<D: Disk>(disk: &D, dir: &Path, base: Offset) -> io::Result<()> {
-    for kind in [LOG, TXN_INDEX] {
-        let path = path(dir, base, kind, CLEANED);
-        if is_there(disk, &path)? {
+    for kind in [Log, TransactionIndex] {
+        let path = path(dir, base, kind, Cleaned);
+        if exists(disk, &path)? {
             disk.remove_file(&path)?;
         }
     }
@@ -204,28 +205,24 @@ fn end_of<D: Disk>(disk: &D, path: &Path) -> Result<Option<Offset>, CompactError
 }
 
 pub(super) fn live_path(dir: &Path, base: Offset) -> PathBuf {
-    path(dir, base, LOG, "")
+    path(dir, base, Log, Live)
 }
 
 pub(crate) fn cleaned_path(dir: &Path, base: Offset) -> PathBuf {
-    path(dir, base, LOG, CLEANED)
+    path(dir, base, Log, Cleaned)
 }
 
-fn path(dir: &Path, base: Offset, kind: &str, fate: &str) -> PathBuf {
-    dir.join(format!("{:020}{kind}{fate}", base.get()))
+fn path(dir: &Path, base: Offset, kind: FileKind, state: FileState) -> PathBuf {
+    state.of(&kind.path(dir, base))
 }
 
-/// Parses the base offset from a file name with these suffixes.
-fn parse(name: &str, kind: &str, fate: &str) -> Option<Offset> {
-    let digits = name.strip_suffix(fate)?.strip_suffix(kind)?;
-    let plain = digits.len() == 20 && digits.bytes().all(|b| b.is_ascii_digit());
-    plain.then(|| digits.parse().ok().map(Offset)).flatten()
+/// Returns the base offset in the name of a `.log` file in this state.
+fn log_base(name: &str, state: FileState) -> Option<Offset> {
+    FileName::parse(name)
+        .filter(|name| name.kind == Log && name.state == state)
+        .map(|name| name.base)
 }
 
-fn is_there<D: Disk>(disk: &D, path: &Path) -> io::Result<bool> {
-    match disk.info(path) {
-        Ok(_) => Ok(true),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
-        Err(error) => Err(error),
-    }
+fn exists<D: Disk>(disk: &D, path: &Path) -> io::Result<bool> {
+    Ok(if_exists(disk.info(path))?.is_some())
 }

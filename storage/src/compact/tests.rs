@@ -11,7 +11,7 @@ use protocol::control::{EndTransactionMarker, Outcome};
 use protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
 
 use super::rewrite::Step;
-use super::schedule::{Dirt, Policy};
+use super::schedule::{DirtyRange, Policy};
 use super::swap::{Old, finish, live_path};
 use super::*;
 use crate::disk::{Disk, DiskFile, Fault, MemDisk, OpenMode};
@@ -156,14 +156,14 @@ impl World {
         content.clear();
     }
 
-    fn dirt(&self, from: Offset) -> Dirt {
+    fn dirty_range(&self, from: Offset) -> DirtyRange {
         let policy = Policy { dirty_ratio_min: 0.0, lag_ms_min: 0, lag_ms_max: i64::MAX };
         let stable = self.producers.last_stable_offset(self.end, Offset::ZERO);
-        Dirt::of(&self.segments, from, stable, NOW, &policy)
+        DirtyRange::of(&self.segments, from, stable, NOW, &policy)
     }
 
-    fn last_words(&self) -> BTreeMap<ProducerId, LastWord> {
-        let word = |state: &crate::producer::ProducerState| LastWord {
+    fn last_records(&self) -> BTreeMap<ProducerId, LastRecord> {
+        let word = |state: &crate::producer::ProducerState| LastRecord {
             last_data_offset: state.last_batch().map(|batch| batch.last_offset),
             epoch: state.epoch,
         };
@@ -177,7 +177,7 @@ impl World {
         now: TimestampMs,
         map_bytes: usize,
     ) -> Result<Offset, CompactError> {
-        let producers = self.last_words();
+        let producers = self.last_records();
         let rules = Rules {
             delete_retention_ms: RETENTION_MS,
             segment_bytes: 2000,
@@ -190,7 +190,7 @@ impl World {
             disk: &disk,
             dir: dir(),
             segments: &segments,
-            dirt: self.dirt(from),
+            dirty_range: self.dirty_range(from),
             aborted: &self.aborted,
             producers: &producers,
             now,
@@ -453,13 +453,13 @@ fn a_power_cut_loses_no_records_and_the_next_round_continues() {
                 !names.iter().any(|entry| odd(&entry.name)),
                 "cut {cut}, seed {seed}: {names:?}"
             );
-            assert_index_covers_what_is_aborted(&world);
+            assert_index_lists_aborted_transactions(&world);
         }
     }
 }
 
 /// Asserts that the index of a rewritten segment lists every aborted transaction.
-fn assert_index_covers_what_is_aborted(world: &World) {
+fn assert_index_lists_aborted_transactions(world: &World) {
     let batches = world.batches();
     let rewritten = world.disk.open(&dir().join("00000000000000000000.txnindex"), OpenMode::Read);
     let Ok(file) = rewritten else {

@@ -1,6 +1,6 @@
 //! Apache Kafka's data directories: recognized by files that only Kafka writes, and left as they are.
 //!
-//! Kafka and Sapwood give the same names to a log dir's identity (`meta.properties`) and to the folder of the metadata log
+//! Kafka and Sapwood give the same names to a log dir's identity (`meta.properties`) and to the directory of the metadata log
 //! (`__cluster_metadata-0`), but Sapwood cannot read Kafka's metadata log. If it used such a dir, it would know none of the topics,
 //! rename every partition to `-stray`, and leave its own files among Kafka's.
 
@@ -8,23 +8,23 @@ use std::io;
 use std::path::Path;
 
 use super::{SIBLINGS_FILE_NAME, identity};
-use crate::checkpoint::read_if_there;
-use crate::disk::Disk;
+use crate::checkpoint::read_if_exists;
+use crate::disk::{Disk, if_exists};
 
-/// The folder of the metadata log, which has the same name in both programs.
-const METADATA_FOLDER: &str = "__cluster_metadata-0";
+/// The directory of the metadata log, which has the same name in both programs.
+const METADATA_DIR: &str = "__cluster_metadata-0";
 
 /// The file to which `kafka-storage.sh format` writes the initial feature levels.
 const BOOTSTRAP_FILE: &str = "bootstrap.checkpoint";
 
-/// The suffix of Sapwood's own files in the folder of the metadata log.
+/// The suffix of Sapwood's own files in the directory of the metadata log.
 const OUR_JOURNAL_SUFFIX: &str = ".journal";
 
 /// Returns the first sign that a log dir belongs to Apache Kafka, as text for an error message. Returns `None` if the dir is missing, empty
 /// or Sapwood's.
 pub(super) fn evidence<D: Disk>(disk: &D, log_dir: &Path) -> io::Result<Option<String>> {
     let names = names_in(disk, log_dir)?;
-    let metadata = names_in(disk, &log_dir.join(METADATA_FOLDER))?;
+    let metadata = names_in(disk, &log_dir.join(METADATA_DIR))?;
     let is_ours = names.iter().any(|name| name == SIBLINGS_FILE_NAME)
         || metadata.iter().any(|name| name.ends_with(OUR_JOURNAL_SUFFIX));
     if is_ours {
@@ -32,12 +32,12 @@ pub(super) fn evidence<D: Disk>(disk: &D, log_dir: &Path) -> io::Result<Option<S
     }
     let is_kafkas = |name: &&String| *name == "quorum-state" || name.ends_with(".log");
     if let Some(name) = metadata.iter().find(is_kafkas) {
-        return Ok(Some(format!("{METADATA_FOLDER}/{name}")));
+        return Ok(Some(format!("{METADATA_DIR}/{name}")));
     }
     if names.iter().any(|name| name == BOOTSTRAP_FILE) {
         return Ok(Some(BOOTSTRAP_FILE.into()));
     }
-    let properties = read_if_there(disk, &log_dir.join(identity::FILE_NAME))?.unwrap_or_default();
+    let properties = read_if_exists(disk, &log_dir.join(identity::FILE_NAME))?.unwrap_or_default();
     let properties = String::from_utf8_lossy(&properties);
     Ok(is_written_by_java(&properties).then(|| {
         let version = properties.lines().find_map(|line| line.strip_prefix("version="));
@@ -46,13 +46,10 @@ pub(super) fn evidence<D: Disk>(disk: &D, log_dir: &Path) -> io::Result<Option<S
     }))
 }
 
-/// Lists the names in a folder. A missing folder counts as empty.
+/// Lists the names in a directory. A missing directory counts as empty.
 fn names_in<D: Disk>(disk: &D, dir: &Path) -> io::Result<Vec<String>> {
-    match disk.list(dir) {
-        Ok(entries) => Ok(entries.into_iter().map(|entry| entry.name).collect()),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
-        Err(error) => Err(error),
-    }
+    let entries = if_exists(disk.list(dir))?.unwrap_or_default();
+    Ok(entries.into_iter().map(|entry| entry.name).collect())
 }
 
 /// Returns whether a comment is the date that `java.util.Properties` writes above the lines: `#Sat Nov 21 14:06:32 UTC 2026`.

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use crate::checkpoint::{read_if_there, replace};
+use crate::checkpoint::{read_if_exists, replace};
 use crate::disk::Disk;
 
 const FILE_NAME: &str = ".kafka_cleanshutdown";
@@ -43,7 +43,7 @@ impl LastShutdown {
     /// Reads the marker and removes it durably.
     pub(super) fn consume<D: Disk>(disk: &D, log_dir: &Path) -> io::Result<Self> {
         let path = log_dir.join(FILE_NAME);
-        let Some(content) = read_if_there(disk, &path)? else { return Ok(Self::Unclean) };
+        let Some(content) = read_if_exists(disk, &path)? else { return Ok(Self::Unclean) };
         disk.remove_file(&path)?;
         disk.sync_dir(log_dir)?;
         Ok(Self::parse(&content))
@@ -74,7 +74,7 @@ mod tests {
         disk.create_dir(dir).expect("room");
         assert_eq!(LastShutdown::consume(&disk, dir).expect("no fault"), LastShutdown::Unclean);
         LastShutdown::mark(&disk, dir, 14).expect("room");
-        let text = read_if_there(&disk, &dir.join(FILE_NAME)).expect("no fault").expect("there");
+        let text = read_if_exists(&disk, &dir.join(FILE_NAME)).expect("no fault").expect("there");
         assert_eq!(text, br#"{"version":0,"brokerEpoch":14}"#);
         let clean = LastShutdown::Clean { broker_epoch: 14 };
         assert_eq!(LastShutdown::consume(&disk, dir).expect("no fault"), clean);

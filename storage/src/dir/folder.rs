@@ -1,4 +1,4 @@
-//! The folders of a log dir: partitions, and partitions that were deleted or set aside. The name tells which.
+//! The subdirectories of a log dir: partitions, and partitions that were deleted or set aside. The name tells which.
 
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 use uuid::Uuid;
@@ -13,7 +13,7 @@ const NAME_LENGTH_MAX: usize = 255;
 /// Kafka's metadata log, which is stored among the partitions but is not one of them.
 const CLUSTER_METADATA: &str = "__cluster_metadata";
 
-/// The kinds of folders in a log dir.
+/// The kinds of subdirectories in a log dir.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Folder {
     /// `<topic>-<partition>`: a partition's log.
@@ -27,7 +27,7 @@ pub enum Folder {
 }
 
 impl Folder {
-    /// Parses a folder's name. Returns `None` for a folder of another kind.
+    /// Parses a directory's name. Returns `None` for a directory of another kind.
     pub fn parse(name: &str) -> Option<Self> {
         let retired = |stem: &str| {
             stem.rsplit_once('.').is_some_and(|(of, unique)| !unique.is_empty() && of.contains('-'))
@@ -45,17 +45,17 @@ impl Folder {
         parse_partition(name).map(Self::Partition)
     }
 
-    /// Returns the folder of a deleted partition that is still to be removed.
+    /// Returns the directory of a deleted partition that is still to be removed.
     pub fn deleting(partition: &TopicPartition, unique: Uuid) -> Self {
         Self::Deleting(retired_name(partition, unique, DELETE_SUFFIX))
     }
 
-    /// Returns the folder of a partition that no topic claims.
+    /// Returns the directory of a partition that no topic claims.
     pub fn stray(partition: &TopicPartition, unique: Uuid) -> Self {
         Self::Stray(retired_name(partition, unique, STRAY_SUFFIX))
     }
 
-    /// Returns the folder's name.
+    /// Returns the directory's name.
     pub fn name(&self) -> String {
         match self {
             Self::Partition(partition) => partition.to_string(),

@@ -1,13 +1,12 @@
-//! Refuses folders with data that Sapwood did not write, before anything in them changes.
+//! Refuses directories with data that Sapwood did not write, before anything in them changes.
 
 use std::io;
 use std::path::Path;
 
 use super::{LOCK_FILE_NAME, OpenError, apache_kafka, identity};
-use crate::checkpoint::TEMPORARY_SUFFIX;
-use crate::disk::{DirEntry, Disk};
+use crate::disk::{DirEntry, Disk, TEMPORARY_SUFFIX};
 
-/// Refuses a folder with another program's data. Changes nothing.
+/// Refuses a directory with another program's data. Changes nothing.
 ///
 /// # Errors
 /// [`OpenError::ApacheKafka`], [`OpenError::NotEmpty`], or an I/O error.
@@ -19,24 +18,24 @@ pub fn refuse_foreign<D: Disk>(disk: &D, path: &Path) -> Result<(), OpenError> {
     }
     match disk.list(path) {
         Ok(entries) => refuse_unidentified(path, &entries),
-        // Taking the lock creates the folder.
+        // Taking the lock creates the directory.
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         Err(error) => Err(failed("list the directory")(error)),
     }
 }
 
-/// Refuses a folder that is not empty and has no `meta.properties`.
+/// Refuses a directory that is not empty and has no `meta.properties`.
 pub(super) fn refuse_unidentified(path: &Path, entries: &[DirEntry]) -> Result<(), OpenError> {
     if entries.iter().any(|entry| entry.name == identity::FILE_NAME) {
         return Ok(());
     }
-    match entries.iter().find(|entry| !may_lie_in_an_empty_dir(&entry.name)) {
+    match entries.iter().find(|entry| !is_allowed_in_empty_dir(&entry.name)) {
         Some(entry) => Err(OpenError::NotEmpty { path: path.into(), found: entry.name.clone() }),
         None => Ok(()),
     }
 }
 
 /// Returns whether an interrupted first start or a new file system may have left this file.
-fn may_lie_in_an_empty_dir(name: &str) -> bool {
+fn is_allowed_in_empty_dir(name: &str) -> bool {
     name == LOCK_FILE_NAME || name == "lost+found" || name.ends_with(TEMPORARY_SUFFIX)
 }

@@ -1,4 +1,4 @@
-//! Generations: counters by which the log dirs of a broker recognize an older copy of one of them.
+//! Generations: counters that reveal when one of a broker's log dirs was restored from an older copy.
 //!
 //! ```text
 //! 4_4QedThQ2iamiPueYyk8Q 1742
@@ -14,14 +14,14 @@ use std::collections::BTreeMap;
 use std::io;
 
 use super::{DirectoryId, LogDir};
-use crate::checkpoint::{read_if_there, replace};
+use crate::checkpoint::{read_if_exists, replace};
 use crate::disk::Disk;
 
 /// The name of the file in each log dir.
 const FILE_NAME: &str = "sapwood-generations";
 
-/// A jump larger than any lead that a dir can have over the values that the others have stored: months of counting.
-const BEYOND_ANY_LEAD: u64 = 1_000_000;
+/// The amount added to the counter of a missing dir. It equals months of counting, more than the dir can be ahead of its stored value.
+const MISSING_DIR_INCREMENT: u64 = 1_000_000;
 
 /// The highest generation that each log dir is known to have reached.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -40,7 +40,7 @@ impl Generations {
     pub fn outdate_others<D: Disk>(&mut self, present: &[&LogDir<D>]) {
         let is_present = |id| present.iter().any(|dir| dir.identity.directory_id == Some(id));
         for (_, generation) in self.0.iter_mut().filter(|(id, _)| !is_present(**id)) {
-            *generation = generation.saturating_add(BEYOND_ANY_LEAD);
+            *generation = generation.saturating_add(MISSING_DIR_INCREMENT);
         }
     }
 
@@ -56,7 +56,7 @@ impl<D: Disk> LogDir<D> {
     /// # Errors
     /// An I/O error.
     pub fn generations(&self) -> io::Result<Generations> {
-        let text = read_if_there(&self.disk, &self.path.join(FILE_NAME))?.unwrap_or_default();
+        let text = read_if_exists(&self.disk, &self.path.join(FILE_NAME))?.unwrap_or_default();
         let parse = |line: &str| {
             let (id, generation) = line.split_once(' ')?;
             Some((id.parse().ok()?, generation.parse().ok()?))

@@ -20,7 +20,7 @@ use protocol::ids::{NodeId, TopicId};
 use uuid::Uuid;
 
 use super::Owner;
-use crate::checkpoint::read_if_there;
+use crate::checkpoint::read_if_exists;
 use crate::disk::Disk;
 
 pub(super) const FILE_NAME: &str = "meta.properties";
@@ -149,7 +149,7 @@ impl Identity {
         disk: &D,
         log_dir: &Path,
     ) -> io::Result<Option<Result<Self, IdentityError>>> {
-        let content = read_if_there(disk, &log_dir.join(FILE_NAME))?;
+        let content = read_if_exists(disk, &log_dir.join(FILE_NAME))?;
         Ok(content.map(|content| Self::parse(&content)))
     }
 
@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_is_named() {
+    fn errors_name_the_damage() {
         let said = |text: &str| Identity::parse(text.as_bytes()).expect_err("damaged").to_string();
         assert!(said("").contains("no version"));
         assert!(said("version=1\ncluster.id=x\n").contains("no node.id"));

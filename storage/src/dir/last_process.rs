@@ -15,7 +15,7 @@ use uuid::{Builder, Uuid, Version};
 
 use super::LogDir;
 use super::siblings::SIBLINGS_FILE_NAME;
-use crate::checkpoint::{read_if_there, replace};
+use crate::checkpoint::{read_if_exists, replace};
 use crate::disk::{Disk, DiskFile, OpenMode, has_run_out};
 
 /// The name of the file in each log dir.
@@ -23,7 +23,7 @@ const LAST_PROCESS_FILE_NAME: &str = "sapwood-last-process";
 
 /// The state of a dir, compared with how the broker left it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Memory {
+pub enum Freshness {
     /// Nothing is missing.
     Current,
     /// The dir is new, or an operator has given up another dir ([`SIBLINGS_FILE_NAME`] is missing).
@@ -32,7 +32,7 @@ pub enum Memory {
     Outdated,
 }
 
-impl Memory {
+impl Freshness {
     /// The last line of the file. It stays there until the controller knows what is missing: a crash before that must not hide the loss.
     fn line(self) -> &'static str {
         match self {
@@ -69,23 +69,25 @@ impl<D: Disk> LogDir<D> {
     ///
     /// # Errors
     /// An I/O error.
-    pub fn memory(&self, registered: Option<Uuid>) -> io::Result<Memory> {
-        let text = read_if_there(&self.disk, &self.last_process())?.unwrap_or_default();
+    pub fn freshness(&self, registered: Option<Uuid>) -> io::Result<Freshness> {
+        let text = read_if_exists(&self.disk, &self.last_process())?.unwrap_or_default();
         let text = String::from_utf8_lossy(&text);
         let has_siblings =
-            read_if_there(&self.disk, &self.path.join(SIBLINGS_FILE_NAME))?.is_some();
+            read_if_exists(&self.disk, &self.path.join(SIBLINGS_FILE_NAME))?.is_some();
         if !has_siblings && text.is_empty() {
-            return Ok(Memory::Blank);
+            return Ok(Freshness::Blank);
         }
         // After an earlier release has run, the file says nothing about the last process.
         let is_known = |id: Uuid| {
             !Process::writes_the_file(id)
                 || text.split_whitespace().any(|known| known.parse() == Ok(id))
         };
-        match text.ends_with(Memory::Outdated.line()) || !registered.is_none_or(is_known) {
-            true => Ok(Memory::Outdated),
-            false if !has_siblings || text.ends_with(Memory::Blank.line()) => Ok(Memory::Blank),
-            false => Ok(Memory::Current),
+        match text.ends_with(Freshness::Outdated.line()) || !registered.is_none_or(is_known) {
+            true => Ok(Freshness::Outdated),
+            false if !has_siblings || text.ends_with(Freshness::Blank.line()) => {
+                Ok(Freshness::Blank)
+            }
+            false => Ok(Freshness::Current),
         }
     }
 
@@ -93,9 +95,9 @@ impl<D: Disk> LogDir<D> {
     ///
     /// # Errors
     /// An I/O error.
-    pub fn note_process(&self, process: Process, memory: Memory) -> io::Result<()> {
+    pub fn note_process(&self, process: Process, freshness: Freshness) -> io::Result<()> {
         let registered = process.registered.unwrap_or(process.id);
-        let text = format!("{} {registered}\n{}", process.id, memory.line());
+        let text = format!("{} {registered}\n{}", process.id, freshness.line());
         match replace(&self.disk, &self.path, LAST_PROCESS_FILE_NAME, text.as_bytes()) {
             // A broker must be able to start on a full disk, so that an operator can delete records.
             Err(full) if has_run_out(&full) => self.overwrite(&text, full),
@@ -105,7 +107,7 @@ impl<D: Disk> LogDir<D> {
 
     /// Overwrites the file in place, which needs no space. That is only atomic within one sector, and if the length stays the same.
     fn overwrite(&self, text: &str, otherwise: io::Error) -> io::Result<()> {
-        let old = read_if_there(&self.disk, &self.last_process())?;
+        let old = read_if_exists(&self.disk, &self.last_process())?;
         if old.is_none_or(|old| old.len() != text.len()) {
             return Err(otherwise);
         }

@@ -1,4 +1,4 @@
-//! A log dir: one folder of `log.dirs`, with all data that the broker keeps on that disk.
+//! A log dir: one entry of `log.dirs`, with all data that the broker keeps on that disk.
 //!
 //! ```text
 //! .lock                              held while a broker runs           (lock)
@@ -47,7 +47,7 @@ pub use self::foreign::refuse_foreign;
 pub use self::generations::Generations;
 pub use self::health::{Failure, Health};
 pub use self::identity::{ClusterId, DirectoryId, Identity, IdentityError};
-pub use self::last_process::{Memory, Process};
+pub use self::last_process::{Freshness, Process};
 pub use self::siblings::{SIBLINGS_FILE_NAME, SiblingsError, check_siblings, note_siblings};
 use crate::checkpoint::{Checkpoint, Malformed, Offsets, ReadError, lines, replace};
 use crate::disk::{Disk, DiskFile, OpenMode};
@@ -144,7 +144,7 @@ impl<D: Disk> LogDir<D> {
     /// Locks the dir, checks its identity, formats it if it is empty, and consumes the clean shutdown marker.
     ///
     /// # Errors
-    /// [`OpenError`]. An error leaves behind at most the lock file or an empty folder, and nothing at all in a dir of another program.
+    /// [`OpenError`]. An error leaves behind at most the lock file or an empty directory, and nothing at all in a dir of another program.
     pub fn open(disk: &D, path: &Path, owner: &Owner) -> Result<Self, OpenError> {
         let failed = |doing| move |error| OpenError::Io { path: path.into(), doing, error };
         refuse_foreign(disk, path)?;
@@ -216,7 +216,7 @@ impl<D: Disk> LogDir<D> {
         &self.disk
     }
 
-    /// Lists the partition folders in the dir, ordered by name. Other folders are skipped.
+    /// Lists the partition directories in the dir, ordered by name. Other directories are skipped.
     pub fn folders(&self) -> io::Result<Vec<Folder>> {
         let entries = self.disk.list(&self.path)?;
         let folders = entries.iter().filter(|entry| entry.is_dir);
@@ -228,7 +228,7 @@ impl<D: Disk> LogDir<D> {
         self.path.join(partition.to_string())
     }
 
-    /// Creates a partition's folder durably.
+    /// Creates a partition's directory durably.
     pub fn create_partition(&self, partition: &TopicPartition) -> io::Result<PathBuf> {
         let path = self.partition_path(partition);
         self.disk.create_dir(&path)?;
@@ -236,8 +236,8 @@ impl<D: Disk> LogDir<D> {
         Ok(path)
     }
 
-    /// Renames a partition's folder durably, so that a topic of the same name can be created at once. [`LogDir::remove`] deletes the files
-    /// later.
+    /// Renames a partition's directory durably, so that a topic of the same name can be created at once. [`LogDir::remove`] deletes the
+    /// files later.
     pub fn retire(
         &self,
         partition: &TopicPartition,
@@ -253,11 +253,11 @@ impl<D: Disk> LogDir<D> {
         Ok(to)
     }
 
-    /// Deletes a retired folder and its content. This is slow: do not call it on a thread that serves requests. After a crash, the next
+    /// Deletes a retired directory and its content. This is slow: do not call it on a thread that serves requests. After a crash, the next
     /// start continues with the files that are left.
     ///
     /// # Panics
-    /// If the folder is a partition that was not retired.
+    /// If the directory is a partition that was not retired.
     pub fn remove(&self, folder: &Folder) -> io::Result<()> {
         assert!(!matches!(folder, Folder::Partition(_)), "{} is in use", folder.name());
         remove_tree(&self.disk, &self.path.join(folder.name()))?;
@@ -275,7 +275,7 @@ impl<D: Disk> LogDir<D> {
     }
 }
 
-/// Creates the folder if necessary, and takes its lock, which is held until the returned file is dropped.
+/// Creates the directory if necessary, and takes its lock, which is held until the returned file is dropped.
 ///
 /// # Errors
 /// [`OpenError::Locked`] if another process holds the lock.
@@ -295,7 +295,7 @@ pub fn cluster_of<D: Disk>(disk: &D, path: &Path) -> Option<ClusterId> {
     Identity::read(disk, path).ok()??.ok()?.cluster_id
 }
 
-/// The reason for renaming a partition's folder.
+/// The reason for renaming a partition's directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Retire {
     /// Its topic was deleted. The files are removed in the background.

@@ -16,7 +16,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::{DirectoryId, LogDir};
-use crate::checkpoint::{read_if_there, replace};
+use crate::checkpoint::{read_if_exists, replace};
 use crate::disk::Disk;
 
 /// The name of the file in each log dir.
@@ -32,7 +32,7 @@ pub enum SiblingsError {
     #[error(
         "the log dir that was last at {} (directory.id={id}) is missing, and without it its \
          partitions would start empty. Mount it, and add it to log.dirs. If it is lost for good, \
-         delete the file {} in the other log dirs; the data in it is lost then",
+         delete the file {} in the other log dirs; this gives up its data",
         last_path,
         SIBLINGS_FILE_NAME
     )]
@@ -123,7 +123,7 @@ fn present<D: Disk>(dirs: &[&LogDir<D>]) -> BTreeMap<DirectoryId, String> {
 
 /// Reads the file's text, which is empty if the file does not exist.
 fn read<D: Disk>(dir: &LogDir<D>) -> Result<String, SiblingsError> {
-    let bytes = read_if_there(dir.disk(), &dir.path().join(SIBLINGS_FILE_NAME));
+    let bytes = read_if_exists(dir.disk(), &dir.path().join(SIBLINGS_FILE_NAME));
     let bytes = bytes.map_err(failed(dir, "read"))?.unwrap_or_default();
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }

@@ -96,7 +96,7 @@ fn locks_of_java_programs_and_of_sapwood_exclude_each_other() {
     take().expect_err("the broker has it");
 }
 
-/// Returns every file and folder below `dir`, with its content and modification time.
+/// Returns every file and directory below `dir`, with its content and modification time.
 fn tree(dir: &Path) -> BTreeMap<PathBuf, (SystemTime, Vec<u8>)> {
     let mut found = BTreeMap::new();
     for entry in std::fs::read_dir(dir).expect("the folder").flatten() {
@@ -199,7 +199,7 @@ fn a_dir_from_before_directory_ids_is_given_one() {
 }
 
 #[test]
-fn only_a_close_of_a_working_dir_is_clean() {
+fn only_closing_a_healthy_dir_marks_it_clean() {
     let disk = MemDisk::new();
     let first = open(&disk, &owner(1)).expect("formats");
     assert_eq!(first.last_shutdown(), LastShutdown::Unclean);
@@ -307,15 +307,15 @@ fn process(id: u128) -> Uuid {
 }
 
 /// Returns the state of a dir at the next start, if `registered` was the last registered process.
-fn remembered(dir: &LogDir<MemDisk>, registered: u128) -> Memory {
-    dir.memory(Some(process(registered))).expect("the disk works")
+fn freshness_of(dir: &LogDir<MemDisk>, registered: u128) -> Freshness {
+    dir.freshness(Some(process(registered))).expect("the disk works")
 }
 
 /// Lets a process use the dir, after `registered` was the last registered process.
 fn used_by(dir: &LogDir<MemDisk>, id: u128, registered: u128) {
     let process = Process { id: process(id), registered: Some(process(registered)) };
-    let memory = remembered(dir, registered);
-    dir.note_process(process, memory).expect("the disk works");
+    let freshness = freshness_of(dir, registered);
+    dir.note_process(process, freshness).expect("the disk works");
     note_siblings(&[dir], Path::new("/a")).expect("the disk works");
 }
 
@@ -323,20 +323,24 @@ fn used_by(dir: &LogDir<MemDisk>, id: u128, registered: u128) {
 fn a_dir_that_was_restored_from_an_older_copy_is_recognised_until_the_loss_was_reported() {
     let disk = MemDisk::new();
     let dir = open_at(&disk, "/a", 1);
-    assert_eq!(remembered(&dir, 1), Memory::Blank, "it is new");
+    assert_eq!(freshness_of(&dir, 1), Freshness::Blank, "it is new");
     used_by(&dir, 2, 1);
-    assert_eq!(remembered(&dir, 2), Memory::Blank, "the controller does not know yet");
+    assert_eq!(freshness_of(&dir, 2), Freshness::Blank, "the controller does not know yet");
     let reported = Process { id: process(2), registered: None };
-    dir.note_process(reported, Memory::Current).expect("the disk works");
-    assert_eq!(remembered(&dir, 2), Memory::Current);
+    dir.note_process(reported, Freshness::Current).expect("the disk works");
+    assert_eq!(freshness_of(&dir, 2), Freshness::Current);
     used_by(&dir, 3, 2);
-    assert_eq!(remembered(&dir, 3), Memory::Current);
-    assert_eq!(remembered(&dir, 2), Memory::Current, "process 3 ended before it had registered");
-    assert_eq!(remembered(&dir, 4), Memory::Outdated, "process 4 has never used this copy");
+    assert_eq!(freshness_of(&dir, 3), Freshness::Current);
+    assert_eq!(
+        freshness_of(&dir, 2),
+        Freshness::Current,
+        "process 3 ended before it had registered"
+    );
+    assert_eq!(freshness_of(&dir, 4), Freshness::Outdated, "process 4 has never used this copy");
     used_by(&dir, 5, 4);
-    assert_eq!(remembered(&dir, 5), Memory::Outdated, "the controller does not know yet");
+    assert_eq!(freshness_of(&dir, 5), Freshness::Outdated, "the controller does not know yet");
     disk.remove_file(Path::new("/a/sapwood-last-process")).expect("it is there");
-    assert_eq!(remembered(&dir, 5), Memory::Outdated, "process 5 wrote the file");
+    assert_eq!(freshness_of(&dir, 5), Freshness::Outdated, "process 5 wrote the file");
 }
 
 /// Found by a seed: a broker did not start while one of its disks was full.
@@ -345,11 +349,11 @@ fn a_process_is_recorded_on_a_full_disk() {
     let disk = MemDisk::new();
     let dir = open_at(&disk, "/a", 1);
     used_by(&dir, 1, 0);
-    dir.note_process(Process { id: process(1), registered: None }, Memory::Current).expect("ok");
+    dir.note_process(Process { id: process(1), registered: None }, Freshness::Current).expect("ok");
     disk.set_capacity(Some(disk.bytes()));
     used_by(&dir, 2, 1);
     disk.crash(0);
-    assert_eq!(remembered(&dir, 2), Memory::Current);
+    assert_eq!(freshness_of(&dir, 2), Freshness::Current);
 }
 
 #[test]
@@ -357,11 +361,11 @@ fn a_dir_that_an_earlier_release_has_used_in_between_is_current() {
     let disk = MemDisk::new();
     let dir = open_at(&disk, "/a", 1);
     used_by(&dir, 1, 0);
-    dir.note_process(Process { id: process(1), registered: None }, Memory::Current).expect("ok");
+    dir.note_process(Process { id: process(1), registered: None }, Freshness::Current).expect("ok");
     let earlier = Uuid::new_v4();
-    assert_eq!(dir.memory(Some(earlier)).expect("the disk works"), Memory::Current);
+    assert_eq!(dir.freshness(Some(earlier)).expect("the disk works"), Freshness::Current);
     disk.remove_file(Path::new("/a/sapwood-last-process")).expect("it is there");
-    assert_eq!(dir.memory(Some(earlier)).expect("the disk works"), Memory::Current);
+    assert_eq!(dir.freshness(Some(earlier)).expect("the disk works"), Freshness::Current);
 }
 
 #[test]
@@ -386,6 +390,6 @@ fn an_older_copy_is_recognized_even_if_another_dir_was_given_up() {
     let dir = open_at(&disk, "/a", 1);
     used_by(&dir, 2, 1);
     disk.remove_file(&dir.path().join(SIBLINGS_FILE_NAME)).expect("it is there");
-    assert_eq!(remembered(&dir, 2), Memory::Blank);
-    assert_eq!(remembered(&dir, 3), Memory::Outdated);
+    assert_eq!(freshness_of(&dir, 2), Freshness::Blank);
+    assert_eq!(freshness_of(&dir, 3), Freshness::Outdated);
 }

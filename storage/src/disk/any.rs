@@ -1,4 +1,4 @@
-//! Either disk: the same compiled code runs on the operating system's files and on simulated ones.
+//! A real or a simulated disk: the same compiled code runs on the operating system's files and on simulated ones.
 //!
 //! Each call costs one extra branch. A slice of a map holds the `Arc` that it was taken from, as with each disk alone. The number of
 //! references to a map therefore still tells whether a file may be truncated.
@@ -43,7 +43,7 @@ pub enum AnyMap {
     Mem(MemMap),
 }
 
-/// Evaluates an expression for whichever variant it is.
+/// Evaluates an expression for either variant.
 macro_rules! either {
     ($any:expr, $inner:ident => $answer:expr) => {
         match $any {
@@ -206,8 +206,8 @@ impl DiskMap for AnyMap {
         either!(self, map => map.populate(range));
     }
 
-    fn let_go(&self, range: Range<u64>) {
-        either!(self, map => map.let_go(range));
+    fn release(&self, range: Range<u64>) {
+        either!(self, map => map.release(range));
     }
 }
 

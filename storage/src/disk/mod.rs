@@ -11,7 +11,7 @@
 //! - written bytes are visible to every reader at once, but durable only after [`DiskFile::sync`] of that file; before that, any subset of
 //!   their pages may survive;
 //! - a file's length is durable after [`DiskFile::sync`];
-//! - a new, renamed or removed name is durable only after [`Disk::sync_dir`] of its folder; a rename is atomic;
+//! - a new, renamed or removed name is durable only after [`Disk::sync_dir`] of its directory; a rename is atomic;
 //! - file systems journal names and lengths in one sequence: if a name is durable or has survived, so has every length that was
 //!   [allocated](DiskFile::allocate) or [set](DiskFile::set_len) before it;
 //! - bytes within a file's length that were never written read as zeros.
@@ -38,6 +38,9 @@ pub use os::{OsDisk, OsFile};
 
 pub use crate::map::Map;
 
+/// The suffix of the temporary file of [`write_file`]. A file left over from a crash is overwritten by the next replacement.
+pub const TEMPORARY_SUFFIX: &str = ".tmp";
+
 /// The mode in which a file is opened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpenMode {
@@ -51,12 +54,12 @@ pub enum OpenMode {
     CreateNew,
 }
 
-/// An entry of a folder.
+/// An entry of a directory.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct DirEntry {
-    /// The name, without its folder. Names that are not UTF-8 are not listed, since they cannot be ours.
+    /// The name, without its directory. Names that are not UTF-8 are not listed, since they cannot be ours.
     pub name: String,
-    /// True if it is a folder.
+    /// True if it is a directory.
     pub is_dir: bool,
 }
 
@@ -76,19 +79,19 @@ pub trait Disk: Clone + fmt::Debug + Send + Sync + 'static {
 
     /// Opens or creates a file. A new name is durable after [`Disk::sync_dir`].
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Self::File>;
-    /// Creates a folder and its missing parents.
+    /// Creates a directory and its missing parents.
     fn create_dir(&self, path: &Path) -> io::Result<()>;
-    /// Lists the entries of a folder, ordered by name.
+    /// Lists the entries of a directory, ordered by name.
     fn list(&self, dir: &Path) -> io::Result<Vec<DirEntry>>;
     /// Returns a file's length and modification time without opening it.
     fn info(&self, path: &Path) -> io::Result<FileInfo>;
-    /// Renames a file or folder, and replaces a file that has the new name.
+    /// Renames a file or directory, and replaces a file that has the new name.
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
     /// Removes a file's name. Open handles and maps keep the content.
     fn remove_file(&self, path: &Path) -> io::Result<()>;
-    /// Removes an empty folder.
+    /// Removes an empty directory.
     fn remove_dir(&self, path: &Path) -> io::Result<()>;
-    /// Makes the names in a folder durable. An error is final, unless [no descriptor was free](is_out_of_descriptors) for the folder.
+    /// Makes the names in a directory durable. An error is final, unless [no descriptor was free](is_out_of_descriptors) for the directory.
     fn sync_dir(&self, dir: &Path) -> io::Result<()>;
     /// Returns the number of bytes that can still be allocated.
     fn free_bytes(&self, dir: &Path) -> io::Result<u64>;
@@ -120,7 +123,7 @@ pub trait DiskFile: fmt::Debug + Send + Sync + 'static {
     /// Makes the content and the length durable. An error is final.
     fn sync(&self) -> io::Result<()>;
     /// Drops the clean pages of a range from the page cache, so that the next read shows what is on the device. This is a hint; pages of a
-    /// map stay until they are [released](DiskMap::let_go).
+    /// map stay until they are [released](DiskMap::release).
     fn forget_cached(&self, range: Range<u64>) -> io::Result<()>;
     /// Maps the first `len` bytes, of which the first `readable` already hold data. The map may be longer than the file. Returns `None` if
     /// the file cannot be mapped: use reads and writes instead.
@@ -151,7 +154,7 @@ pub trait DiskMap: fmt::Debug + Send + Sync + 'static {
     /// Adds pages that will be written next to the page table, as far as they are allocated. A hint.
     fn populate(&self, range: Range<u64>);
     /// Removes pages from the page table, so that the page cache may drop them. They come back when they are accessed.
-    fn let_go(&self, range: Range<u64>);
+    fn release(&self, range: Range<u64>);
 }
 
 /// Returns whether a failed open, allocation or write ran out of something that may be available again later: space, a quota, or
@@ -165,6 +168,14 @@ pub fn has_run_out(error: &io::Error) -> bool {
 /// yet.
 pub fn is_out_of_descriptors(error: &io::Error) -> bool {
     matches!(error.raw_os_error(), Some(libc::EMFILE | libc::ENFILE))
+}
+
+/// Converts the error for a missing file or directory to `None`.
+pub(crate) fn if_exists<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+    match result {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        result => result.map(Some),
+    }
 }
 
 /// Reads a whole small file.
@@ -185,10 +196,10 @@ pub fn read_exact_at<F: DiskFile>(file: &F, into: &mut [u8], at: u64) -> io::Res
 }
 
 /// Replaces a small file: writes a temporary file next to it, syncs it, and renames it. To make the new name durable, the caller must sync
-/// the folder.
+/// the directory.
 pub fn write_file<D: Disk>(disk: &D, path: &Path, content: &[u8]) -> Result<(), WriteFileError> {
     let mut temporary = path.as_os_str().to_owned();
-    temporary.push(".tmp");
+    temporary.push(TEMPORARY_SUFFIX);
     let temporary = Path::new(&temporary);
     let file = disk.open(temporary, OpenMode::Create).map_err(WriteFileError::Write)?;
     let written = file.set_len(0).and_then(|()| file.write_at(&[IoSlice::new(content)], 0));

@@ -2,18 +2,19 @@
 
 mod memory;
 
-use std::ffi::CString;
 use std::fs::{self, File, OpenOptions, TryLockError};
-use std::io::{self, IoSlice};
+use std::io::{self, IoSlice, IoSliceMut};
+use std::num::NonZeroU64;
 use std::ops::Range;
 use std::os::fd::AsRawFd;
-use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use protocol::ids::TimestampMs;
+use rustix::fs::{Advice, FallocateFlags, fadvise, fallocate, statvfs};
+use rustix::io::{Errno, ReadWriteFlags, preadv2, pwritev, retry_on_intr};
 
 use super::{DirEntry, Disk, DiskFile, FileInfo, OpenMode};
 use crate::map::Map;
@@ -79,8 +80,8 @@ impl Disk for OsDisk {
     }
 
     fn free_bytes(&self, dir: &Path) -> io::Result<u64> {
-        let path = CString::new(dir.as_os_str().as_bytes())?;
-        free_bytes(&path)
+        let stat = statvfs(dir)?;
+        Ok(stat.f_bavail.saturating_mul(stat.f_frsize))
     }
 
     fn is_memory_short(&self) -> bool {
@@ -111,15 +112,14 @@ impl DiskFile for OsFile {
     fn read_resident_at(&self, into: &mut [u8], at: u64) -> io::Result<Option<usize>> {
         let mut done = 0;
         while let Some(rest @ [_, ..]) = into.get_mut(done..) {
-            match read_nowait(&self.0, rest, at + done as u64) {
+            let parts = &mut [IoSliceMut::new(rest)];
+            match preadv2(&self.0, parts, at + done as u64, ReadWriteFlags::NOWAIT) {
                 Ok(0) => break,
                 Ok(read) => done += read,
-                Err(error) => match error.raw_os_error() {
-                    Some(libc::EINTR) => {}
-                    // Not in memory, or the file system cannot tell, which must be treated the same.
-                    Some(libc::EAGAIN | libc::EOPNOTSUPP) => return Ok(None),
-                    _ => return Err(error),
-                },
+                Err(Errno::INTR) => {}
+                // Not in memory, or the file system cannot tell, which must be treated the same.
+                Err(Errno::AGAIN | Errno::OPNOTSUPP) => return Ok(None),
+                Err(error) => return Err(error.into()),
             }
         }
         Ok(Some(done))
@@ -132,15 +132,12 @@ impl DiskFile for OsFile {
             let mut rest = parts.as_mut_slice();
             IoSlice::advance_slices(&mut rest, 0);
             while !rest.is_empty() {
-                match write_vectored(&self.0, rest, at) {
-                    Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
-                    Ok(written) => {
-                        at += written as u64;
-                        IoSlice::advance_slices(&mut rest, written);
-                    }
-                    Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                    Err(error) => return Err(error),
+                let written = retry_on_intr(|| pwritev(&self.0, rest, at))?;
+                if written == 0 {
+                    return Err(io::ErrorKind::WriteZero.into());
                 }
+                at += written as u64;
+                IoSlice::advance_slices(&mut rest, written);
             }
         }
         Ok(())
@@ -151,10 +148,10 @@ impl DiskFile for OsFile {
         if len <= before {
             return Ok(());
         }
-        allocate(&self.0, before..len).or_else(|error| {
+        self.fallocate(FallocateFlags::empty(), before..len).or_else(|error| {
             // fallocate may have extended the file before it ran out of space.
             self.0.set_len(before)?;
-            Err(error)
+            Err(error.into())
         })
     }
 
@@ -166,9 +163,10 @@ impl DiskFile for OsFile {
         if range.is_empty() {
             return Ok(());
         }
-        match zero_range(&self.0, range.clone()) {
-            Err(error) if error.raw_os_error() == Some(libc::EOPNOTSUPP) => self.write_zeros(range),
-            result => result,
+        let mode = FallocateFlags::ZERO_RANGE | FallocateFlags::KEEP_SIZE;
+        match self.fallocate(mode, range.clone()) {
+            Err(Errno::OPNOTSUPP) => self.write_zeros(range),
+            result => Ok(result?),
         }
     }
 
@@ -178,7 +176,9 @@ impl DiskFile for OsFile {
     }
 
     fn forget_cached(&self, range: Range<u64>) -> io::Result<()> {
-        forget_cached(&self.0, range)
+        // The kernel takes signed positions.
+        let len = range.end.min(i64::MAX as u64) - range.start;
+        Ok(fadvise(&self.0, range.start, NonZeroU64::new(len), Advice::DontNeed)?)
     }
 
     fn map(&self, len: u64, readable: u64) -> io::Result<Option<Arc<Map>>> {
@@ -200,6 +200,10 @@ impl OsFile {
         Map::open(&self.0, len, readable)
     }
 
+    fn fallocate(&self, mode: FallocateFlags, range: Range<u64>) -> Result<(), Errno> {
+        retry_on_intr(|| fallocate(&self.0, mode, range.start, range.end - range.start))
+    }
+
     /// Writes zeros, for file systems without FALLOC_FL_ZERO_RANGE (tmpfs, NFS).
     fn write_zeros(&self, range: Range<u64>) -> io::Result<()> {
         let zeros = [0; 64 * 1024];
@@ -210,60 +214,6 @@ impl OsFile {
             at += len as u64;
         }
         Ok(())
-    }
-}
-
-#[expect(unsafe_code, reason = "std has no statvfs")]
-fn free_bytes(path: &CString) -> io::Result<u64> {
-    // SAFETY: `path` is a C string that outlives the call, and statvfs fills a plain struct for which zeros are valid.
-    let (result, stat) = unsafe {
-        let mut stat: libc::statvfs = std::mem::zeroed();
-        (libc::statvfs(path.as_ptr(), &raw mut stat), stat)
-    };
-    check(result as isize)?;
-    Ok(stat.f_bavail.saturating_mul(stat.f_frsize))
-}
-
-#[expect(unsafe_code, reason = "std has no preadv2")]
-fn read_nowait(file: &File, into: &mut [u8], at: u64) -> io::Result<usize> {
-    let part = libc::iovec { iov_base: into.as_mut_ptr().cast(), iov_len: into.len() };
-    // SAFETY: the one iovec describes `into`, which is borrowed mutably for the call.
-    let read = unsafe {
-        libc::preadv2(file.as_raw_fd(), &raw const part, 1, signed(at)?, libc::RWF_NOWAIT)
-    };
-    check(read)
-}
-
-#[expect(unsafe_code, reason = "std has no stable positioned vectored write")]
-fn write_vectored(file: &File, parts: &[IoSlice<'_>], at: u64) -> io::Result<usize> {
-    let count = libc::c_int::try_from(parts.len().min(PARTS_MAX)).map_err(io::Error::other)?;
-    // SAFETY: IoSlice is guaranteed to have the layout of iovec on Unix, and the slices are borrowed for the call.
-    let written =
-        unsafe { libc::pwritev(file.as_raw_fd(), parts.as_ptr().cast(), count, signed(at)?) };
-    check(written)
-}
-
-/// Allocates blocks for the range, and extends the file to its end.
-fn allocate(file: &File, range: Range<u64>) -> io::Result<()> {
-    fallocate(file, 0, range)
-}
-
-/// Zeros the range; its blocks stay allocated.
-fn zero_range(file: &File, range: Range<u64>) -> io::Result<()> {
-    fallocate(file, libc::FALLOC_FL_ZERO_RANGE | libc::FALLOC_FL_KEEP_SIZE, range)
-}
-
-#[expect(unsafe_code, reason = "std has no fallocate")]
-fn fallocate(file: &File, mode: libc::c_int, range: Range<u64>) -> io::Result<()> {
-    let (start, len) = (signed(range.start)?, signed(range.end - range.start)?);
-    loop {
-        // SAFETY: plain numbers; the descriptor is open for as long as `file` is borrowed.
-        let result = unsafe { libc::fallocate(file.as_raw_fd(), mode, start, len) };
-        match check(result as isize) {
-            Ok(_) => return Ok(()),
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) => return Err(error),
-        }
     }
 }
 
@@ -278,30 +228,12 @@ fn try_record_lock(file: &File) -> io::Result<bool> {
     lock.l_whence = libc::SEEK_SET as libc::c_short;
     // SAFETY: the descriptor is open for as long as `file` is borrowed, and `lock` outlives the call.
     let result = unsafe { libc::fcntl(file.as_raw_fd(), libc::F_OFD_SETLK, &raw const lock) };
-    match check(result as isize) {
-        Ok(_) => Ok(true),
-        Err(error) if matches!(error.raw_os_error(), Some(libc::EAGAIN | libc::EACCES)) => {
-            Ok(false)
-        }
-        Err(error) => Err(error),
+    if result >= 0 {
+        return Ok(true);
     }
-}
-
-#[expect(unsafe_code, reason = "std has no posix_fadvise")]
-fn forget_cached(file: &File, range: Range<u64>) -> io::Result<()> {
-    let (start, end) = (signed(range.start)?, signed(range.end).unwrap_or(libc::off_t::MAX));
-    let advice = libc::POSIX_FADV_DONTNEED;
-    // SAFETY: plain numbers; the descriptor is open for as long as `file` is borrowed.
-    match unsafe { libc::posix_fadvise(file.as_raw_fd(), start, end - start, advice) } {
-        0 => Ok(()),
-        error => Err(io::Error::from_raw_os_error(error)),
+    let error = io::Error::last_os_error();
+    match error.raw_os_error() {
+        Some(libc::EAGAIN | libc::EACCES) => Ok(false),
+        _ => Err(error),
     }
-}
-
-fn signed(at: u64) -> io::Result<libc::off_t> {
-    libc::off_t::try_from(at).map_err(io::Error::other)
-}
-
-fn check(result: isize) -> io::Result<usize> {
-    usize::try_from(result).map_err(|_| io::Error::last_os_error())
 }

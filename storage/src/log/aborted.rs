@@ -27,7 +27,8 @@ impl<D: Disk> Log<D> {
 }
 
 impl<D: Disk> AbortedSearch<D> {
-    /// Returns those with records before `up_to`, which is at most the last stable offset. Reads a small file of each segment once.
+    /// Returns the aborted transactions with records before `up_to`, which is at most the last stable offset. Reads a small file of each
+    /// segment once.
     pub fn run(&self, up_to: Offset) -> io::Result<Vec<AbortedTransaction>> {
         let mut found = Vec::new();
         for segment in &self.segments {

@@ -254,10 +254,7 @@ impl<D: Disk> Log<D> {
             }
         }
         self.active.reserve(bytes).map_err(|error| self.space_error(error))?;
-        self.active.append(batches).map_err(|error| {
-            self.fence();
-            AppendError::Failed(error)
-        })
+        self.active.append(batches).map_err(|error| self.disk_error(error))
     }
 
     fn must_roll(
@@ -300,9 +297,11 @@ impl<D: Disk> Log<D> {
 
     /// Converts an I/O error. If the disk ran out of something, the append is only rejected; any other error fences the log.
     fn space_error(&self, error: io::Error) -> AppendError {
-        if has_run_out(&error) {
-            return AppendError::NoSpace(error);
-        }
+        if has_run_out(&error) { AppendError::NoSpace(error) } else { self.disk_error(error) }
+    }
+
+    /// Fences the log after an I/O error, and converts the error.
+    pub(super) fn disk_error(&self, error: io::Error) -> AppendError {
         self.fence();
         AppendError::Failed(error)
     }

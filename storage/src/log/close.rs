@@ -45,7 +45,7 @@ impl<D: Disk> Log<D> {
         Ok(self.offsets.end)
     }
 
-    /// Removes the log and its folder. This blocks.
+    /// Removes the log and its directory. This blocks.
     pub fn remove(self) -> io::Result<()> {
         let (disk, dir) = (self.disk().clone(), self.dir.clone());
         drop(self);

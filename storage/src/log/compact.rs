@@ -2,9 +2,9 @@
 //!
 //! ```text
 //! under the lock      let compaction = log.compaction(last_stable);
-//! without it          let dirt = compaction.dirt(cleaner_point, now, &policy)?;      is it worth a round?
-//!                     compaction.run(dirt, now, rules, pace, |swap| …)?              reads and writes
-//! under the lock           log.swap_in(swap)                                       once for each group of segments
+//! without it          let dirty_range = compaction.dirty_range(cleaner_point, now, &policy)?;    is a round needed?
+//!                     compaction.run(dirty_range, now, rules, pace, |swap| …)?                  reads and writes
+//! under the lock           log.swap_in(swap)                                                  once for each group of segments
 //! ```
 
 use std::collections::BTreeMap;
@@ -18,9 +18,9 @@ use protocol::ids::{Offset, ProducerId, TimestampMs};
 use super::append::AppendError;
 use super::{Log, Removal, Sealed};
 use crate::compact::rewrite::Step;
-use crate::compact::schedule::{Dirt, Policy};
+use crate::compact::schedule::{DirtyRange, Policy};
 use crate::compact::swap::Old;
-use crate::compact::{CompactError, LastWord, Pace, Round, Rules, Segment as Facts, Swap};
+use crate::compact::{CompactError, LastRecord, Pace, Round, Rules, Segment as Facts, Swap};
 use crate::disk::Disk;
 use crate::segment::txn_index::AbortedTransaction;
 use crate::segment::{Access, Segment, View, Walk};
@@ -36,37 +36,30 @@ pub struct Compaction<D: Disk> {
     /// The end of the part that may be compacted. Later records are undecided, not replicated, not yet synced, or needed to restore the
     /// state of their producers after a restart.
     up_to: Offset,
-    producers: BTreeMap<ProducerId, LastWord>,
+    producers: BTreeMap<ProducerId, LastRecord>,
 }
 
 impl<D: Disk> Log<D> {
     /// Collects the input for a compaction of this log. This is cheap.
     pub fn compaction(&self, last_stable: Offset) -> Compaction<D> {
-        let bases = self.sealed.iter().skip(1).map(|sealed| sealed.segment.base());
-        let ends = bases.chain(std::iter::once(self.active.base()));
-        let last_word = |(id, state): (ProducerId, &crate::producer::ProducerState)| {
+        let last_record = |(id, state): (ProducerId, &crate::producer::ProducerState)| {
             let last_data_offset = state.last_batch().map(|batch| batch.last_offset);
-            (id, LastWord { last_data_offset, epoch: state.epoch })
+            (id, LastRecord { last_data_offset, epoch: state.epoch })
         };
         let durable = last_stable.min(self.offsets.flushed);
-        let snapshot = self.producers.rest_on_log_from().unwrap_or(durable);
+        let snapshot = self.producers.replay_start().unwrap_or(durable);
         Compaction {
             disk: self.disk().clone(),
             dir: self.dir.clone(),
-            sealed: self
-                .sealed
-                .iter()
-                .zip(ends)
-                .map(|(sealed, end)| self.view(sealed, end))
-                .collect(),
+            sealed: self.sealed_views(0).collect(),
             active: self.active.segment().clone(),
             up_to: durable.min(snapshot),
-            producers: self.producers.iter().map(last_word).collect(),
+            producers: self.producers.iter().map(last_record).collect(),
         }
     }
 
     /// Replaces segments with the rewritten one. Returns `None` without any change if retention or a truncation has changed the old
-    /// segments: the round must end then. Waits for a handful of syncs of the folder.
+    /// segments: the round must end then. Waits for a handful of syncs of the directory.
     ///
     /// # Errors
     /// The disk failed in the middle of the swap. The log is fenced, and the swap is completed when it is next opened.
@@ -80,12 +73,9 @@ impl<D: Disk> Log<D> {
         }
         let disk = self.disk().clone();
         let swapped = swap.commit(&disk).and_then(|()| swap.install(&disk, Old::Retire));
-        swapped.map_err(|error| {
-            self.fence();
-            AppendError::Failed(error)
-        })?;
+        swapped.map_err(|error| self.disk_error(error))?;
         let size = swap.stats().bytes_after;
-        let segment = Segment::found(&self.files, &self.dir, swap.base(), size, 0, 0);
+        let segment = Segment::existing(&self.files, &self.dir, swap.base(), size, 0, 0);
         segment.sealed(size);
         self.sealed.drain(range);
         self.sealed.insert(first, Sealed { segment, size });
@@ -105,14 +95,14 @@ impl<D: Disk> Log<D> {
 
 impl<D: Disk> Compaction<D> {
     /// Returns the dirty part of the log. `cleaner_point` comes from the checkpoint. This blocks, as it may read timestamps from segments.
-    pub fn dirt(
+    pub fn dirty_range(
         &self,
         cleaner_point: Offset,
         now: TimestampMs,
         policy: &Policy,
-    ) -> io::Result<Dirt> {
+    ) -> io::Result<DirtyRange> {
         let facts = self.facts(policy.lag_ms_min > 0 || policy.lag_ms_max < i64::MAX)?;
-        Ok(Dirt::of(&facts, cleaner_point, self.up_to, now, policy))
+        Ok(DirtyRange::of(&facts, cleaner_point, self.up_to, now, policy))
     }
 
     /// Runs one round. This blocks for a long time. `swap_in` is called for each rewritten group, and calls [`Log::swap_in`] under the
@@ -120,13 +110,13 @@ impl<D: Disk> Compaction<D> {
     /// `None` if the round ended early.
     pub fn run(
         &self,
-        dirt: Dirt,
+        dirty_range: DirtyRange,
         now: TimestampMs,
         rules: Rules,
         pace: Pace<'_>,
         swap_in: impl FnMut(&Swap) -> ControlFlow<()>,
     ) -> Result<Option<Offset>, CompactError> {
-        match self.run_to_end(dirt, now, rules, pace, swap_in) {
+        match self.run_to_end(dirty_range, now, rules, pace, swap_in) {
             Err(CompactError::Stopped) => Ok(None),
             result => result,
         }
@@ -134,7 +124,7 @@ impl<D: Disk> Compaction<D> {
 
     fn run_to_end(
         &self,
-        dirt: Dirt,
+        dirty_range: DirtyRange,
         now: TimestampMs,
         rules: Rules,
         pace: Pace<'_>,
@@ -145,7 +135,7 @@ impl<D: Disk> Compaction<D> {
             disk: &self.disk,
             dir: &self.dir,
             segments: &segments,
-            dirt,
+            dirty_range,
             aborted: &aborted,
             producers: &self.producers,
             now,

@@ -6,7 +6,7 @@
 //! `leader-epoch-checkpoint` next to the log.
 //!
 //! For example, the cache `1@0, 3@10, 4@25` of a log that ends at 30 means: offsets 0 to 9 were written in epoch 1, 10 to 24 in epoch 3
-//! (epoch 2 wrote nothing here), 25 to 29 in epoch 4. Asked for the end of epoch 2, the leader answers *epoch 1 ends at 10*: the largest
+//! (epoch 2 wrote nothing here), 25 to 29 in epoch 4. Asked for the end of epoch 2, the leader returns *epoch 1 ends at 10*: the largest
 //! epoch that is not above the requested one, and its end. The follower truncates to the smaller of that offset and its own end of that
 //! epoch, and asks again until both name the same epoch (KIP-279).
 //!
@@ -19,7 +19,7 @@ use protocol::ids::{LeaderEpoch, Offset};
 
 use crate::checkpoint::lines::{self, Malformed};
 
-/// The name of the file in a partition's folder.
+/// The name of the file in a partition's directory.
 pub const FILE_NAME: &str = "leader-epoch-checkpoint";
 
 /// The start of a leader epoch.
@@ -31,7 +31,7 @@ pub struct EpochStart {
     pub start_offset: Offset,
 }
 
-/// The end of a leader epoch: the answer to OffsetForLeaderEpoch.
+/// The end of a leader epoch: the response to OffsetForLeaderEpoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EpochEnd {
     /// The largest known epoch that is not above the requested one.

@@ -10,15 +10,16 @@ use std::fmt;
 use std::io;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use protocol::ids::Offset;
 
 use super::{Log, Unsynced, epoch};
 use crate::disk::{Disk, DiskFile, WriteFileError, has_run_out, is_out_of_descriptors, write_file};
+use crate::lock;
 use crate::producer::snapshot::{self, Snapshot};
 use crate::segment::Segment;
-use crate::segment::writer::Ahead;
+use crate::segment::writer::Prefault;
 
 /// A segment, and its file if it was written to since the last sync.
 pub(super) type Dirty<D> = (Arc<Segment<D>>, Option<Arc<<D as Disk>::File>>);
@@ -31,7 +32,7 @@ pub struct FlushTask<D: Disk> {
     /// The sealed segments, which are first truncated to their size.
     sealed: Vec<Dirty<D>>,
     active: Dirty<D>,
-    ahead: Option<Ahead<D>>,
+    ahead: Option<Prefault<D>>,
     names: bool,
     epochs: Option<String>,
     snapshot: Option<Snapshot>,
@@ -73,13 +74,6 @@ pub enum SyncError {
         /// The underlying error.
         source: io::Error,
     },
-}
-
-impl Flushed {
-    /// Returns the offset below which the log is durable.
-    pub fn up_to(&self) -> Offset {
-        self.up_to
-    }
 }
 
 impl<D: Disk> Log<D> {
@@ -143,11 +137,11 @@ impl<D: Disk> Log<D> {
 impl<D: Disk> Unsynced<D> {
     /// Returns the number of truncations. Waits for a flush that is writing small files.
     pub(super) fn truncations(&self) -> MutexGuard<'_, u64> {
-        self.truncations.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.truncations)
     }
 
-    /// Adds a sealed segment whose indexes a reader had to rebuild. Only flushes write to the folder, so that a deletion only has to wait
-    /// for flushes.
+    /// Adds a sealed segment whose indexes a reader had to rebuild. Only flushes write to the directory, so that a deletion only has to
+    /// wait for flushes.
     pub(super) fn save_indexes(&mut self, segment: &Arc<Segment<D>>) {
         if !self.sealed.iter().any(|(listed, _)| Arc::ptr_eq(listed, segment)) {
             self.sealed.push((segment.clone(), None));
@@ -168,16 +162,6 @@ impl<D: Disk> Unsynced<D> {
 }
 
 impl<D: Disk> FlushTask<D> {
-    /// Returns the offset below which the log will be durable.
-    pub fn up_to(&self) -> Offset {
-        self.done.up_to
-    }
-
-    /// Returns the number of files to be synced.
-    pub fn files(&self) -> usize {
-        self.sealed.len() + usize::from(self.active.1.is_some())
-    }
-
     /// Runs the flush. This blocks.
     pub fn run(mut self) -> Result<Flushed, SyncError> {
         let result = self.sync_segments().and_then(|names| {
@@ -201,7 +185,7 @@ impl<D: Disk> FlushTask<D> {
         };
         let mut names = false;
         for (segment, file) in &self.sealed {
-            let cut = segment.trim().map_err(opening_error("cutting a segment to its size"))?;
+            let cut = segment.trim().map_err(opening_error("truncating a segment to its size"))?;
             if let Some(file) = cut.as_ref().or(file.as_ref()) {
                 file.sync().map_err(final_error("the sync of a segment"))?;
             }
@@ -218,7 +202,7 @@ impl<D: Disk> FlushTask<D> {
     }
 
     fn sync_small_files(&mut self) -> Result<(), SyncError> {
-        let truncations = self.truncations.lock().unwrap_or_else(PoisonError::into_inner);
+        let truncations = lock(&self.truncations);
         if *truncations != self.done.truncations {
             return Ok(());
         }
@@ -242,7 +226,7 @@ impl<D: Disk> FlushTask<D> {
             names = true;
         }
         if names {
-            self.disk.sync_dir(&self.dir).map_err(opening_error("the sync of a folder"))?;
+            self.disk.sync_dir(&self.dir).map_err(opening_error("the sync of a directory"))?;
         }
         Ok(())
     }
@@ -283,7 +267,6 @@ impl<D: Disk> fmt::Debug for FlushTask<D> {
         f.debug_struct("FlushTask")
             .field("dir", &self.dir)
             .field("up_to", &self.done.up_to)
-            .field("files", &self.files())
             .finish_non_exhaustive()
     }
 }

@@ -1,4 +1,4 @@
-//! A partition's log: an endless sequence of record batches in a folder of segments.
+//! A partition's log: an endless sequence of record batches in a directory of segments.
 //!
 //! # Overview
 //!
@@ -11,7 +11,7 @@
 //!   log.offset_for_timestamp(..) ─► TimestampSearch   run()            ListOffsets
 //!   log.retention(..)   ─► Removal          run()                      removes files
 //!   log.compaction(..)  ─► Compaction       run() ─► log.swap_in(..)   keeps the last record of every key
-//!   log.sealed_segments() ─► SealedSegment  mend() ─► log.swap_in(..)  rewrites damaged segments
+//!   log.sealed_segments() ─► SealedSegment  repair() ─► log.swap_in(..) rewrites damaged segments
 //! ```
 //!
 //! Only rare operations block the owner: opening, truncation and closing.
@@ -25,7 +25,7 @@
 //!
 //! # Not included
 //!
-//! The partition keeps the high watermark and the last stable offset, and decides who may read what.
+//! The partition keeps the high watermark and the last stable offset, and decides which records a client may read.
 
 mod aborted;
 mod append;
@@ -34,14 +34,14 @@ mod compact;
 mod config;
 pub mod epoch;
 mod flush;
-mod folder;
-mod mend;
+mod listing;
 mod offsets;
 mod open;
 mod open_error;
 mod produced;
 mod read;
 mod recover;
+mod repair;
 mod retention;
 mod scan;
 mod timestamps;
@@ -68,12 +68,12 @@ pub use compact::Compaction;
 pub use config::LogConfig;
 use epoch::EpochCache;
 pub use flush::{FlushTask, Flushed, SyncError};
-pub use mend::{Damage, Inspection, MendError, Mending, SealedSegment};
 pub use offsets::LogOffsets;
 pub use open::Opening;
 pub use open_error::OpenError;
 pub use read::{ReadError, ReadLimits, ReadPlan};
 pub use recover::{Cut, Lost, Recovery};
+pub use repair::{Damage, Inspection, SealedSegment, SegmentRepair, SegmentRepairError};
 pub use retention::{Removal, Retained};
 pub use timestamps::{FoundTimestamp, TimestampSearch};
 pub use truncate::TruncateError;
@@ -116,7 +116,7 @@ const COOLED_AT_ONCE: usize = 1000;
 struct Unsynced<D: Disk> {
     /// The segments sealed since the last flush, and those whose indexes a reader had to rebuild.
     sealed: Vec<flush::Dirty<D>>,
-    /// True if files were created or renamed in the folder.
+    /// True if files were created or renamed in the directory.
     names: bool,
     /// True if an epoch began.
     epochs: bool,
@@ -136,8 +136,6 @@ pub struct SegmentInfo {
     pub base_offset: Offset,
     /// The size of its data.
     pub size_bytes: u64,
-    /// Its largest timestamp, if it is known without reading the segment.
-    pub largest_timestamp: Option<TimestampMs>,
 }
 
 impl<D: Disk> Log<D> {
@@ -192,12 +190,12 @@ impl<D: Disk> Log<D> {
         self.active.set_limits(config.limits());
     }
 
-    /// Returns the log's folder.
+    /// Returns the log's directory.
     pub fn dir(&self) -> &Path {
         &self.dir
     }
 
-    /// Returns the disk that holds the folder.
+    /// Returns the disk that holds the directory.
     pub fn disk(&self) -> &D {
         self.files.disk()
     }
@@ -219,15 +217,11 @@ impl<D: Disk> Log<D> {
 
     /// Returns all segments, oldest first.
     pub fn segments(&self) -> impl Iterator<Item = SegmentInfo> + '_ {
-        let active = SegmentInfo {
-            base_offset: self.active.base(),
-            size_bytes: self.active.size(),
-            largest_timestamp: self.active.largest().map(|largest| largest.timestamp),
-        };
+        let active =
+            SegmentInfo { base_offset: self.active.base(), size_bytes: self.active.size() };
         let sealed = self.sealed.iter().map(|sealed| SegmentInfo {
             base_offset: sealed.segment.base(),
             size_bytes: sealed.size,
-            largest_timestamp: sealed.segment.known_largest().map(|largest| largest.timestamp),
         });
         sealed.chain(std::iter::once(active))
     }
@@ -247,7 +241,7 @@ impl<D: Disk> Log<D> {
     }
 
     /// Releases the space allocated ahead, for when the disk runs low. This blocks, but does not sync.
-    pub fn give_back_space(&mut self) -> std::io::Result<()> {
+    pub fn release_preallocated(&mut self) -> std::io::Result<()> {
         if self.is_failed() { Ok(()) } else { self.active.trim() }
     }
 
@@ -263,11 +257,15 @@ impl<D: Disk> Log<D> {
             true => self.sealed.len(),
             false => after.saturating_sub(1),
         };
-        let sealed = (first..self.sealed.len()).filter_map(|at| {
+        self.sealed_views(first).chain(std::iter::once(self.active.view(self.offsets.end, offset)))
+    }
+
+    /// Returns the sealed segments from the one at index `first` on.
+    fn sealed_views(&self, first: usize) -> impl Iterator<Item = View<D>> + '_ {
+        (first..self.sealed.len()).filter_map(|at| {
             let next = self.sealed.get(at + 1).map(|next| next.segment.base());
             Some(self.view(self.sealed.get(at)?, next.unwrap_or(self.active.base())))
-        });
-        sealed.chain(std::iter::once(self.active.view(self.offsets.end, offset)))
+        })
     }
 
     /// Makes the log reject all further appends.

@@ -17,7 +17,7 @@ impl LogOffsets {
     /// # Panics
     /// If the order is violated.
     pub(super) fn check(&self) {
-        assert!(self.start <= self.end, "the log starts before it ends: {self:?}");
+        assert!(self.start <= self.end, "the start offset is not above the end offset: {self:?}");
         assert!(self.flushed <= self.end, "the flushed offset is within the log: {self:?}");
     }
 }

@@ -1,7 +1,7 @@
-//! Opens a log: cleans up its folder, and finds the end of the log.
+//! Opens a log: cleans up its directory, and finds the end of the log.
 //!
 //! After a clean shutdown, the last index entry leads to the end of the log, and only the few headers after it are read. After any other
-//! shutdown, [`recover`](super::recover) determines the log's content. In both cases the folder is cleaned up first. Every step can be
+//! shutdown, [`recover`](super::recover) determines the log's content. In both cases the directory is cleaned up first. Every step can be
 //! repeated, so after a crash at any point, startup can simply run again.
 
 use std::collections::VecDeque;
@@ -12,7 +12,7 @@ use std::sync::Arc;
 use protocol::ids::{Offset, TimestampMs, TopicId};
 
 use super::epoch::{self, EpochCache};
-use super::folder::{Folder, FoundSegment, prepare};
+use super::listing::{FoundSegment, Listing, prepare};
 use super::open_error::OpenError;
 use super::recover::{Lost, Recovered, Recovery};
 use super::{Log, LogConfig, LogOffsets, Sealed, Unsynced, produced};
@@ -26,13 +26,13 @@ use crate::segment::name::FileKind;
 use crate::segment::sparse::Entry;
 use crate::segment::time_index::TimeEntry;
 use crate::segment::txn_index::AbortedTransaction;
-use crate::segment::writer::{Found, Writer};
+use crate::segment::writer::{Writer, WriterState};
 use crate::segment::{Access, Indexer, Segment, View, Walk, WalkError};
 
-/// Information about a log from outside its folder.
+/// Information about a log from outside its directory.
 #[derive(Clone, Copy, Debug)]
 pub struct Opening {
-    /// The topic ID. It must match the folder's, and is written if the folder has none. `None` accepts any ID.
+    /// The topic ID. It must match the directory's, and is written if the directory has none. `None` accepts any ID.
     pub topic_id: Option<TopicId>,
     /// True if the log was closed with its whole log dir, and nothing has happened since.
     pub clean_shutdown: bool,
@@ -45,7 +45,7 @@ pub struct Opening {
 }
 
 impl<D: Disk> Log<D> {
-    /// Opens the log in a folder, and creates it if necessary. This blocks.
+    /// Opens the log in a directory, and creates it if necessary. This blocks.
     pub fn open(
         files: &OpenFiles<D>,
         dir: &Path,
@@ -54,16 +54,16 @@ impl<D: Disk> Log<D> {
     ) -> Result<(Self, Recovery), OpenError> {
         let disk = files.disk();
         let dir: Arc<Path> = dir.into();
-        let folder = prepare(disk, &dir, &opening)?;
-        let epochs = load_epochs(disk, &dir, folder.epochs)?;
+        let listing = prepare(disk, &dir, &opening)?;
+        let epochs = load_epochs(disk, &dir, listing.epochs)?;
         let stored = epochs.clone();
-        let segments = folder.segments(files, &dir);
+        let segments = listing.segments(files, &dir);
         let loader = Loader { files, dir: &dir, config: &config, opening: &opening };
-        let loaded = match opening.clean_shutdown || folder.fresh {
+        let loaded = match opening.clean_shutdown || listing.fresh {
             true => loader.load_clean(segments, epochs)?,
             false => loader.recover(segments, epochs)?,
         };
-        loader.finish(loaded, &folder, stored.as_ref())
+        loader.finish(loaded, &listing, stored.as_ref())
     }
 }
 
@@ -103,7 +103,7 @@ impl<D: Disk> Loader<'_, D> {
     fn finish(
         &self,
         loaded: Recovered<D>,
-        folder: &Folder,
+        listing: &Listing,
         stored: Option<&EpochCache>,
     ) -> Result<(Log<D>, Recovery), OpenError> {
         let Recovered { sealed, active, end, epochs, mut report } = loaded;
@@ -133,7 +133,7 @@ impl<D: Disk> Loader<'_, D> {
                 .map_err(io::Error::from)?;
             log.disk().sync_dir(self.dir)?;
         }
-        log.load_producers(&folder.snapshots, self.opening)?;
+        log.load_producers(&listing.snapshots, self.opening)?;
         if start > end {
             // The log start offset lies beyond the end, so no record is left. No other checkpoint exceeds this offset, except possibly the
             // recovery point, which the report covers.
@@ -274,7 +274,9 @@ fn load_epochs<D: Disk>(
 }
 
 /// Finds the end of a segment's data, starting at its last index entry.
-pub(super) fn find_end<D: Disk>(found: &FoundSegment<D>) -> Result<(Found, Offset), WalkError> {
+pub(super) fn find_end<D: Disk>(
+    found: &FoundSegment<D>,
+) -> Result<(WriterState, Offset), WalkError> {
     let FoundSegment { segment, len } = found;
     let entry: Option<OffsetEntry> =
         last_entry(segment, FileKind::OffsetIndex, segment.offsets().saved_len())?;
@@ -302,7 +304,7 @@ pub(super) fn find_end<D: Disk>(found: &FoundSegment<D>) -> Result<(Found, Offse
             .next()?
             .map(|first| first.header.max_timestamp),
     };
-    let found = Found {
+    let found = WriterState {
         size,
         allocated: *len,
         since_entry: size - from,

@@ -14,19 +14,19 @@ pub enum OpenError {
     /// The disk failed. The log dir must be taken offline.
     #[error(transparent)]
     Io(#[from] io::Error),
-    /// The folder belongs to another topic, which once had the same name.
-    #[error("the folder belongs to the topic with id {found}, not {expected}")]
+    /// The directory belongs to another topic, which once had the same name.
+    #[error("the directory belongs to the topic with id {found}, not {expected}")]
     TopicId {
         /// The topic that the log should belong to.
         expected: TopicId,
-        /// The topic ID in the folder.
+        /// The topic ID in the directory.
         found: TopicId,
     },
-    /// The topic ID in the folder cannot be read.
+    /// The topic ID in the directory cannot be read.
     #[error(transparent)]
     Identity(checkpoint::ReadError),
-    /// The folder has no segments, although the log had records: they are lost, or a disk is not mounted yet. Nothing was changed. The log
-    /// can be opened when the files are back.
+    /// The directory has no segments, although the log had records: they are lost, or a disk is not mounted yet. Nothing was changed. The
+    /// log can be opened when the files are back.
     #[error("the log's segments are missing, although it had records up to offset {up_to}")]
     Gone {
         /// The offset below which everything was durable.

@@ -14,7 +14,7 @@ use protocol::ids::Offset;
 
 use super::Log;
 use crate::disk::{Disk, DiskFile, DiskMap};
-use crate::segment::{Access, Placed, Segment, View, WalkError};
+use crate::segment::{Access, PositionedHeader, Segment, View, WalkError};
 
 /// The limits of a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -188,7 +188,7 @@ fn find<D: Disk>(
 /// Returns the position at which to stop reading, or `None` if there is nothing to read.
 fn end<D: Disk>(
     view: &View<D>,
-    first: &Placed,
+    first: &PositionedHeader,
     limit: u64,
     limits: &ReadLimits,
     access: Access,
@@ -255,7 +255,7 @@ impl<D: Disk> Located<D> {
         }
         let behind = end.saturating_sub(DROPPED_BEHIND)..end;
         if let Some(map) = self.segment.log().map() {
-            map.let_go(behind.clone());
+            map.release(behind.clone());
         }
         // Pages that stay in memory do no harm.
         let _ = file.forget_cached(behind);

@@ -15,7 +15,7 @@
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
 
 use super::epoch::{EpochCache, EpochStart};
-use super::folder::FoundSegment;
+use super::listing::FoundSegment;
 use super::open::{Loader, SealedSegments};
 use super::open_error::OpenError;
 use super::scan::{End, Rules, Scan};
@@ -24,8 +24,8 @@ use crate::segment::index::OffsetEntry;
 use crate::segment::name::FileKind;
 use crate::segment::sparse::read_entries;
 use crate::segment::time_index::TimeEntry;
-use crate::segment::writer::{Found, Writer};
-use crate::segment::{Access, Indexer, Placed, Segment, Walk};
+use crate::segment::writer::{Writer, WriterState};
+use crate::segment::{Access, Indexer, PositionedHeader, Segment, Walk};
 
 /// The outcome of opening a log, for the broker to report.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -124,8 +124,8 @@ impl<D: Disk> Loader<'_, D> {
         point: Offset,
         epochs: &mut Epochs,
         report: &mut Recovery,
-    ) -> Result<(Found, Offset), OpenError> {
-        let (mut epoch, mut given_up) = (LeaderEpoch::NONE, 0);
+    ) -> Result<(WriterState, Offset), OpenError> {
+        let (mut epoch, mut removed_bytes) = (LeaderEpoch::NONE, 0);
         loop {
             let next = segments.get(at + 1);
             let segment = segments.get(at).expect("the last one ends the loop");
@@ -133,19 +133,19 @@ impl<D: Disk> Loader<'_, D> {
             let scanned = self.scan_segment(segment, point, from, epochs)?;
             report.scanned_bytes += scanned.size - scanned.from;
             let is_newest = next.is_none();
-            let goes_on = next.is_some_and(|next| scanned.is_followed_by(next, segment.len));
-            if !is_newest && !goes_on {
-                given_up += give_up(segments, at)?;
+            let continues = next.is_some_and(|next| scanned.is_followed_by(next, segment.len));
+            if !is_newest && !continues {
+                removed_bytes += remove_segments_after(segments, at)?;
                 self.files.disk().sync_dir(self.dir)?;
             }
             let segment = segments.get_mut(at).expect("it was scanned");
             if scanned.end == End::Broken {
-                given_up += segment.len - scanned.size;
+                removed_bytes += segment.len - scanned.size;
             }
             let Rules { expected: end, epoch: latest } = scanned.next;
-            let found = bring_into_agreement(segment, scanned, is_newest)?;
-            if !goes_on {
-                report.cut = (given_up > 0).then_some(Cut { at: end, bytes: given_up });
+            let found = update_files(segment, scanned, is_newest)?;
+            if !continues {
+                report.cut = (removed_bytes > 0).then_some(Cut { at: end, bytes: removed_bytes });
                 return Ok((found, end));
             }
             (at, epoch) = (at + 1, latest);
@@ -222,11 +222,11 @@ impl Scanned {
 }
 
 /// Durably updates the file and the indexes of a scanned segment. In the newest segment, zeros after the data are space for appends.
-fn bring_into_agreement<D: Disk>(
+fn update_files<D: Disk>(
     found: &mut FoundSegment<D>,
     scanned: Scanned,
     is_newest: bool,
-) -> Result<Found, OpenError> {
+) -> Result<WriterState, OpenError> {
     let FoundSegment { segment, len } = found;
     let Scanned { size, end, first_timestamp, indexer, .. } = scanned;
     let file = segment.log().file()?;
@@ -236,7 +236,7 @@ fn bring_into_agreement<D: Disk>(
     }
     // This is cheap for data that was already synced, since none of it is dirty.
     file.sync()?;
-    let found = Found {
+    let found = WriterState {
         size,
         allocated: *len,
         since_entry: indexer.since_entry(),
@@ -274,7 +274,7 @@ fn begin<D: Disk>(
 
 impl Epochs {
     /// Notes the epoch of a batch. `behind` is the end offset of the previous batch.
-    fn note(&mut self, batch: &Placed, behind: Offset) {
+    fn note(&mut self, batch: &PositionedHeader, behind: Offset) {
         let at = batch.header.base_offset;
         // If the first records of an epoch were compacted away, only the file knows the epoch.
         let is_between = |start: &&EpochStart| {
@@ -288,14 +288,17 @@ impl Epochs {
     }
 }
 
-fn note_epoch(epochs: &mut EpochCache, batch: &Placed) {
+fn note_epoch(epochs: &mut EpochCache, batch: &PositionedHeader) {
     if batch.header.partition_leader_epoch.get() >= 0 {
         epochs.assign(batch.header.partition_leader_epoch, batch.header.base_offset);
     }
 }
 
 /// Removes the segments after the last one to keep, newest first. Returns their total size.
-fn give_up<D: Disk>(segments: &mut Vec<FoundSegment<D>>, last: usize) -> Result<u64, OpenError> {
+fn remove_segments_after<D: Disk>(
+    segments: &mut Vec<FoundSegment<D>>,
+    last: usize,
+) -> Result<u64, OpenError> {
     let mut bytes = 0;
     while segments.len() > last + 1 {
         let gone = segments.pop().expect("there is one more");

@@ -18,8 +18,8 @@ use protocol::ids::{Offset, TimestampMs};
 
 use super::append::AppendError;
 use super::{Log, Sealed};
-use crate::disk::{Disk, has_run_out};
-use crate::segment::name::{Fate, FileKind};
+use crate::disk::{Disk, has_run_out, if_exists};
+use crate::segment::name::{FileKind, FileState};
 use crate::segment::{Segment, View};
 
 /// The result of retention.
@@ -52,13 +52,7 @@ impl<D: Disk> Removal<D> {
 
     /// Removes the files. This blocks. Files that are already gone are ignored.
     pub fn run(self) -> io::Result<()> {
-        for path in &self.paths {
-            match self.disk.remove_file(path) {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                result => result?,
-            }
-        }
-        Ok(())
+        self.paths.iter().try_for_each(|path| if_exists(self.disk.remove_file(path)).map(drop))
     }
 }
 
@@ -194,21 +188,16 @@ impl<D: Disk> Log<D> {
         let mut paths = Vec::new();
         for kind in FileKind::ALL {
             let live = segment.path(kind);
-            let deleted = Fate::Deleted.of(&live);
+            let deleted = FileState::Deleted.of(&live);
             match self.disk().rename(&live, &deleted) {
                 Ok(()) => paths.push(deleted),
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                // The folder has no room for a longer name. Readers that have not opened the file yet plan their read again.
+                // The directory has no room for a longer name. Readers that have not opened the file yet plan their read again.
                 Err(error) if has_run_out(&error) => self.disk().remove_file(&live)?,
                 Err(error) => return Err(error),
             }
         }
         Ok(paths)
-    }
-
-    fn disk_error(&self, error: io::Error) -> AppendError {
-        self.fence();
-        AppendError::Failed(error)
     }
 }
 

@@ -11,7 +11,7 @@ use protocol::ids::{LeaderEpoch, Offset};
 
 use super::open_error::OpenError;
 use crate::disk::DiskFile;
-use crate::segment::{Batches, Piece, Placed};
+use crate::segment::{Batches, Piece, PositionedHeader};
 
 /// The rules for the next batch.
 #[derive(Clone, Copy, Debug)]
@@ -65,7 +65,7 @@ impl<F: DiskFile> Scan<F> {
     ///
     /// # Errors
     /// Also fails if a batch has a later format. If it were cut off as damage, a downgrade to this release would lose records.
-    pub(super) fn next(&mut self) -> Result<Option<Placed>, OpenError> {
+    pub(super) fn next(&mut self) -> Result<Option<PositionedHeader>, OpenError> {
         let batch = match self.batches.next()? {
             Some(Piece::Batch { batch, .. }) if batch.verify_crc().is_ok() => Some(batch),
             Some(Piece::Damage { problem: BatchError::Magic(magic), .. }) if is_later(magic) => {
@@ -80,7 +80,7 @@ impl<F: DiskFile> Scan<F> {
             return Ok(None);
         };
         let header = *batch.header();
-        let placed = Placed { position: self.position, header };
+        let placed = PositionedHeader { position: self.position, header };
         self.position = placed.end();
         self.rules.expected = header.next_offset();
         self.rules.epoch = header.partition_leader_epoch;

@@ -7,7 +7,7 @@ use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
 
 use super::Log;
 use crate::disk::Disk;
-use crate::segment::{Access, Placed, View, Walk};
+use crate::segment::{Access, PositionedHeader, View, Walk};
 
 /// A record found by its timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,7 +91,11 @@ impl<D: Disk> TimestampSearch<D> {
         Ok(largest.filter(|largest| largest.get() >= 0))
     }
 
-    fn largest_of(&self, view: &View<D>, batch: &Placed) -> io::Result<Option<TimestampMs>> {
+    fn largest_of(
+        &self,
+        view: &View<D>,
+        batch: &PositionedHeader,
+    ) -> io::Result<Option<TimestampMs>> {
         if batch.header.base_offset >= self.start {
             return Ok(Some(batch.header.max_timestamp));
         }
@@ -120,7 +124,7 @@ impl<D: Disk> TimestampSearch<D> {
     fn search_batch(
         &self,
         view: &View<D>,
-        batch: &Placed,
+        batch: &PositionedHeader,
         timestamp: TimestampMs,
     ) -> io::Result<Option<FoundTimestamp>> {
         for record in records(view, batch)? {
@@ -134,17 +138,17 @@ impl<D: Disk> TimestampSearch<D> {
         Ok(None)
     }
 
-    /// Calls `look` with each batch that ends at or after `from`, until it finds something.
+    /// Calls `visit` with each batch that ends at or after `from`, until it finds something.
     fn each_batch<T>(
         &self,
         view: &View<D>,
         from: Offset,
-        mut look: impl FnMut(&Placed) -> io::Result<Option<T>>,
+        mut visit: impl FnMut(&PositionedHeader) -> io::Result<Option<T>>,
     ) -> io::Result<Option<T>> {
         let Some(first) = view.locate(from, Access::Blocking)? else { return Ok(None) };
         let mut walk = Walk::new(&view.segment, first.position, view.size, Access::Blocking);
         while let Some(batch) = walk.next()? {
-            if let Some(found) = look(&batch)? {
+            if let Some(found) = visit(&batch)? {
                 return Ok(Some(found));
             }
         }
@@ -152,7 +156,7 @@ impl<D: Disk> TimestampSearch<D> {
     }
 }
 
-fn records<D: Disk>(view: &View<D>, batch: &Placed) -> io::Result<Records> {
+fn records<D: Disk>(view: &View<D>, batch: &PositionedHeader) -> io::Result<Records> {
     let whole = view.segment.batch(batch).map_err(damaged)?;
     whole.records().map_err(damaged)
 }

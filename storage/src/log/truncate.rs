@@ -15,15 +15,15 @@ use std::io;
 
 use protocol::ids::Offset;
 
-use super::folder::FoundSegment;
+use super::listing::FoundSegment;
 use super::open::{Opening, find_end};
 use super::open_error::OpenError;
 use super::{Log, Sealed, Unsynced};
 use crate::disk::Disk;
 use crate::producer::Producers;
 use crate::producer::snapshot::file_name;
-use crate::segment::name::{Fate, FileKind, FileName};
-use crate::segment::writer::{Found, Writer};
+use crate::segment::name::{FileKind, FileName, FileState};
+use crate::segment::writer::{Writer, WriterState};
 use crate::segment::{Access, Segment};
 
 /// The reason why a log could not be truncated.
@@ -31,7 +31,7 @@ use crate::segment::{Access, Segment};
 pub enum TruncateError {
     /// The new start offset is beyond the log end offset.
     #[error("offset {offset} is beyond the log end offset {end}")]
-    BehindEnd {
+    BeyondEnd {
         /// The requested offset.
         offset: Offset,
         /// The log end offset.
@@ -118,7 +118,7 @@ impl<D: Disk> Log<D> {
     pub fn advance_start(&mut self, offset: Offset) -> Result<(), TruncateError> {
         let end = self.offsets.end;
         if offset > end {
-            return Err(TruncateError::BehindEnd { offset, end });
+            return Err(TruncateError::BeyondEnd { offset, end });
         }
         if offset > self.offsets.start {
             self.start_at(offset);
@@ -161,7 +161,7 @@ impl<D: Disk> Log<D> {
         self.active.truncate(at.end, at.position)?;
         let found = FoundSegment { segment: self.active.segment().clone(), len: at.position };
         let (found, _) = find_end(&found)?;
-        self.active.found(&found);
+        self.active.reset(&found);
         // An empty segment has no age. If it were rolled because of removed records, the next segment would need the same name.
         self.active_since = self.active_since.filter(|_| at.position > 0);
         self.forget_from(at.end)
@@ -173,7 +173,7 @@ impl<D: Disk> Log<D> {
             self.sealed.pop_back().expect("an older segment holds the offset");
         segment.unseal();
         let allocated = crate::disk::DiskFile::size(&*segment.log().file()?)?;
-        let found = Found { size, allocated, ..Found::default() };
+        let found = WriterState { size, allocated, ..WriterState::default() };
         let file = self.unsynced.forget(&segment);
         let mut writer = Writer::new(segment, self.config.limits(), found);
         writer.pin(file);
@@ -218,7 +218,7 @@ impl<D: Disk> Log<D> {
         let entries = self.disk().list(&self.dir)?;
         let names = entries.iter().filter_map(|entry| FileName::parse(&entry.name));
         // The snapshots of deleted segments stay for a while, under other names.
-        let live = names.filter(|name| name.fate == Fate::Live);
+        let live = names.filter(|name| name.state == FileState::Live);
         let snapshots = live.filter(|name| name.kind == FileKind::ProducerSnapshot);
         Ok(snapshots.map(|name| name.base).collect())
     }
@@ -242,13 +242,13 @@ impl<D: Disk> Log<D> {
     fn empty_last_segment(&mut self, base: Offset) -> io::Result<()> {
         if self.active.base() == base {
             self.active.truncate(base, 0)?;
-            self.active.found(&Found::default());
+            self.active.reset(&WriterState::default());
             return self.active.segment().remove_file(FileKind::TransactionIndex);
         }
         self.replace_newest(base)
     }
 
-    /// Replaces the active segment with an empty one that has another base. The folder has a segment at all times, because a log without
+    /// Replaces the active segment with an empty one that has another base. The directory has a segment at all times, because a log without
     /// segments counts as lost, and is not opened.
     pub(super) fn replace_newest(&mut self, base: Offset) -> io::Result<()> {
         let segment = Segment::new(&self.files, &self.dir, base, 0, 0);

@@ -186,8 +186,8 @@ fn check_data(
     // This comes before the check of the transaction: a fenced client must learn that it is fenced, since it can recover from that.
     check_epoch(state, batch, batch.producer_epoch < state.epoch)?;
     let open = state.open_since.is_some();
-    let goes_on = open && state.epoch == batch.producer_epoch;
-    if batch.is_transactional_data() && !goes_on && !origin.vouches_for_transaction() {
+    let continues = open && state.epoch == batch.producer_epoch;
+    if batch.is_transactional_data() && !continues && !origin.vouches_for_transaction() {
         return Err(invalid);
     }
     if origin.is_client() {

@@ -75,7 +75,7 @@ impl Producers {
             producers: BTreeMap::new(),
             transactions: Transactions::default(),
             end: start,
-            saved: Saved { end: start, remembers: false },
+            saved: Saved { end: start, has_producers: false },
         }
     }
 
@@ -99,8 +99,8 @@ impl Producers {
         state.fold(batch);
         match (open_before, batch.kind) {
             (None, Kind::Data { transactional: true }) => {
-                let news = self.transactions.begin(batch.producer_id, batch.base_offset);
-                assert!(news, "offset {} is in the log twice", batch.base_offset);
+                let is_new = self.transactions.begin(batch.producer_id, batch.base_offset);
+                assert!(is_new, "offset {} is in the log twice", batch.base_offset);
                 None
             }
             (Some(first_offset), Kind::Marker(marker)) => {
@@ -155,7 +155,7 @@ impl Producers {
         before - self.producers.len()
     }
 
-    /// Forgets up to `count` producers without an open transaction, those whose last batch has the lowest offset first.
+    /// Forgets up to `count` producers without an open transaction, in the order of their last offsets.
     fn forget_oldest(&mut self, count: usize) {
         let idle = self.producers.iter().filter(|(_, state)| state.open_since.is_none());
         let mut by_age: Vec<_> = idle.map(|(id, state)| (state.last_offset(), *id)).collect();
@@ -180,7 +180,7 @@ impl Producers {
     /// is tracked and the latest snapshot, if there is one, has none either. A quiet partition then costs no file, and a clean start can
     /// use the latest snapshot as the state at the log's end.
     pub fn closing_snapshot(&self) -> Option<Snapshot> {
-        if self.is_empty() && !self.saved.remembers {
+        if self.is_empty() && !self.saved.has_producers {
             return None;
         }
         self.snapshot()
@@ -194,11 +194,11 @@ impl Producers {
     /// Returns the first offset that no snapshot covers, or `None` if no producer is tracked. A restart replays the batches from there on.
     /// Such a batch must not be removed before a snapshot covers it: otherwise, the log would not recognize it as a duplicate, and append
     /// it twice.
-    pub fn rest_on_log_from(&self) -> Option<Offset> {
+    pub fn replay_start(&self) -> Option<Offset> {
         (!self.is_empty()).then_some(self.saved.end)
     }
 
-    /// Returns all producers by ascending ID: the answer to DescribeProducers.
+    /// Returns all producers by ascending ID: the response to DescribeProducers.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = (ProducerId, &ProducerState)> {
         self.producers.iter().map(|(id, state)| (*id, state.as_ref()))
     }

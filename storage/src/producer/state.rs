@@ -7,7 +7,7 @@ use super::{Kind, ProducedBatch};
 /// The number of batches tracked for each producer: as many as a client may have in flight.
 pub const WINDOW: usize = 5;
 
-/// A batch in the log, with the data needed to recognize and answer a duplicate of it.
+/// A batch in the log, with the data needed to recognize a duplicate and respond to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KnownBatch {
     /// The sequence of its last record.

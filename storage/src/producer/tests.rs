@@ -273,7 +273,7 @@ fn a_start_takes_the_newest_snapshot_within_the_log() {
 }
 
 #[test]
-fn snapshots_without_a_segment_are_strays_but_for_the_one_of_a_clean_shutdown() {
+fn snapshots_without_a_segment_are_strays_except_that_of_a_clean_shutdown() {
     let offsets = |of: &[i64]| of.iter().copied().map(Offset).collect::<Vec<_>>();
     let none: Vec<Offset> = Vec::new();
     assert_eq!(strays(&offsets(&[10, 20, 25]), &offsets(&[0, 10, 20])), none);

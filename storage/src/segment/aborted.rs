@@ -10,9 +10,10 @@ use protocol::ids::Offset;
 
 use super::name::FileKind;
 use super::txn_index::{AbortedTransaction, TxnIndex};
-use super::{Segment, Surplus, lock};
-use crate::checkpoint::read_if_there;
-use crate::disk::{Disk, DiskFile, OpenMode, WriteFileError, write_file};
+use super::{Segment, Surplus};
+use crate::checkpoint::read_if_exists;
+use crate::disk::{Disk, DiskFile, OpenMode, WriteFileError, if_exists, write_file};
+use crate::lock;
 
 /// The state of the index file, and the entries in memory.
 #[derive(Debug, Default)]
@@ -54,7 +55,7 @@ impl<D: Disk> Segment<D> {
         Ok(known)
     }
 
-    /// Writes and syncs the entries that the file lacks. Returns whether there were any: the folder must be synced then. This blocks.
+    /// Writes and syncs the entries that the file lacks. Returns whether there were any: the directory must be synced then. This blocks.
     pub(crate) fn save_aborted(&self) -> Result<bool, WriteFileError> {
         let surplus = lock(&self.surplus);
         let (saved, count, bytes) = {
@@ -79,7 +80,7 @@ impl<D: Disk> Segment<D> {
     }
 
     /// Makes the file agree with the batches: `found` replaces all entries whose markers lie at or after `from`. Returns whether the file
-    /// has changed: the folder must be synced then. This blocks.
+    /// has changed: the directory must be synced then. This blocks.
     pub(crate) fn replace_aborted(
         &self,
         from: Offset,
@@ -87,13 +88,12 @@ impl<D: Disk> Segment<D> {
     ) -> io::Result<bool> {
         let _writing = lock(&self.surplus);
         let path = self.path(FileKind::TransactionIndex);
-        match self.disk().open(&path, OpenMode::Write) {
+        if let Some(file) = if_exists(self.disk().open(&path, OpenMode::Write))? {
             // The last process may have been killed before its sync, or the sync may have failed. The page cache hides both.
-            Ok(file) => file.forget_cached(0..u64::MAX).and_then(|()| file.sync())?,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            Err(error) => return Err(error),
+            file.forget_cached(0..u64::MAX)?;
+            file.sync()?;
         }
-        let old = read_if_there(self.disk(), &path)?;
+        let old = read_if_exists(self.disk(), &path)?;
         let (index, _) = TxnIndex::read(self.base, old.as_deref().unwrap_or_default());
         let before = index.entries().iter().filter(|entry| entry.marker_offset < from);
         let bytes = AbortedTransaction::to_bytes(before.chain(found));
@@ -126,7 +126,7 @@ impl<D: Disk> Segment<D> {
         if matches!(surplus, Surplus::Gone) {
             return Err(io::ErrorKind::NotFound.into());
         }
-        let content = read_if_there(self.disk(), &self.path(FileKind::TransactionIndex))?;
+        let content = read_if_exists(self.disk(), &self.path(FileKind::TransactionIndex))?;
         Ok(content.unwrap_or_default())
     }
 }

@@ -4,7 +4,7 @@
 //! batch is reported and not skipped, because nothing after it can be found.
 //!
 //! A broker may be writing to the file. It appends by copying into memory, which other processes may see in any order, so the very last
-//! batch may be incomplete for a moment. Such a batch can be read again with [`Batches::look_again`].
+//! batch may be incomplete for a moment. Such a batch can be read again with [`Batches::rewind`].
 
 use std::io;
 use std::sync::Arc;
@@ -117,7 +117,7 @@ impl<F: DiskFile> Batches<F> {
     }
 
     /// Goes back to a position, and drops the data that was read there.
-    pub fn look_again(&mut self, position: u64) {
+    pub fn rewind(&mut self, position: u64) {
         (self.position, self.chunk) = (position, Bytes::new());
     }
 

@@ -1,6 +1,6 @@
 //! An indexer: decides which batches get entries in the indexes.
 
-use super::Placed;
+use super::PositionedHeader;
 use super::index::OffsetEntry;
 use super::sparse::Entry;
 use super::time_index::TimeEntry;
@@ -21,7 +21,7 @@ impl Indexer {
         Self { interval, since_entry: 0, offsets: Vec::new(), times: Vec::new(), largest: None }
     }
 
-    pub(crate) fn add(&mut self, batch: &Placed) {
+    pub(crate) fn add(&mut self, batch: &PositionedHeader) {
         self.largest = larger(self.largest, batch);
         if self.since_entry > self.interval {
             self.offsets.push(batch.entry());
@@ -62,7 +62,7 @@ impl Indexer {
 }
 
 /// Returns the larger of a timestamp and a batch's largest one. If they are equal, returns the earlier one.
-pub(crate) fn larger(largest: Option<TimeEntry>, batch: &Placed) -> Option<TimeEntry> {
+pub(crate) fn larger(largest: Option<TimeEntry>, batch: &PositionedHeader) -> Option<TimeEntry> {
     let header = &batch.header;
     let found = TimeEntry { timestamp: header.max_timestamp, offset: header.last_offset() };
     match largest {

@@ -35,12 +35,13 @@ pub(crate) mod writer;
 use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use protocol::ids::Offset;
 
-use crate::disk::{Disk, DiskFile, OpenMode};
+use crate::disk::{Disk, DiskFile, OpenMode, if_exists};
 use crate::files::{OpenFiles, Slot};
+use crate::lock;
 use aborted::Aborted;
 pub use batches::{Batches, Piece};
 use index::OffsetEntry;
@@ -49,7 +50,7 @@ use name::FileKind;
 use sparse::{Entry, Floor, Sparse, read_entries, write_entries};
 use time_index::TimeEntry;
 pub(crate) use view::View;
-pub(crate) use walk::{Access, Placed, Walk, WalkError};
+pub(crate) use walk::{Access, PositionedHeader, Walk, WalkError};
 
 /// The state that all users of a segment share.
 pub(crate) struct Segment<D: Disk> {
@@ -108,7 +109,7 @@ impl<D: Disk> Segment<D> {
 
     /// Creates a segment that was found with a file of `len` bytes, and with these numbers of index entries. If an index is missing
     /// although there should be one, an entry is assumed, so that the first search finds the index incomplete and rebuilds it.
-    pub(crate) fn found(
+    pub(crate) fn existing(
         files: &OpenFiles<D>,
         dir: &Arc<Path>,
         base: Offset,
@@ -145,7 +146,7 @@ impl<D: Disk> Segment<D> {
         lock(&self.times)
     }
 
-    /// Creates the log file, which must not exist. The caller must sync the folder.
+    /// Creates the log file, which must not exist. The caller must sync the directory.
     pub(crate) fn create(&self) -> io::Result<()> {
         let path = self.path(FileKind::Log);
         self.disk().open(&path, OpenMode::CreateNew).map(drop)
@@ -192,10 +193,7 @@ impl<D: Disk> Segment<D> {
 
     /// Removes one of the segment's files, if it exists.
     pub(crate) fn remove_file(&self, kind: FileKind) -> io::Result<()> {
-        match self.disk().remove_file(&self.path(kind)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            result => result,
-        }
+        if_exists(self.disk().remove_file(&self.path(kind))).map(drop)
     }
 
     /// Opens the segment for appends again.
@@ -302,7 +300,7 @@ impl<D: Disk> Segment<D> {
         entries.retain(|entry: &TimeEntry| entry.offset < offset);
         self.times().replace(entries);
         rewrite(self.disk(), &time_index, &self.times)?;
-        sync_if_there(self.disk(), &index)
+        if_exists(self.disk().open(&index, OpenMode::Write))?.map_or(Ok(()), |file| file.sync())
     }
 
     /// Releases the index entries that are saved. Returns the number of unsaved ones.
@@ -352,13 +350,6 @@ fn rewrite<D: Disk, E: Entry>(disk: &D, path: &Path, index: &Mutex<Sparse<E>>) -
     Ok(())
 }
 
-fn sync_if_there<D: Disk>(disk: &D, path: &Path) -> io::Result<()> {
-    match disk.open(path, OpenMode::Write) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        file => file?.sync(),
-    }
-}
-
 fn all_entries<D: Disk, E: Entry>(
     disk: &D,
     path: &Path,
@@ -379,10 +370,6 @@ impl<E> From<Floor<E>> for Option<E> {
             Floor::Start | Floor::NotLoaded => None,
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl<D: Disk> fmt::Debug for Segment<D> {

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use protocol::ids::Offset;
 
-/// The content of a file in a partition's folder.
+/// The content of a file in a partition's directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum FileKind {
     /// Record batches: `.log`.
@@ -21,7 +21,7 @@ pub enum FileKind {
 
 /// The state of a file, according to its second suffix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub enum FileState {
     /// The file is in use.
     Live,
     /// `.deleted`: the file gets no new readers, and will be removed.
@@ -40,7 +40,7 @@ pub struct FileName {
     /// The file's content.
     pub kind: FileKind,
     /// The file's state.
-    pub fate: Fate,
+    pub state: FileState,
 }
 
 /// The number of digits in the base offset: enough for 2^63.
@@ -76,21 +76,21 @@ impl FileKind {
 impl FileName {
     /// Parses a name. Returns `None` if it does not belong to a segment.
     pub fn parse(name: &str) -> Option<Self> {
-        let (name, fate) = [Fate::Deleted, Fate::Cleaned, Fate::Swap]
+        let (name, state) = [FileState::Deleted, FileState::Cleaned, FileState::Swap]
             .into_iter()
-            .find_map(|fate| Some((name.strip_suffix(fate.suffix())?, fate)))
-            .unwrap_or((name, Fate::Live));
+            .find_map(|state| Some((name.strip_suffix(state.suffix())?, state)))
+            .unwrap_or((name, FileState::Live));
         let (digits, rest) = name.split_at_checked(DIGITS)?;
         if !digits.bytes().all(|byte| byte.is_ascii_digit()) {
             return None;
         }
         let base = Offset(digits.parse().ok()?);
         let kind = FileKind::ALL.into_iter().find(|kind| kind.suffix() == rest)?;
-        Some(Self { base, kind, fate })
+        Some(Self { base, kind, state })
     }
 }
 
-impl Fate {
+impl FileState {
     /// Returns the suffix with its dot. It is empty for a live file.
     pub const fn suffix(self) -> &'static str {
         match self {
@@ -117,11 +117,14 @@ mod tests {
     fn names_round_trip_in_kafkas_format() {
         let path = FileKind::TimeIndex.path(Path::new("t-0"), Offset(368_769));
         assert_eq!(path, Path::new("t-0/00000000000000368769.timeindex"));
-        let gone = Fate::Deleted.of(&path);
+        let gone = FileState::Deleted.of(&path);
         let name = gone.file_name().and_then(|name| name.to_str()).expect("a name");
         let parsed = FileName::parse(name).expect("ours");
-        let expected =
-            FileName { base: Offset(368_769), kind: FileKind::TimeIndex, fate: Fate::Deleted };
+        let expected = FileName {
+            base: Offset(368_769),
+            kind: FileKind::TimeIndex,
+            state: FileState::Deleted,
+        };
         assert_eq!(parsed, expected);
     }
 

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use protocol::ids::Offset;
 
-use crate::disk::{Disk, DiskFile, OpenMode, read_file};
+use crate::disk::{Disk, DiskFile, OpenMode, if_exists, read_file};
 
 /// One entry of an index file.
 pub trait Entry: Copy + fmt::Debug + PartialEq {
@@ -183,10 +183,7 @@ pub(crate) fn read_entries<D: Disk, E: Entry>(
     limit: usize,
     valid: impl Fn(&E) -> bool,
 ) -> io::Result<Vec<E>> {
-    let bytes = match read_file(disk, path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
-        result => result?,
-    };
+    let bytes = if_exists(read_file(disk, path))?.unwrap_or_default();
     let mut entries: Vec<E> = Vec::new();
     for entry in bytes.chunks_exact(E::LEN).take(limit) {
         let Some(entry) = E::read(base, entry).filter(&valid) else { break };

@@ -1,7 +1,7 @@
 //! The transaction index of a segment: the aborted transactions whose markers are in it (`.txnindex`).
 //!
 //! A read-committed consumer gets all records up to the last stable offset, together with a list of the aborted transactions among them,
-//! and drops the records of these. This index provides the list.
+//! and drops their records. This index provides the list.
 //!
 //! An entry has 34 bytes, big-endian. Entries are in the order of their markers:
 //!
@@ -41,12 +41,12 @@ pub struct TxnIndex {
     entries: Vec<AbortedTransaction>,
 }
 
-/// Tells whether a search must continue in the next segment.
+/// The result of a search in one segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 pub enum Search {
     /// Later segments may have more results.
-    GoOn,
+    Continue,
     /// Later segments have no more results.
     Done,
 }
@@ -180,7 +180,7 @@ impl TxnIndex {
                 return Search::Done;
             }
         }
-        Search::GoOn
+        Search::Continue
     }
 
     /// Returns all entries, in the order of their markers.
@@ -230,8 +230,8 @@ mod tests {
             "the last stable offset is exclusive"
         );
         assert_eq!(found(&index, 6, 8), (vec![c], Search::Done));
-        assert_eq!(found(&index, 5, 20), (vec![a, b, c], Search::GoOn));
-        assert_eq!(found(&index, 12, 20), (vec![], Search::GoOn));
+        assert_eq!(found(&index, 5, 20), (vec![a, b, c], Search::Continue));
+        assert_eq!(found(&index, 12, 20), (vec![], Search::Continue));
     }
 
     #[test]

@@ -7,8 +7,9 @@ use protocol::ids::{Offset, TimestampMs};
 use super::index::OffsetEntry;
 use super::sparse::Floor;
 use super::time_index::TimeEntry;
-use super::{Access, Placed, Segment, Walk, WalkError, larger, lock};
+use super::{Access, PositionedHeader, Segment, Walk, WalkError, larger};
 use crate::disk::Disk;
+use crate::lock;
 
 /// A segment, and the size of its data when the view was created. There may be more data by now, but less only after a truncation, which
 /// leaves zeros.
@@ -36,7 +37,7 @@ impl<D: Disk> View<D> {
         &self,
         offset: Offset,
         access: Access,
-    ) -> Result<Option<Placed>, WalkError> {
+    ) -> Result<Option<PositionedHeader>, WalkError> {
         let from = match self.recent {
             Some(position) => position,
             None => self.floor(access, |segment| {
@@ -51,8 +52,8 @@ impl<D: Disk> View<D> {
         &self,
         position: u64,
         access: Access,
-        wanted: impl Fn(&Placed) -> bool,
-    ) -> Result<Option<Placed>, WalkError> {
+        wanted: impl Fn(&PositionedHeader) -> bool,
+    ) -> Result<Option<PositionedHeader>, WalkError> {
         let mut walk = Walk::new(&self.segment, position, self.size, access);
         while let Some(batch) = walk.next()? {
             if wanted(&batch) {
@@ -64,7 +65,12 @@ impl<D: Disk> View<D> {
 
     /// Returns the end of the last whole batch that ends at or before `limit`, for a read that begins with the batch `first`. If `first`
     /// ends after `limit`, returns the end of `first`.
-    pub(crate) fn cut(&self, first: &Placed, limit: u64, access: Access) -> Result<u64, WalkError> {
+    pub(crate) fn cut(
+        &self,
+        first: &PositionedHeader,
+        limit: u64,
+        access: Access,
+    ) -> Result<u64, WalkError> {
         if limit >= self.size {
             return Ok(self.size);
         }

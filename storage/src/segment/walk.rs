@@ -10,7 +10,7 @@ use super::Segment;
 use super::index::OffsetEntry;
 use crate::disk::{Disk, DiskFile, DiskMap};
 
-/// Tells whether an access to the file may wait for the device.
+/// The mode of a file access: with or without waiting for the device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Access {
     /// Fails if the data is not in memory.
@@ -21,12 +21,12 @@ pub(crate) enum Access {
 
 /// The header of a batch, and its position.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Placed {
+pub(crate) struct PositionedHeader {
     pub(crate) position: u64,
     pub(crate) header: BatchHeader,
 }
 
-impl Placed {
+impl PositionedHeader {
     /// Returns the start of the next batch.
     pub(crate) fn end(&self) -> u64 {
         self.position + self.header.size_in_bytes() as u64
@@ -70,7 +70,7 @@ impl<'a, D: Disk> Walk<'a, D> {
     }
 
     /// Returns the next batch, or `None` at the end of the data.
-    pub(crate) fn next(&mut self) -> Result<Option<Placed>, WalkError> {
+    pub(crate) fn next(&mut self) -> Result<Option<PositionedHeader>, WalkError> {
         let position = self.position;
         if position >= self.size {
             return Ok(None);
@@ -81,7 +81,7 @@ impl<'a, D: Disk> Walk<'a, D> {
         }
         let damaged = |cause| WalkError::Damaged { position, cause };
         let header = BatchHeader::read(&header).map_err(damaged)?;
-        let placed = Placed { position, header };
+        let placed = PositionedHeader { position, header };
         if placed.end() > self.size || header.checked_last_offset().is_none() {
             let got = usize::try_from(self.size - position).unwrap_or(usize::MAX);
             return Err(damaged(BatchError::Truncated { needed: header.size_in_bytes(), got }));
@@ -108,7 +108,7 @@ impl<'a, D: Disk> Walk<'a, D> {
 
 impl<D: Disk> Segment<D> {
     /// Returns a whole batch. This blocks.
-    pub(crate) fn batch(&self, placed: &Placed) -> Result<RecordBatch, BatchError> {
+    pub(crate) fn batch(&self, placed: &PositionedHeader) -> Result<RecordBatch, BatchError> {
         let needed = placed.header.size_in_bytes();
         match self.bytes(placed.position, placed.end(), Access::Blocking) {
             Ok(bytes) => RecordBatch::parse(bytes),

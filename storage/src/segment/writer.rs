@@ -14,7 +14,7 @@ use protocol::ids::{Offset, TimestampMs};
 use super::index::relative;
 use super::sparse::Entry;
 use super::time_index::TimeEntry;
-use super::{Placed, Segment, View, larger, may_follow};
+use super::{PositionedHeader, Segment, View, larger, may_follow};
 use crate::disk::{Disk, DiskFile, DiskMap, has_run_out};
 
 /// The settings that determine how a segment is written.
@@ -63,7 +63,7 @@ pub(crate) struct Writer<D: Disk> {
 
 /// The writer's state for a segment that already has data.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Found {
+pub(crate) struct WriterState {
     pub(crate) size: u64,
     pub(crate) allocated: u64,
     pub(crate) since_entry: u64,
@@ -85,7 +85,7 @@ const RECENT: usize = 64;
 const POPULATED_AHEAD: u64 = 4 << 20;
 
 impl<D: Disk> Writer<D> {
-    pub(crate) fn new(segment: Arc<Segment<D>>, limits: Limits, found: Found) -> Self {
+    pub(crate) fn new(segment: Arc<Segment<D>>, limits: Limits, found: WriterState) -> Self {
         segment.unseal();
         Self {
             segment,
@@ -108,7 +108,11 @@ impl<D: Disk> Writer<D> {
     /// Creates the writer of the next segment, which inherits this one's rate of growth.
     pub(crate) fn successor(&self, segment: Arc<Segment<D>>) -> Self {
         let step = (self.step / 2).max(STEP_MIN);
-        Self { step, appends: self.appends, ..Self::new(segment, self.limits, Found::default()) }
+        Self {
+            step,
+            appends: self.appends,
+            ..Self::new(segment, self.limits, WriterState::default())
+        }
     }
 
     pub(crate) fn segment(&self) -> &Arc<Segment<D>> {
@@ -214,14 +218,14 @@ impl<D: Disk> Writer<D> {
             }
         }
         for batch in batches {
-            self.appended(Placed { position: self.size, header: batch.header });
+            self.appended(PositionedHeader { position: self.size, header: batch.header });
         }
         assert_eq!(self.size, end, "the headers account for every byte");
         Ok(())
     }
 
     /// Updates the state for a batch that was written at the end of the data.
-    fn appended(&mut self, batch: Placed) {
+    fn appended(&mut self, batch: PositionedHeader) {
         self.size = batch.end();
         self.first_timestamp.get_or_insert(batch.header.max_timestamp);
         self.largest = larger(self.largest, &batch);
@@ -267,9 +271,9 @@ impl<D: Disk> Writer<D> {
     }
 
     /// Returns a task that populates the pages for the next appends. It runs without the log's lock.
-    pub(crate) fn ahead(&self) -> Option<Ahead<D>> {
+    pub(crate) fn ahead(&self) -> Option<Prefault<D>> {
         let map = self.map.clone().filter(|_| self.limits.copied)?;
-        Some(Ahead { map, from: self.size })
+        Some(Prefault { map, from: self.size })
     }
 
     /// Completes the indexes and releases the file, since nothing more will be appended. A task cuts off the surplus later. Returns the
@@ -295,9 +299,8 @@ impl<D: Disk> Writer<D> {
         self.file = None;
     }
 
-    /// Releases everything that an idle segment does not need, except for unsynced data. Returns whether there were any appends since the
-    /// last call.
-    pub(crate) fn cool(&mut self, synced: bool) -> bool {
+    /// Releases everything that an idle segment does not need, except for unsynced data.
+    pub(crate) fn cool(&mut self, synced: bool) {
         let busy = std::mem::take(&mut self.appends) > 0;
         if !busy && synced {
             self.step = STEP_MIN;
@@ -305,7 +308,6 @@ impl<D: Disk> Writer<D> {
             (self.file, self.map) = (None, None);
             self.segment.cool();
         }
-        busy
     }
 
     /// Keeps an unsynced file open.
@@ -357,7 +359,7 @@ impl<D: Disk> Writer<D> {
     }
 
     /// Updates the state after a truncation.
-    pub(crate) fn found(&mut self, found: &Found) {
+    pub(crate) fn reset(&mut self, found: &WriterState) {
         self.since_entry = found.since_entry;
         self.largest = found.largest;
         self.last_time_entry = found.last_time_entry;
@@ -367,12 +369,12 @@ impl<D: Disk> Writer<D> {
 
 /// A task that populates pages, see [`Writer::ahead`].
 #[derive(Debug)]
-pub(crate) struct Ahead<D: Disk> {
+pub(crate) struct Prefault<D: Disk> {
     map: Arc<<D::File as DiskFile>::Map>,
     from: u64,
 }
 
-impl<D: Disk> Ahead<D> {
+impl<D: Disk> Prefault<D> {
     pub(crate) fn populate(&self) {
         self.map.populate(self.from..self.from + POPULATED_AHEAD);
     }

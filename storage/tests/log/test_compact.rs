@@ -59,8 +59,8 @@ fn written<D: Disk>(mut log: Log<D>, keys: u8, records: i64) -> Log<D> {
 /// Runs one round over everything that may be compacted.
 fn compact<D: Disk>(log: &mut Log<D>) -> Result<Option<Offset>, CompactError> {
     let compaction = log.compaction(log.end_offset());
-    let dirt = compaction.dirt(Offset::ZERO, NOW, &POLICY)?;
-    compaction.run(dirt, NOW, RULES, Pace::free(), |swap| match log.swap_in(swap) {
+    let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &POLICY)?;
+    compaction.run(dirty_range, NOW, RULES, Pace::free(), |swap| match log.swap_in(swap) {
         Ok(Some(_)) => ControlFlow::Continue(()),
         Ok(None) | Err(_) => ControlFlow::Break(()),
     })
@@ -181,8 +181,8 @@ fn an_interrupted_round_is_completed_by_the_next_one() {
             if asked.get() > batches { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
         let compaction = log.compaction(log.end_offset());
-        let dirt = compaction.dirt(Offset::ZERO, NOW, &POLICY).expect("no fault");
-        let ended = compaction.run(dirt, NOW, RULES, Pace::new(&ask), |swap| {
+        let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &POLICY).expect("no fault");
+        let ended = compaction.run(dirty_range, NOW, RULES, Pace::new(&ask), |swap| {
             let removal = log.swap_in(swap).expect("no fault");
             assert!(removal.is_some(), "no segment has changed");
             ControlFlow::Continue(())
@@ -227,10 +227,10 @@ fn a_swap_is_dropped_if_its_segments_have_changed_meanwhile() {
     let disk = MemDisk::new();
     let mut log = written(open(&disk, config()), 3, 100);
     let compaction = log.compaction(log.end_offset());
-    let dirt = compaction.dirt(Offset::ZERO, NOW, &POLICY).expect("no fault");
+    let dirty_range = compaction.dirty_range(Offset::ZERO, NOW, &POLICY).expect("no fault");
     log.truncate_to(Offset(5), |_| Ok(())).expect("no fault");
     let before = last_of_each(&log);
-    let result = compaction.run(dirt, NOW, RULES, Pace::free(), |swap| {
+    let result = compaction.run(dirty_range, NOW, RULES, Pace::free(), |swap| {
         assert!(log.swap_in(swap).expect("no fault").is_none());
         ControlFlow::Break(())
     });

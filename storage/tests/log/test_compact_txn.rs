@@ -153,8 +153,9 @@ impl World {
     fn compact(&mut self) {
         flush(&mut self.log);
         let compaction = self.log.compaction(self.last_stable());
-        let dirt = compaction.dirt(self.cleaned, self.now, &POLICY).expect("no fault");
-        let cleaned = compaction.run(dirt, self.now, RULES, Pace::free(), |swap| {
+        let dirty_range =
+            compaction.dirty_range(self.cleaned, self.now, &POLICY).expect("no fault");
+        let cleaned = compaction.run(dirty_range, self.now, RULES, Pace::free(), |swap| {
             assert!(self.log.swap_in(swap).expect("no fault").is_some(), "no segment has changed");
             ControlFlow::Continue(())
         });

@@ -99,7 +99,7 @@ impl Run {
                 10..=14 => self.flush(log),
                 15 => self.truncate(log),
                 16 => self.retain(log),
-                17 => log.give_back_space().map_err(drop),
+                17 => log.release_preallocated().map_err(drop),
                 18 => {
                     log.cool();
                     Ok(())

@@ -250,7 +250,7 @@ fn slices_that_were_read_outlive_truncation_retention_and_the_log() {
     }
     let bytes = read(&log, Offset(3), all(log.end_offset()));
     log.truncate_to(Offset(2), |_| Ok(())).expect("cut");
-    log.give_back_space().expect("trimmed");
+    log.release_preallocated().expect("trimmed");
     log.remove().expect("removed");
     assert!(!bytes.is_empty());
     assert!(names_or_nothing(&disk).is_empty());

@@ -145,7 +145,7 @@ impl<D: Disk> Pair<D> {
                 self.reopen(false);
             }
             Step::Cool => self.log().cool(),
-            Step::GiveBackSpace => self.log().give_back_space().expect("cut"),
+            Step::GiveBackSpace => self.log().release_preallocated().expect("cut"),
         }
         let log = self.log.as_ref().expect("open");
         match step {

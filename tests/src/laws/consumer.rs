@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::group::consumer::{ConsumerGroup, ConsumerGroupState, Found, Place, Places};
+use broker::group::consumer::{
+    ConsumerGroup, ConsumerGroupState, PartitionSet, PatternMatch, TopicIdPartition,
+};
 use broker::group::*;
 use broker::machine::Ticket;
 use broker::metadata::{Image, Topic};
@@ -72,11 +74,11 @@ fn moves() -> impl Strategy<Value = Vec<Move>> {
 struct Client {
     epoch: i32,
     /// The current assignment.
-    told: Places,
+    told: PartitionSet,
     /// The partitions that it reads, including revoked ones that it has not released yet.
-    reads: Places,
+    reads: PartitionSet,
     /// The owned partitions in its last heartbeat, received or not. The next heartbeat lists them again only if they have changed.
-    said: Option<Places>,
+    said: Option<PartitionSet>,
     /// The number of starts. Each start gets a new member id.
     starts: u8,
     /// True if a member of the classic protocol was told to rejoin.
@@ -190,7 +192,7 @@ impl Run {
     }
 
     /// The topics that match the pattern in this image.
-    fn found(image: &Image) -> Found {
+    fn found(image: &Image) -> PatternMatch {
         (PATTERN.into(), image.topics().iter().map(|topic| topic.name.clone()).collect())
     }
 
@@ -229,9 +231,9 @@ impl Run {
             rebalance_timeout: says_all.then_some(Duration::from_secs(20)),
             topics: says_all.then(topics),
             pattern,
-            found: has_pattern.then(|| Self::found(image)),
+            matched: has_pattern.then(|| Self::found(image)),
             assignor: ["uniform", "range"].get(usize::from(variant % 7)).map(|name| (*name).into()),
-            reads,
+            owned: reads,
             session_timeout: Duration::from_secs(30),
             image: Arc::clone(image),
             classic: None,
@@ -241,7 +243,7 @@ impl Run {
             && told.stale_pattern.is_some()
         {
             let found = Some(Self::found(&request.image));
-            let again = ConsumerHeartbeat { epoch: told.epoch, found, ..request };
+            let again = ConsumerHeartbeat { epoch: told.epoch, matched: found, ..request };
             let assigned = told.assigned.clone();
             reply = self.ask(again, Duration::ZERO)?;
             reply = reply.map(|reply| ConsumerHeartbeatReply {
@@ -282,7 +284,7 @@ impl Run {
             return self.obey(client, error);
         }
         if variant.is_multiple_of(2) {
-            known.reads = Places::new();
+            known.reads = PartitionSet::new();
         }
         let join = self.classic_join(client);
         match self.hear_or_wait(join.into(), Duration::ZERO)? {
@@ -297,7 +299,7 @@ impl Run {
 
     fn classic_join(&self, client: u8) -> JoinGroup {
         let known = &self.clients[&client];
-        let partition = |(id, partition): &Place| {
+        let partition = |(id, partition): &TopicIdPartition| {
             let topic = self.image.topics().by_id(*id)?.name.clone();
             Some(TopicPartition { topic, partition: *partition })
         };
@@ -356,7 +358,7 @@ impl Run {
         let place = |one: &TopicPartition| {
             (self.image.topic(&one.topic).expect("the assigned topic exists").id, one.partition)
         };
-        let share: Places = share.partitions.iter().map(place).collect();
+        let share: PartitionSet = share.partitions.iter().map(place).collect();
         let known = self.clients.get_mut(&client).expect("the client exists");
         // A cooperative member that has revoked partitions must rejoin.
         known.joins_again = !known.reads.is_subset(&share);
@@ -394,9 +396,9 @@ impl Run {
             rebalance_timeout: None,
             topics: None,
             pattern: None,
-            found: None,
+            matched: None,
             assignor: None,
-            reads: None,
+            owned: None,
             session_timeout: Duration::from_secs(30),
             image: Arc::clone(&self.image),
             classic: None,
@@ -539,7 +541,7 @@ proptest! {
         prop_assert_eq!(group.state(), ConsumerGroupState::Stable);
         // The last client has died. Its partitions are those of its last assignment.
         let alive = run.clients.range(..4).map(|(_, client)| client);
-        let read: Places = alive.flat_map(|client| client.reads.iter().copied()).collect();
+        let read: PartitionSet = alive.flat_map(|client| client.reads.iter().copied()).collect();
         prop_assert_eq!(read.len(), run.image.topics().partition_count());
     }
 

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use broker::group::*;
-use broker::machine::{Producer, Release, Setting, Ticket};
+use broker::machine::{BatchKind, Producer, Release, Ticket};
 use bytes::Bytes;
 use proptest::prelude::*;
 use protocol::ErrorCode;
@@ -232,14 +232,14 @@ impl Clients {
 
     /// Ends a transaction, with either transaction version. In version 2 the producer continues with the next epoch.
     fn end(&mut self, client: u8, variant: u8) -> EndStaged {
-        let (producer, raises) =
+        let (producer, bumps_epoch) =
             (&mut self.producers[usize::from(client % 2)], variant.is_multiple_of(2));
-        if raises {
+        if bumps_epoch {
             *producer = producer.next().expect("a small number");
         }
         let outcome = if variant < 100 { Outcome::Abort } else { Outcome::Commit };
         let marker = EndTransactionMarker { outcome, coordinator_epoch: 0 };
-        EndStaged { producer: *producer, marker, raises }
+        EndStaged { producer: *producer, marker, bumps_epoch }
     }
 
     fn leave(&self, client: u8, variant: u8) -> LeaveGroup {
@@ -295,17 +295,17 @@ fn run(subject: &Groups, plan: &[Move]) -> Result<Vec<Step<Input>>, Broken> {
 /// Compacts a log: keeps the last committed record of each key, and everything from the first undecided record on.
 fn compacted(log: &[Record]) -> Vec<Record> {
     let end = |at: usize, producer: Producer| {
-        log[at..].iter().find_map(|later| match later.setting() {
-            Setting::Marker(by, marker) if by.id == producer.id => Some(marker.outcome),
+        log[at..].iter().find_map(|later| match later.batch_kind() {
+            BatchKind::Marker(by, marker) if by.id == producer.id => Some(marker.outcome),
             _ => None,
         })
     };
-    let fate = |at: usize| match log[at].setting() {
-        Setting::Transaction(producer) => end(at, producer),
-        Setting::Plain | Setting::Marker(..) => Some(Outcome::Commit),
+    let fate = |at: usize| match log[at].batch_kind() {
+        BatchKind::Transaction(producer) => end(at, producer),
+        BatchKind::Plain | BatchKind::Marker(..) => Some(Outcome::Commit),
     };
     let reach = (0..log.len()).find(|at| fate(*at).is_none()).unwrap_or(log.len());
-    let is_marker = |at: usize| matches!(log[at].setting(), Setting::Marker(..));
+    let is_marker = |at: usize| matches!(log[at].batch_kind(), BatchKind::Marker(..));
     let keyed = (0..reach).filter(|at| !is_marker(*at) && fate(*at) == Some(Outcome::Commit));
     let last: BTreeMap<_, _> = keyed.map(|at| (log[at].encode().key, at)).collect();
     let last: BTreeSet<_> = last.into_values().collect();
@@ -365,16 +365,15 @@ proptest! {
 
     #[test]
     fn every_record_survives_encoding_and_decoding(plan in moves()) {
-        use broker::group::records::Decoded;
         let subject = Groups::default();
         let steps = run(&subject, &plan).map_err(TestCaseError::fail)?;
         for record in played(&subject, &steps).map_err(TestCaseError::fail)?.log {
             // A record's batch, not the record itself, says whether it is transactional or a marker.
-            if record.setting() != Setting::Plain {
+            if record.batch_kind() != BatchKind::Plain {
                 continue;
             }
             let bytes = record.encode();
-            prop_assert_eq!(Record::decode(bytes.key, bytes.value), Ok(Decoded::Known(record)));
+            prop_assert_eq!(Record::decode(bytes.key, bytes.value), Ok(Some(record)));
         }
     }
 

@@ -314,8 +314,8 @@ impl Story {
     fn end(&mut self, command: &Command) -> Result<(), String> {
         let outcome = if command.word(0)? == "commit" { Outcome::Commit } else { Outcome::Abort };
         let marker = EndTransactionMarker { outcome, coordinator_epoch: 0 };
-        let raises = command.get("raises").is_some();
-        self.ask("coordinator", EndStaged { producer: producer(command)?, marker, raises })
+        let bumps_epoch = command.get("raises").is_some();
+        self.ask("coordinator", EndStaged { producer: producer(command)?, marker, bumps_epoch })
     }
 
     fn forget(&mut self, command: &Command) -> Result<(), String> {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use broker::config::{Settings, Sources, load};
 use broker::metadata::Endpoint;
 use broker::node::Broker;
-use broker::platform::{Chance, Clock, Platform, Workers};
+use broker::platform::{Clock, Platform, Random, Workers};
 use broker::server::{Node, OpenedNode, StartError, StreamListener};
 use client::Address;
 use protocol::ids::NodeId;
@@ -149,7 +149,7 @@ impl Process {
         let jitter = parking_lot::Mutex::new(jitter);
         Platform {
             clock: Clock::simulated(self.world.date(), self.clock_error),
-            chance: Chance::seeded(seed),
+            random: Random::seeded(seed),
             workers: Workers::simulated(move || {
                 asked.take_waited().min(WAIT_MAX) + (jitter.lock())()
             }),

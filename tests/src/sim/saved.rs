@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use broker::group::records::Decoded;
 use broker::txn::Transaction;
 use broker::{group, txn};
 use bytes::Bytes;
@@ -140,7 +139,7 @@ fn records(batch: &RecordBatch, of: &TopicPartition) -> Records {
 fn fact(topic: &str, key: Option<Bytes>, value: Option<Bytes>) -> Option<Fact> {
     match topic {
         TopicName::CONSUMER_OFFSETS => match group::Record::decode(key?, value).ok()? {
-            Decoded::Known(group::Record::Offset { group, topic, partition, value }) => {
+            Some(group::Record::Offset { group, topic, partition, value }) => {
                 let of = TopicPartition { topic, partition };
                 Some(Fact::Commit { group: group.to_string(), of, offset: value?.offset })
             }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::platform::{Chance, Clock, Platform};
+use client::platform::{Clock, Platform, Random};
 use client::{Address, Cluster, ClusterOptions};
 use protocol::ids::{NodeId, TimestampMs, TopicPartition};
 use storage::disk::{MemDisk, Saved};
@@ -100,8 +100,8 @@ impl World {
         let world = self.clone();
         options.platform = Platform {
             connector: Arc::new(self.network.ways_of("client")),
-            clock: Clock::telling(move || world.date()),
-            chance: Chance::seeded(self.seed_of(u64::from(client) + 1_000)),
+            clock: Clock::from_fn(move || world.date()),
+            random: Random::seeded(self.seed_of(u64::from(client) + 1_000)),
         };
         Cluster::lazily(options)
     }

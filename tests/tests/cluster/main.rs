@@ -204,7 +204,7 @@ fn an_isolated_broker_reports_that_it_is_isolated() {
     others.iter().copied().for_each(signal::freeze);
     let alone = cluster.brokers[0].address().to_string();
     let health = || Said::by_sapwood(&["cluster", "health", "--brokers", &alone]).expect("output");
-    let is_told = || health().out.contains("no majority of the controllers answers").then_some(());
+    let is_told = || health().out.contains("no majority of the controllers responds").then_some(());
     let told = wait::until("the isolation to be noticed", Duration::from_secs(30), is_told);
     let last = health();
     others.iter().copied().for_each(signal::thaw);

@@ -129,7 +129,10 @@ fn one_command_creates_all_files_for_a_secure_broker_and_its_clients() {
     let made = text(&folder);
     sapwood(&format!("server secure {made} --port {port} --host 127.0.0.8"));
     let again = Said::by_sapwood(&["server", "secure", &made]).expect("sapwood runs");
-    assert!(again.err.contains("choose another folder"), "existing files must be kept: {again:?}");
+    assert!(
+        again.err.contains("choose another directory"),
+        "existing files must be kept: {again:?}"
+    );
 
     let _broker = start(&folder, "127.0.0.8", port);
     let admin = folder.join("admin.properties").display().to_string();

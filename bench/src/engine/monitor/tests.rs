@@ -12,10 +12,10 @@ use crate::measure::Period;
 use crate::quantity::Rate;
 use crate::workload::{Content, Keys, Sizes, Workload};
 
-struct Nobody;
+struct NoObserver;
 
-impl Audience for Nobody {
-    fn glance(&mut self, _: &Interval, _: &Total) {}
+impl Observer for NoObserver {
+    fn update(&mut self, _: &Interval, _: &Total) {}
 
     fn interval(&mut self, _: &Interval) -> Result<(), Failure> {
         Ok(())
@@ -40,7 +40,7 @@ fn plan() -> Plan {
             options: client::consumer::ConsumerOptions::default(),
             is_verified: false,
             is_from_start: true,
-            patience: seconds(10),
+            idle_timeout: seconds(10),
         }),
         warmup: Duration::ZERO,
         duration: None,
@@ -52,7 +52,7 @@ fn plan() -> Plan {
 
 /// The same plan, which also writes for a minute.
 fn writing_plan() -> Plan {
-    let content = Content::Made { entropy: 1.0 };
+    let content = Content::Generated { entropy: 1.0 };
     let workload =
         Workload { sizes: Sizes::Fixed(100), keys: Keys::None, content, headers: 0, seed: 1 };
     let writing = Writing {
@@ -73,24 +73,24 @@ fn monitor(plan: &Plan) -> RunMonitor<'_> {
     let reading = plan.reading.as_ref().expect("the plan has readers");
     let (lanes, verifiers) = reader::lanes(plan, reading, &BTreeMap::new(), &control);
     let lanes = lanes.into_iter().map(|lane| lane.start(done.clone()).expect("a thread"));
-    let readership = Readership { lanes: lanes.collect(), verifiers, partitions: 1 };
-    readership.lanes[0].recorder.placed.store(1, Ordering::Relaxed);
-    RunMonitor::new(plan, &control, None, Vec::new(), readership)
+    let reader_pool = ReaderPool { lanes: lanes.collect(), verifiers, partitions: 1 };
+    reader_pool.lanes[0].recorder.positioned.store(1, Ordering::Relaxed);
+    RunMonitor::new(plan, &control, None, Vec::new(), reader_pool)
 }
 
 impl RunMonitor<'_> {
-    /// Lets the monitor look at the run at this time, after writing is over.
-    fn look(&mut self, now: Duration) {
-        self.take_in(now);
+    /// Runs one step of the monitor at this time, after writing has ended.
+    fn tick(&mut self, now: Duration) {
+        self.collect(now);
         self.decide(true);
         if self.is_interval_over() {
-            self.close_interval(&mut Nobody, false).expect("it cannot fail");
+            self.close_interval(&mut NoObserver, false).expect("it cannot fail");
         }
     }
 
     fn reads(&self, began: Duration, ended: Duration) {
-        self.readership.lanes[0].recorder.note(|stats| {
-            stats.heard(Period { began, ended });
+        self.reader_pool.lanes[0].recorder.note(|stats| {
+            stats.received(Period { began, ended });
             stats.read.add(100);
         });
     }
@@ -105,10 +105,10 @@ fn a_run_that_only_reads_lasts_from_its_first_read_to_its_last() {
         if let Some((began, ended)) = read {
             monitor.reads(seconds(began), seconds(ended));
         }
-        monitor.look(seconds(now));
+        monitor.tick(seconds(now));
     }
-    assert!(monitor.control.readers.is_given(), "ten seconds of silence are enough");
-    monitor.close_interval(&mut Nobody, true).expect("it cannot fail");
+    assert!(monitor.control.readers.is_raised(), "ten seconds of silence are enough");
+    monitor.close_interval(&mut NoObserver, true).expect("it cannot fail");
     let outcome = monitor.outcome(End::Done);
     assert_eq!((outcome.total.took, outcome.total.stats.read.records), (seconds(7), 2));
     assert!(outcome.rows.iter().all(|row| row.read_rate > 0.0), "{:?}", outcome.rows);
@@ -121,9 +121,9 @@ fn records_read_during_the_warm_up_do_not_count() {
     let mut monitor = monitor(&plan);
     for second in 1..=6 {
         monitor.reads(seconds(second - 1), seconds(second));
-        monitor.look(seconds(second));
+        monitor.tick(seconds(second));
     }
-    monitor.close_interval(&mut Nobody, true).expect("it cannot fail");
+    monitor.close_interval(&mut NoObserver, true).expect("it cannot fail");
     let total = monitor.outcome(End::Done).total;
     assert_eq!((total.took, total.stats.read.records), (seconds(3), 3));
 }
@@ -133,10 +133,10 @@ fn unread_records_after_a_silence_are_errors() {
     let plan = plan();
     let mut monitor = monitor(&plan);
     monitor.reads(seconds(0), seconds(1));
-    monitor.readership.lanes[0].recorder.behind.store(7, Ordering::Relaxed);
-    monitor.look(seconds(1));
-    monitor.look(seconds(11));
-    assert!(monitor.control.readers.is_given(), "the wait is limited");
+    monitor.reader_pool.lanes[0].recorder.lag.store(7, Ordering::Relaxed);
+    monitor.tick(seconds(1));
+    monitor.tick(seconds(11));
+    assert!(monitor.control.readers.is_raised(), "the wait is limited");
     assert_eq!(monitor.outcome(End::Done).total.stats.error_count(), 7);
 }
 
@@ -145,22 +145,22 @@ fn readers_wait_after_the_last_write() {
     let plan = writing_plan();
     let mut monitor = monitor(&plan);
     monitor.written.records = 1;
-    monitor.take_in(seconds(60));
+    monitor.collect(seconds(60));
     monitor.decide(false);
-    monitor.look(seconds(69));
-    assert!(!monitor.control.readers.is_given(), "it was written nine seconds ago");
-    monitor.look(seconds(70));
-    assert!(monitor.control.readers.is_given());
+    monitor.tick(seconds(69));
+    assert!(!monitor.control.readers.is_raised(), "it was written nine seconds ago");
+    monitor.tick(seconds(70));
+    assert!(monitor.control.readers.is_raised());
     assert_eq!(monitor.outcome(End::Done).total.stats.error_count(), 1, "it never came");
 }
 
 #[test]
-fn writers_may_be_late_but_not_for_ever() {
+fn writers_may_be_late_but_not_forever() {
     let plan = writing_plan();
     let mut monitor = monitor(&plan);
     for (now, is_over) in [(60, false), (69, false), (70, true)] {
-        monitor.take_in(seconds(now));
+        monitor.collect(seconds(now));
         monitor.decide(false);
-        assert_eq!(monitor.control.writers.is_given(), is_over, "after {now} s");
+        assert_eq!(monitor.control.writers.is_raised(), is_over, "after {now} s");
     }
 }

@@ -12,10 +12,10 @@ use cli::kafka_scripts::{
 };
 use client::consumer::{Consumer, RebalanceListener, Record};
 use parking_lot::Mutex;
-use protocol::ids::{TopicName, TopicPartition};
+use protocol::ids::TopicPartition;
 use regex::Regex;
 
-use super::{cluster, dates};
+use super::{cluster, dates, exit_code, topic_name};
 use crate::clock;
 use options::PARSER;
 
@@ -39,12 +39,7 @@ async fn perform(words: &[String], screen: &mut Screen) -> u8 {
         Ok(parsed) => consume(&parsed, screen).await,
         Err(stop) => Err(stop),
     };
-    let Err(stop) = done else { return 0 };
-    stop.settle(&PARSER, screen).unwrap_or_else(|thrown| {
-        screen.complain(thrown.message());
-        screen.complain(format!("{thrown}\n"));
-        1
-    })
+    done.map_or_else(|stop| exit_code(stop, &PARSER, screen), |()| 0)
 }
 
 fn properties(parsed: &Parsed) -> Result<Properties, Thrown> {
@@ -114,13 +109,13 @@ impl RebalanceListener for Joins {
 
 /// The amount of data read at some point.
 #[derive(Clone, Copy)]
-struct Mark {
+struct Progress {
     at: Instant,
     count: u64,
     bytes: u64,
 }
 
-impl Mark {
+impl Progress {
     fn new() -> Self {
         Self { at: clock::now(), count: 0, bytes: 0 }
     }
@@ -167,17 +162,17 @@ impl Run {
         consumer: &mut Consumer,
         joins: &Joins,
         screen: &mut Screen,
-    ) -> Result<Mark, Thrown> {
-        let mut done = Mark::new();
-        let (mut reported, mut heard) = (done, done.at);
+    ) -> Result<Progress, Thrown> {
+        let mut done = Progress::new();
+        let (mut reported, mut last_received) = (done, done.at);
         let timeout = Duration::from_millis(self.timeout_ms);
-        while done.count < self.wanted && heard.elapsed() <= timeout {
+        while done.count < self.wanted && last_received.elapsed() <= timeout {
             let records = consumer.poll(POLL).await?;
             done.at = clock::now();
             if records.is_empty() {
                 continue;
             }
-            heard = done.at;
+            last_received = done.at;
             records.iter().for_each(|record| done.add(record));
             if done.at - reported.at >= self.interval {
                 if self.is_detailed {
@@ -230,10 +225,7 @@ fn subscribed(parsed: &Parsed, config: &Properties, joins: &Joins) -> Result<Con
     let mut consumer = Consumer::new(cluster(config)?, consumer_options(config)?);
     consumer.listen(joins.clone());
     if let Some(topics) = parsed.value(options::TOPIC)? {
-        let topic = TopicName::new(&topics).map_err(|_| {
-            Thrown::kafka("InvalidTopicException", format!("Invalid topics: [{topics}]"))
-        })?;
-        consumer.subscribe([topic])?;
+        consumer.subscribe([topic_name(&topics)?])?;
     } else {
         let include = parsed.value(options::INCLUDE)?.unwrap_or_default();
         let pattern = Regex::new(&format!("^(?:{include})$")).map_err(|error| {
@@ -244,7 +236,7 @@ fn subscribed(parsed: &Parsed, config: &Properties, joins: &Joins) -> Result<Con
     Ok(consumer)
 }
 
-fn progress(pattern: &str, from: Mark, to: Mark, joins: &Joins) -> String {
+fn progress(pattern: &str, from: Progress, to: Progress, joins: &Joins) -> String {
     let (span, joined) = (to.at - from.at, joins.0.lock().round);
     let fetching = span.saturating_sub(joined);
     let megabytes = (to.bytes - from.bytes) as f64 / MB;
@@ -267,7 +259,7 @@ fn progress(pattern: &str, from: Mark, to: Mark, joins: &Joins) -> String {
     )
 }
 
-fn total(dates: &[String; 2], done: Mark, span: Duration, joined: Duration) -> String {
+fn total(dates: &[String; 2], done: Progress, span: Duration, joined: Duration) -> String {
     let [from, to] = dates;
     let fetching = span.saturating_sub(joined);
     let (megabytes, count) = (done.bytes as f64 / MB, done.count as f64);

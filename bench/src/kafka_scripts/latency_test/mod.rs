@@ -17,7 +17,7 @@ use client::producer::{Producer, Record};
 use protocol::batch::Header;
 use protocol::ids::TopicName;
 
-use super::cluster;
+use super::{cluster, exit_code, topic_name};
 use crate::clock::{self, ms};
 use crate::payload::Payloads;
 use options::PARSER;
@@ -40,16 +40,11 @@ async fn perform(words: &[String], screen: &mut Screen) -> u8 {
         Ok(parsed) => measure(&parsed, screen).await,
         Err(stop) => Err(stop),
     };
-    let Err(stop) = done else { return 0 };
-    stop.settle(&PARSER, screen).unwrap_or_else(|thrown| {
-        screen.complain(thrown.message());
-        screen.complain(format!("{thrown}\n"));
-        1
-    })
+    done.map_or_else(|stop| exit_code(stop, &PARSER, screen), |()| 0)
 }
 
 /// The content of the records to send and read back.
-struct Trip {
+struct RoundTrip {
     topic: TopicName,
     value: Payloads,
     key: Option<Payloads>,
@@ -60,7 +55,7 @@ async fn measure(parsed: &Parsed, screen: &mut Screen) -> Result<(), Stop> {
     let file = parsed.value(options::COMMAND_CONFIG)?;
     let mut config = command_config(file.as_deref())?;
     config.set("bootstrap.servers", parsed.value(options::BOOTSTRAP_SERVER)?.unwrap_or_default());
-    let mut trip = Trip::new(parsed)?;
+    let mut trip = RoundTrip::new(parsed)?;
     let link = Link::new(None, &config)?;
     let mut consumer = consumer(&config)?;
     let producer = producer(parsed, &config)?;
@@ -105,12 +100,9 @@ fn producer(parsed: &Parsed, config: &Properties) -> Result<Producer, Stop> {
     Ok(Producer::new(cluster(&config)?, producer_options(&config)?)?)
 }
 
-impl Trip {
+impl RoundTrip {
     fn new(parsed: &Parsed) -> Result<Self, Stop> {
-        let name = parsed.value(options::TOPIC)?.unwrap_or_default();
-        let topic = TopicName::new(&name).map_err(|_| {
-            Thrown::kafka("InvalidTopicException", format!("Invalid topics: [{name}]"))
-        })?;
+        let topic = topic_name(&parsed.value(options::TOPIC)?.unwrap_or_default())?;
         let size = |option| -> Result<Option<Payloads>, Stop> {
             let size = usize::try_from(options::number(parsed, option)?).ok();
             Ok(size.map(Payloads::letters))

@@ -15,7 +15,7 @@ use client::producer::{Delivery, Producer, Record};
 use protocol::ids::TopicName;
 use tokio::sync::mpsc;
 
-use super::{cluster, uncaught};
+use super::{cluster, topic_name};
 use crate::clock;
 use crate::payload::{Keys, Payloads};
 use crate::throttle::Throttle;
@@ -46,18 +46,11 @@ async fn perform(words: &[String], screen: &mut Screen) -> u8 {
         PARSER.complain(message, screen);
         return 1;
     }
-    match prepare(&parsed, screen) {
-        Ok(load) => match load.run(screen).await {
-            Ok(()) => 0,
-            Err(thrown) => failed(&thrown, screen),
-        },
-        Err(thrown) => failed(&thrown, screen),
-    }
-}
-
-fn failed(thrown: &Thrown, screen: &mut Screen) -> u8 {
-    screen.complain(uncaught(thrown));
-    1
+    let done = match prepare(&parsed, screen) {
+        Ok(load) => load.run(screen).await,
+        Err(thrown) => Err(thrown),
+    };
+    done.map_or_else(|thrown| screen.uncaught(&thrown), |()| 0)
 }
 
 /// The load to produce.
@@ -86,9 +79,7 @@ fn prepare(parsed: &Parsed, screen: &mut Screen) -> Result<Load, Thrown> {
     let payloads = payloads(parsed, screen)?;
     let mut config = properties(parsed, screen)?;
     let transaction = options::transaction(parsed, &mut config);
-    let name = parsed.text(&options::TOPIC).unwrap_or_default();
-    let topic = TopicName::new(&name)
-        .map_err(|_| Thrown::kafka("InvalidTopicException", format!("Invalid topics: [{name}]")))?;
+    let topic = topic_name(&parsed.text(&options::TOPIC).unwrap_or_default())?;
     let producer = Producer::new(cluster(&config)?, producer_options(&config)?)?;
     let number = |arg, default| parsed.number(arg).unwrap_or(default);
     // Kafka accepts a negative seed.
@@ -233,7 +224,7 @@ async fn settle(
     while let Some(Sent { at, bytes, delivery }) = sent.recv().await {
         if warmup > 0 && number == warmup {
             steady = Some(Stats::new(interval_ms, " steady state"));
-            all.be_quiet();
+            all.silence();
         }
         number += 1;
         let delivered = match delivery {

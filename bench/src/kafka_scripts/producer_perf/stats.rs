@@ -51,7 +51,7 @@ impl Stats {
     }
 
     /// Stops printing intervals. Only the total is printed then.
-    pub(super) fn be_quiet(&mut self) {
+    pub(super) fn silence(&mut self) {
         self.is_quiet = true;
     }
 

@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use protocol::ids::{TopicName, TopicPartition};
 use serde_json::{Value, json};
 
-use super::{cluster, events, verifiable};
+use super::{cluster, events, topic_name, verifiable};
 use options::PARSER;
 
 /// `kafka-verifiable-consumer.sh`.
@@ -65,7 +65,7 @@ fn properties(parsed: &Parsed, screen: &mut Screen) -> Result<Properties, Thrown
 struct Job {
     consumer: Consumer,
     topic: TopicName,
-    most: Option<u64>,
+    max_messages: Option<u64>,
     commits: bool,
     is_verbose: bool,
     /// The maximum time for leaving the group.
@@ -105,18 +105,15 @@ fn place(of: &TopicPartition) -> Value {
 
 impl Job {
     fn new(parsed: &Parsed, config: &Properties) -> Result<Self, Thrown> {
-        let name = parsed.text(&options::TOPIC).unwrap_or_default();
-        let topic = TopicName::new(&name).map_err(|_| {
-            Thrown::kafka("InvalidTopicException", format!("Invalid topics: [{name}]"))
-        })?;
+        let topic = topic_name(&parsed.text(&options::TOPIC).unwrap_or_default())?;
         let mut consumer = Consumer::new(cluster(config)?, consumer_options(config)?);
         let changes = Changes::default();
         consumer.listen(changes.clone());
-        let most = parsed.number::<i64>(&options::MAX_MESSAGES);
+        let max_messages = parsed.number::<i64>(&options::MAX_MESSAGES);
         Ok(Self {
             consumer,
             topic,
-            most: most.and_then(|most| u64::try_from(most).ok()),
+            max_messages: max_messages.and_then(|max| u64::try_from(max).ok()),
             commits: !parsed.has(&options::ENABLE_AUTOCOMMIT),
             is_verbose: parsed.has(&options::VERBOSE),
             close_timeout: Duration::from_millis(
@@ -164,7 +161,7 @@ impl Job {
     async fn read(&mut self, screen: &mut Screen) -> Result<(), Thrown> {
         self.consumer.subscribe([self.topic.clone()])?;
         let mut count = 0;
-        while self.most.is_none_or(|most| count < most) {
+        while self.max_messages.is_none_or(|max| count < max) {
             let polled = self.consumer.poll(POLL).await;
             self.changes.print(screen);
             let records = match polled {
@@ -182,7 +179,7 @@ impl Job {
     async fn take(&mut self, records: &[Record], count: &mut u64, screen: &mut Screen) {
         let mut taken: Vec<&[Record]> = Vec::new();
         for of_one in records.chunk_by(|a, b| a.partition == b.partition) {
-            let left = self.most.map_or(u64::MAX, |most| most - *count);
+            let left = self.max_messages.map_or(u64::MAX, |max| max - *count);
             let left = usize::try_from(left).unwrap_or(usize::MAX).min(of_one.len());
             let of_one = of_one.get(..left).unwrap_or_default();
             *count += of_one.len() as u64;

@@ -102,8 +102,7 @@ impl Job {
         let settle = settle(settled, &self.topic, screen);
         let (code, (sent, acked)) = tokio::join!(send, settle);
         events::print(screen, "shutdown_complete", json!({}));
-        let rate = acked as f64 / started.elapsed().as_secs_f64();
-        let (target, average) = (self.throughput, rate);
+        let (target, average) = (self.throughput, acked as f64 / started.elapsed().as_secs_f64());
         let data = json!({"sent": sent, "acked": acked, "target_throughput": target, "avg_throughput": average});
         events::print(screen, "tool_data", data);
         code

@@ -4,7 +4,7 @@
 //! the oldest version (KAFKA-18659). An unknown version of ApiVersions is answered in the oldest format, with error 35
 //! and our range (KIP-511; see the dispatcher).
 //!
-//! Since version 5 a client names the cluster and node that it expects (KIP-1242). If it is mistaken, it is told to
+//! Since version 5 a client names the cluster and node that it expects (KIP-1242). If they do not match, it is told to
 //! return to its bootstrap servers: the address now belongs to another broker, and the client's metadata is useless here.
 
 use protocol::ApiKey;
@@ -41,7 +41,7 @@ impl Api for ApiVersionsRequest {
                 return refused(code);
             }
             let software = &call.broker.metrics.software;
-            call.peer.software = Some(software.present(&call.peer.listener, name, version));
+            call.peer.software = Some(software.track(&call.peer.listener, name, version));
         }
         let response = ApiVersionsResponse::default()
             .with_api_keys(advertised(call.peer.endpoint_type).collect());

@@ -32,12 +32,13 @@ impl Api for DescribeClusterRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeClusterResponse> {
-        let allowed = operations::CLUSTER.if_asked(request.include_cluster_authorized_operations);
+        let allowed =
+            operations::CLUSTER.if_requested(request.include_cluster_authorized_operations);
         let here = call.peer.endpoint_type;
-        // Version 0 only knows brokers.
+        // Version 0 can only describe brokers.
         let reported = if call.version() == 0 { EndpointType::Brokers } else { here };
         let response = DescribeClusterResponse::default()
-            .with_cluster_id(StrBytes::from_string(call.broker.cluster_id.to_string()))
+            .with_cluster_id(wire(&call.broker.cluster_id))
             .with_endpoint_type(reported.code())
             .with_cluster_authorized_operations(allowed.bits());
         if request.endpoint_type != here.code() {
@@ -51,10 +52,10 @@ impl Api for DescribeClusterRequest {
         }
         Stage::Ready(match here {
             EndpointType::Brokers => {
-                let fenced_too = call.version() >= 2 && request.include_fenced_brokers;
+                let include_fenced = call.version() >= 2 && request.include_fenced_brokers;
                 response
                     .with_controller_id(BrokerId(call.broker.node_id.get()))
-                    .with_brokers(brokers(&call, fenced_too))
+                    .with_brokers(brokers(&call, include_fenced))
             }
             EndpointType::Controllers => {
                 let leader = call.broker.controller.leader();
@@ -83,11 +84,11 @@ fn mismatch(wanted: i8) -> (ErrorCode, &'static str) {
     }
 }
 
-fn brokers(call: &Call<'_>, fenced_too: bool) -> Vec<DescribeClusterBroker> {
+fn brokers(call: &Call<'_>, include_fenced: bool) -> Vec<DescribeClusterBroker> {
     let image = call.broker.image();
-    let brokers = image.brokers().iter().filter(|broker| fenced_too || !broker.fenced);
+    let brokers = image.brokers().iter().filter(|broker| include_fenced || !broker.fenced);
     let brokers = brokers.filter_map(|broker| {
-        let rack = broker.rack.as_ref().map(|rack| StrBytes::from_string(rack.to_string()));
+        let rack = broker.rack.as_deref().map(wire);
         let at = node(broker.id, broker.endpoint(&call.peer.listener)?);
         Some(at.with_rack(rack).with_is_fenced(broker.fenced))
     });
@@ -109,7 +110,7 @@ fn controllers(call: &Call<'_>) -> Vec<DescribeClusterBroker> {
 fn node(id: NodeId, endpoint: &Endpoint) -> DescribeClusterBroker {
     DescribeClusterBroker::default()
         .with_broker_id(BrokerId(id.get()))
-        .with_host(StrBytes::from_string(endpoint.host.to_string()))
+        .with_host(wire(&endpoint.host))
         .with_port(i32::from(endpoint.port))
         .with_rack(None)
 }

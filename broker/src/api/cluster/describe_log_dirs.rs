@@ -1,11 +1,10 @@
 //! DescribeLogDirs (key 35): returns the log dirs of this broker, with their partitions and free space (KIP-827). For
-//! Sapwood's own clients it adds the end of each log, the records that are missing, and the skew of the broker's clock.
+//! Sapwood's own clients it adds the end of each log, the records that were lost, and the skew of the broker's clock.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use protocol::clock_skew::ClockSkew;
-use protocol::ids::TopicName;
 use protocol::log_end::LogEnd;
 use protocol::lost_records::LostRecords;
 use protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
@@ -61,8 +60,8 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
         let result = DescribeLogDirsResult::default().with_log_dir(path);
         let space = space(dir.path()).ok();
         let result = result
-            .with_total_bytes(space.map_or(-1, |space| signed(space.total)))
-            .with_usable_bytes(space.map_or(-1, |space| signed(space.usable)));
+            .with_total_bytes(space.map_or(-1, |space| to_i64(space.total)))
+            .with_usable_bytes(space.map_or(-1, |space| to_i64(space.usable)));
         match dir.health().failure() {
             Some(_) => result.with_error_code(ErrorCode::KafkaStorageError.code()),
             None => {
@@ -88,7 +87,7 @@ fn named(topics: &[DescribableLogDirTopic]) -> BTreeMap<&str, BTreeSet<i32>> {
 }
 
 fn topics<'a>(hosted: impl Iterator<Item = &'a Arc<Hosted>>) -> Vec<DescribeLogDirsTopic> {
-    let mut topics: Vec<(TopicName, DescribeLogDirsTopic)> = Vec::new();
+    let mut topics: Vec<DescribeLogDirsTopic> = Vec::new();
     for hosted in hosted {
         let Ok(partition) = hosted.lock() else { continue };
         let log = partition.log();
@@ -100,22 +99,22 @@ fn topics<'a>(hosted: impl Iterator<Item = &'a Arc<Hosted>>) -> Vec<DescribeLogD
             .put(&mut fields);
         let described = DescribeLogDirsPartition::default()
             .with_partition_index(hosted.id.partition.get())
-            .with_partition_size(signed(log.size_bytes()))
+            .with_partition_size(to_i64(log.size_bytes()))
             .with_unknown_tagged_fields(fields);
         match topics.last_mut() {
-            Some((name, topic)) if *name == hosted.id.topic => topic.partitions.push(described),
-            _ => {
-                let name = messages::TopicName(StrBytes::from_string(hosted.id.topic.to_string()));
-                let topic = DescribeLogDirsTopic::default()
-                    .with_name(name)
-                    .with_partitions(vec![described]);
-                topics.push((hosted.id.topic.clone(), topic));
+            Some(last) if last.name.as_str() == hosted.id.topic.as_str() => {
+                last.partitions.push(described);
             }
+            _ => topics.push(
+                DescribeLogDirsTopic::default()
+                    .with_name(messages::TopicName(wire(&hosted.id.topic)))
+                    .with_partitions(vec![described]),
+            ),
         }
     }
-    topics.into_iter().map(|(_, topic)| topic).collect()
+    topics
 }
 
-fn signed(bytes: u64) -> i64 {
+fn to_i64(bytes: u64) -> i64 {
     i64::try_from(bytes).unwrap_or(i64::MAX)
 }

@@ -11,7 +11,6 @@ use protocol::messages::describe_quorum_response::{
 use protocol::messages::{BrokerId, DescribeQuorumRequest, DescribeQuorumResponse};
 
 use crate::api::prelude::*;
-use crate::api::shape::keep_first_parts;
 use crate::metadata::Endpoint;
 use crate::platform::Clock;
 use crate::raft::{QuorumInfo, ReplicaInfo};
@@ -27,13 +26,7 @@ impl Api for DescribeQuorumRequest {
     needs!(Describe on Cluster);
 
     fn deduplicate(&mut self) {
-        let topics = &mut self.topics;
-        keep_first_parts(
-            topics,
-            |topic| topic.topic_name.clone(),
-            |topic| &mut topic.partitions,
-            |one| one.partition_index,
-        );
+        unique_partitions!(&mut self.topics, (topic_name).partitions(partition_index));
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeQuorumResponse> {
@@ -102,8 +95,8 @@ fn state(
 fn nodes(quorum: &QuorumInfo) -> Vec<Node> {
     let listener = |endpoint: &Endpoint| {
         Listener::default()
-            .with_name(StrBytes::from_string(endpoint.listener.to_string()))
-            .with_host(StrBytes::from_string(endpoint.host.to_string()))
+            .with_name(wire(&endpoint.listener))
+            .with_host(wire(&endpoint.host))
             .with_port(endpoint.port)
     };
     let voter = |voter: &ReplicaInfo| {

@@ -1,4 +1,4 @@
-//! UnregisterBroker (key 64): removes a broker permanently from the cluster (KIP-746).
+//! UnregisterBroker (key 64): permanently removes a broker from the cluster (KIP-746).
 
 use std::sync::Arc;
 
@@ -25,7 +25,7 @@ impl Api for UnregisterBrokerRequest {
                 let mut images = broker.controller.subscribe();
                 tokio::select! {
                     biased;
-                    // A broker that still runs registers again, and needs the metadata log.
+                    // A broker that is still running registers again, and needs the metadata log.
                     _ = images.wait_for(|image| image.brokers().get(node).is_some()) => {}
                     forgotten = broker.controller.forget(node) => if let Err(refusal) = forgotten {
                         tracing::warn!(broker = %node, %refusal, "cannot stop replicating the metadata log to an unregistered broker");

@@ -11,7 +11,7 @@ use crate::api::forward::decide_one;
 use crate::api::prelude::*;
 use crate::controller::{self, FeatureUpdate};
 
-/// The `upgrade_type` of a client that only raises levels. The other types also allow lower ones.
+/// The `upgrade_type` of a client that only raises levels. The other types also allow downgrades.
 const UPGRADE: i8 = 1;
 
 impl Api for UpdateFeaturesRequest {

@@ -14,7 +14,7 @@ use crate::api::forward::decide;
 use crate::api::prelude::*;
 use crate::controller::{AlterQuotas, QuotaChange, Refusal};
 use crate::machine::fields::TEXT_BYTES_MAX;
-use crate::metadata::{Named, Quota, QuotaClient, QuotaEntity, QuotaKey};
+use crate::metadata::{EntityName, Quota, QuotaClient, QuotaEntity, QuotaKey};
 
 impl Api for AlterClientQuotasRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=1;
@@ -68,14 +68,14 @@ fn change(entry: &EntryData) -> Result<QuotaChange, Refusal> {
             other => return Err(invalid(format!("unknown quota entity type {other:?}"))),
         };
         let named = match &part.entity_name {
-            None => Named::Default,
+            None => EntityName::Default,
             Some(name) if name.is_empty() => return Err(invalid("empty entity name".into())),
             Some(name) if name.len() > TEXT_BYTES_MAX => {
                 return Err(invalid(format!(
                     "an entity name may have at most {TEXT_BYTES_MAX} bytes"
                 )));
             }
-            Some(name) => Named::Name(name.as_str().into()),
+            Some(name) => EntityName::Name(name.as_str().into()),
         };
         if place.replace(named).is_some() {
             return Err(invalid(format!("duplicate entity type {:?}", &*part.entity_type)));
@@ -84,7 +84,7 @@ fn change(entry: &EntryData) -> Result<QuotaChange, Refusal> {
     let entity = match (user, client_id, address, topic) {
         (None, None, None, None) => return Err(invalid("empty quota entity".into())),
         (user, client_id, None, None) => QuotaEntity::Client(QuotaClient { user, client_id }),
-        (None, None, Some(from), None) => QuotaEntity::Address(normal(from)?),
+        (None, None, Some(from), None) => QuotaEntity::Address(normalize(from)?),
         (None, None, None, Some(topic)) => QuotaEntity::Topic(topic),
         _ => return Err(invalid("ip and topic cannot be combined with other entity types".into())),
     };
@@ -93,11 +93,11 @@ fn change(entry: &EntryData) -> Result<QuotaChange, Refusal> {
 }
 
 /// Normalizes an IP address to the form in which connections are looked up.
-fn normal(address: Named) -> Result<Named, Refusal> {
-    let Named::Name(text) = address else { return Ok(address) };
+fn normalize(address: EntityName) -> Result<EntityName, Refusal> {
+    let EntityName::Name(text) = address else { return Ok(address) };
     let parsed = text.parse::<IpAddr>();
     let parsed = parsed.map_err(|_| invalid(format!("invalid IP address {text:?}")))?;
-    Ok(Named::Name(parsed.to_canonical().to_string().into()))
+    Ok(EntityName::Name(parsed.to_canonical().to_string().into()))
 }
 
 fn quota(asked: &OpData, entity: &QuotaEntity) -> Result<(QuotaKey, Option<Quota>), Refusal> {

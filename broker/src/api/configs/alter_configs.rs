@@ -5,44 +5,25 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use protocol::ConfigResourceKind;
-use protocol::acl::CLUSTER_NAME;
 use protocol::messages::alter_configs_request::AlterConfigsResource;
 use protocol::messages::alter_configs_response::AlterConfigsResourceResponse;
 use protocol::messages::{AlterConfigsRequest, AlterConfigsResponse};
 use tracing::warn;
 
+use super::resources::{is_topic, needs_on_each_resource, resource};
 use crate::api::call::CHANGES_MAX;
 use crate::api::forward::decide;
 use crate::api::prelude::*;
 use crate::api::shape::once;
 use crate::config::{Target, alter};
-use crate::controller::{self, Refusal};
-use crate::metadata::{ConfigResource, ResourceKind};
-use crate::node::rights::Rights;
+use crate::controller;
 
 impl Api for AlterConfigsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=2;
     const ITEMS_MAX: usize = CHANGES_MAX;
-    const NEEDS: &str = "AlterConfigs on each Topic or Group, and on Cluster for other resources";
 
     shape!(resources(resource_type, resource_name) => responses, error_message);
-
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        gate.each(
-            self,
-            |request| &mut request.resources,
-            |rights, one| {
-                authorize_resource(
-                    rights,
-                    Operation::AlterConfigs,
-                    one.resource_type,
-                    &one.resource_name,
-                )
-            },
-        );
-        Ok(())
-    }
+    needs_on_each_resource!(AlterConfigs);
 
     fn handle(call: Call<'_>, request: Self) -> Stage<AlterConfigsResponse> {
         let broker = Arc::clone(call.broker);
@@ -83,38 +64,5 @@ pub(in crate::api) fn warn_of_removed_keys<'a>(keys: impl Iterator<Item = &'a st
         keys.filter(|key| alter::is_removed_key(Target::Topic, key)).collect();
     if !dropped.is_empty() {
         warn!(keys = ?dropped, "ignoring topic configuration keys that Kafka has removed");
-    }
-}
-
-pub(super) fn is_topic(kind: i8) -> bool {
-    kind == ResourceKind::Topic.code()
-}
-
-/// Decodes the type and name of a resource.
-pub(super) fn resource(kind: i8, name: &str) -> Result<ConfigResource, Refusal> {
-    match ResourceKind::from_code(kind) {
-        Some(kind) => Ok(ConfigResource { kind, name: name.into() }),
-        None if kind == ConfigResourceKind::BrokerLogger.code() => Err(Refusal::new(
-            ErrorCode::InvalidRequest,
-            "Logger levels can only be changed with IncrementalAlterConfigs.",
-        )),
-        None => Err(Refusal::new(
-            ErrorCode::InvalidRequest,
-            format!("Unexpected resource type: {kind}."),
-        )),
-    }
-}
-
-/// Authorizes an operation on a configuration. Those of brokers, loggers and client metrics belong to the cluster.
-pub(super) fn authorize_resource(
-    rights: &Rights,
-    operation: Operation,
-    kind: i8,
-    name: &str,
-) -> Result<(), Denial> {
-    match ConfigResourceKind::from_code(kind) {
-        Some(ConfigResourceKind::Topic) => rights.require(operation, ResourceType::Topic, name),
-        Some(ConfigResourceKind::Group) => rights.require(operation, ResourceType::Group, name),
-        _ => rights.require(operation, ResourceType::Cluster, CLUSTER_NAME),
     }
 }

@@ -6,7 +6,7 @@ use protocol::messages::{DescribeClientQuotasRequest, DescribeClientQuotasRespon
 
 use crate::api::call::FILTERS_MAX;
 use crate::api::prelude::*;
-use crate::metadata::{Named, QuotaClient, QuotaEntity, QuotaValues};
+use crate::metadata::{EntityName, QuotaClient, QuotaEntity, QuotaValues};
 
 /// The types of a quota's entities, as named on the wire. `topic` is Sapwood's own.
 pub(super) const USER: &str = "user";
@@ -34,15 +34,12 @@ impl Api for DescribeClientQuotasRequest {
         };
         if !request.components.iter().all(is_known) {
             let message = "The filter has an unknown entity type or match type.";
-            return Stage::Ready(
-                response
-                    .with_error_code(ErrorCode::InvalidRequest.code())
-                    .with_error_message(Some(StrBytes::from_static_str(message))),
-            );
+            let rejection = Rejection::new(call.version(), ErrorCode::InvalidRequest, &message);
+            return request.refuse(&rejection);
         }
         let image = call.broker.image();
-        let meant = image.quotas().iter().filter(|(entity, _)| matches_filter(&request, entity));
-        let entries = meant.map(|(entity, values)| entry(entity, values)).collect();
+        let matching = image.quotas().iter().filter(|(entity, _)| matches_filter(&request, entity));
+        let entries = matching.map(|(entity, values)| entry(entity, values)).collect();
         Stage::Ready(response.with_entries(Some(entries)))
     }
 }
@@ -53,8 +50,8 @@ fn matches_filter(request: &DescribeClientQuotasRequest, entity: &QuotaEntity) -
     let is_found = |component: &ComponentData| {
         let part = parts.iter().find(|(kind, _)| *kind == &*component.entity_type);
         part.is_some_and(|(_, named)| match (component.match_type, named) {
-            (EXACT, Named::Name(name)) => component._match.as_deref() == Some(&**name),
-            (DEFAULT, Named::Default) | (ANY, _) => true,
+            (EXACT, EntityName::Name(name)) => component._match.as_deref() == Some(&**name),
+            (DEFAULT, EntityName::Default) | (ANY, _) => true,
             _ => false,
         })
     };
@@ -62,7 +59,7 @@ fn matches_filter(request: &DescribeClientQuotasRequest, entity: &QuotaEntity) -
         && (!request.strict || request.components.len() == parts.len())
 }
 
-fn parts(entity: &QuotaEntity) -> Vec<(&'static str, &Named)> {
+fn parts(entity: &QuotaEntity) -> Vec<(&'static str, &EntityName)> {
     match entity {
         QuotaEntity::Client(QuotaClient { user, client_id }) => {
             let user = user.as_ref().map(|named| (USER, named));
@@ -77,8 +74,8 @@ fn parts(entity: &QuotaEntity) -> Vec<(&'static str, &Named)> {
 fn entry(entity: &QuotaEntity, values: &QuotaValues) -> EntryData {
     let entity = parts(entity).into_iter().map(|(kind, named)| {
         let name = match named {
-            Named::Default => None,
-            Named::Name(name) => Some(StrBytes::from_string(name.to_string())),
+            EntityName::Default => None,
+            EntityName::Name(name) => Some(wire(name)),
         };
         EntityData::default()
             .with_entity_type(StrBytes::from_static_str(kind))

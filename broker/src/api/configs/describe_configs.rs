@@ -7,8 +7,8 @@ use protocol::messages::describe_configs_response::{
 };
 use protocol::messages::{DescribeConfigsRequest, DescribeConfigsResponse};
 
-use super::alter_configs::{authorize_resource, resource};
 use super::broker_loggers;
+use super::resources::{needs_on_each_resource, resource};
 use crate::api::call::DESCRIPTIONS_MAX;
 use crate::api::prelude::*;
 use crate::config::describe::{self, Described, DescribedSynonym};
@@ -20,26 +20,9 @@ impl Api for DescribeConfigsRequest {
     const VERSIONS: RangeInclusive<i16> = 1..=4;
     const ON_CONTROLLERS: bool = true;
     const ITEMS_MAX: usize = DESCRIPTIONS_MAX;
-    const NEEDS: &str =
-        "DescribeConfigs on each Topic or Group, and on Cluster for other resources";
 
     shape!(unique resources(resource_type, resource_name) => results, error_message);
-
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        gate.each(
-            self,
-            |request| &mut request.resources,
-            |rights, one| {
-                authorize_resource(
-                    rights,
-                    Operation::DescribeConfigs,
-                    one.resource_type,
-                    &one.resource_name,
-                )
-            },
-        );
-        Ok(())
-    }
+    needs_on_each_resource!(DescribeConfigs);
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeConfigsResponse> {
         let details = Details {
@@ -53,7 +36,7 @@ impl Api for DescribeConfigsRequest {
     }
 }
 
-/// The optional parts of an entry that the client wants and its version has.
+/// The optional parts of an entry that the client requested and its version supports.
 #[derive(Clone, Copy)]
 struct Details {
     synonyms: bool,

@@ -9,8 +9,9 @@ use protocol::messages::incremental_alter_configs_response::AlterConfigsResource
 use protocol::messages::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse};
 use protocol::{ConfigOperation, ConfigResourceKind};
 
-use super::alter_configs::{authorize_resource, is_topic, resource, warn_of_removed_keys};
+use super::alter_configs::warn_of_removed_keys;
 use super::broker_loggers;
+use super::resources::{is_topic, needs_on_each_resource, resource};
 use crate::api::call::CHANGES_MAX;
 use crate::api::forward::decide;
 use crate::api::prelude::*;
@@ -22,25 +23,9 @@ impl Api for IncrementalAlterConfigsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=1;
     const ON_CONTROLLERS: bool = true;
     const ITEMS_MAX: usize = CHANGES_MAX;
-    const NEEDS: &str = "AlterConfigs on each Topic or Group, and on Cluster for other resources";
 
     shape!(resources(resource_type, resource_name) => responses, error_message);
-
-    fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
-        gate.each(
-            self,
-            |request| &mut request.resources,
-            |rights, one| {
-                authorize_resource(
-                    rights,
-                    Operation::AlterConfigs,
-                    one.resource_type,
-                    &one.resource_name,
-                )
-            },
-        );
-        Ok(())
-    }
+    needs_on_each_resource!(AlterConfigs);
 
     fn handle(call: Call<'_>, request: Self) -> Stage<IncrementalAlterConfigsResponse> {
         let broker = Arc::clone(call.broker);

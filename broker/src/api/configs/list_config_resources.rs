@@ -1,6 +1,6 @@
 //! ListConfigResources (key 74): lists the resources that can have a configuration (KIP-1142).
 //!
-//! Version 0 returns client metrics subscriptions only; version 1 names the wanted types.
+//! Version 0 returns client metrics subscriptions only; version 1 lets the client choose the types.
 
 use protocol::ConfigResourceKind;
 use protocol::messages::list_config_resources_response::ConfigResource;

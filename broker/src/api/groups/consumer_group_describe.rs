@@ -10,11 +10,11 @@ use protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, GroupId, TopicName,
 };
 
-use super::{ask_each, kept, wire, wire_instance};
+use super::{ask_each, copied, wire_instance};
 use crate::api::call::DESCRIPTIONS_MAX;
 use crate::api::operations::{self, Operations};
 use crate::api::prelude::*;
-use crate::group::consumer::Place;
+use crate::group::consumer::TopicIdPartition;
 use crate::group::{DescribeConsumers, DescribedConsumer, DescribedConsumerGroup};
 use crate::metadata::Image;
 use crate::node::rights::Rights;
@@ -40,8 +40,9 @@ impl Api for ConsumerGroupDescribeRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ConsumerGroupDescribeResponse> {
         let (version, image) = (call.version(), call.broker.image());
-        let allowed = operations::GROUP.if_asked(request.include_authorized_operations);
-        let groups = request.group_ids.iter().map(|group| DescribeConsumers { group: kept(group) });
+        let allowed = operations::GROUP.if_requested(request.include_authorized_operations);
+        let groups =
+            request.group_ids.iter().map(|group| DescribeConsumers { group: copied(group) });
         ask_each(&call, groups, move |replies| {
             let groups =
                 replies.into_iter().map(|group| described(version, group, allowed, &image));
@@ -114,7 +115,7 @@ fn member_of(version: i16, member: DescribedConsumer, image: &Image) -> Member {
 }
 
 /// Groups partitions by topic. Those of deleted topics are left out.
-fn assignment(places: impl Iterator<Item = Place>, image: &Image) -> Assignment {
+fn assignment(places: impl Iterator<Item = TopicIdPartition>, image: &Image) -> Assignment {
     let places: Vec<_> = places.collect();
     let topics = places.chunk_by(|one, other| one.0 == other.0).filter_map(|places| {
         let topic = image.topics().by_id(places[0].0)?;

@@ -12,10 +12,10 @@ use protocol::ids::{PartitionIndex, TopicId, TopicName};
 use protocol::messages::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
 use protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 
-use super::{duration, kept, wire};
+use super::copied;
 use crate::api::pattern;
 use crate::api::prelude::*;
-use crate::group::consumer::{Found, Places};
+use crate::group::consumer::{PartitionSet, PatternMatch};
 use crate::group::{ConsumerHeartbeat, ConsumerHeartbeatReply, GroupId, Refused};
 use crate::metadata::{ConfigResource, Image};
 use crate::node::Broker;
@@ -41,7 +41,7 @@ impl Api for ConsumerGroupHeartbeatRequest {
             Ok(heartbeat) => heartbeat,
             Err(refused) => return Stage::Ready(refusal(&refused)),
         };
-        let interval = of_group(&broker, &heartbeat.group, "consumer.heartbeat.interval.ms");
+        let interval = group_duration(&broker, &heartbeat.group, "consumer.heartbeat.interval.ms");
         let interval = interval.unwrap_or(broker.config().groups.group_consumer_heartbeat_interval);
         let asked = broker.coordinators.groups.ask(heartbeat.clone());
         Stage::waiting(async move {
@@ -67,8 +67,9 @@ async fn retry_with_pattern(
     first_reply: &ConsumerHeartbeatReply,
     pattern: &Arc<str>,
 ) -> Result<ConsumerHeartbeatReply, Refused> {
-    let found = find(pattern, &heartbeat.image, rights)?;
-    let heartbeat = ConsumerHeartbeat { epoch: first_reply.epoch, found: Some(found), ..heartbeat };
+    let matched = resolve_pattern(pattern, &heartbeat.image, rights)?;
+    let heartbeat =
+        ConsumerHeartbeat { epoch: first_reply.epoch, matched: Some(matched), ..heartbeat };
     let reply = broker.coordinators.groups.ask(heartbeat).await?;
     let assigned = reply.assigned.or_else(|| first_reply.assigned.clone());
     Ok(ConsumerHeartbeatReply { assigned, ..reply })
@@ -94,34 +95,34 @@ fn heartbeat(
     };
     let pattern = request.subscribed_topic_regex.as_ref();
     let pattern = pattern.map(|text| (!text.is_empty()).then(|| Arc::from(text.as_str())));
-    let found = pattern.as_ref().and_then(Option::as_ref);
-    let found = found.map(|pattern| find(pattern, &image, rights)).transpose()?;
-    let group: GroupId = kept(&request.group_id);
-    let session_timeout = of_group(broker, &group, "consumer.session.timeout.ms");
+    let matched = pattern.as_ref().and_then(Option::as_ref);
+    let matched = matched.map(|pattern| resolve_pattern(pattern, &image, rights)).transpose()?;
+    let group: GroupId = copied(&request.group_id);
+    let session_timeout = group_duration(broker, &group, "consumer.session.timeout.ms");
     let member_id = match request.member_id.is_empty() {
         // In version 0 the broker may choose the id.
-        true if request.member_epoch == 0 => broker.platform.chance.uuid().to_string().into(),
-        _ => kept(&request.member_id),
+        true if request.member_epoch == 0 => broker.platform.random.uuid().to_string().into(),
+        _ => copied(&request.member_id),
     };
     Ok(ConsumerHeartbeat {
         member_id,
         epoch: request.member_epoch,
-        instance_id: request.instance_id.as_ref().map(kept),
-        rack: request.rack_id.as_ref().map(kept),
+        instance_id: request.instance_id.as_ref().map(copied),
+        rack: request.rack_id.as_ref().map(copied),
         client_id: call.client_id().into(),
         client_host: format!("/{}", call.peer.address.ip()).into(),
         rebalance_timeout: (request.rebalance_timeout_ms >= 0)
             .then(|| duration(request.rebalance_timeout_ms)),
         topics: topics.map(named),
         pattern,
-        found,
-        assignor: request.server_assignor.as_ref().map(kept),
-        reads: request.topic_partitions.as_ref().map(|topics| {
+        matched,
+        assignor: request.server_assignor.as_ref().map(copied),
+        owned: request.topic_partitions.as_ref().map(|topics| {
             let places = topics.iter().flat_map(|topic| {
                 let partitions = topic.partitions.iter();
                 partitions.map(|index| (TopicId(topic.topic_id), PartitionIndex(*index)))
             });
-            places.collect::<Places>()
+            places.collect::<PartitionSet>()
         }),
         session_timeout: session_timeout
             .unwrap_or(broker.config().groups.group_consumer_session_timeout),
@@ -131,15 +132,19 @@ fn heartbeat(
     })
 }
 
-/// Returns the value that is configured for the group itself.
-fn of_group(broker: &Broker, group: &str, key: &str) -> Option<Duration> {
+/// Returns a duration from the group's own configuration, if it is set.
+fn group_duration(broker: &Broker, group: &str, key: &str) -> Option<Duration> {
     let image = broker.image();
     let value = image.configs().value(&ConfigResource::group(group), key)?;
     value.parse().ok().map(Duration::from_millis)
 }
 
 /// Returns the topics that match a pattern.
-fn find(wanted: &Arc<str>, image: &Image, rights: &Rights) -> Result<Found, Refused> {
+fn resolve_pattern(
+    wanted: &Arc<str>,
+    image: &Image,
+    rights: &Rights,
+) -> Result<PatternMatch, Refused> {
     let regex = pattern::whole(wanted)
         .map_err(|message| Refused { error: ErrorCode::InvalidRegularExpression, message })?;
     let topics = image.topics().iter().filter(|topic| {

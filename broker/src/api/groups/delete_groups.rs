@@ -3,7 +3,7 @@
 use protocol::messages::delete_groups_response::DeletableGroupResult;
 use protocol::messages::{DeleteGroupsRequest, DeleteGroupsResponse, GroupId};
 
-use super::{ask_each, kept, wire};
+use super::{ask_each, copied};
 use crate::api::prelude::*;
 use crate::group::{DeleteGroup, DeleteGroupReply};
 
@@ -14,7 +14,7 @@ impl Api for DeleteGroupsRequest {
     needs!(Delete on each Group in groups_names);
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DeleteGroupsResponse> {
-        let groups = request.groups_names.iter().map(|group| DeleteGroup { group: kept(group) });
+        let groups = request.groups_names.iter().map(|group| DeleteGroup { group: copied(group) });
         ask_each(&call, groups, |replies| response(&replies))
     }
 }
@@ -37,12 +37,13 @@ mod tests {
 
     #[test]
     fn a_deletion_is_answered_in_every_version() {
-        let kept = [DeleteGroupReply { group: "g".into(), error: ErrorCode::NonEmptyGroup }];
+        let replies = [DeleteGroupReply { group: "g".into(), error: ErrorCode::NonEmptyGroup }];
         in_every_version(
             ApiKey::DeleteGroups,
-            |_| response(&kept),
-            |_, heard| {
-                let codes: Vec<_> = heard.results.iter().map(|result| result.error_code).collect();
+            |_| response(&replies),
+            |_, decoded| {
+                let codes: Vec<_> =
+                    decoded.results.iter().map(|result| result.error_code).collect();
                 assert_eq!(codes, [ErrorCode::NonEmptyGroup.code()]);
             },
         );

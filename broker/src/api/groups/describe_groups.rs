@@ -5,7 +5,7 @@ use protocol::messages::describe_groups_response::{
 };
 use protocol::messages::{DescribeGroupsRequest, DescribeGroupsResponse, GroupId};
 
-use super::{ask_each, kept, wire, wire_instance};
+use super::{ask_each, copied, wire_instance};
 use crate::api::call::DESCRIPTIONS_MAX;
 use crate::api::operations::{self, Operations};
 use crate::api::prelude::*;
@@ -38,8 +38,8 @@ impl Api for DescribeGroupsRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeGroupsResponse> {
         let version = call.version();
-        let allowed = operations::GROUP.if_asked(request.include_authorized_operations);
-        let groups = request.groups.iter().map(|group| DescribeGroup { group: kept(group) });
+        let allowed = operations::GROUP.if_requested(request.include_authorized_operations);
+        let groups = request.groups.iter().map(|group| DescribeGroup { group: copied(group) });
         ask_each(&call, groups, move |replies| response(version, replies, allowed))
     }
 }
@@ -71,7 +71,7 @@ fn described(version: i16, group: DescribedGroup, allowed: Operations) -> WireGr
         error => entry.with_error_code(error.code()),
     };
     let may_know = matches!(group.error, ErrorCode::None | ErrorCode::GroupIdNotFound);
-    entry.with_authorized_operations(allowed.if_asked(version >= 3 && may_know).bits())
+    entry.with_authorized_operations(allowed.if_requested(version >= 3 && may_know).bits())
 }
 
 fn member_of(version: i16, member: DescribedMember) -> DescribedGroupMember {
@@ -126,8 +126,8 @@ mod tests {
             members: vec![member()],
         };
         let response = |version| response(version, vec![group()], operations::GROUP);
-        in_every_version(ApiKey::DescribeGroups, response, |version, heard| {
-            let group = heard.groups.first().expect("one group");
+        in_every_version(ApiKey::DescribeGroups, response, |version, decoded| {
+            let group = decoded.groups.first().expect("one group");
             let member = group.members.first().expect("one member");
             assert_eq!(&*group.group_state, "Stable");
             assert_eq!(&member.member_assignment[..], b"share");

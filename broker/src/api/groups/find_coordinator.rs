@@ -1,7 +1,7 @@
 //! FindCoordinator (key 10): returns the broker that coordinates a group or a transactional id.
 //!
 //! The name of a group hashes to a partition of `__consumer_offsets`, whose leader is the group's coordinator.
-//! Transactional ids and `__transaction_state` work likewise. The topic is created by the first request. A coordinator
+//! Transactional ids and `__transaction_state` work the same way. The topic is created by the first request. A coordinator
 //! is returned only when it is ready, since some clients pass its first retriable error to their application.
 
 use std::sync::Arc;
@@ -30,13 +30,13 @@ impl Api for FindCoordinatorRequest {
     }
 
     fn refuse_items(self, rejection: &Rejection, response: &mut FindCoordinatorResponse) {
-        let (nobody, code) = (BrokerId(-1), rejection.code.code());
+        let (no_node, code) = (BrokerId(-1), rejection.code.code());
         if rejection.version < 4 {
-            (response.node_id, response.port, response.error_code) = (nobody, -1, code);
+            (response.node_id, response.port, response.error_code) = (no_node, -1, code);
         }
         for key in rejection.among(self.coordinator_keys) {
             let result = push(&mut response.coordinators);
-            (result.key, result.node_id, result.port, result.error_code) = (key, nobody, -1, code);
+            (result.key, result.node_id, result.port, result.error_code) = (key, no_node, -1, code);
         }
     }
 
@@ -77,10 +77,10 @@ impl Api for FindCoordinatorRequest {
                 };
                 // On a timeout the client is told to retry.
                 let _ = timeout(AVAILABLE_WAIT, available).await;
-                answer(&broker, &listener, version, request)
+                build_response(&broker, &listener, version, request)
             });
         }
-        Stage::Ready(answer(&broker, &listener, version, request))
+        Stage::Ready(build_response(&broker, &listener, version, request))
     }
 }
 
@@ -102,7 +102,7 @@ fn kind(key_type: i8) -> Option<CoordinatorKind> {
     }
 }
 
-fn answer(
+fn build_response(
     broker: &Broker,
     listener: &str,
     version: i16,
@@ -135,18 +135,18 @@ fn coordinator(broker: &Broker, listener: &str, key_type: i8, key: StrBytes) -> 
         return failed(ErrorCode::InvalidRequest, "Unsupported coordinator type.");
     };
     let image = broker.image();
-    let place = image.coordinator(&kind.topic(), &key).and_then(|(_, leader)| leader);
+    let leader_id = image.coordinator(&kind.topic(), &key).and_then(|(_, leader)| leader);
     let is_available = || match kind {
         CoordinatorKind::Group => broker.coordinators.groups.is_available(&key),
         CoordinatorKind::Transaction => broker.coordinators.transactions.is_available(&key),
     };
-    if place == Some(broker.node_id) && !is_available() {
+    if leader_id == Some(broker.node_id) && !is_available() {
         return failed(
             ErrorCode::CoordinatorNotAvailable,
             "The coordinator is loading; try again soon.",
         );
     }
-    let Some(leader) = place else {
+    let Some(leader) = leader_id else {
         return failed(
             ErrorCode::CoordinatorNotAvailable,
             "The coordinator's partition has no leader yet.",
@@ -163,6 +163,6 @@ fn coordinator(broker: &Broker, listener: &str, key_type: i8, key: StrBytes) -> 
     Coordinator::default()
         .with_key(key)
         .with_node_id(BrokerId(leader.get()))
-        .with_host(StrBytes::from_string(endpoint.host.to_string()))
+        .with_host(wire(&endpoint.host))
         .with_port(i32::from(endpoint.port))
 }

@@ -2,7 +2,7 @@
 
 use protocol::messages::{HeartbeatRequest, HeartbeatResponse};
 
-use super::{ask, kept};
+use super::{ask, copied};
 use crate::api::prelude::*;
 use crate::group::{self, Generation};
 
@@ -14,10 +14,10 @@ impl Api for HeartbeatRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<HeartbeatResponse> {
         let heartbeat = group::Heartbeat {
-            group: kept(&request.group_id),
+            group: copied(&request.group_id),
             generation: Generation(request.generation_id),
-            member_id: kept(&request.member_id),
-            instance_id: request.group_instance_id.as_ref().map(kept),
+            member_id: copied(&request.member_id),
+            instance_id: request.group_instance_id.as_ref().map(copied),
         };
         ask(&call, heartbeat, |error| HeartbeatResponse::default().with_error_code(error.code()))
     }

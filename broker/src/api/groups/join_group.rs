@@ -9,7 +9,7 @@ use protocol::messages::join_group_response::JoinGroupResponseMember;
 use protocol::messages::{JoinGroupRequest, JoinGroupResponse};
 use uuid::Uuid;
 
-use super::{ask, duration, kept, wire, wire_instance};
+use super::{ask, copied, wire_instance};
 use crate::api::call::FILTERS_MAX;
 use crate::api::prelude::*;
 use crate::group::{self, JoinGroupReply, JoinedMember, Protocol};
@@ -26,7 +26,7 @@ impl Api for JoinGroupRequest {
         let client = Client {
             id: call.client_id(),
             host: call.peer.address.ip(),
-            unique: call.broker.platform.chance.uuid(),
+            unique: call.broker.platform.random.uuid(),
         };
         let join =
             group::JoinGroup { image: call.broker.image(), ..join(version, &client, &request) };
@@ -46,24 +46,24 @@ struct Client<'a> {
 }
 
 fn join(version: i16, client: &Client<'_>, request: &JoinGroupRequest) -> group::JoinGroup {
-    // Version 0 has one timeout for both.
+    // Version 0 has no rebalance timeout, and uses the session timeout instead.
     let rebalance_timeout =
         if version >= 1 { request.rebalance_timeout_ms } else { request.session_timeout_ms };
     let protocol = |protocol: &JoinGroupRequestProtocol| Protocol {
-        name: kept(&protocol.name),
+        name: copied(&protocol.name),
         metadata: Bytes::copy_from_slice(&protocol.metadata),
     };
     let reason = |reason: &StrBytes| reason.chars().take(REASON_LENGTH_MAX).collect::<String>();
     group::JoinGroup {
-        group: kept(&request.group_id),
-        member_id: kept(&request.member_id),
-        instance_id: request.group_instance_id.as_ref().map(kept),
+        group: copied(&request.group_id),
+        member_id: copied(&request.member_id),
+        instance_id: request.group_instance_id.as_ref().map(copied),
         client_id: client.id.into(),
         client_host: format!("/{}", client.host).into(),
         unique: client.unique.to_string().into(),
         session_timeout: duration(request.session_timeout_ms),
         rebalance_timeout: duration(rebalance_timeout),
-        protocol_type: kept(&request.protocol_type),
+        protocol_type: copied(&request.protocol_type),
         protocols: request.protocols.iter().map(protocol).collect(),
         reason: request.reason.as_ref().map(|text| reason(text).into()),
         requires_known_member_id: version >= 4,
@@ -135,11 +135,11 @@ mod tests {
         in_every_version(
             ApiKey::JoinGroup,
             |version| response(version, refused()),
-            |version, heard| {
+            |version, decoded| {
                 let name = if version >= 7 { None } else { Some(StrBytes::default()) };
-                assert_eq!((heard.protocol_name, heard.generation_id), (name, -1));
-                assert_eq!(heard.error_code, ErrorCode::UnknownMemberId.code());
-                assert_eq!(&*heard.member_id, "m");
+                assert_eq!((decoded.protocol_name, decoded.generation_id), (name, -1));
+                assert_eq!(decoded.error_code, ErrorCode::UnknownMemberId.code());
+                assert_eq!(&*decoded.member_id, "m");
             },
         );
     }
@@ -162,12 +162,12 @@ mod tests {
         in_every_version(
             ApiKey::JoinGroup,
             |version| response(version, reply.clone()),
-            |version, heard| {
-                assert_eq!((heard.generation_id, heard.members.len()), (3, 2));
-                assert_eq!(heard.protocol_name.as_deref(), Some("range"));
-                assert_eq!(heard.protocol_type.is_some(), version >= 7);
-                assert_eq!(heard.skip_assignment, version >= 9);
-                let named = heard.members.iter().all(|member| member.group_instance_id.is_some());
+            |version, decoded| {
+                assert_eq!((decoded.generation_id, decoded.members.len()), (3, 2));
+                assert_eq!(decoded.protocol_name.as_deref(), Some("range"));
+                assert_eq!(decoded.protocol_type.is_some(), version >= 7);
+                assert_eq!(decoded.skip_assignment, version >= 9);
+                let named = decoded.members.iter().all(|member| member.group_instance_id.is_some());
                 assert_eq!(named, version >= 5);
             },
         );

@@ -7,7 +7,7 @@ use protocol::messages::leave_group_request::MemberIdentity;
 use protocol::messages::leave_group_response::MemberResponse;
 use protocol::messages::{LeaveGroupRequest, LeaveGroupResponse};
 
-use super::{ask, kept, wire, wire_instance};
+use super::{ask, copied, wire_instance};
 use crate::api::prelude::*;
 use crate::group::{self, LeaveGroupReply, LeavingMember, LeftMember};
 
@@ -27,17 +27,17 @@ fn leave(version: i16, request: &LeaveGroupRequest) -> group::LeaveGroup {
     let members = if version >= 3 {
         request.members.iter().map(leaving).collect()
     } else {
-        let member_id = kept(&request.member_id);
+        let member_id = copied(&request.member_id);
         vec![LeavingMember { member_id, instance_id: None, reason: None }]
     };
-    group::LeaveGroup { group: kept(&request.group_id), members }
+    group::LeaveGroup { group: copied(&request.group_id), members }
 }
 
 fn leaving(member: &MemberIdentity) -> LeavingMember {
     LeavingMember {
-        member_id: kept(&member.member_id),
-        instance_id: member.group_instance_id.as_ref().map(kept),
-        reason: member.reason.as_ref().map(kept),
+        member_id: copied(&member.member_id),
+        instance_id: member.group_instance_id.as_ref().map(copied),
+        reason: member.reason.as_ref().map(copied),
     }
 }
 
@@ -91,10 +91,11 @@ mod tests {
         in_every_version(
             ApiKey::LeaveGroup,
             |version| response(version, &reply),
-            |version, heard| {
-                let actual: Vec<_> = heard.members.iter().map(|member| member.error_code).collect();
+            |version, decoded| {
+                let actual: Vec<_> =
+                    decoded.members.iter().map(|member| member.error_code).collect();
                 let expected = if version >= 3 { (0, vec![fenced]) } else { (fenced, vec![]) };
-                assert_eq!((heard.error_code, actual), expected);
+                assert_eq!((decoded.error_code, actual), expected);
             },
         );
         let failed = LeaveGroupReply { error: ErrorCode::NotCoordinator, members: Vec::new() };

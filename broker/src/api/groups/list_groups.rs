@@ -4,7 +4,6 @@ use protocol::acl::CLUSTER_NAME;
 use protocol::messages::list_groups_response::ListedGroup as WireGroup;
 use protocol::messages::{GroupId, ListGroupsRequest, ListGroupsResponse};
 
-use super::wire;
 use crate::api::call::FILTERS_MAX;
 use crate::api::prelude::*;
 use crate::group::{self, ListGroupsReply, ListedGroup};
@@ -79,8 +78,8 @@ mod tests {
     #[test]
     fn groups_have_a_state_since_version_4_and_a_type_since_version_5() {
         let response = |version| response(version, &[one_group()]);
-        in_every_version(ApiKey::ListGroups, response, |version, heard| {
-            let group = heard.groups.first().expect("one group");
+        in_every_version(ApiKey::ListGroups, response, |version, decoded| {
+            let group = decoded.groups.first().expect("one group");
             let actual = (&*group.group_state, &*group.group_type);
             assert_eq!(actual.0, if version >= 4 { "Stable" } else { "" });
             assert_eq!(actual.1, if version >= 5 { "classic" } else { "" });

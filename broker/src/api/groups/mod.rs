@@ -1,7 +1,7 @@
-//! The APIs of consumer groups, one file each.
+//! The consumer group APIs, one file each.
 //!
 //! A file converts the client's request to a [`Request`](crate::group::Request), passes it to the group's coordinator, and
-//! converts the reply to the client's version. The rules of groups are in the state machine (`group`), the differences
+//! converts the reply to the client's version. The group logic is in the state machine (`group`); the differences
 //! between versions are here. A field that a version lacks keeps its default, since the encoder rejects any other value.
 
 mod consumer_group_describe;
@@ -21,16 +21,15 @@ mod sync_group;
 mod versions;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use protocol::{ErrorCode, StrBytes, messages};
 
 use super::call::{Call, Stage};
+use super::convert::wire;
 use super::pipeline::{Row, row};
 use crate::group::{Ask, InstanceId};
-use crate::metadata::{Image, Topic};
+use crate::metadata::{Image, Topic, TopicRef};
 use crate::node::groups::in_turn;
-use crate::node::lookup::By;
 
 pub(super) const APIS: &[Row] = &[
     row::<messages::ConsumerGroupDescribeRequest>(),
@@ -59,7 +58,7 @@ fn ask<A: Ask, R: Send + 'static>(
 }
 
 /// The maximum number of coordinator requests in flight for one client request, to limit memory use.
-const ASKED_AT_ONCE_MAX: usize = 1_000;
+const IN_FLIGHT_MAX: usize = 1_000;
 
 /// Asks the coordinators of many groups at once, so that they share one sync. `respond` gets the replies in the order of the requests.
 fn ask_each<A: Ask + Send + 'static, R: Send + 'static>(
@@ -73,15 +72,15 @@ where
     let groups = Arc::clone(&call.broker.coordinators.groups);
     let mut requests = requests.collect::<Vec<_>>().into_iter();
     let mut ask_some = move || -> Vec<_> {
-        requests.by_ref().take(ASKED_AT_ONCE_MAX).map(|request| groups.ask(request)).collect()
+        requests.by_ref().take(IN_FLIGHT_MAX).map(|request| groups.ask(request)).collect()
     };
-    let mut under_way = ask_some();
-    let are_all_asked = under_way.len() < ASKED_AT_ONCE_MAX;
+    let mut in_flight = ask_some();
+    let are_all_asked = in_flight.len() < IN_FLIGHT_MAX;
     let work = async move {
         let mut replies = Vec::new();
-        while !under_way.is_empty() {
-            replies.extend(in_turn(under_way).await);
-            under_way = ask_some();
+        while !in_flight.is_empty() {
+            replies.extend(in_turn(in_flight).await);
+            in_flight = ask_some();
         }
         respond(replies)
     };
@@ -90,27 +89,18 @@ where
 }
 
 /// Returns the topic with this name or, since version 10 of the offset APIs, with this id (KIP-848).
-fn find<'a>(image: &'a Image, topic: By<'_>) -> Result<&'a Arc<Topic>, ErrorCode> {
+fn find<'a>(image: &'a Image, topic: TopicRef<&str>) -> Result<&'a Arc<Topic>, ErrorCode> {
     match topic {
-        By::Name(name) => image.topic(name).ok_or(ErrorCode::UnknownTopicOrPartition),
-        By::Id(id) => image.topics().by_id(id).ok_or(ErrorCode::UnknownTopicId),
+        TopicRef::Name(name) => image.topic(name).ok_or(ErrorCode::UnknownTopicOrPartition),
+        TopicRef::Id(id) => image.topics().by_id(id).ok_or(ErrorCode::UnknownTopicId),
     }
 }
 
 /// Copies a string that must outlive the request, since strings of a request keep its whole frame in memory.
-fn kept<T: for<'a> From<&'a str>>(text: &StrBytes) -> T {
+fn copied<T: for<'a> From<&'a str>>(text: &StrBytes) -> T {
     T::from(text.as_str())
-}
-
-fn wire(text: &str) -> StrBytes {
-    StrBytes::from_string(text.to_owned())
 }
 
 fn wire_instance(instance: Option<&InstanceId>) -> Option<StrBytes> {
     instance.map(|instance| wire(instance))
-}
-
-/// Converts a timeout. A negative one expires at once.
-fn duration(millis: i32) -> Duration {
-    Duration::from_millis(u64::try_from(millis).unwrap_or(0))
 }

@@ -11,13 +11,12 @@ use protocol::messages::offset_commit_response::{
 };
 use protocol::messages::{OffsetCommitRequest, OffsetCommitResponse, TopicName};
 
-use super::{ask, find, kept, wire};
+use super::{ask, copied, find};
 use crate::api::prelude::*;
 use crate::group::{
     self, CommitPartition, CommitTopic, CommittedTopic, Generation, OffsetCommitReply,
 };
-use crate::metadata::{Image, Topic};
-use crate::node::lookup::By;
+use crate::metadata::{Image, Topic, TopicRef};
 
 impl Api for OffsetCommitRequest {
     const VERSIONS: RangeInclusive<i16> = 2..=10;
@@ -42,7 +41,7 @@ impl Api for OffsetCommitRequest {
     }
 }
 
-/// Returns the requested commit, and the response for the partitions that do not exist.
+/// Returns the commit for the coordinator, and the response for the partitions that do not exist.
 fn commit(
     version: i16,
     request: &OffsetCommitRequest,
@@ -50,28 +49,32 @@ fn commit(
 ) -> (group::OffsetCommit, Vec<OffsetCommitResponseTopic>) {
     let (mut topics, mut refused) = (Vec::new(), Vec::new());
     for asked in &request.topics {
-        let by =
-            if version >= 10 { By::Id(TopicId(asked.topic_id)) } else { By::Name(&asked.name) };
+        let by = if version >= 10 {
+            TopicRef::Id(TopicId(asked.topic_id))
+        } else {
+            TopicRef::Name(asked.name.as_str())
+        };
         let known = find(image, by);
         let exists = |partition: &&OffsetCommitRequestPartition| {
             let index = PartitionIndex(partition.partition_index);
             known.is_ok_and(|topic| topic.partition(index).is_some())
         };
-        let (there, missing): (Vec<_>, Vec<_>) = asked.partitions.iter().partition(exists);
+        let (existing, missing): (Vec<_>, Vec<_>) = asked.partitions.iter().partition(exists);
         if !missing.is_empty() {
             let error = known.err().unwrap_or(ErrorCode::UnknownTopicOrPartition);
             refused.push(refusal(asked, &missing, error));
         }
-        topics
-            .extend(known.ok().filter(|_| !there.is_empty()).map(|topic| positions(topic, &there)));
+        topics.extend(
+            known.ok().filter(|_| !existing.is_empty()).map(|topic| positions(topic, &existing)),
+        );
     }
     // Versions 2 to 4 may request a retention time; −1 means none.
     let retention = u64::try_from(request.retention_time_ms).ok().filter(|_| version <= 4);
     let commit = group::OffsetCommit {
-        group: kept(&request.group_id),
+        group: copied(&request.group_id),
         generation: Generation(request.generation_id_or_member_epoch),
-        member_id: kept(&request.member_id),
-        instance_id: request.group_instance_id.as_ref().map(kept),
+        member_id: copied(&request.member_id),
+        instance_id: request.group_instance_id.as_ref().map(copied),
         retention: retention.map(Duration::from_millis),
         knows_group_id_not_found: version >= 9,
         topics,
@@ -84,7 +87,7 @@ fn positions(topic: &Topic, partitions: &[&OffsetCommitRequestPartition]) -> Com
         partition: PartitionIndex(partition.partition_index),
         offset: Offset(partition.committed_offset),
         leader_epoch: LeaderEpoch(partition.committed_leader_epoch),
-        metadata: partition.committed_metadata.as_ref().map(kept).unwrap_or_default(),
+        metadata: partition.committed_metadata.as_ref().map(copied).unwrap_or_default(),
     };
     CommitTopic {
         name: topic.name.clone(),
@@ -192,9 +195,9 @@ mod tests {
             let (_, refused) = commit(version, &request(unknown, id, &[1]), &image());
             response(version, committed(), refused)
         };
-        in_every_version(ApiKey::OffsetCommit, answer, |version, heard| {
-            let ids: Vec<_> = heard.topics.iter().map(|topic| topic.topic_id.as_u128()).collect();
-            let names: Vec<_> = heard.topics.iter().map(|topic| topic.name.as_str()).collect();
+        in_every_version(ApiKey::OffsetCommit, answer, |version, decoded| {
+            let ids: Vec<_> = decoded.topics.iter().map(|topic| topic.topic_id.as_u128()).collect();
+            let names: Vec<_> = decoded.topics.iter().map(|topic| topic.name.as_str()).collect();
             match version {
                 10.. => assert_eq!(ids, [9, 7]),
                 _ => assert_eq!(names, ["gone", "logs"]),

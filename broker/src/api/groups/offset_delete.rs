@@ -6,11 +6,10 @@ use protocol::messages::offset_delete_response::{
 };
 use protocol::messages::{OffsetDeleteRequest, OffsetDeleteResponse, TopicName};
 
-use super::{ask, find, kept, wire};
+use super::{ask, copied, find};
 use crate::api::prelude::*;
 use crate::group::{self, FetchTopic, OffsetDeleteReply};
-use crate::metadata::Image;
-use crate::node::lookup::By;
+use crate::metadata::{Image, TopicRef};
 
 impl Api for OffsetDeleteRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=0;
@@ -36,25 +35,25 @@ fn delete(
 ) -> (group::OffsetDelete, Vec<OffsetDeleteResponseTopic>) {
     let (mut topics, mut refused) = (Vec::new(), Vec::new());
     for asked in &request.topics {
-        let known = find(image, By::Name(&asked.name)).ok();
+        let known = find(image, TopicRef::Name(&asked.name)).ok();
         let partitions =
             asked.partitions.iter().map(|partition| PartitionIndex(partition.partition_index));
-        let (there, missing): (Vec<_>, Vec<_>) = partitions
+        let (existing, missing): (Vec<_>, Vec<_>) = partitions
             .partition(|index| known.is_some_and(|topic| topic.partition(*index).is_some()));
         if !missing.is_empty() {
             let unknown = |index| (index, ErrorCode::UnknownTopicOrPartition);
-            refused.push(answer(asked.name.clone(), missing.into_iter().map(unknown)));
+            refused.push(topic_result(asked.name.clone(), missing.into_iter().map(unknown)));
         }
-        topics.extend(known.filter(|_| !there.is_empty()).map(|topic| FetchTopic {
+        topics.extend(known.filter(|_| !existing.is_empty()).map(|topic| FetchTopic {
             name: topic.name.clone(),
             id: TopicId::ZERO,
-            partitions: there,
+            partitions: existing,
         }));
     }
-    (group::OffsetDelete { group: kept(&request.group_id), topics }, refused)
+    (group::OffsetDelete { group: copied(&request.group_id), topics }, refused)
 }
 
-fn answer(
+fn topic_result(
     name: TopicName,
     partitions: impl Iterator<Item = (PartitionIndex, ErrorCode)>,
 ) -> OffsetDeleteResponseTopic {
@@ -66,7 +65,7 @@ fn answer(
     OffsetDeleteResponseTopic::default().with_name(name).with_partitions(partitions.collect())
 }
 
-/// An error of the whole request is returned alone.
+/// A top-level error replaces all partition results.
 fn response(
     reply: OffsetDeleteReply,
     refused: Vec<OffsetDeleteResponseTopic>,
@@ -76,9 +75,10 @@ fn response(
     }
     let mut topics = refused;
     let deleted = reply.topics.into_iter();
-    topics.extend(
-        deleted.map(|(name, partitions)| answer(TopicName(wire(&name)), partitions.into_iter())),
-    );
+    topics
+        .extend(deleted.map(|(name, partitions)| {
+            topic_result(TopicName(wire(&name)), partitions.into_iter())
+        }));
     OffsetDeleteResponse::default().with_topics(topics)
 }
 
@@ -121,7 +121,7 @@ mod tests {
         in_every_version(
             ApiKey::OffsetDelete,
             |_| response(reply(), Vec::new()),
-            |_, heard| assert_eq!(heard.topics[0].partitions.len(), 1),
+            |_, decoded| assert_eq!(decoded.topics[0].partitions.len(), 1),
         );
     }
 }

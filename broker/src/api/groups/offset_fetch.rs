@@ -10,12 +10,11 @@ use protocol::messages::offset_fetch_response::{
 use protocol::messages::{self, GroupId, OffsetFetchRequest, OffsetFetchResponse};
 use uuid::Uuid;
 
-use super::{ask_each, find, kept, wire};
+use super::{ask_each, copied, find};
 use crate::api::prelude::*;
-use crate::api::shape::{keep_first, keep_first_parts, push};
+use crate::api::shape::{keep_first, push};
 use crate::group::{self, FetchTopic, FetchedPartition, FetchedTopic, OffsetFetchReply};
-use crate::metadata::Image;
-use crate::node::lookup::By;
+use crate::metadata::{Image, TopicRef};
 use crate::node::rights::Rights;
 
 impl Api for OffsetFetchRequest {
@@ -32,20 +31,10 @@ impl Api for OffsetFetchRequest {
     fn deduplicate(&mut self) {
         keep_first(&mut self.groups, |group| group.group_id.clone());
         if let Some(topics) = &mut self.topics {
-            keep_first_parts(
-                topics,
-                |topic| topic.name.clone(),
-                |topic| &mut topic.partition_indexes,
-                |index| *index,
-            );
+            unique_partitions!(topics, (name).partition_indexes);
         }
         for topics in self.groups.iter_mut().filter_map(|group| group.topics.as_mut()) {
-            keep_first_parts(
-                topics,
-                |topic| (topic.name.clone(), topic.topic_id),
-                |topic| &mut topic.partition_indexes,
-                |index| *index,
-            );
+            unique_partitions!(topics, (name, topic_id).partition_indexes);
         }
     }
 
@@ -65,7 +54,7 @@ impl Api for OffsetFetchRequest {
                     partitions: partitions.collect(),
                 }
             });
-            *response = answer_single(rejection.version, rejection.code, topics.collect());
+            *response = single_group_response(rejection.version, rejection.code, topics.collect());
         }
     }
 
@@ -157,8 +146,9 @@ fn fetches<'a>(
 ) -> Box<dyn Iterator<Item = (group::OffsetFetch, Vec<TopicResult>)> + 'a> {
     if version < 8 {
         let topics = request.topics.as_ref().map(|topics| {
-            let named =
-                topics.iter().map(|topic| (By::Name(&topic.name), &*topic.partition_indexes));
+            let named = topics
+                .iter()
+                .map(|topic| (TopicRef::Name(topic.name.as_str()), &*topic.partition_indexes));
             named.collect()
         });
         return Box::new(std::iter::once(fetch(&request.group_id, topics, image)));
@@ -166,33 +156,33 @@ fn fetches<'a>(
     Box::new(request.groups.iter().map(move |group| {
         let topics = group.topics.as_ref().map(|topics| {
             let named = topics.iter().map(|topic| match version {
-                10.. => (By::Id(TopicId(topic.topic_id)), &*topic.partition_indexes),
-                _ => (By::Name(&topic.name), &*topic.partition_indexes),
+                10.. => (TopicRef::Id(TopicId(topic.topic_id)), &*topic.partition_indexes),
+                _ => (TopicRef::Name(topic.name.as_str()), &*topic.partition_indexes),
             });
             named.collect()
         });
         let (fetch, refused) = fetch(&group.group_id, topics, image);
         let member = group.member_id.as_ref().filter(|_| group.member_epoch >= 0);
-        let member = member.map(|id| (kept(id), group.member_epoch));
+        let member = member.map(|id| (copied(id), group.member_epoch));
         (group::OffsetFetch { member, ..fetch }, refused)
     }))
 }
 
 fn fetch(
     group: &GroupId,
-    asked: Option<Vec<(By<'_>, &[i32])>>,
+    asked: Option<Vec<(TopicRef<&str>, &[i32])>>,
     image: &Image,
 ) -> (group::OffsetFetch, Vec<TopicResult>) {
     let mut refused = Vec::new();
-    let mut wanted = |(topic, partitions): (By<'_>, &[i32])| {
+    let mut wanted = |(topic, partitions): (TopicRef<&str>, &[i32])| {
         let partitions = partitions.iter().copied().map(PartitionIndex);
         match identify(topic, image) {
             Ok((name, id)) => Some(FetchTopic { name, id, partitions: partitions.collect() }),
             Err(error) => {
                 let failed = partitions.map(|partition| FetchedPartition::failed(partition, error));
                 let (name, id) = match topic {
-                    By::Name(name) => (wire(name), TopicId::ZERO),
-                    By::Id(id) => (StrBytes::default(), id),
+                    TopicRef::Name(name) => (wire(name), TopicId::ZERO),
+                    TopicRef::Id(id) => (StrBytes::default(), id),
                 };
                 refused.push(TopicResult { name, id, partitions: failed.collect() });
                 None
@@ -201,18 +191,18 @@ fn fetch(
     };
     let topics = asked.map(|asked| asked.into_iter().filter_map(&mut wanted).collect());
     let fetch =
-        group::OffsetFetch { group: kept(group), member: None, topics, require_stable: false };
+        group::OffsetFetch { group: copied(group), member: None, topics, require_stable: false };
     (fetch, refused)
 }
 
 /// Returns the name and id of a topic. An unknown name is not an error: nothing is committed for it.
-fn identify(topic: By<'_>, image: &Image) -> Result<(TopicName, TopicId), ErrorCode> {
+fn identify(topic: TopicRef<&str>, image: &Image) -> Result<(TopicName, TopicId), ErrorCode> {
     match (find(image, topic), topic) {
         (Ok(known), _) => Ok((known.name.clone(), known.id)),
-        (Err(_), By::Name(name)) => {
+        (Err(_), TopicRef::Name(name)) => {
             TopicName::new(name).map(|name| (name, TopicId::ZERO)).map_err(|_| ErrorCode::None)
         }
-        (Err(error), By::Id(_)) => Err(error),
+        (Err(error), TopicRef::Id(_)) => Err(error),
     }
 }
 
@@ -230,11 +220,11 @@ fn response(
         (reply, results)
     });
     if version >= 8 {
-        let groups = replies.map(|(reply, results)| answer_group(version, &reply, results));
+        let groups = replies.map(|(reply, results)| group_result(version, &reply, results));
         return OffsetFetchResponse::default().with_groups(groups.collect());
     }
     let (reply, results) = replies.next().expect("a reply for the one group");
-    answer_single(version, reply.error, results)
+    single_group_response(version, reply.error, results)
 }
 
 fn topic_result(topic: FetchedTopic, image: &Image) -> TopicResult {
@@ -246,7 +236,7 @@ fn topic_result(topic: FetchedTopic, image: &Image) -> TopicResult {
     TopicResult { name: wire(&topic.name), id, partitions: topic.partitions }
 }
 
-fn answer_group(
+fn group_result(
     version: i16,
     reply: &OffsetFetchReply,
     results: Vec<TopicResult>,
@@ -258,13 +248,13 @@ fn answer_group(
         return group;
     }
     let topic = |result: TopicResult| {
-        let partitions = result.partitions.iter().map(|kept| {
+        let partitions = result.partitions.iter().map(|fetched| {
             OffsetFetchResponsePartitions::default()
-                .with_partition_index(kept.partition.get())
-                .with_committed_offset(kept.offset.get())
-                .with_committed_leader_epoch(kept.leader_epoch.get())
-                .with_metadata(Some(wire(&kept.metadata)))
-                .with_error_code(kept.error.code())
+                .with_partition_index(fetched.partition.get())
+                .with_committed_offset(fetched.offset.get())
+                .with_committed_leader_epoch(fetched.leader_epoch.get())
+                .with_metadata(Some(wire(&fetched.metadata)))
+                .with_error_code(fetched.error.code())
         });
         let topic = OffsetFetchResponseTopics::default().with_partitions(partitions.collect());
         match version {
@@ -276,22 +266,26 @@ fn answer_group(
 }
 
 /// Version 1 has no field for the group's error, so every partition gets it.
-fn answer_single(version: i16, error: ErrorCode, results: Vec<TopicResult>) -> OffsetFetchResponse {
+fn single_group_response(
+    version: i16,
+    error: ErrorCode,
+    results: Vec<TopicResult>,
+) -> OffsetFetchResponse {
     if version >= 2 && !error.is_none() {
         return OffsetFetchResponse::default().with_error_code(error.code());
     }
     let topic = |result: TopicResult| {
-        let partitions = result.partitions.iter().map(|kept| {
-            let error = if error.is_none() { kept.error } else { error };
+        let partitions = result.partitions.iter().map(|fetched| {
+            let error = if error.is_none() { fetched.error } else { error };
             OffsetFetchResponsePartition::default()
-                .with_partition_index(kept.partition.get())
-                .with_committed_offset(kept.offset.get())
+                .with_partition_index(fetched.partition.get())
+                .with_committed_offset(fetched.offset.get())
                 .with_committed_leader_epoch(if version >= 5 {
-                    kept.leader_epoch.get()
+                    fetched.leader_epoch.get()
                 } else {
                     -1
                 })
-                .with_metadata(Some(wire(&kept.metadata)))
+                .with_metadata(Some(wire(&fetched.metadata)))
                 .with_error_code(error.code())
         });
         OffsetFetchResponseTopic::default()
@@ -315,14 +309,14 @@ mod tests {
     use crate::group::Ask;
 
     fn fetched(error: ErrorCode) -> OffsetFetchReply {
-        let kept = FetchedPartition {
+        let fetched = FetchedPartition {
             partition: PartitionIndex(0),
             offset: Offset(5),
             leader_epoch: LeaderEpoch(3),
             metadata: "m".into(),
             error: ErrorCode::None,
         };
-        let topic = FetchedTopic { name: logs(), id: TopicId::ZERO, partitions: vec![kept] };
+        let topic = FetchedTopic { name: logs(), id: TopicId::ZERO, partitions: vec![fetched] };
         OffsetFetchReply { group: "g".into(), error, topics: vec![topic] }
     }
 
@@ -337,12 +331,12 @@ mod tests {
     fn a_fetch_is_answered_in_every_version() {
         let answer =
             |version| response(version, [(fetched(ErrorCode::None), vec![])].into_iter(), &image());
-        in_every_version(ApiKey::OffsetFetch, answer, |version, heard| {
-            let old = heard.topics.iter().flat_map(|topic| &topic.partitions);
-            let old = old.map(|kept| (kept.committed_offset, kept.committed_leader_epoch));
-            let new = heard.groups.iter().flat_map(|group| &group.topics);
+        in_every_version(ApiKey::OffsetFetch, answer, |version, decoded| {
+            let old = decoded.topics.iter().flat_map(|topic| &topic.partitions);
+            let old = old.map(|fetched| (fetched.committed_offset, fetched.committed_leader_epoch));
+            let new = decoded.groups.iter().flat_map(|group| &group.topics);
             let new = new.flat_map(|topic| &topic.partitions);
-            let new = new.map(|kept| (kept.committed_offset, kept.committed_leader_epoch));
+            let new = new.map(|fetched| (fetched.committed_offset, fetched.committed_leader_epoch));
             let epoch = if version >= 5 { 3 } else { -1 };
             assert_eq!(old.chain(new).collect::<Vec<_>>(), [(5, epoch)], "version {version}");
         });
@@ -364,12 +358,12 @@ mod tests {
             let reply = group::OffsetFetch::reply(reply).expect("a fetch has a fetch reply");
             response(version, [(reply, refused)].into_iter(), &image())
         };
-        in_every_version(ApiKey::OffsetFetch, answer, |version, heard| {
-            let of_partitions = heard.topics.iter().flat_map(|topic| &topic.partitions);
+        in_every_version(ApiKey::OffsetFetch, answer, |version, decoded| {
+            let of_partitions = decoded.topics.iter().flat_map(|topic| &topic.partitions);
             let result = match version {
-                1 => of_partitions.map(|kept| kept.error_code).next(),
-                2..8 => Some(heard.error_code),
-                _ => heard.groups.first().map(|group| group.error_code),
+                1 => of_partitions.map(|fetched| fetched.error_code).next(),
+                2..8 => Some(decoded.error_code),
+                _ => decoded.groups.first().map(|group| group.error_code),
             };
             assert_eq!(result, Some(loading.code()), "version {version}");
         });
@@ -394,7 +388,8 @@ mod tests {
         let reply = (fetched(ErrorCode::None), refused.remove(0));
         let answer = response(10, [reply].into_iter(), &image);
         let result = answer.groups[0].topics.iter().map(|topic| {
-            let errors: Vec<_> = topic.partitions.iter().map(|kept| kept.error_code).collect();
+            let errors: Vec<_> =
+                topic.partitions.iter().map(|fetched| fetched.error_code).collect();
             (topic.topic_id, errors)
         });
         let code = ErrorCode::UnknownTopicId.code();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use protocol::messages::{SyncGroupRequest, SyncGroupResponse};
 
-use super::{ask, kept, wire};
+use super::{ask, copied};
 use crate::api::prelude::*;
 use crate::group::{self, Generation, SyncGroupReply};
 
@@ -32,17 +32,17 @@ fn is_complete(version: i16, request: &SyncGroupRequest) -> bool {
 }
 
 fn sync(request: &SyncGroupRequest) -> group::SyncGroup {
-    let shares = request.assignments.iter();
-    let shares =
-        shares.map(|share| (kept(&share.member_id), Bytes::copy_from_slice(&share.assignment)));
+    let assignments = request.assignments.iter();
+    let assignments =
+        assignments.map(|one| (copied(&one.member_id), Bytes::copy_from_slice(&one.assignment)));
     group::SyncGroup {
-        group: kept(&request.group_id),
+        group: copied(&request.group_id),
         generation: Generation(request.generation_id),
-        member_id: kept(&request.member_id),
-        instance_id: request.group_instance_id.as_ref().map(kept),
-        protocol_type: request.protocol_type.as_ref().map(kept),
-        protocol: request.protocol_name.as_ref().map(kept),
-        assignments: shares.collect(),
+        member_id: copied(&request.member_id),
+        instance_id: request.group_instance_id.as_ref().map(copied),
+        protocol_type: request.protocol_type.as_ref().map(copied),
+        protocol: request.protocol_name.as_ref().map(copied),
+        assignments: assignments.collect(),
         image: Arc::default(),
     }
 }
@@ -83,9 +83,9 @@ mod tests {
         in_every_version(
             ApiKey::SyncGroup,
             |version| response(version, reply()),
-            |version, heard| {
-                assert_eq!(&heard.assignment[..], b"share");
-                assert_eq!(heard.protocol_name.is_some(), version >= 5);
+            |version, decoded| {
+                assert_eq!(&decoded.assignment[..], b"share");
+                assert_eq!(decoded.protocol_name.is_some(), version >= 5);
             },
         );
     }

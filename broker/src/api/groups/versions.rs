@@ -3,11 +3,11 @@
 use std::fmt::Debug;
 
 use protocol::ApiKey;
-use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
+use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 use protocol::message::{ApiBody, decode_response, encode_response};
 use uuid::Uuid;
 
-use crate::metadata::{Image, PartitionRecord, Reassignment, TopicRecord};
+use crate::metadata::{Image, PartitionRecord, TopicRecord};
 
 /// Encodes and decodes the response in each version that we support, and passes the result to
 /// `check`. This fails if a field is set that the version lacks.
@@ -22,8 +22,8 @@ pub(super) fn in_every_version<R: ApiBody + Debug>(
         let encoded =
             encoded.unwrap_or_else(|error| panic!("{key:?} {version}: {error}; {response:?}"));
         let mut frame = encoded.into_bytes().slice(8..);
-        let heard = decode_response(version, &mut frame);
-        check(version, heard.unwrap_or_else(|error| panic!("{key:?} {version}: {error}")));
+        let decoded = decode_response(version, &mut frame);
+        check(version, decoded.unwrap_or_else(|error| panic!("{key:?} {version}: {error}")));
         assert!(frame.is_empty(), "{key:?} {version}: {} bytes left over", frame.len());
     }
 }
@@ -37,17 +37,8 @@ pub(super) fn logs() -> TopicName {
 
 /// Returns a cluster with one topic, `logs`, of two partitions.
 pub(super) fn image() -> Image {
-    let partition = |partition| PartitionRecord {
-        topic_id: LOGS,
-        partition: PartitionIndex(partition),
-        replicas: [NodeId(1)].into(),
-        isr: [NodeId(1)].into(),
-        leader: Some(NodeId(1)),
-        leader_epoch: LeaderEpoch(0),
-        partition_epoch: 0,
-        eligible: [].into(),
-        reassignment: Reassignment::none(),
-    };
+    let replicas = [NodeId(1)];
+    let partition = |index| PartitionRecord::new(LOGS, PartitionIndex(index), &replicas, &replicas);
     let topic = TopicRecord { id: LOGS, name: logs() };
     Image::default().apply(&[topic.into(), partition(0).into(), partition(1).into()])
 }

@@ -1,11 +1,10 @@
 //! DeleteRecords (key 21): deletes the records before an offset, by advancing the log start offset (KIP-107).
 //!
 //! The response waits until all in-sync replicas have the new log start offset on disk, so that deleted
-//! records do not come back after a crash or with another leader. Partitions whose replicas exceed the
-//! request's timeout are reported as REQUEST_TIMED_OUT; their records are deleted here all the same.
+//! records do not come back after a crash or a leader change. Partitions whose replicas exceed the
+//! request's timeout are reported as REQUEST_TIMED_OUT; their records are still deleted on this broker.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use protocol::ids::{Offset, PartitionIndex, TopicName};
 use protocol::messages::delete_records_response::{
@@ -15,9 +14,9 @@ use protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
 use tokio::time::{Instant, timeout_at};
 
 use crate::api::prelude::*;
+use crate::metadata::TopicRef;
 use crate::node::Broker;
 use crate::node::hosted::Hosted;
-use crate::node::lookup::By;
 use crate::node::signal::Signal;
 use crate::partition::{Deletion, WaiterId};
 
@@ -28,19 +27,19 @@ impl Api for DeleteRecordsRequest {
     needs!(Delete on each Topic in topics(name));
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DeleteRecordsResponse> {
-        let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
+        let timeout = duration(request.timeout_ms);
         let deadline = Instant::now() + timeout;
         let mut pending = Vec::new();
-        let topics = request.topics.into_iter().enumerate().map(|(topic_place, topic)| {
-            let partitions = topic.partitions.iter().enumerate().map(|(place, wanted)| {
+        let topics = request.topics.into_iter().enumerate().map(|(topic_position, topic)| {
+            let partitions = topic.partitions.iter().enumerate().map(|(position, wanted)| {
                 let index = PartitionIndex(wanted.partition_index);
                 let deleted = delete(call.broker, &topic.name, index, Offset(wanted.offset));
                 let result =
                     DeleteRecordsPartitionResult::default().with_partition_index(index.get());
                 match deleted {
                     Ok((hosted, deletion)) => {
-                        let place = (topic_place, place);
-                        pending.push(Pending { hosted, deletion, place, parked: None });
+                        let position = (topic_position, position);
+                        pending.push(Pending { hosted, deletion, position, parked: None });
                         result
                     }
                     Err(code) => with_outcome(result, Err(code)),
@@ -63,7 +62,7 @@ struct Pending {
     hosted: Arc<Hosted>,
     deletion: Deletion,
     /// The position of its result in the response: topic, partition.
-    place: (usize, usize),
+    position: (usize, usize),
     parked: Option<WaiterId>,
 }
 
@@ -109,7 +108,7 @@ async fn settle(
         pending.retain_mut(|one| {
             let late = late.map(Err);
             let Some(outcome) = one.outcome(&signal).or(late) else { return true };
-            let (topic, partition) = one.place;
+            let (topic, partition) = one.position;
             let result = &mut response.topics[topic].partitions[partition];
             *result = with_outcome(std::mem::take(result), outcome);
             signal.count_down();
@@ -118,7 +117,7 @@ async fn settle(
         if pending.is_empty() {
             return response;
         }
-        if timeout_at(deadline, signal.given()).await.is_err() {
+        if timeout_at(deadline, signal.fired()).await.is_err() {
             late = Some(ErrorCode::RequestTimedOut);
         }
     }
@@ -144,7 +143,7 @@ fn delete(
         return Err(ErrorCode::InvalidTopicException);
     }
     let topics = broker.partitions.registry.topics();
-    let topic = By::Name(topic);
+    let topic = TopicRef::Name(topic);
     if topics.topic(topic).is_some_and(|topic| !topic.config.cleanup_policy.delete) {
         // Deleting from a topic that is only compacted would lose values that compaction must keep.
         return Err(ErrorCode::PolicyViolation);

@@ -9,8 +9,8 @@ use protocol::messages::{
 };
 
 use crate::api::prelude::*;
+use crate::metadata::TopicRef;
 use crate::node::Broker;
-use crate::node::lookup::By;
 
 impl Api for DescribeProducersRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=0;
@@ -42,9 +42,9 @@ fn producers(
     index: PartitionIndex,
 ) -> Result<Vec<ProducerState>, ErrorCode> {
     let topics = broker.partitions.registry.topics();
-    let partition = broker.find(&topics, By::Name(topic), index)?.lock()?;
+    let partition = broker.find(&topics, TopicRef::Name(topic), index)?.lock()?;
     match partition.leader() {
-        // Every replica tracks them, and the request may be about a follower.
+        // Every replica tracks producers, so a follower can respond too.
         Err(code) if !partition.is_in_service() => return Err(code),
         _ => {}
     }

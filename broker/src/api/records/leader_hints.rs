@@ -3,52 +3,59 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use protocol::ErrorCode;
 use protocol::ids::{NodeId, PartitionIndex, TopicId};
 use protocol::messages::{
     BrokerId, FetchResponse, ProduceResponse, fetch_response, produce_response,
 };
-use protocol::{ErrorCode, StrBytes};
 
-use crate::metadata::{Endpoint, Image, Partition, Topic};
+use crate::api::convert::wire;
+use crate::metadata::{Endpoint, Image};
 use crate::node::Broker;
 
 /// The leaders found for one response, with their endpoints on the client's listener.
 pub(super) struct LeaderHints {
     image: Arc<Image>,
     listener: Arc<str>,
-    named: BTreeMap<NodeId, Endpoint>,
-    /// This broker, if it is cut off: its partitions have other leaders now, which it does not know.
+    version: i16,
+    endpoints: BTreeMap<NodeId, Endpoint>,
+    /// This broker, if it is cut off: its partitions have new leaders that it does not know about.
     replaced: Option<NodeId>,
 }
 
 impl LeaderHints {
-    fn new(broker: &Broker, listener: &Arc<str>) -> Self {
+    fn new(broker: &Broker, listener: &Arc<str>, version: i16) -> Self {
         Self {
             image: broker.image(),
             listener: Arc::clone(listener),
-            named: BTreeMap::new(),
+            version,
+            endpoints: BTreeMap::new(),
             replaced: broker.peers.is_cut_off().then_some(broker.node_id),
         }
     }
 
-    /// Returns the leader of a partition that was refused with this code, if it is known and can be reached.
+    /// Returns the leader and leader epoch of a partition that failed with this code, if the leader is known and reachable.
     fn leader_of(
         &mut self,
         code: i16,
-        topic: impl FnOnce(&Image) -> Option<Arc<Topic>>,
+        (name, id): (&str, TopicId),
         index: i32,
-    ) -> Option<(NodeId, Arc<Partition>)> {
+    ) -> Option<(BrokerId, i32)> {
         let is_elsewhere = [ErrorCode::NotLeaderOrFollower, ErrorCode::FencedLeaderEpoch]
             .into_iter()
             .any(|elsewhere| elsewhere.code() == code);
         if !is_elsewhere {
             return None;
         }
-        let partition = Arc::clone(topic(&self.image)?.partition(PartitionIndex(index))?);
+        let topic = match self.version {
+            13.. => self.image.topics().by_id(id)?,
+            _ => self.image.topic(name)?,
+        };
+        let partition = topic.partition(PartitionIndex(index))?;
         let leader = partition.leader.filter(|leader| Some(*leader) != self.replaced)?;
         let endpoint = self.image.brokers().get(leader)?.endpoint(&self.listener)?;
-        self.named.insert(leader, endpoint.clone());
-        Some((leader, partition))
+        self.endpoints.insert(leader, endpoint.clone());
+        Some((BrokerId(leader.get()), partition.leader_epoch.get()))
     }
 }
 
@@ -68,29 +75,25 @@ pub(super) fn in_produce(
     {
         return;
     }
-    let mut hints = LeaderHints::new(broker, listener);
-    for answered in &mut response.responses {
-        let (name, id) = (answered.name.clone(), TopicId(answered.topic_id));
-        for partition in &mut answered.partition_responses {
-            let topic = |image: &Image| match version {
-                13.. => image.topics().by_id(id).cloned(),
-                _ => image.topic(&name).cloned(),
-            };
+    let mut hints = LeaderHints::new(broker, listener, version);
+    for result in &mut response.responses {
+        let topic = (result.name.as_str(), TopicId(result.topic_id));
+        for partition in &mut result.partition_responses {
             let known = hints.leader_of(partition.error_code, topic, partition.index);
-            if let Some((leader, known)) = known {
+            if let Some((leader, epoch)) = known {
                 partition.current_leader = produce_response::LeaderIdAndEpoch::default()
-                    .with_leader_id(BrokerId(leader.get()))
-                    .with_leader_epoch(known.leader_epoch.get());
+                    .with_leader_id(leader)
+                    .with_leader_epoch(epoch);
             }
         }
     }
     let endpoint = |(id, at): (&NodeId, &Endpoint)| {
         produce_response::NodeEndpoint::default()
             .with_node_id(BrokerId(id.get()))
-            .with_host(StrBytes::from_string(at.host.to_string()))
+            .with_host(wire(&at.host))
             .with_port(i32::from(at.port))
     };
-    response.node_endpoints = hints.named.iter().map(endpoint).collect();
+    response.node_endpoints = hints.endpoints.iter().map(endpoint).collect();
 }
 
 /// Adds leader hints to a Fetch response: the leaders since version 12, and their endpoints since 16.
@@ -105,19 +108,15 @@ pub(super) fn in_fetch(
     {
         return;
     }
-    let mut hints = LeaderHints::new(broker, listener);
-    for answered in &mut response.responses {
-        let (name, id) = (answered.topic.clone(), TopicId(answered.topic_id));
-        for partition in &mut answered.partitions {
-            let topic = |image: &Image| match version {
-                13.. => image.topics().by_id(id).cloned(),
-                _ => image.topic(&name).cloned(),
-            };
+    let mut hints = LeaderHints::new(broker, listener, version);
+    for result in &mut response.responses {
+        let topic = (result.topic.as_str(), TopicId(result.topic_id));
+        for partition in &mut result.partitions {
             let known = hints.leader_of(partition.error_code, topic, partition.partition_index);
-            if let Some((leader, known)) = known {
+            if let Some((leader, epoch)) = known {
                 partition.current_leader = fetch_response::LeaderIdAndEpoch::default()
-                    .with_leader_id(BrokerId(leader.get()))
-                    .with_leader_epoch(known.leader_epoch.get());
+                    .with_leader_id(leader)
+                    .with_leader_epoch(epoch);
             }
         }
     }
@@ -125,9 +124,9 @@ pub(super) fn in_fetch(
         let endpoint = |(id, at): (&NodeId, &Endpoint)| {
             fetch_response::NodeEndpoint::default()
                 .with_node_id(BrokerId(id.get()))
-                .with_host(StrBytes::from_string(at.host.to_string()))
+                .with_host(wire(&at.host))
                 .with_port(i32::from(at.port))
         };
-        response.node_endpoints = hints.named.iter().map(endpoint).collect();
+        response.node_endpoints = hints.endpoints.iter().map(endpoint).collect();
     }
 }

@@ -19,8 +19,8 @@ use protocol::messages::{ListOffsetsRequest, ListOffsetsResponse};
 
 use super::isolation;
 use crate::api::prelude::*;
+use crate::metadata::TopicRef;
 use crate::node::Broker;
-use crate::node::lookup::By;
 use crate::partition::{Isolation, Listed, Listing, OffsetSpec};
 
 impl Api for ListOffsetsRequest {
@@ -102,7 +102,7 @@ fn listed(
 ) -> Result<Listed, ErrorCode> {
     let topics = broker.partitions.registry.topics();
     let index = PartitionIndex(wanted.partition_index);
-    let partition = broker.find(&topics, By::Name(topic), index)?.lock()?;
+    let partition = broker.find(&topics, TopicRef::Name(topic), index)?.lock()?;
     partition.leader()?.check_epoch(LeaderEpoch(wanted.current_leader_epoch))?;
     let Some(sought) = sought(wanted.timestamp, isolation)? else { return Ok(NOTHING) };
     let listing = partition.list_offset(sought)?;
@@ -128,7 +128,7 @@ fn listed(
     }
 }
 
-/// Returns the offsets for version 0: at most as many as it asks for, the newest first, or [`NOTHING`].
+/// Returns the offsets for version 0: at most as many as requested, newest first, or [`NOTHING`].
 fn before(
     broker: &Broker,
     topic: &str,
@@ -136,8 +136,8 @@ fn before(
 ) -> Result<Vec<Listed>, ErrorCode> {
     let topics = broker.partitions.registry.topics();
     let index = PartitionIndex(wanted.partition_index);
-    let hosted = broker.find(&topics, By::Name(topic), index)?;
-    let places = hosted.lock()?.places()?;
+    let hosted = broker.find(&topics, TopicRef::Name(topic), index)?;
+    let places = hosted.lock()?.segment_boundaries()?;
     let reached = match wanted.timestamp {
         LATEST => places.len(),
         EARLIEST => 1,

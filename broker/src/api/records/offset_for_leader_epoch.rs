@@ -9,8 +9,8 @@ use protocol::messages::offset_for_leader_epoch_response::{
 use protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use crate::api::prelude::*;
+use crate::metadata::TopicRef;
 use crate::node::Broker;
-use crate::node::lookup::By;
 
 impl Api for OffsetForLeaderEpochRequest {
     const VERSIONS: RangeInclusive<i16> = 2..=4;
@@ -38,8 +38,8 @@ impl Api for OffsetForLeaderEpochRequest {
         let topics = request.topics.into_iter().map(|topic| {
             let partitions = topic.partitions.iter().map(|wanted| {
                 match end_of(call.broker, &topic.topic, wanted) {
-                    Ok(end) => answer(wanted.partition, ErrorCode::None, end),
-                    Err(code) => answer(wanted.partition, code, None),
+                    Ok(end) => result(wanted.partition, ErrorCode::None, end),
+                    Err(code) => result(wanted.partition, code, None),
                 }
             });
             let partitions = partitions.collect();
@@ -60,12 +60,12 @@ fn end_of(
 ) -> Result<EpochEnd, ErrorCode> {
     let topics = broker.partitions.registry.topics();
     let index = PartitionIndex(wanted.partition);
-    let partition = broker.find(&topics, By::Name(topic), index)?.lock()?;
+    let partition = broker.find(&topics, TopicRef::Name(topic), index)?.lock()?;
     partition.leader()?.check_epoch(LeaderEpoch(wanted.current_leader_epoch))?;
     Ok(partition.end_of_epoch(LeaderEpoch(wanted.leader_epoch)))
 }
 
-fn answer(partition: i32, code: ErrorCode, end: EpochEnd) -> EpochEndOffset {
+fn result(partition: i32, code: ErrorCode, end: EpochEnd) -> EpochEndOffset {
     let (epoch, end) = end.unwrap_or((LeaderEpoch::NONE, Offset(-1)));
     EpochEndOffset::default()
         .with_partition(partition)

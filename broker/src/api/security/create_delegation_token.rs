@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use protocol::messages::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
 
-use super::tokens::{change_token, may_have_tokens, parts};
+use super::tokens::{change_token, may_use_tokens, parts};
 use crate::api::prelude::*;
 use crate::auth::delegation;
 use crate::controller::{ChangeToken, TokenChange};
@@ -38,7 +38,7 @@ impl Api for CreateDelegationTokenRequest {
             }
         };
         let (broker, version) = (Arc::clone(call.broker), call.version());
-        let id: Arc<str> = broker.platform.chance.uuid().simple().to_string().into();
+        let id: Arc<str> = broker.platform.random.uuid().simple().to_string().into();
         Stage::running(async move {
             let change = TokenChange::Create(token.clone());
             match change_token(&broker, ChangeToken { id: id.clone(), change }).await {
@@ -65,7 +65,7 @@ fn requested_token(
     if config.delegation.delegation_token_secret_key.is_none() {
         return Err(ErrorCode::DelegationTokenAuthDisabled);
     }
-    if !may_have_tokens(call.peer) {
+    if !may_use_tokens(call.peer) {
         return Err(ErrorCode::DelegationTokenRequestNotAllowed);
     }
     let owner = owner(request).map_or_else(|| Arc::clone(&requester), Arc::from);
@@ -105,7 +105,7 @@ fn token_response(
         .with_issue_timestamp_ms(token.issued)
         .with_expiry_timestamp_ms(token.until)
         .with_max_timestamp_ms(token.latest)
-        .with_token_id(StrBytes::from_string(id.to_owned()))
+        .with_token_id(wire(id))
         .with_hmac(Bytes::from(secret));
     if version < 3 {
         return response;

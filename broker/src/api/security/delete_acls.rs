@@ -5,7 +5,7 @@ use std::sync::Arc;
 use protocol::messages::delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl};
 use protocol::messages::{DeleteAclsRequest, DeleteAclsResponse};
 
-use super::describe_acls::{NO_AUTHORIZER, UNKNOWN, filter, text};
+use super::describe_acls::{NO_AUTHORIZER, UNKNOWN, filter};
 use crate::api::prelude::*;
 use crate::controller::{self, Refusal};
 use crate::metadata::{AclEntry, ResourcePattern};
@@ -43,9 +43,7 @@ impl Api for DeleteAclsRequest {
                     })
                     .collect(),
                 Err(refusal) => {
-                    let result = DeleteAclsFilterResult::default()
-                        .with_error_code(refusal.code.code())
-                        .with_error_message(Some(text(&refusal.message)));
+                    let result = with_outcome!(DeleteAclsFilterResult::default(), Err(refusal));
                     vec![result; request.filters.len()]
                 }
             };
@@ -58,10 +56,10 @@ fn matching((pattern, entry): &(ResourcePattern, AclEntry)) -> DeleteAclsMatchin
     DeleteAclsMatchingAcl::default()
         .with_error_message(None)
         .with_resource_type(pattern.resource.code())
-        .with_resource_name(text(&pattern.name))
+        .with_resource_name(wire(&pattern.name))
         .with_pattern_type(pattern.pattern.code())
-        .with_principal(text(&entry.principal))
-        .with_host(text(&entry.host))
+        .with_principal(wire(&entry.principal))
+        .with_host(wire(&entry.host))
         .with_operation(entry.operation.code())
         .with_permission_type(entry.permission.code())
 }

@@ -48,7 +48,7 @@ impl Api for DescribeAclsRequest {
             if last.as_ref() != Some(&pattern) {
                 let resource = DescribeAclsResource::default()
                     .with_resource_type(pattern.resource.code())
-                    .with_resource_name(text(&pattern.name))
+                    .with_resource_name(wire(&pattern.name))
                     .with_pattern_type(pattern.pattern.code());
                 resources.push(resource);
                 last = Some(pattern);
@@ -56,8 +56,8 @@ impl Api for DescribeAclsRequest {
             let resource = resources.last_mut().expect("just pushed");
             resource.acls.push(
                 AclDescription::default()
-                    .with_principal(text(&entry.principal))
-                    .with_host(text(&entry.host))
+                    .with_principal(wire(&entry.principal))
+                    .with_host(wire(&entry.host))
                     .with_operation(entry.operation.code())
                     .with_permission_type(entry.permission.code()),
             );
@@ -88,8 +88,4 @@ pub(super) fn filter(asked: &DeleteAclsFilter) -> Option<AclFilter> {
         operation: one(asked.operation, Operation::from_code)?,
         permission: one(asked.permission_type, Permission::from_code)?,
     })
-}
-
-pub(super) fn text(text: &str) -> StrBytes {
-    StrBytes::from_string(text.to_owned())
 }

@@ -6,7 +6,7 @@ use protocol::messages::describe_delegation_token_response::{
 };
 use protocol::messages::{DescribeDelegationTokenRequest, DescribeDelegationTokenResponse};
 
-use super::tokens::{may_have_tokens, parts};
+use super::tokens::{may_use_tokens, parts};
 use crate::api::prelude::*;
 use crate::auth::delegation;
 use crate::config::Secret;
@@ -31,7 +31,7 @@ impl Api for DescribeDelegationTokenRequest {
         let Some(key) = &config.delegation.delegation_token_secret_key else {
             return refused(ErrorCode::DelegationTokenAuthDisabled);
         };
-        if !may_have_tokens(call.peer) {
+        if !may_use_tokens(call.peer) {
             return refused(ErrorCode::DelegationTokenRequestNotAllowed);
         }
         // Kafka's own script sends no owners when it lists the current user's tokens.
@@ -76,7 +76,7 @@ fn described(
         .with_issue_timestamp(token.issued)
         .with_expiry_timestamp(token.until)
         .with_max_timestamp(token.latest)
-        .with_token_id(StrBytes::from_string(id.to_owned()))
+        .with_token_id(wire(id))
         .with_hmac(Bytes::from(delegation::secret(key, id)))
         .with_renewers(renewers.collect());
     if version < 3 {

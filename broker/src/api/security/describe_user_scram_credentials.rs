@@ -40,7 +40,7 @@ impl Api for DescribeUserScramCredentialsRequest {
 
 fn result(user: &str, known: Option<&Credentials>) -> DescribeUserScramCredentialsResult {
     let result = DescribeUserScramCredentialsResult::default()
-        .with_user(StrBytes::from_string(user.to_owned()))
+        .with_user(wire(user))
         .with_error_message(None);
     let Some(known) = known else {
         let message =

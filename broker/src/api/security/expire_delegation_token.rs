@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use protocol::messages::{ExpireDelegationTokenRequest, ExpireDelegationTokenResponse};
 
-use super::tokens::{change_token, may_have_tokens};
+use super::tokens::{change_token, may_use_tokens};
 use crate::api::prelude::*;
 use crate::auth::delegation;
 use crate::controller::{ChangeToken, TokenChange};
@@ -17,7 +17,7 @@ impl Api for ExpireDelegationTokenRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ExpireDelegationTokenResponse> {
         let period = Some(request.expiry_time_period_ms).filter(|period| *period >= 0);
-        hold_for(&call, &request.hmac, period, |code, until| {
+        set_expiry(&call, &request.hmac, period, |code, until| {
             ExpireDelegationTokenResponse::default()
                 .with_error_code(code.code())
                 .with_expiry_timestamp_ms(until)
@@ -27,17 +27,17 @@ impl Api for ExpireDelegationTokenRequest {
 
 /// Sets the lifetime of the token with this secret to `period` milliseconds from now, or expires
 /// it. Restricted to its owner, requester and renewers.
-pub(super) fn hold_for<R: Send + 'static>(
+pub(super) fn set_expiry<R: Send + 'static>(
     call: &Call<'_>,
     secret: &[u8],
     period: Option<i64>,
-    answer: impl FnOnce(ErrorCode, i64) -> R + Send + 'static,
+    respond: impl FnOnce(ErrorCode, i64) -> R + Send + 'static,
 ) -> Stage<R> {
     let broker = Arc::clone(call.broker);
     let principal = call.peer.principal();
     let found = match &broker.config().delegation.delegation_token_secret_key {
         None => Err(ErrorCode::DelegationTokenAuthDisabled),
-        Some(_) if !may_have_tokens(call.peer) => Err(ErrorCode::DelegationTokenRequestNotAllowed),
+        Some(_) if !may_use_tokens(call.peer) => Err(ErrorCode::DelegationTokenRequestNotAllowed),
         Some(key) => broker
             .access
             .tokens
@@ -57,17 +57,17 @@ pub(super) fn hold_for<R: Send + 'static>(
     };
     let id = match found {
         Ok(id) => id,
-        Err(code) => return Stage::Ready(answer(code, 0)),
+        Err(code) => return Stage::Ready(respond(code, 0)),
     };
     let now = broker.platform.clock.wall().get();
     let change = match period {
-        Some(period) => TokenChange::HoldUntil(now.saturating_add(period)),
-        None => TokenChange::End,
+        Some(period) => TokenChange::RenewUntil(now.saturating_add(period)),
+        None => TokenChange::Expire,
     };
     Stage::running(async move {
         match change_token(&broker, ChangeToken { id, change }).await {
-            Ok(until) => answer(ErrorCode::None, until),
-            Err(code) => answer(code, 0),
+            Ok(until) => respond(ErrorCode::None, until),
+            Err(code) => respond(code, 0),
         }
     })
 }

@@ -2,7 +2,7 @@
 
 use protocol::messages::{RenewDelegationTokenRequest, RenewDelegationTokenResponse};
 
-use super::expire_delegation_token::hold_for;
+use super::expire_delegation_token::set_expiry;
 use crate::api::prelude::*;
 
 impl Api for RenewDelegationTokenRequest {
@@ -12,10 +12,11 @@ impl Api for RenewDelegationTokenRequest {
     needs!(nothing);
 
     fn handle(call: Call<'_>, request: Self) -> Stage<RenewDelegationTokenResponse> {
-        let usual = call.broker.config().delegation.delegation_token_expiry_time.as_millis();
-        let usual = i64::try_from(usual).unwrap_or(i64::MAX);
+        let default_period =
+            call.broker.config().delegation.delegation_token_expiry_time.as_millis();
+        let default_period = i64::try_from(default_period).unwrap_or(i64::MAX);
         let period = Some(request.renew_period_ms).filter(|period| *period >= 0);
-        hold_for(&call, &request.hmac, Some(period.unwrap_or(usual)), |code, until| {
+        set_expiry(&call, &request.hmac, Some(period.unwrap_or(default_period)), |code, until| {
             RenewDelegationTokenResponse::default()
                 .with_error_code(code.code())
                 .with_expiry_timestamp_ms(until)

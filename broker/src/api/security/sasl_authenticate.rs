@@ -23,7 +23,8 @@ impl Api for SaslAuthenticateRequest {
         let code = match log_in(call.broker, call.peer, client, &request.auth_bytes) {
             Ok(token) => {
                 let session = call.peer.login.session();
-                let left = session.and_then(|one| one.left(call.broker.platform.clock.instant()));
+                let left =
+                    session.and_then(|one| one.time_left(call.broker.platform.clock.instant()));
                 let left = left.map_or(0, |left| i64::try_from(left.as_millis()).unwrap_or(0));
                 return Stage::Ready(
                     response.with_auth_bytes(token).with_session_lifetime_ms(left),
@@ -35,7 +36,7 @@ impl Api for SaslAuthenticateRequest {
             (ErrorCode::SaslAuthenticationFailed, _) => {
                 "Authentication failed: Invalid username or password".into()
             }
-            (_, Login::Needless) => {
+            (_, Login::NotRequired) => {
                 format!("Listener {} does not use SASL.", call.peer.listener)
             }
             _ => "No SASL exchange is in progress: send SaslHandshake first.".into(),
@@ -52,7 +53,7 @@ impl Api for SaslAuthenticateRequest {
     }
 }
 
-/// Takes a SASL token from the client, and returns the server's.
+/// Evaluates a SASL token from the client, and returns the server's token.
 pub(in crate::api) fn log_in(
     broker: &Broker,
     peer: &mut Peer,
@@ -63,12 +64,13 @@ pub(in crate::api) fn log_in(
     let context = LoginContext {
         image: &image,
         token_key: config.delegation.delegation_token_secret_key.as_ref(),
-        unique: broker.platform.chance.uuid(),
+        unique: broker.platform.random.uuid(),
         now: broker.platform.clock.now(),
     };
     let claim = peer.login.claim(token);
-    let answer = broker.platform.workers.aside_if(true, || peer.login.take(token, context));
-    peer.note_login();
+    let answer =
+        broker.platform.workers.block_in_place_if(true, || peer.login.evaluate(token, context));
+    peer.record_principal();
     let client = peer.client(client, Interface::Api(ApiKey::SaslAuthenticate));
     match (claim, &answer) {
         (Some((mechanism, user)), Err(_)) => {

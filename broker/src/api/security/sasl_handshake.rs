@@ -20,14 +20,9 @@ impl Api for SaslHandshakeRequest {
         let mechanisms = call.peer.login.mechanisms().iter();
         let mechanisms = mechanisms.map(|one| StrBytes::from_static_str(one.name())).collect();
         let chosen = call.peer.login.choose(&request.mechanism, framing);
-        let response = SaslHandshakeResponse::default();
-        Stage::Ready(match chosen {
-            Err(ErrorCode::IllegalSaslState) => {
-                response.with_error_code(ErrorCode::IllegalSaslState.code())
-            }
-            _ => response
-                .with_error_code(chosen.err().unwrap_or(ErrorCode::None).code())
-                .with_mechanisms(mechanisms),
-        })
+        let code = chosen.err().unwrap_or(ErrorCode::None);
+        let mechanisms = if code == ErrorCode::IllegalSaslState { Vec::new() } else { mechanisms };
+        let response = SaslHandshakeResponse::default().with_error_code(code.code());
+        Stage::Ready(response.with_mechanisms(mechanisms))
     }
 }

@@ -1,4 +1,4 @@
-//! AlterPartitionReassignments (key 45): assigns partitions to other replicas, or cancels that (KIP-455).
+//! AlterPartitionReassignments (key 45): starts or cancels partition reassignments (KIP-455).
 
 use std::sync::Arc;
 

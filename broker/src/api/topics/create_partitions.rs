@@ -15,7 +15,7 @@ use crate::api::shape::once;
 use crate::controller::{self, MorePartitions};
 
 /// The first version whose clients understand THROTTLING_QUOTA_EXCEEDED (KIP-599).
-const KNOW_REFUSAL_SINCE: i16 = 3;
+const QUOTA_ERROR_SINCE: i16 = 3;
 
 impl Api for CreatePartitionsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=3;
@@ -30,13 +30,11 @@ impl Api for CreatePartitionsRequest {
         Stage::running(async move {
             let image = broker.image();
             let topics = request.topics.iter().map(|topic| {
-                let held = image.topics().by_name(&topic.name);
-                let held = held.map_or(0, |topic| topic.partitions.len());
-                let more = usize::try_from(topic.count).unwrap_or(0).saturating_sub(held);
-                let admitted = meter
-                    .as_ref()
-                    .map(|meter| meter.admit_mutations(more, version >= KNOW_REFUSAL_SINCE));
-                admitted.unwrap_or(Ok(())).map(|()| more_partitions(topic))
+                let existing = image.topics().by_name(&topic.name);
+                let existing = existing.map_or(0, |topic| topic.partitions.len());
+                let more = usize::try_from(topic.count).unwrap_or(0).saturating_sub(existing);
+                Meter::admit_mutations(meter.as_ref(), more, version >= QUOTA_ERROR_SINCE)
+                    .map(|()| more_partitions(topic))
             });
             let validate_only = request.validate_only;
             let create = |topics| controller::CreatePartitions { topics, validate_only };

@@ -23,7 +23,7 @@ use crate::node::Broker;
 use crate::node::rights::Rights;
 
 /// The first version whose clients understand THROTTLING_QUOTA_EXCEEDED (KIP-599).
-const KNOW_REFUSAL_SINCE: i16 = 6;
+const QUOTA_ERROR_SINCE: i16 = 6;
 
 /// The first version whose response describes the new topics (KIP-525).
 const CONFIGS_SINCE: i16 = 5;
@@ -69,10 +69,8 @@ impl Api for CreateTopicsRequest {
             let topics = request.topics.iter().map(|topic| {
                 let new = new_topic(&broker, topic);
                 let partitions = new.partitions_wanted(broker.config().topics.num_partitions);
-                let admitted = meter
-                    .as_ref()
-                    .map(|meter| meter.admit_mutations(partitions, version >= KNOW_REFUSAL_SINCE));
-                admitted.unwrap_or(Ok(())).map(|()| new)
+                Meter::admit_mutations(meter.as_ref(), partitions, version >= QUOTA_ERROR_SINCE)
+                    .map(|()| new)
             });
             let create = |topics| controller::CreateTopics { topics, validate_only };
             let outcomes = decide(&broker, topics.collect(), create).await;
@@ -114,7 +112,7 @@ fn new_topic(broker: &Broker, topic: &CreatableTopic) -> NewTopic {
     });
     NewTopic {
         name: topic.name.to_string(),
-        id: TopicId(broker.platform.chance.uuid()),
+        id: TopicId(broker.platform.random.uuid()),
         partitions: topic.num_partitions,
         replication_factor: topic.replication_factor,
         assignments: assignments.collect(),
@@ -138,9 +136,7 @@ fn result(
                 .with_replication_factor(created.replication_factor)
                 .with_configs(configs)
         }
-        Err(refusal) => result
-            .with_error_code(refusal.code.code())
-            .with_error_message(Some(StrBytes::from_string(refusal.message)))
+        Err(refusal) => with_outcome!(result, Err(refusal))
             .with_num_partitions(-1)
             .with_replication_factor(-1)
             .with_configs(None),

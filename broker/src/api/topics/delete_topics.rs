@@ -17,7 +17,7 @@ use crate::controller::{self, DeletedTopic, Refusal, TopicRef};
 use crate::node::rights::Rights;
 
 /// The first version whose clients understand THROTTLING_QUOTA_EXCEEDED (KIP-599).
-const KNOW_REFUSAL_SINCE: i16 = 5;
+const QUOTA_ERROR_SINCE: i16 = 5;
 
 impl Api for DeleteTopicsRequest {
     const VERSIONS: RangeInclusive<i16> = 1..=6;
@@ -64,15 +64,13 @@ impl Api for DeleteTopicsRequest {
         Stage::running(async move {
             let image = broker.image();
             let admitted = topics.iter().map(|topic| {
-                let held = match topic {
+                let existing = match topic {
                     TopicRef::Name(name) => image.topics().by_name(name),
                     TopicRef::Id(id) => image.topics().by_id(*id),
                 };
-                let partitions = held.map_or(0, |topic| topic.partitions.len());
-                let admitted = meter
-                    .as_ref()
-                    .map(|meter| meter.admit_mutations(partitions, version >= KNOW_REFUSAL_SINCE));
-                admitted.unwrap_or(Ok(())).map(|()| topic.clone())
+                let partitions = existing.map_or(0, |topic| topic.partitions.len());
+                Meter::admit_mutations(meter.as_ref(), partitions, version >= QUOTA_ERROR_SINCE)
+                    .map(|()| topic.clone())
             });
             let delete = |topics| controller::DeleteTopics { topics };
             let outcomes = decide(&broker, admitted.collect(), delete).await;
@@ -86,7 +84,7 @@ impl Api for DeleteTopicsRequest {
     }
 }
 
-/// Returns the requested topics: by name up to version 5, by name or id since then (KIP-516).
+/// Returns the requested topics: by name up to version 5, by name or id in later versions (KIP-516).
 fn asked(request: DeleteTopicsRequest, version: i16) -> Vec<TopicRef> {
     if version <= 5 {
         return request.topic_names.iter().map(|name| TopicRef::Name(name.to_string())).collect();
@@ -99,15 +97,13 @@ fn asked(request: DeleteTopicsRequest, version: i16) -> Vec<TopicRef> {
 }
 
 fn result(asked: TopicRef, outcome: Result<DeletedTopic, Refusal>) -> DeletableTopicResult {
-    let name = |text: &str| Some(WireName(StrBytes::from_string(text.to_owned())));
+    let name = |text: &str| Some(WireName(wire(text)));
     match outcome {
         Ok(deleted) => DeletableTopicResult::default()
             .with_name(name(&deleted.name))
             .with_topic_id(deleted.id.0),
         Err(refusal) => {
-            let result = DeletableTopicResult::default()
-                .with_error_code(refusal.code.code())
-                .with_error_message(Some(StrBytes::from_string(refusal.message)));
+            let result = with_outcome!(DeletableTopicResult::default(), Err(refusal));
             match asked {
                 TopicRef::Name(text) => result.with_name(name(&text)),
                 TopicRef::Id(id) => result.with_name(None).with_topic_id(id.0),

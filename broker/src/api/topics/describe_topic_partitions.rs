@@ -1,16 +1,16 @@
 //! DescribeTopicPartitions (key 75): describes topics and their partitions, one page at a time (KIP-966).
 
-use protocol::ids::{NodeId, TopicName};
+use protocol::ids::NodeId;
 use protocol::messages::describe_topic_partitions_request::DescribeTopicPartitionsRequest;
 use protocol::messages::describe_topic_partitions_response::{
     Cursor, DescribeTopicPartitionsResponsePartition, DescribeTopicPartitionsResponseTopic,
 };
 use protocol::messages::{self, BrokerId, DescribeTopicPartitionsResponse};
 
-use super::metadata::{node_ids, offline};
+use super::metadata::{describe_partition, missing_topic_error, node_ids, offline};
 use crate::api::operations;
 use crate::api::prelude::*;
-use crate::metadata::{Image, Partition, Topic};
+use crate::metadata::{Image, Topic};
 
 impl Api for DescribeTopicPartitionsRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=0;
@@ -97,17 +97,14 @@ fn page(
 
 fn at(name: &str, partition: usize) -> Cursor {
     Cursor::default()
-        .with_topic_name(messages::TopicName(StrBytes::from_string(name.to_owned())))
+        .with_topic_name(messages::TopicName(wire(name)))
         .with_partition_index(i32::try_from(partition).expect("partition indexes fit in 32 bits"))
 }
 
 fn unknown(name: &str) -> DescribeTopicPartitionsResponseTopic {
-    let legal = TopicName::new(name).is_ok();
-    let code =
-        if legal { ErrorCode::UnknownTopicOrPartition } else { ErrorCode::InvalidTopicException };
     DescribeTopicPartitionsResponseTopic::default()
-        .with_error_code(code.code())
-        .with_name(Some(messages::TopicName(StrBytes::from_string(name.to_owned()))))
+        .with_error_code(missing_topic_error(name).code())
+        .with_name(Some(messages::TopicName(wire(name))))
         .with_topic_authorized_operations(operations::TOPIC.bits())
 }
 
@@ -118,30 +115,15 @@ fn topic(
     last: usize,
 ) -> DescribeTopicPartitionsResponseTopic {
     let partitions = topic.numbered().skip(first).take(last.saturating_sub(first));
+    let partitions = partitions.map(|(index, known)| {
+        describe_partition!(DescribeTopicPartitionsResponsePartition, image, index, known)
+            .with_eligible_leader_replicas(Some(node_ids(&known.eligible)))
+            .with_last_known_elr(Some(Vec::new()))
+    });
     DescribeTopicPartitionsResponseTopic::default()
-        .with_name(Some(messages::TopicName(StrBytes::from_string(topic.name.to_string()))))
+        .with_name(Some(messages::TopicName(wire(&topic.name))))
         .with_topic_id(topic.id.0)
         .with_is_internal(topic.name.is_internal())
-        .with_partitions(
-            partitions.map(|(index, known)| partition(image, index.get(), known)).collect(),
-        )
+        .with_partitions(partitions.collect())
         .with_topic_authorized_operations(operations::TOPIC.bits())
-}
-
-fn partition(
-    image: &Image,
-    index: i32,
-    known: &Partition,
-) -> DescribeTopicPartitionsResponsePartition {
-    let code = if known.leader.is_some() { ErrorCode::None } else { ErrorCode::LeaderNotAvailable };
-    DescribeTopicPartitionsResponsePartition::default()
-        .with_error_code(code.code())
-        .with_partition_index(index)
-        .with_leader_id(BrokerId(known.leader.map_or(-1, NodeId::get)))
-        .with_leader_epoch(known.leader_epoch.get())
-        .with_replica_nodes(node_ids(&known.replicas))
-        .with_isr_nodes(node_ids(&known.isr))
-        .with_eligible_leader_replicas(Some(node_ids(&known.eligible)))
-        .with_last_known_elr(Some(Vec::new()))
-        .with_offline_replicas(offline(image, known))
 }

@@ -9,7 +9,7 @@ use protocol::messages::{ElectLeadersRequest, ElectLeadersResponse, TopicName};
 
 use crate::api::call::CHANGES_MAX;
 use crate::api::prelude::*;
-use crate::api::shape::{keep_first_parts, push};
+use crate::api::shape::push;
 use crate::controller::{self, Election, Refusal, SubmitError, UncleanElections};
 use crate::node::Broker;
 use crate::node::leaderless::{candidates, leaderless};
@@ -27,12 +27,7 @@ impl Api for ElectLeadersRequest {
     /// An election is a change, but it has the same result however often it is requested.
     fn deduplicate(&mut self) {
         if let Some(topics) = &mut self.topic_partitions {
-            keep_first_parts(
-                topics,
-                |topic| topic.topic.clone(),
-                |topic| &mut topic.partitions,
-                |index| *index,
-            );
+            unique_partitions!(topics, (topic).partitions);
         }
     }
 
@@ -72,7 +67,7 @@ impl Api for ElectLeadersRequest {
                 }
             };
             match elected {
-                Ok(elections) => Stage::Ready(answer(elections, asks_for_all)),
+                Ok(elections) => Stage::Ready(to_response(elections, asks_for_all)),
                 Err(error) => whole.refuse(&Rejection::new(version, error.code(), &error)),
             }
         }))
@@ -110,23 +105,17 @@ fn unknown(topic: String, partition: PartitionIndex) -> Election {
     Election { topic, partition, outcome }
 }
 
-fn answer(elections: Vec<Election>, asks_for_all: bool) -> ElectLeadersResponse {
+fn to_response(elections: Vec<Election>, asks_for_all: bool) -> ElectLeadersResponse {
     let mut topics: IndexMap<String, Vec<PartitionResult>> = IndexMap::new();
     for Election { topic, partition, outcome } in elections {
-        let refusal = outcome.err();
         // A request for all partitions returns only those that needed an election.
         if asks_for_all
-            && refusal.as_ref().is_some_and(|why| why.code == ErrorCode::ElectionNotNeeded)
+            && outcome.as_ref().is_err_and(|why| why.code == ErrorCode::ElectionNotNeeded)
         {
             continue;
         }
-        let code = refusal.as_ref().map_or(ErrorCode::None, |refusal| refusal.code);
-        let message = refusal.map(|refusal| StrBytes::from_string(refusal.message));
-        let result = PartitionResult::default()
-            .with_partition_id(partition.get())
-            .with_error_code(code.code())
-            .with_error_message(message);
-        topics.entry(topic).or_default().push(result);
+        let result = PartitionResult::default().with_partition_id(partition.get());
+        topics.entry(topic).or_default().push(with_outcome!(result, outcome));
     }
     let results = topics.into_iter().map(|(topic, partitions)| {
         ReplicaElectionResult::default()

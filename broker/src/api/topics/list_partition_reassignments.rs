@@ -13,7 +13,6 @@ use protocol::messages::{
 
 use super::metadata::node_ids;
 use crate::api::prelude::*;
-use crate::api::shape::keep_first_parts;
 use crate::metadata::{Partition, Topic};
 
 impl Api for ListPartitionReassignmentsRequest {
@@ -25,23 +24,18 @@ impl Api for ListPartitionReassignmentsRequest {
 
     fn deduplicate(&mut self) {
         if let Some(topics) = &mut self.topics {
-            keep_first_parts(
-                topics,
-                |topic| topic.name.clone(),
-                |topic| &mut topic.partition_indexes,
-                |index| *index,
-            );
+            unique_partitions!(topics, (name).partition_indexes);
         }
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<ListPartitionReassignmentsResponse> {
         let image = call.broker.image();
         let topics: Vec<OngoingTopicReassignment> = match request.topics {
-            None => image.topics().iter().map(|topic| under_way(topic, |_| true)).collect(),
+            None => image.topics().iter().map(|topic| ongoing(topic, |_| true)).collect(),
             Some(asked) => {
                 let known = |one: &ListPartitionReassignmentsTopics| {
                     let topic = image.topic(&one.name)?;
-                    Some(under_way(topic, |index| one.partition_indexes.contains(&index.get())))
+                    Some(ongoing(topic, |index| one.partition_indexes.contains(&index.get())))
                 };
                 asked.iter().filter_map(known).collect()
             }
@@ -55,7 +49,7 @@ impl Api for ListPartitionReassignmentsRequest {
     }
 }
 
-fn under_way(topic: &Topic, is_asked: impl Fn(PartitionIndex) -> bool) -> OngoingTopicReassignment {
+fn ongoing(topic: &Topic, is_asked: impl Fn(PartitionIndex) -> bool) -> OngoingTopicReassignment {
     let moving = |(index, partition): &(PartitionIndex, &Arc<Partition>)| {
         is_asked(*index) && !partition.reassignment.is_none()
     };
@@ -67,6 +61,6 @@ fn under_way(topic: &Topic, is_asked: impl Fn(PartitionIndex) -> bool) -> Ongoin
             .with_removing_replicas(node_ids(&partition.reassignment.removing))
     });
     OngoingTopicReassignment::default()
-        .with_name(TopicName(StrBytes::from_string(topic.name.to_string())))
+        .with_name(TopicName(wire(&topic.name)))
         .with_partitions(partitions.collect())
 }

@@ -23,7 +23,7 @@ use crate::node::recently_failed::SUSPICION;
 use crate::node::rights::Rights;
 
 /// A requested topic.
-enum Asked {
+enum RequestedTopic {
     Name(StrBytes),
     Id(TopicId),
     /// A missing topic that the client may not create.
@@ -96,22 +96,23 @@ impl Api for MetadataRequest {
             creatable.filter_map(|one| to_create(&image, &call.rights, one)).collect();
         let (broker, listener) = (Arc::clone(call.broker), Arc::clone(&call.peer.listener));
         let allowed = Allowed {
-            cluster: operations::CLUSTER.if_asked(request.include_cluster_authorized_operations),
-            topic: operations::TOPIC.if_asked(request.include_topic_authorized_operations),
+            cluster: operations::CLUSTER
+                .if_requested(request.include_cluster_authorized_operations),
+            topic: operations::TOPIC.if_requested(request.include_topic_authorized_operations),
         };
         if missing.is_empty() {
             let suspected = broker.peers.recently_failed.now(broker.platform.clock.instant());
             if suspected.is_empty() {
-                return Stage::Ready(answer(&broker, &image, &listener, asked, allowed));
+                return Stage::Ready(to_response(&broker, &image, &listener, asked, allowed));
             }
             return Stage::waiting(async move {
                 await_successors(&broker, &suspected).await;
-                answer(&broker, &broker.image(), &listener, asked, allowed)
+                to_response(&broker, &broker.image(), &listener, asked, allowed)
             });
         }
         Stage::running(async move {
             broker.auto_create(missing).await;
-            answer(&broker, &broker.image(), &listener, asked, allowed)
+            to_response(&broker, &broker.image(), &listener, asked, allowed)
         })
     }
 }
@@ -144,32 +145,32 @@ fn name(name: &Option<messages::TopicName>) -> &str {
     name.as_ref().map_or("", |name| name.as_str())
 }
 
-fn asked(request: &MetadataRequest, version: i16) -> Option<Vec<Asked>> {
+fn asked(request: &MetadataRequest, version: i16) -> Option<Vec<RequestedTopic>> {
     let topics = named(request, version)?;
     let asked = topics.iter().map(|topic| match &topic.name {
-        Some(name) if topic.topic_id.is_nil() => Asked::Name(name.0.clone()),
-        _ => Asked::Id(TopicId(topic.topic_id)),
+        Some(name) if topic.topic_id.is_nil() => RequestedTopic::Name(name.0.clone()),
+        _ => RequestedTopic::Id(TopicId(topic.topic_id)),
     });
     Some(asked.collect())
 }
 
-/// Returns the name of a topic if it is missing and the client may create it. Otherwise a missing topic becomes denied.
-fn to_create(image: &Image, rights: &Rights, asked: &mut Asked) -> Option<TopicName> {
-    let Asked::Name(name) = asked else { return None };
+/// Returns the name of a topic if it is missing and the client may create it. Marks it as denied if the client may not.
+fn to_create(image: &Image, rights: &Rights, asked: &mut RequestedTopic) -> Option<TopicName> {
+    let RequestedTopic::Name(name) = asked else { return None };
     let missing = image.topic(name).is_none().then(|| TopicName::new(name).ok()).flatten()?;
     let allowed =
         rights.require_or_cluster(Operation::Create, ResourceType::Topic, name, Operation::Create);
     if allowed.is_err() {
-        *asked = Asked::Denied(name.clone());
+        *asked = RequestedTopic::Denied(name.clone());
     }
     allowed.is_ok().then_some(missing)
 }
 
-fn answer(
+fn to_response(
     broker: &Broker,
     image: &Image,
     listener: &str,
-    asked: Option<Vec<Asked>>,
+    asked: Option<Vec<RequestedTopic>>,
     allowed: Allowed,
 ) -> MetadataResponse {
     let topics = match asked {
@@ -182,7 +183,7 @@ fn answer(
             listener,
             &broker.peers.recently_failed.listed(broker.platform.clock.instant()),
         ))
-        .with_cluster_id(Some(StrBytes::from_string(broker.cluster_id.to_string())))
+        .with_cluster_id(Some(wire(&broker.cluster_id)))
         .with_controller_id(BrokerId(broker.node_id.get()))
         .with_cluster_authorized_operations(allowed.cluster.bits())
         .with_topics(topics);
@@ -193,7 +194,7 @@ fn answer(
 }
 
 /// Responds like the controllers, which have fenced this broker, so that the client asks another one for the new leaders.
-/// A partition without other in-sync replicas has no new leader: a client that only asks for such partitions stays.
+/// A partition without other in-sync replicas has no new leader: a client that asks only for those is not redirected.
 fn redirect_clients(me: BrokerId, response: &mut MetadataResponse) {
     let partitions = response.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
     let mut is_replaced = false;
@@ -210,38 +211,30 @@ fn brokers(image: &Image, listener: &str, just_died: &[NodeId]) -> Vec<MetadataR
     let is_listed = |id: NodeId| image.brokers().is_active(id) || just_died.contains(&id);
     let listed = image.brokers().iter().filter(|broker| is_listed(broker.id));
     let reachable = listed.filter_map(|broker| Some((broker, broker.endpoint(listener)?)));
-    let answer = reachable.map(|(broker, endpoint)| {
+    let brokers = reachable.map(|(broker, endpoint)| {
         MetadataResponseBroker::default()
             .with_node_id(BrokerId(broker.id.get()))
-            .with_host(StrBytes::from_string(endpoint.host.to_string()))
+            .with_host(wire(&endpoint.host))
             .with_port(i32::from(endpoint.port))
-            .with_rack(broker.rack.as_ref().map(|rack| StrBytes::from_string(rack.to_string())))
+            .with_rack(broker.rack.as_deref().map(wire))
     });
-    answer.collect()
+    brokers.collect()
 }
 
-fn one_topic(image: &Image, asked: Asked, allowed: Operations) -> MetadataResponseTopic {
+fn one_topic(image: &Image, asked: RequestedTopic, allowed: Operations) -> MetadataResponseTopic {
     let unknown = MetadataResponseTopic::default();
     match asked {
-        Asked::Name(name) => match image.topic(&name) {
+        RequestedTopic::Name(name) => match image.topic(&name) {
             Some(known) => topic(image, known, allowed),
-            None => {
-                let legal = TopicName::new(&name).is_ok();
-                let code = if legal {
-                    ErrorCode::UnknownTopicOrPartition
-                } else {
-                    ErrorCode::InvalidTopicException
-                };
-                unknown
-                    .with_error_code(code.code())
-                    .with_name(Some(messages::TopicName(name)))
-                    .with_topic_authorized_operations(allowed.bits())
-            }
+            None => unknown
+                .with_error_code(missing_topic_error(&name).code())
+                .with_name(Some(messages::TopicName(name)))
+                .with_topic_authorized_operations(allowed.bits()),
         },
-        Asked::Denied(name) => unknown
+        RequestedTopic::Denied(name) => unknown
             .with_error_code(ErrorCode::TopicAuthorizationFailed.code())
             .with_name(Some(messages::TopicName(name))),
-        Asked::Id(id) => match image.topics().by_id(id) {
+        RequestedTopic::Id(id) => match image.topics().by_id(id) {
             Some(known) => topic(image, known, allowed),
             None => unknown
                 .with_error_code(ErrorCode::UnknownTopicId.code())
@@ -251,26 +244,41 @@ fn one_topic(image: &Image, asked: Asked, allowed: Operations) -> MetadataRespon
     }
 }
 
+/// Fills in the fields that a partition has in the responses of both Metadata and DescribeTopicPartitions.
+macro_rules! describe_partition {
+    ($result:ident, $image:expr, $index:expr, $partition:expr) => {{
+        let leader = $partition.leader;
+        let code = if leader.is_some() { ErrorCode::None } else { ErrorCode::LeaderNotAvailable };
+        $result::default()
+            .with_error_code(code.code())
+            .with_partition_index($index.get())
+            .with_leader_id(BrokerId(leader.map_or(-1, NodeId::get)))
+            .with_leader_epoch($partition.leader_epoch.get())
+            .with_replica_nodes(node_ids(&$partition.replicas))
+            .with_isr_nodes(node_ids(&$partition.isr))
+            .with_offline_replicas(offline($image, $partition))
+    }};
+}
+pub(super) use describe_partition;
+
 fn topic(image: &Image, topic: &Topic, allowed: Operations) -> MetadataResponseTopic {
-    let partitions = topic.numbered().map(|(index, known)| partition(image, index.get(), known));
+    let partitions = topic
+        .numbered()
+        .map(|(index, known)| describe_partition!(MetadataResponsePartition, image, index, known));
     MetadataResponseTopic::default()
-        .with_name(Some(messages::TopicName(StrBytes::from_string(topic.name.to_string()))))
+        .with_name(Some(messages::TopicName(wire(&topic.name))))
         .with_topic_id(topic.id.0)
         .with_is_internal(topic.name.is_internal())
         .with_partitions(partitions.collect())
         .with_topic_authorized_operations(allowed.bits())
 }
 
-fn partition(image: &Image, index: i32, known: &Partition) -> MetadataResponsePartition {
-    let code = if known.leader.is_some() { ErrorCode::None } else { ErrorCode::LeaderNotAvailable };
-    MetadataResponsePartition::default()
-        .with_error_code(code.code())
-        .with_partition_index(index)
-        .with_leader_id(BrokerId(known.leader.map_or(-1, NodeId::get)))
-        .with_leader_epoch(known.leader_epoch.get())
-        .with_replica_nodes(node_ids(&known.replicas))
-        .with_isr_nodes(node_ids(&known.isr))
-        .with_offline_replicas(offline(image, known))
+/// Returns the error for a topic that does not exist.
+pub(super) fn missing_topic_error(name: &str) -> ErrorCode {
+    match TopicName::new(name) {
+        Ok(_) => ErrorCode::UnknownTopicOrPartition,
+        Err(_) => ErrorCode::InvalidTopicException,
+    }
 }
 
 pub(super) fn node_ids(nodes: &[NodeId]) -> Vec<BrokerId> {

@@ -20,39 +20,39 @@ impl Api for AddOffsetsToTxnRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<AddOffsetsToTxnResponse> {
         let (version, broker) = (call.version(), Arc::clone(call.broker));
-        let answer =
+        let response =
             |code: ErrorCode| AddOffsetsToTxnResponse::default().with_error_code(code.code());
         let respond = move |added: Result<(), ErrorCode>| {
-            answer(
+            response(
                 added.err().map_or(ErrorCode::None, |error| compatible_error(error, version >= 2)),
             )
         };
-        if let Some(place) = place(&broker, &request) {
-            let added = broker.coordinators.transactions.ask(addition(&request, place));
+        if let Some(partition) = offsets_partition(&broker, &request) {
+            let added = broker.coordinators.transactions.ask(addition(&request, partition));
             return Stage::waiting(async move { respond(added.await) });
         }
         // A client that has committed nothing yet has not looked for the group's coordinator, which would have created the topic.
         Stage::running(async move {
             broker.auto_create(vec![CoordinatorKind::Group.topic()]).await;
-            match place(&broker, &request) {
-                Some(place) => {
-                    respond(broker.coordinators.transactions.ask(addition(&request, place)).await)
-                }
-                None => answer(ErrorCode::CoordinatorNotAvailable),
+            match offsets_partition(&broker, &request) {
+                Some(partition) => respond(
+                    broker.coordinators.transactions.ask(addition(&request, partition)).await,
+                ),
+                None => response(ErrorCode::CoordinatorNotAvailable),
             }
         })
     }
 }
 
 /// Returns the partition that stores the offsets of the group.
-fn place(broker: &Broker, request: &AddOffsetsToTxnRequest) -> Option<TopicPartition> {
+fn offsets_partition(broker: &Broker, request: &AddOffsetsToTxnRequest) -> Option<TopicPartition> {
     Some(broker.image().coordinator(TopicName::CONSUMER_OFFSETS, &request.group_id)?.0)
 }
 
-fn addition(request: &AddOffsetsToTxnRequest, place: TopicPartition) -> AddPartitions {
+fn addition(request: &AddOffsetsToTxnRequest, partition: TopicPartition) -> AddPartitions {
     AddPartitions {
         id: TransactionalId::new(&request.transactional_id),
         producer: producer(request.producer_id, request.producer_epoch),
-        partitions: BTreeSet::from([place]),
+        partitions: BTreeSet::from([partition]),
     }
 }

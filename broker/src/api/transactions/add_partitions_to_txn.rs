@@ -24,7 +24,7 @@ use crate::node::Broker;
 use crate::txn::{AddPartitions, TransactionalId, VerifyPartitions};
 
 /// The first version that is sent by brokers.
-const OF_BROKERS: i16 = 4;
+const INTER_BROKER_SINCE: i16 = 4;
 
 impl Api for AddPartitionsToTxnRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=5;
@@ -37,7 +37,7 @@ impl Api for AddPartitionsToTxnRequest {
     );
 
     fn refuse_items(self, rejection: &Rejection, response: &mut AddPartitionsToTxnResponse) {
-        if rejection.version >= OF_BROKERS {
+        if rejection.version >= INTER_BROKER_SINCE {
             response.error_code = rejection.code.code();
         }
         for topic in rejection.among(self.v3_and_below_topics) {
@@ -54,7 +54,7 @@ impl Api for AddPartitionsToTxnRequest {
     /// All partitions are added to the transaction, or none.
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
         let rights = gate.rights;
-        if gate.version >= OF_BROKERS {
+        if gate.version >= INTER_BROKER_SINCE {
             return rights.require(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME);
         }
         rights.require(
@@ -79,9 +79,10 @@ impl Api for AddPartitionsToTxnRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<AddPartitionsToTxnResponse> {
         let (version, broker) = (call.version(), Arc::clone(call.broker));
-        if version >= OF_BROKERS {
+        if version >= INTER_BROKER_SINCE {
             let transactions = request.transactions.into_iter();
-            let results: Vec<_> = transactions.map(|one| of_broker(&broker, one)).collect();
+            let results: Vec<_> =
+                transactions.map(|one| handle_inter_broker(&broker, one)).collect();
             return Stage::waiting(async move {
                 AddPartitionsToTxnResponse::default()
                     .with_results_by_transaction(join_all(results).await)
@@ -90,7 +91,9 @@ impl Api for AddPartitionsToTxnRequest {
         let topics = request.v3_and_below_topics;
         let partitions = match partitions(&topics, &broker.image()) {
             Ok(partitions) => partitions,
-            Err(missing) => return Stage::Ready(answer(&topics, |one| refused(&missing, one))),
+            Err(missing) => {
+                return Stage::Ready(to_response(&topics, |one| refused(&missing, one)));
+            }
         };
         let asked = AddPartitions {
             id: TransactionalId::new(&request.v3_and_below_transactional_id),
@@ -106,7 +109,7 @@ impl Api for AddPartitionsToTxnRequest {
                 .await
                 .err()
                 .map_or(ErrorCode::None, |error| compatible_error(error, version >= 2));
-            answer(&topics, |_| code)
+            to_response(&topics, |_| code)
         })
     }
 }
@@ -116,11 +119,11 @@ fn partitions(
     topics: &[AddPartitionsToTxnTopic],
     image: &Image,
 ) -> Result<BTreeSet<TopicPartition>, BTreeSet<TopicPartition>> {
-    let (there, missing): (BTreeSet<_>, BTreeSet<_>) = named(topics).partition(|one| {
+    let (existing, missing): (BTreeSet<_>, BTreeSet<_>) = named(topics).partition(|one| {
         image.topic(&one.topic).is_some_and(|topic| topic.partition(one.partition).is_some())
     });
     let count: usize = topics.iter().map(|one| one.partitions.len()).sum();
-    if missing.is_empty() && there.len() == count { Ok(there) } else { Err(missing) }
+    if missing.is_empty() && existing.len() == count { Ok(existing) } else { Err(missing) }
 }
 
 /// Returns the result for a partition if some partitions of the request do not exist.
@@ -162,7 +165,7 @@ fn results(
     topics.collect()
 }
 
-fn answer(
+fn to_response(
     topics: &[AddPartitionsToTxnTopic],
     code: impl Fn(&TopicPartition) -> ErrorCode,
 ) -> AddPartitionsToTxnResponse {
@@ -170,15 +173,15 @@ fn answer(
 }
 
 /// Handles a request from another broker. The coordinator gets it at once: its reply may wait for
-/// markers, and the requests behind it must not.
-fn of_broker(
+/// markers, but the requests behind it must not wait.
+fn handle_inter_broker(
     broker: &Broker,
     asked: AddPartitionsToTxnTransaction,
 ) -> impl Future<Output = AddPartitionsToTxnResult> + Send + use<> {
     let AddPartitionsToTxnTransaction { transactional_id, topics, verify_only, .. } = asked;
     let id = TransactionalId::new(&transactional_id);
     let producer = producer(asked.producer_id, asked.producer_epoch);
-    let answered = match verify_only {
+    let outcome = match verify_only {
         true => {
             let partitions = named(&topics).collect();
             let missing =
@@ -204,7 +207,7 @@ fn of_broker(
             Err(missing) => ready(results(&topics, |one| refused(&missing, one))).boxed(),
         },
     };
-    answered.map(|results| {
+    outcome.map(|results| {
         AddPartitionsToTxnResult::default()
             .with_transactional_id(transactional_id)
             .with_topic_results(results)

@@ -46,7 +46,6 @@ impl Api for DescribeTransactionsRequest {
 }
 
 fn state(described: Described) -> TransactionState {
-    let wire = |text: &str| StrBytes::from_string(text.to_owned());
     let state =
         TransactionState::default().with_transactional_id(WireTransactionalId(wire(&described.id)));
     let known = match described.found {

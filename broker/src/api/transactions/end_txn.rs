@@ -11,7 +11,7 @@ use crate::api::prelude::*;
 use crate::txn::{EndTransaction, Producer, TransactionalId};
 
 /// The first version in which a producer gets a new epoch at the end of each transaction (KIP-890).
-const RAISING: i16 = 5;
+const TXN_V2_SINCE: i16 = 5;
 
 impl Api for EndTxnRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=5;
@@ -26,35 +26,29 @@ impl Api for EndTxnRequest {
             id: TransactionalId::new(&request.transactional_id),
             producer,
             outcome: if request.committed { Outcome::Commit } else { Outcome::Abort },
-            next: producer.next().filter(|_| version >= RAISING),
+            next: producer.next().filter(|_| version >= TXN_V2_SINCE),
         };
-        if version < RAISING || asked.next.is_some() {
+        if version < TXN_V2_SINCE || asked.next.is_some() {
             let ended = broker.coordinators.transactions.ask(asked);
-            return Stage::waiting(async move { answer(version, ended.await) });
+            return Stage::waiting(async move { to_response(version, ended.await) });
         }
         Stage::running(async move {
             match broker.coordinators.producer_ids.next(broker.epoch()).await {
                 Ok(fresh) => {
                     let next = Some(Producer::first(fresh));
-                    answer(
-                        version,
-                        broker
-                            .coordinators
-                            .transactions
-                            .ask(EndTransaction { next, ..asked })
-                            .await,
-                    )
+                    let request = EndTransaction { next, ..asked };
+                    to_response(version, broker.coordinators.transactions.ask(request).await)
                 }
-                Err(error) => answer(version, Err(error)),
+                Err(error) => to_response(version, Err(error)),
             }
         })
     }
 }
 
-fn answer(version: i16, ended: Result<Producer, ErrorCode>) -> EndTxnResponse {
+fn to_response(version: i16, ended: Result<Producer, ErrorCode>) -> EndTxnResponse {
     let response = EndTxnResponse::default();
     match ended {
-        Ok(next) if version >= RAISING => response
+        Ok(next) if version >= TXN_V2_SINCE => response
             .with_producer_id(WireProducerId(next.id.get()))
             .with_producer_epoch(next.epoch.get()),
         Ok(_) => response,

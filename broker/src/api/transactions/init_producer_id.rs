@@ -4,7 +4,6 @@
 //! producer can be using that, so there is nothing to fence.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use protocol::ids::ProducerId;
 use protocol::messages::{
@@ -44,25 +43,23 @@ impl Api for InitProducerIdRequest {
                 Ok(fresh) => fresh,
                 Err(code) => return failed(code),
             };
-            let Some(id) = id else { return given(Producer::first(fresh)) };
+            let Some(id) = id else { return succeeded(Producer::first(fresh)) };
             let known = producer(request.producer_id, request.producer_epoch);
             let asked = InitProducer {
                 id,
-                timeout: Duration::from_millis(
-                    u64::try_from(request.transaction_timeout_ms).unwrap_or(0),
-                ),
+                timeout: duration(request.transaction_timeout_ms),
                 expected: (known.id != ProducerId::NONE).then_some(known),
                 fresh,
             };
             match broker.coordinators.transactions.ask(asked).await {
-                Ok(producer) => given(producer),
+                Ok(producer) => succeeded(producer),
                 Err(error) => failed(compatible_error(error, version >= 4)),
             }
         })
     }
 }
 
-fn given(producer: Producer) -> InitProducerIdResponse {
+fn succeeded(producer: Producer) -> InitProducerIdResponse {
     InitProducerIdResponse::default()
         .with_producer_id(WireProducerId(producer.id.get()))
         .with_producer_epoch(producer.epoch.get())

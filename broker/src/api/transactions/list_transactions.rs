@@ -58,12 +58,11 @@ impl Api for ListTransactionsRequest {
                         && pattern.as_ref().is_none_or(|pattern| pattern.is_match(id))
                 };
                 let is_long = pattern.is_some() && !transactions.is_empty();
-                workers.aside_if(is_long, || transactions.retain(|(id, ..)| is_wanted(id)));
+                workers
+                    .block_in_place_if(is_long, || transactions.retain(|(id, ..)| is_wanted(id)));
                 states.extend(transactions.into_iter().map(|(id, producer, state)| {
                     TransactionState::default()
-                        .with_transactional_id(WireTransactionalId(StrBytes::from_string(
-                            id.to_string(),
-                        )))
+                        .with_transactional_id(WireTransactionalId(wire(&id)))
                         .with_producer_id(WireProducerId(producer.get()))
                         .with_transaction_state(StrBytes::from_static_str(state.name()))
                 }));

@@ -1,4 +1,4 @@
-//! The APIs of transactions, one file each.
+//! The transaction APIs, one file each.
 //!
 //! As with groups, the rules are in the state machine ([`txn`](crate::txn)), and the differences between versions are here.
 
@@ -33,7 +33,7 @@ fn producer(id: WireProducerId, epoch: i16) -> Producer {
     Producer { id: ProducerId(id.0), epoch: ProducerEpoch(epoch) }
 }
 
-/// Returns the error for clients that may not know PRODUCER_FENCED yet (KIP-588).
+/// Returns the error for clients that may not support PRODUCER_FENCED (KIP-588).
 fn compatible_error(error: ErrorCode, knows_fenced: bool) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced if !knows_fenced => ErrorCode::InvalidProducerEpoch,

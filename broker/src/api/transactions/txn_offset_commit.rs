@@ -17,9 +17,8 @@ use crate::group::{
     CommitPartition, CommitTopic, Generation, OffsetCommit, OffsetCommitReply, StageOffsets,
 };
 use crate::machine::MarkerCursor;
-use crate::metadata::Image;
+use crate::metadata::{Image, TopicRef};
 use crate::node::Broker;
-use crate::node::lookup::By;
 use crate::txn::{TransactionalId, VerifyPartitions};
 
 impl Api for TxnOffsetCommitRequest {
@@ -32,21 +31,23 @@ impl Api for TxnOffsetCommitRequest {
         let (version, broker) = (call.version(), Arc::clone(call.broker));
         let mut staged = staged(&request, &broker.image());
         Stage::running(async move {
-            match enlist(&broker, &request, version >= ADDING).await {
+            match verify_partition(&broker, &request, version >= TXN_V2_SINCE).await {
                 Ok(verified_at) => staged.verified_at = verified_at,
-                Err(error) => return refusal(&request, compatible_error(error, version >= 2)),
+                Err(error) => {
+                    return respond(&request, |_, _| compatible_error(error, version >= 2));
+                }
             }
-            answer(&request, &broker.coordinators.groups.ask(staged).await)
+            to_response(&request, &broker.coordinators.groups.ask(staged).await)
         })
     }
 }
 
-/// The first version whose producers do not announce that they commit offsets (KIP-890).
-const ADDING: i16 = 5;
+/// The first version whose producers add the offsets partition to a transaction implicitly (KIP-890).
+const TXN_V2_SINCE: i16 = 5;
 
 /// Makes sure that the transaction includes the partition that stores the group's offsets. Returns a marker cursor, to
 /// detect whether the transaction ends afterwards.
-async fn enlist(
+async fn verify_partition(
     broker: &Broker,
     request: &TxnOffsetCommitRequest,
     adds: bool,
@@ -54,35 +55,35 @@ async fn enlist(
     let place = broker.image().coordinator(TopicName::CONSUMER_OFFSETS, &request.group_id);
     let (place, _) = place.ok_or(ErrorCode::NotCoordinator)?;
     // Producers that add partitions implicitly have a new epoch for each transaction, which fences late offsets.
-    let now = if adds { None } else { Some(moment(broker, place.partition)?) };
+    let cursor = if adds { None } else { Some(current_cursor(broker, place.partition)?) };
     let asked = VerifyPartitions {
         id: TransactionalId::new(&request.transactional_id),
         producer: producer(request.producer_id, request.producer_epoch),
         partitions: BTreeSet::from([place]),
     };
     // Clients expect a different retriable error for offset commits than for produce requests.
-    broker.enlist(asked, adds).await.map_err(|error| match error {
+    broker.add_or_verify_transaction(asked, adds).await.map_err(|error| match error {
         ErrorCode::NotEnoughReplicas => ErrorCode::CoordinatorLoadInProgress,
         other => other,
     })?;
-    Ok(now)
+    Ok(cursor)
 }
 
 /// Returns the current marker cursor of the partition that stores the offsets.
-fn moment(broker: &Broker, partition: PartitionIndex) -> Result<MarkerCursor, ErrorCode> {
+fn current_cursor(broker: &Broker, partition: PartitionIndex) -> Result<MarkerCursor, ErrorCode> {
     let topics = broker.partitions.registry.topics();
-    let hosted = broker.find(&topics, By::Name(TopicName::CONSUMER_OFFSETS), partition);
-    let moment = hosted.and_then(|hosted| hosted.lock()?.marker_cursor());
-    moment.map_err(|_| ErrorCode::NotCoordinator)
+    let hosted = broker.find(&topics, TopicRef::Name(TopicName::CONSUMER_OFFSETS), partition);
+    let cursor = hosted.and_then(|hosted| hosted.lock()?.marker_cursor());
+    cursor.map_err(|_| ErrorCode::NotCoordinator)
 }
 
 fn staged(request: &TxnOffsetCommitRequest, image: &Image) -> StageOffsets {
     let topics = request.topics.iter().filter_map(|asked| {
         let topic = image.topic(&asked.name)?;
-        let there = asked.partitions.iter().filter(|partition| {
+        let existing = asked.partitions.iter().filter(|partition| {
             topic.partition(PartitionIndex(partition.partition_index)).is_some()
         });
-        let partitions = there.map(|partition| CommitPartition {
+        let partitions = existing.map(|partition| CommitPartition {
             partition: PartitionIndex(partition.partition_index),
             offset: Offset(partition.committed_offset),
             leader_epoch: LeaderEpoch(partition.committed_leader_epoch),
@@ -121,18 +122,17 @@ fn respond(
                 .with_error_code(code(&topic.name, PartitionIndex(index)).code())
         });
         TxnOffsetCommitResponseTopic::default()
-            .with_name(WireTopicName(StrBytes::from_string(topic.name.to_string())))
+            .with_name(WireTopicName(wire(&topic.name)))
             .with_partitions(partitions.collect())
     });
     TxnOffsetCommitResponse::default().with_topics(topics.collect())
 }
 
-fn refusal(request: &TxnOffsetCommitRequest, error: ErrorCode) -> TxnOffsetCommitResponse {
-    respond(request, |_, _| error)
-}
-
 /// Returns the response. Partitions that the coordinator was not asked about do not exist.
-fn answer(request: &TxnOffsetCommitRequest, reply: &OffsetCommitReply) -> TxnOffsetCommitResponse {
+fn to_response(
+    request: &TxnOffsetCommitRequest,
+    reply: &OffsetCommitReply,
+) -> TxnOffsetCommitResponse {
     respond(request, |name, index| {
         let topic = reply.topics.iter().find(|topic| *topic.name == *name);
         let partitions = topic.into_iter().flat_map(|topic| &topic.partitions);

@@ -21,8 +21,8 @@ use crate::api::prelude::*;
 use crate::api::records::produce::pending_acks::PendingAcks;
 use crate::api::shape::push;
 use crate::group::EndStaged;
+use crate::metadata::TopicRef;
 use crate::node::Broker;
-use crate::node::lookup::By;
 use crate::partition::{AllReplicas, ProduceError};
 
 /// The maximum time that replicas may take. The coordinator retries.
@@ -63,7 +63,8 @@ impl Api for WriteTxnMarkersRequest {
         let broker = Arc::clone(call.broker);
         let mut staged = Vec::new();
         let topics = request.markers.iter().flat_map(|marker| &marker.topics);
-        let mut pending = PendingAcks::by(topics.map(|topic| topic.partition_indexes.len()).sum());
+        let mut pending =
+            PendingAcks::with_capacity(topics.map(|topic| topic.partition_indexes.len()).sum());
         let mut written = ProduceResponse::default();
         for marker in &request.markers {
             for topic in &marker.topics {
@@ -71,11 +72,11 @@ impl Api for WriteTxnMarkersRequest {
                 let partitions = topic.partition_indexes.iter().enumerate().map(|(at, index)| {
                     let index = PartitionIndex(*index);
                     if topic.name.as_str() == TopicName::CONSUMER_OFFSETS {
-                        // The group coordinator needs to know, and writes the marker itself.
+                        // The group coordinator must learn the outcome, and writes the marker itself.
                         let ended = EndStaged {
                             producer: producer(marker.producer_id, marker.producer_epoch),
                             marker: end(marker),
-                            raises: marker.transaction_version >= 2,
+                            bumps_epoch: marker.transaction_version >= 2,
                         };
                         staged.push((
                             (place, at),
@@ -91,18 +92,18 @@ impl Api for WriteTxnMarkersRequest {
                         .with_error_code(code.code())
                 });
                 let partitions = partitions.collect();
-                let answer = TopicProduceResponse::default().with_name(topic.name.clone());
-                written.responses.push(answer.with_partition_responses(partitions));
+                let result = TopicProduceResponse::default().with_name(topic.name.clone());
+                written.responses.push(result.with_partition_responses(partitions));
             }
         }
         let since = Instant::now();
         Stage::waiting(async move {
             let mut written = pending.settle(&broker, written, since, WAIT_MAX).await;
             for ((topic, at), outcome) in staged {
-                let answer = &mut written.responses[topic].partition_responses[at];
-                answer.error_code = outcome.await.code();
+                let result = &mut written.responses[topic].partition_responses[at];
+                result.error_code = outcome.await.code();
             }
-            answer(&request.markers, written)
+            to_response(&request.markers, written)
         })
     }
 }
@@ -123,7 +124,7 @@ fn append(
     place: (usize, usize),
 ) -> Result<(), ErrorCode> {
     let topics = broker.partitions.registry.topics();
-    let hosted = Arc::clone(broker.find(&topics, By::Name(topic), index)?);
+    let hosted = Arc::clone(broker.find(&topics, TopicRef::Name(topic), index)?);
     let config = topics.by_id(hosted.topic_id).map(|topic| Arc::clone(&topic.config));
     let min_insync_replicas = config.map_or(1, |config| config.min_insync_replicas);
     let (producer, now) = (producer(marker.producer_id, marker.producer_epoch), broker.date());
@@ -144,7 +145,7 @@ fn append(
 }
 
 /// Returns the results of the appends in the format of the coordinator's request.
-fn answer(markers: &[WritableTxnMarker], written: ProduceResponse) -> WriteTxnMarkersResponse {
+fn to_response(markers: &[WritableTxnMarker], written: ProduceResponse) -> WriteTxnMarkersResponse {
     let mut topics = written.responses.into_iter();
     let markers = markers.iter().map(|marker| {
         let topics = topics.by_ref().take(marker.topics.len()).map(|topic| {

@@ -65,10 +65,10 @@ fn a_token_needs_the_right_signature_audience_issuer_and_time() {
     }
     let (other, others) = key("two");
     assert!(issuer.check(&token(&other, "one", same())).is_err(), "signed with another key");
-    assert!(!issuer.take_wanted());
+    assert!(!issuer.take_refresh_request());
     let rotated = token(&other, "two", same());
     assert!(issuer.check(&rotated).is_err());
-    assert!(issuer.take_wanted(), "the keys must be reloaded");
+    assert!(issuer.take_refresh_request(), "the keys must be reloaded");
     assert!(issuer.renew(others));
     assert_eq!(issuer.check(&rotated), ada);
 }

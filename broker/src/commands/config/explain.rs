@@ -6,6 +6,7 @@ use cli::Failure;
 use cli::output::{Cell, OutputArgs, Page};
 
 use super::labels::{class, owner, range, reason};
+use crate::config::Severity;
 use crate::config::catalogue::{self, Owner, RemovedKey};
 
 /// The arguments of `sapwood server config explain`.
@@ -33,8 +34,8 @@ impl Explain {
 /// Returns the pages of a key: two if both brokers and topics have it.
 fn find(key: &str) -> Vec<Page> {
     let known = catalogue::find(key);
-    let past = catalogue::past().filter(|past| past.key == key);
-    known.iter().map(page).chain(past.map(removed_key_page)).collect()
+    let removed = catalogue::REMOVED.iter().filter(|removed| removed.key == key);
+    known.iter().map(page).chain(removed.map(removed_key_page)).collect()
 }
 
 fn page(key: &catalogue::Page) -> Page {
@@ -53,29 +54,30 @@ fn page(key: &catalogue::Page) -> Page {
         .fact("class", class(row.class))
         .wide_fact("chapter", key.chapter)
         .wide_fact("secret", Cell::from(serde_json::Value::Bool(row.is_sensitive())));
-    let page = where_known(page, "unit", key.unit());
-    let page = where_known(page, "range", range(key));
-    let page = where_known(page, "reason", reason(key));
-    let page = where_known(page, "topic_key", key.counterpart.filter(|_| is_broker));
-    let page = where_known(page, "broker_key", key.counterpart.filter(|_| !is_broker));
+    let page = optional_fact(page, "unit", key.unit());
+    let page = optional_fact(page, "range", range(key));
+    let page = optional_fact(page, "reason", reason(key));
+    let page = optional_fact(page, "topic_key", key.counterpart.filter(|_| is_broker));
+    let page = optional_fact(page, "broker_key", key.counterpart.filter(|_| !is_broker));
     let others = Some(key.other_units().join(", ")).filter(|keys| !keys.is_empty());
-    let page = where_known(page, "other_units", others);
-    where_known(page, "variable", is_broker.then(|| catalogue::variable(row.key)))
+    let page = optional_fact(page, "other_units", others);
+    optional_fact(page, "variable", is_broker.then(|| catalogue::variable(row.key)))
 }
 
-/// Adds a fact that programs always get, and people only if it is known.
-fn where_known(page: Page, key: &'static str, fact: Option<impl Into<Cell>>) -> Page {
+/// Adds a fact that JSON and YAML always include, and the default table only if it has a value.
+fn optional_fact(page: Page, key: &'static str, fact: Option<impl Into<Cell>>) -> Page {
     match fact {
         Some(fact) => page.fact(key, fact),
         None => page.wide_fact(key, None::<Cell>),
     }
 }
 
-fn removed_key_page(past: RemovedKey) -> Page {
-    let class = if past.is_refused { "refused" } else { "accepted with a warning" };
-    Page::new("key", past.key)
+fn removed_key_page(removed: &RemovedKey) -> Page {
+    let class =
+        if removed.severity == Severity::Error { "refused" } else { "accepted with a warning" };
+    Page::new("key", removed.key)
         .fact("of", "earlier Kafka versions")
         .fact("class", class)
-        .fact("reason", past.why)
-        .fact("instead", past.remedy)
+        .fact("reason", removed.why)
+        .fact("instead", removed.remedy)
 }

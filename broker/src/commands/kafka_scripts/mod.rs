@@ -22,7 +22,7 @@ pub fn all() -> impl Iterator<Item = &'static Script> {
     TABLES.iter().copied().flatten()
 }
 
-/// The tables of the crates.
+/// The script tables of all crates.
 const TABLES: &[&[Script]] = &[SCRIPTS, bench::kafka_scripts::SCRIPTS, OURS];
 
 /// The scripts that work on the files of this machine.

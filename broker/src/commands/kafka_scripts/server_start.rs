@@ -1,7 +1,7 @@
 //! `kafka-server-start`: runs our broker with Kafka's configuration file.
 //!
 //! `-daemon` runs it in the background, as with Kafka's script. Its output goes to `$LOG_DIR/kafkaServer.out`, where
-//! LOG_DIR is `logs` next to the script's folder if it is not set. Unknown keys are only warnings, as in Kafka.
+//! LOG_DIR is `logs` next to the script's directory if it is not set. Unknown keys are only warnings, as in Kafka.
 
 use std::fs::File;
 use std::io;
@@ -22,7 +22,7 @@ const USAGE: &str =
 
 /// The arguments of the script.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Line {
+pub(crate) struct Arguments {
     is_daemon: bool,
     name: Option<String>,
     /// The configuration file.
@@ -57,8 +57,8 @@ fn run(words: Vec<String>) -> ExitCode {
 }
 
 /// Parses the arguments of the script. An error is the message that the script prints.
-pub(crate) fn parse(words: Vec<String>) -> Result<Line, String> {
-    let mut line = Line::default();
+pub(crate) fn parse(words: Vec<String>) -> Result<Arguments, String> {
+    let mut line = Arguments::default();
     let mut words = words.into_iter();
     while let Some(word) = words.next() {
         match word.as_str() {
@@ -85,7 +85,7 @@ pub(crate) fn parse(words: Vec<String>) -> Result<Line, String> {
 }
 
 /// Runs the same command without `-daemon`, in its own process group.
-fn daemon(line: &Line) -> io::Result<()> {
+fn daemon(line: &Arguments) -> io::Result<()> {
     let out = output(line.name.as_deref().unwrap_or("kafkaServer"))?;
     let mut command = Command::new(std::env::current_exe()?);
     command.args(["server", "start", "--lenient", "--config"]);
@@ -122,7 +122,7 @@ mod tests {
     #[test]
     fn the_arguments_of_kafkas_script_are_parsed() {
         let line = parse(words("-daemon -name x a.properties --override b=c --override=d=e"));
-        let expected = Line {
+        let expected = Arguments {
             is_daemon: true,
             name: Some("x".into()),
             config: Some("a.properties".into()),

@@ -16,9 +16,9 @@ use crate::config::load;
 /// `kafka-server-stop.sh`.
 pub(super) const SCRIPT: Script = Script { name: "kafka-server-stop", classes: &[], run };
 
-/// The selection of the brokers to stop.
+/// Selects the brokers to stop.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Chosen {
+struct Selection {
     role: Option<String>,
     node: Option<String>,
 }
@@ -34,7 +34,7 @@ const SIGNALS: &[(&str, Signal)] = &[
 ];
 
 fn run(words: Vec<String>) -> ExitCode {
-    let chosen = Chosen::parse(words);
+    let chosen = Selection::parse(words);
     if chosen.node.is_some() && chosen.role.is_some() {
         println!(
             "When both node-id and process-role are provided, the value for node-id will take precedence"
@@ -46,7 +46,7 @@ fn run(words: Vec<String>) -> ExitCode {
         return ExitCode::FAILURE;
     };
     let pids: Vec<Pid> =
-        brokers().filter(|(_, broker)| chosen.means(broker)).map(|(pid, _)| pid).collect();
+        brokers().filter(|(_, broker)| chosen.selects(broker)).map(|(pid, _)| pid).collect();
     if pids.is_empty() {
         println!("No kafka server to stop");
         return ExitCode::FAILURE;
@@ -73,7 +73,7 @@ fn signal(name: &str) -> Option<Signal> {
     SIGNALS.iter().find(is).map(|(_, signal)| *signal)
 }
 
-impl Chosen {
+impl Selection {
     /// Parses `--node-id=1` and `--node-id 1`. Unknown arguments are skipped, as in Kafka's script.
     fn parse(words: Vec<String>) -> Self {
         let mut chosen = Self::default();
@@ -95,7 +95,7 @@ impl Chosen {
     }
 
     /// Returns whether this broker is selected. A broker whose configuration file is missing or invalid is not.
-    fn means(&self, broker: &Process) -> bool {
+    fn selects(&self, broker: &Process) -> bool {
         if *self == Self::default() {
             return true;
         }
@@ -121,24 +121,24 @@ mod tests {
         line.split(' ').map(str::to_owned).collect()
     }
 
-    fn means(choice: &str, line: &str) -> bool {
-        Chosen::parse(words(choice)).means(&Process::called(line))
+    fn selects(choice: &str, line: &str) -> bool {
+        Selection::parse(words(choice)).selects(&Process::called(line))
     }
 
     #[test]
     fn a_broker_is_selected_by_its_command_line() {
         let line =
             "sapwood server start --override node.id=3 --override process.roles=broker,controller";
-        let chosen = |choice: &str| means(choice, line);
+        let chosen = |choice: &str| selects(choice, line);
         assert!(chosen("") && chosen("--node-id=3") && chosen("--process-role broker,controller"));
         assert!(!chosen("--node-id=4") && !chosen("--process-role=controller"));
-        assert!(means("--node-id=7", "sapwood server start --node-id 7"));
-        assert!(!means("--node-id=7", "sapwood server start --node-id 8"));
+        assert!(selects("--node-id=7", "sapwood server start --node-id 7"));
+        assert!(!selects("--node-id=7", "sapwood server start --node-id 8"));
     }
 
     #[test]
     fn a_node_id_takes_precedence_over_a_role() {
-        let chosen = |choice: &str| means(choice, "sapwood server start --override node.id=3");
+        let chosen = |choice: &str| selects(choice, "sapwood server start --override node.id=3");
         assert!(chosen("--node-id=3 --process-role=controller"));
         assert!(!chosen("--node-id=4 --process-role=broker"));
         assert!(!chosen("--node-id"), "a missing id selects no broker");

@@ -5,7 +5,7 @@ use cli::coordinator_topics::CoordinatorTopic;
 use protocol::batch::Record;
 use serde_json::{Value, json};
 
-/// The way in which keys and values are decoded.
+/// The decoder for keys and values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Decoder {
     /// As text; invalid UTF-8 is replaced.

@@ -1,4 +1,4 @@
-//! Files and folders: classifies the paths on the command line by their names.
+//! Files and directories: classifies the paths on the command line by their names.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -43,35 +43,35 @@ impl Content {
     }
 }
 
-/// The kind of a folder.
+/// The kind of a directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum FolderKind {
+pub(super) enum DirKind {
     /// One partition: its segments and the files that belong to them.
     Partition,
     /// A log dir: partitions, and the files that they share.
     LogDir,
 }
 
-impl FolderKind {
-    /// Returns the kind of this folder.
-    pub(super) fn of(folder: &Path) -> Result<Self, Failure> {
-        let inside = list(folder)?;
+impl DirKind {
+    /// Returns the kind of this directory.
+    pub(super) fn of(dir: &Path) -> Result<Self, Failure> {
+        let inside = list(dir)?;
         let is_segment = |path: &PathBuf| {
             let content = Content::of(path);
             matches!(content, Some(Content::Segment(name)) if name.kind == FileKind::Log)
         };
         let is_partition = |path: &PathBuf| partition_name(path).is_some() && path.is_dir();
-        let about_all = |path: &PathBuf| {
+        let is_shared = |path: &PathBuf| {
             let name = path.file_name().and_then(|name| name.to_str());
             name == Some(LOCK_FILE_NAME) || Content::of(path) == Some(Content::Identity)
         };
         if inside.iter().any(is_segment) || inside.iter().any(|path| is_metadata(path)) {
             Ok(Self::Partition)
-        } else if inside.iter().any(|path| about_all(path) || is_partition(path)) {
+        } else if inside.iter().any(|path| is_shared(path) || is_partition(path)) {
             Ok(Self::LogDir)
         } else {
-            Err(Failure::missing(format!("{} is not a partition or log dir", folder.display()))
-                .advise("name a folder such as DATA/orders-0, or the log dir"))
+            Err(Failure::missing(format!("{} is not a partition or log dir", dir.display()))
+                .advise("pass a directory such as DATA/orders-0, or the log dir"))
         }
     }
 }
@@ -80,19 +80,19 @@ fn is_metadata(path: &Path) -> bool {
     Content::of(path) == Some(Content::PartitionMetadata)
 }
 
-/// Returns the name of the partition, if the folder is that of a partition in use.
-pub(super) fn partition_name(folder: &Path) -> Option<String> {
-    match Folder::parse(folder.file_name()?.to_str()?)? {
+/// Returns the name of the partition, if the directory holds a live partition.
+pub(super) fn partition_name(dir: &Path) -> Option<String> {
+    match Folder::parse(dir.file_name()?.to_str()?)? {
         Folder::Partition(partition) => Some(partition.to_string()),
         _ => None,
     }
 }
 
-/// Returns the paths in a folder, sorted by name.
-pub(super) fn list(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
-    let cannot = |error: io::Error| cannot_read(folder, &error);
+/// Returns the paths in a directory, sorted by name.
+pub(super) fn list(dir: &Path) -> Result<Vec<PathBuf>, Failure> {
+    let cannot = |error: io::Error| cannot_read(dir, &error);
     let mut paths = Vec::new();
-    for entry in std::fs::read_dir(folder).map_err(cannot)? {
+    for entry in std::fs::read_dir(dir).map_err(cannot)? {
         paths.push(entry.map_err(cannot)?.path());
     }
     paths.sort();

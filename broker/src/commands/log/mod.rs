@@ -10,7 +10,7 @@ pub(super) mod decode;
 mod dump;
 mod entries;
 mod files;
-mod time;
+pub(super) mod time;
 mod verify;
 
 use std::process::ExitCode;

@@ -1,5 +1,6 @@
 //! Human-readable timestamps: `2026-11-21T19:43:33.120Z`.
 
+use protocol::batch::{BatchHeader, TimestampType};
 use protocol::ids::TimestampMs;
 
 /// Formats a timestamp in UTC: `-` if there is none, and its milliseconds if it is out of range.
@@ -10,6 +11,14 @@ pub(super) fn utc(at: TimestampMs) -> String {
     match jiff::Timestamp::from_millisecond(at.get()) {
         Ok(known) => format!("{known:.3}"),
         Err(_) => format!("{at} ms"),
+    }
+}
+
+/// Returns Kafka's name for the timestamp type of a batch.
+pub(in crate::commands) fn timestamp_type(header: &BatchHeader) -> &'static str {
+    match header.timestamp_type() {
+        TimestampType::CreateTime => "CreateTime",
+        TimestampType::LogAppendTime => "LogAppendTime",
     }
 }
 

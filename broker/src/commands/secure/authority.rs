@@ -9,7 +9,7 @@ use rcgen::{
     KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, date_time_ymd,
 };
 
-/// The validity of certificates. They have to be replaced by hand, and nothing works once they have expired.
+/// The validity period of certificates. They have to be replaced by hand, and nothing works once they have expired.
 const YEARS: i32 = 10;
 
 pub(super) struct Authority {

@@ -11,12 +11,12 @@ use client::properties::Properties;
 /// The group of the packaged service.
 const SERVICE_GROUP: &str = "sapwood";
 
-/// The users that may read a file, besides its owner.
+/// The users that may read a file. Its owner always can.
 #[derive(Clone, Copy)]
 pub(super) enum Readers {
-    Nobody,
+    Owner,
     Brokers,
-    Everybody,
+    Everyone,
 }
 
 pub(super) struct Files {
@@ -37,7 +37,7 @@ impl Files {
         let open = || {
             if !dir.exists() {
                 fs::create_dir_all(dir)?;
-                // The umask must not keep brokers from their files.
+                // Override the umask, so that brokers can reach their files.
                 fs::set_permissions(dir, Permissions::from_mode(0o755))?;
             }
             fs::canonicalize(dir)
@@ -50,9 +50,9 @@ impl Files {
     pub(super) fn create(&self, name: &str, text: &str, readers: Readers) -> Result<(), Failure> {
         let path = self.dir.join(name);
         let (group, mode) = match (readers, self.group) {
-            (Readers::Everybody, _) => (None, 0o644),
+            (Readers::Everyone, _) => (None, 0o644),
             (Readers::Brokers, Some(group)) => (Some(group), 0o640),
-            (Readers::Brokers | Readers::Nobody, _) => (None, 0o600),
+            (Readers::Brokers | Readers::Owner, _) => (None, 0o600),
         };
         let create = || -> io::Result<()> {
             let mut file =
@@ -63,7 +63,7 @@ impl Files {
         };
         create().map_err(|error| {
             Failure::other(&format!("write {}", path.display()), &error)
-                .advise("choose another folder, or remove the existing files")
+                .advise("choose another directory, or remove the existing files")
         })
     }
 

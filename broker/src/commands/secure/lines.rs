@@ -1,4 +1,4 @@
-//! The lines of configuration for brokers and clients.
+//! Generates the configuration files for brokers and clients.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -7,9 +7,9 @@ use client::address::Address;
 use client::properties::Properties;
 
 /// The parameters of the configuration.
-pub(super) struct Secured<'a> {
+pub(super) struct ClusterSettings<'a> {
     pub(super) dir: &'a Path,
-    /// The hosts that found the cluster. They are its controllers, with node ids from 1.
+    /// The initial hosts of the cluster. They are its controllers, with node ids from 1.
     pub(super) hosts: Vec<String>,
     pub(super) port: u16,
     /// The administrator's password.
@@ -21,7 +21,7 @@ pub(super) struct Secured<'a> {
 const MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 const JAAS: &str = "listener.name.sasl_ssl.plain.sasl.jaas.config";
 
-impl<'a> Secured<'a> {
+impl<'a> ClusterSettings<'a> {
     /// Recovers the parameters from the administrator's settings and those of the brokers.
     pub(super) fn parse(dir: &'a Path, admin: &Properties, brokers: &[Properties]) -> Option<Self> {
         let addresses = Address::parse_list(admin.get("bootstrap.servers")?).ok()?;
@@ -45,7 +45,7 @@ impl<'a> Secured<'a> {
         let (dir, network) = (dir.display(), self.network(host, node));
         let replicas = hosts.len().min(3);
         let in_sync = if replicas == 3 { 2 } else { 1 };
-        // Controllers know the other nodes by their certificates.
+        // Controllers authenticate the other nodes by their certificates.
         let nodes: String = hosts.iter().map(|host| format!(";User:CN={host}")).collect();
         format!(
             "# A broker that requires TLS and a password, and enforces access control lists. Clients connect to port {port}.\n\

@@ -12,12 +12,12 @@ use std::process::ExitCode;
 
 use clap::Args;
 use cli::Failure;
-use client::platform::Chance;
+use client::platform::Random;
 use client::properties::Properties;
 
 use authority::Authority;
 use files::{Files, Readers};
-use lines::Secured;
+use lines::ClusterSettings;
 
 /// The administrator's settings. If this file exists, the directory already describes a cluster.
 const ADMIN: &str = "admin.properties";
@@ -54,14 +54,14 @@ impl Secure {
             let mut seen = BTreeSet::new();
             let hosts = self.hosts.iter().filter(|host| seen.insert(*host)).cloned().collect();
             match files.dir.join(ADMIN).exists() {
-                false => self.found(&files, hosts, out),
+                false => self.create_cluster(&files, hosts, out),
                 true => extend(&files, hosts, out),
             }
         })
     }
 
     /// Creates the files of a new cluster.
-    fn found(
+    fn create_cluster(
         &self,
         files: &Files,
         mut hosts: Vec<String>,
@@ -72,15 +72,16 @@ impl Secure {
         }
         let authority = Authority::new(None)
             .map_err(|error| Failure::other("create a certificate authority", &error))?;
-        let (chance, dir, port) = (Chance::system(), &files.dir, self.port);
-        let secured = Secured { dir, hosts, port, admin: chance.text(), broker: chance.text() };
-        files.create("ca.pem", &authority.certificate(), Readers::Everybody)?;
-        files.create("ca.key", &authority.key(), Readers::Nobody)?;
-        add_nodes(files, &authority, &secured, (1..).zip(&secured.hosts))?;
-        files.create(ADMIN, &secured.client(), Readers::Nobody)?;
-        files.create("clients.md", &secured.clients(), Readers::Everybody)?;
+        let (random, dir, port) = (Random::system(), &files.dir, self.port);
+        let settings =
+            ClusterSettings { dir, hosts, port, admin: random.text(), broker: random.text() };
+        files.create("ca.pem", &authority.certificate(), Readers::Everyone)?;
+        files.create("ca.key", &authority.key(), Readers::Owner)?;
+        add_nodes(files, &authority, &settings, (1..).zip(&settings.hosts))?;
+        files.create(ADMIN, &settings.client(), Readers::Owner)?;
+        files.create("clients.md", &settings.clients(), Readers::Everyone)?;
 
-        explain_start(files, &secured.hosts[0], out)?;
+        explain_start(files, &settings.hosts[0], out)?;
         let admin = format!("sapwood --command-config {}", dir.join(ADMIN).display());
         writeln!(out, "Then, as the administrator:\n\n  {admin} user create ada")?;
         writeln!(
@@ -104,7 +105,7 @@ fn extend(files: &Files, mut hosts: Vec<String>, out: &mut dyn Write) -> Result<
             "{} already has the files of a cluster",
             dir.display()
         ))
-        .advise("add a broker with --host NAME, or choose another folder"));
+        .advise("add a broker with --host NAME, or choose another directory"));
     };
     let read = |name: &str| {
         fs::read_to_string(dir.join(name)).map_err(|error| {
@@ -115,13 +116,14 @@ fn extend(files: &Files, mut hosts: Vec<String>, out: &mut dyn Write) -> Result<
     let authority = Authority::new(Some(&read("ca.key")?))
         .map_err(|error| Failure::other("use ca.key", &error))?;
     let (admin, nodes) = (Properties::parse(read(ADMIN)?.as_bytes()).ok(), files.properties());
-    let secured = admin.and_then(|admin| Secured::parse(dir, &admin, &nodes)).ok_or_else(|| {
-        Failure::failed(format!("cannot find the hosts and passwords in {}", dir.display()))
-            .advise("restore admin.properties and the file of a broker as they were created")
-    })?;
+    let settings =
+        admin.and_then(|admin| ClusterSettings::parse(dir, &admin, &nodes)).ok_or_else(|| {
+            Failure::failed(format!("cannot find the hosts and passwords in {}", dir.display()))
+                .advise("restore admin.properties and the file of a broker as they were created")
+        })?;
     let ids = nodes.iter().filter_map(|node| node.get("node.id")?.parse().ok());
-    let last = ids.fold(secured.hosts.len(), usize::max);
-    add_nodes(files, &authority, &secured, (last + 1..).zip(&hosts))?;
+    let last = ids.fold(settings.hosts.len(), usize::max);
+    add_nodes(files, &authority, &settings, (last + 1..).zip(&hosts))?;
 
     explain_start(files, first, out)?;
     let allowed: String = hosts.iter().map(|host| format!(" --allow User:CN={host}")).collect();
@@ -138,14 +140,18 @@ fn extend(files: &Files, mut hosts: Vec<String>, out: &mut dyn Write) -> Result<
 fn add_nodes<'a>(
     files: &Files,
     authority: &Authority,
-    secured: &Secured<'_>,
+    settings: &ClusterSettings<'_>,
     nodes: impl Iterator<Item = (usize, &'a String)>,
 ) -> Result<(), Failure> {
     for (id, host) in nodes {
         let failed = |error| Failure::other(&format!("create a certificate for {host}"), &error);
         let identity = authority.sign(host).map_err(failed)?;
         files.create(&format!("{host}.pem"), &identity, Readers::Brokers)?;
-        files.create(&format!("{host}.properties"), &secured.broker(host, id), Readers::Brokers)?;
+        files.create(
+            &format!("{host}.properties"),
+            &settings.broker(host, id),
+            Readers::Brokers,
+        )?;
     }
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! The controllers and their log.
 
-use super::reasons::{BY_BYTES, QUORUM_BYTES, QUORUM_TIMES, SAMPLES, SNAPSHOTS};
+use super::reasons::{QUORUM_BYTES, QUORUM_TIMES, SAMPLES, SNAPSHOTS, SNAPSHOTS_BY_SIZE};
 use crate::config::check::{Check, at_least};
 use crate::config::quorum::{BootstrapServers, Voters};
 use crate::config::row::{READ_ONLY, section};
@@ -46,7 +46,7 @@ section! {
         /// The maximum size of a fetch from a metadata snapshot, in bytes.
         "controller.quorum.fetch.snapshot.max.bytes": Int = "1048576", at_least(1), READ_ONLY, QUORUM_BYTES;
         /// The maximum time between two snapshots if the metadata has changed, in milliseconds.
-        "metadata.log.max.snapshot.interval.ms": Long = "3600000", at_least(0), READ_ONLY, BY_BYTES;
+        "metadata.log.max.snapshot.interval.ms": Long = "3600000", at_least(0), READ_ONLY, SNAPSHOTS_BY_SIZE;
         /// The maximum size of a segment of the metadata log, in bytes.
         "metadata.log.segment.bytes": Int = "1073741824", at_least(8_388_608), READ_ONLY, SNAPSHOTS;
         /// The time after which a new segment of the metadata log is started, in milliseconds.
@@ -65,7 +65,7 @@ section! {
         "internal.metadata.delete.delay.millis": Long = "60000", Check::Any, READ_ONLY, SNAPSHOTS;
         /// The period for which the slowest controller events are collected, in milliseconds.
         "controller.performance.sample.period.ms": Long = "60000", at_least(100), READ_ONLY, SAMPLES;
-        /// The duration from which a controller event is always logged, in milliseconds.
+        /// The duration above which a controller event is always logged, in milliseconds.
         "controller.performance.always.log.threshold.ms": Long = "2000", at_least(0), READ_ONLY, SAMPLES;
     }
     refused {}

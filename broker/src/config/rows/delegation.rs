@@ -4,7 +4,7 @@ use crate::config::check::{Check, at_least};
 use crate::config::row::{READ_ONLY, section};
 use crate::config::value::{Count, Ms, Secret};
 
-use super::reasons::AT_ONCE;
+use super::reasons::NO_TASK_DELAY;
 
 section! {
     /// A delegation token lets a client authenticate as a certain user for a limited time, with SCRAM (KIP-48), so that a job on many
@@ -24,6 +24,6 @@ section! {
 
     no_effect {
         /// The interval between checks for expired delegation tokens, in milliseconds.
-        "delegation.token.expiry.check.interval.ms": Long = "3600000", at_least(1), READ_ONLY, AT_ONCE;
+        "delegation.token.expiry.check.interval.ms": Long = "3600000", at_least(1), READ_ONLY, NO_TASK_DELAY;
     }
 }

@@ -1,6 +1,9 @@
 //! Consumer groups and their offsets.
 
-use super::reasons::{ASSIGNED, BOUNDLESS, BY_FEATURE, MACHINES, MIGRATION, PATTERNS, PLAIN};
+use super::reasons::{
+    BY_FEATURE, INLINE_ASSIGNMENT, INLINE_COORDINATOR, MIGRATION, NO_GROUP_LIMITS, PATTERNS,
+    UNCOMPRESSED,
+};
 use crate::config::check::{Check, at_least};
 use crate::config::row::{CLUSTER_WIDE, READ_ONLY, section};
 use crate::config::value::{Count, Minutes, Ms};
@@ -53,35 +56,35 @@ section! {
 
     no_effect {
         /// The number of threads for group coordinators.
-        "group.coordinator.threads": Int = "4", at_least(1), READ_ONLY, MACHINES;
+        "group.coordinator.threads": Int = "4", at_least(1), READ_ONLY, INLINE_COORDINATOR;
         /// The number of threads for long-running tasks of group coordinators.
-        "group.coordinator.background.threads": Int = "2", at_least(1), READ_ONLY, MACHINES;
+        "group.coordinator.background.threads": Int = "2", at_least(1), READ_ONLY, INLINE_COORDINATOR;
         /// The time that a coordinator collects records before it writes them, in milliseconds; −1 to adapt it to the load.
-        "group.coordinator.append.linger.ms": Int = "-1", at_least(-1), READ_ONLY, MACHINES;
+        "group.coordinator.append.linger.ms": Int = "-1", at_least(-1), READ_ONLY, INLINE_COORDINATOR;
         /// The maximum size of the buffer that a coordinator keeps between writes, in bytes.
-        "group.coordinator.cached.buffer.max.bytes": Int = "1048588", at_least(524_288), CLUSTER_WIDE, MACHINES;
+        "group.coordinator.cached.buffer.max.bytes": Int = "1048588", at_least(524_288), CLUSTER_WIDE, INLINE_COORDINATOR;
         /// The size of the buffer for reading `__consumer_offsets` when a coordinator loads, in bytes.
-        "offsets.load.buffer.size": Int = "5242880", at_least(1), READ_ONLY, MACHINES;
+        "offsets.load.buffer.size": Int = "5242880", at_least(1), READ_ONLY, INLINE_COORDINATOR;
         /// The compression codec of `__consumer_offsets`, as a number; 0 for none.
-        "offsets.topic.compression.codec": Int = "0", Check::Any, READ_ONLY, PLAIN;
+        "offsets.topic.compression.codec": Int = "0", Check::Any, READ_ONLY, UNCOMPRESSED;
         /// The enabled group protocols.
         "group.coordinator.rebalance.protocols": List = "classic,consumer,streams", Check::Among(&["consumer", "classic", "share", "streams"]), READ_ONLY, BY_FEATURE;
         /// The minimum session timeout that can be set for a group with the consumer protocol, in milliseconds.
-        "group.consumer.min.session.timeout.ms": Int = "45000", at_least(1), READ_ONLY, BOUNDLESS;
+        "group.consumer.min.session.timeout.ms": Int = "45000", at_least(1), READ_ONLY, NO_GROUP_LIMITS;
         /// The maximum session timeout that can be set for a group with the consumer protocol, in milliseconds.
-        "group.consumer.max.session.timeout.ms": Int = "60000", at_least(1), READ_ONLY, BOUNDLESS;
+        "group.consumer.max.session.timeout.ms": Int = "60000", at_least(1), READ_ONLY, NO_GROUP_LIMITS;
         /// The minimum heartbeat interval that can be set for a group with the consumer protocol, in milliseconds.
-        "group.consumer.min.heartbeat.interval.ms": Int = "5000", at_least(1), READ_ONLY, BOUNDLESS;
+        "group.consumer.min.heartbeat.interval.ms": Int = "5000", at_least(1), READ_ONLY, NO_GROUP_LIMITS;
         /// The maximum heartbeat interval that can be set for a group with the consumer protocol, in milliseconds.
-        "group.consumer.max.heartbeat.interval.ms": Int = "15000", at_least(1), READ_ONLY, BOUNDLESS;
+        "group.consumer.max.heartbeat.interval.ms": Int = "15000", at_least(1), READ_ONLY, NO_GROUP_LIMITS;
         /// The minimum time between two assignments in a group with the consumer protocol, in milliseconds.
-        "group.consumer.assignment.interval.ms": Int = "1000", at_least(0), CLUSTER_WIDE, ASSIGNED;
+        "group.consumer.assignment.interval.ms": Int = "1000", at_least(0), CLUSTER_WIDE, INLINE_ASSIGNMENT;
         /// The minimum assignment interval that can be set for a group with the consumer protocol, in milliseconds.
-        "group.consumer.min.assignment.interval.ms": Int = "0", at_least(0), READ_ONLY, ASSIGNED;
+        "group.consumer.min.assignment.interval.ms": Int = "0", at_least(0), READ_ONLY, INLINE_ASSIGNMENT;
         /// The maximum assignment interval that can be set for a group with the consumer protocol, in milliseconds.
-        "group.consumer.max.assignment.interval.ms": Int = "15000", at_least(0), READ_ONLY, ASSIGNED;
+        "group.consumer.max.assignment.interval.ms": Int = "15000", at_least(0), READ_ONLY, INLINE_ASSIGNMENT;
         /// If true, assignments for groups with the consumer protocol are computed in the background.
-        "group.consumer.assignor.offload.enable": Boolean = "true", Check::Any, CLUSTER_WIDE, ASSIGNED;
+        "group.consumer.assignor.offload.enable": Boolean = "true", Check::Any, CLUSTER_WIDE, INLINE_ASSIGNMENT;
         /// The directions in which a group with members can switch between the classic and the consumer protocol.
         "group.consumer.migration.policy": String = "bidirectional", Check::Any, READ_ONLY, MIGRATION;
         /// The interval at which subscriptions by regular expression are matched with the topics again, in milliseconds.

@@ -1,7 +1,8 @@
 //! Log directories, and the defaults of topics.
 
 use super::reasons::{
-    AT_ONCE, CLEANER_BUFFERS, CORDON, DIR_FAILURE, MOVES, PREALLOCATED, WITH_POINTS,
+    CLEANER_BUFFERS, CORDON, DIR_FAILURE, NO_OWN_THREAD, NO_TASK_DELAY, PREALLOCATED,
+    WITH_RECOVERY_POINTS,
 };
 use crate::config::check::{Check, at_least, between};
 use crate::config::row::{CLUSTER_WIDE, READ_ONLY, section};
@@ -86,7 +87,7 @@ section! {
     flush_interval_ms: Option<i64> = "log.flush.interval.ms", null, at_least(0), CLUSTER_WIDE;
     /// The value of `log.flush.interval.ms` if that is not set, in milliseconds.
     flush_scheduler_interval_ms: i64 = "log.flush.scheduler.interval.ms", "9223372036854775807", at_least(1), READ_ONLY;
-    /// The interval at which recovery points are saved, in milliseconds. After a crash, only records behind the recovery point are scanned.
+    /// The interval at which recovery points are saved, in milliseconds. After a crash, only records after the recovery point are scanned.
     flush_offset_checkpoint_interval: Ms<i32> = "log.flush.offset.checkpoint.interval.ms", "60000", at_least(0), READ_ONLY;
     /// The number of threads that open and recover partitions at startup. At least 16 are used, because they mostly wait for the disk.
     num_recovery_threads_per_data_dir: Count<i32> = "num.recovery.threads.per.data.dir", "2", at_least(1), CLUSTER_WIDE;
@@ -94,13 +95,13 @@ section! {
     /// that, it may be stored twice.
     producer_id_expiration_ms: i32 = "producer.id.expiration.ms", "86400000", at_least(1), CLUSTER_WIDE;
     /// The minimum free space on the file system of a log directory, in bytes. Below it, produce requests fail with a retriable error,
-    /// while fetches, offset commits, metadata changes and deletions continue. Produce requests are accepted again when a quarter more is
-    /// free. Sapwood-specific.
+    /// while fetches, offset commits, metadata changes and deletions continue. Produce requests are accepted again when the free space is
+    /// 25% above it. Sapwood-specific.
     storage_min_free_bytes: Count<i64> = "storage.min.free.bytes", "67108864", at_least(0), CLUSTER_WIDE;
     /// The interval at which all full segments are read and checked for disk errors, in milliseconds; 0 to disable it. Damaged segments are
     /// restored from another replica. Sapwood-specific.
     verify_interval: Ms<i64> = "log.verify.interval.ms", "604800000", at_least(0), CLUSTER_WIDE;
-    /// The maximum rate at which segments are read to check them for disk errors, in bytes a second. Sapwood-specific.
+    /// The maximum rate at which segments are read to check them for disk errors, in bytes per second. Sapwood-specific.
     verify_io_max_bytes_per_second: i64 = "log.verify.io.max.bytes.per.second", "10485760", at_least(1), CLUSTER_WIDE;
     /// If true, topics with the cleanup policy `compact` are compacted. If false, they grow without limit, including `__consumer_offsets`.
     cleaner_enable: bool = "log.cleaner.enable", "true", Check::Any, READ_ONLY;
@@ -111,7 +112,7 @@ section! {
     /// The total memory for the key maps of compaction, in bytes. Each key takes 24 bytes. Keys that do not fit are left for the next
     /// round.
     cleaner_dedupe_buffer_size: Count<i64> = "log.cleaner.dedupe.buffer.size", "134217728", at_least(4096), CLUSTER_WIDE;
-    /// The maximum total rate at which compaction reads and writes, in bytes a second.
+    /// The maximum total rate at which compaction reads and writes, in bytes per second.
     cleaner_io_max_bytes_per_second: f64 = "log.cleaner.io.max.bytes.per.second", "1.7976931348623157E308", Check::Any, CLUSTER_WIDE;
     /// The time that a tombstone is kept after compaction has first processed it, in milliseconds.
     cleaner_delete_retention_ms: i64 = "log.cleaner.delete.retention.ms", "86400000", at_least(0), CLUSTER_WIDE;
@@ -130,15 +131,15 @@ section! {
         /// If true, segment files are created with their full size.
         "log.preallocate": Boolean = "false", Check::Any, CLUSTER_WIDE, PREALLOCATED;
         /// The interval at which log start offsets are saved, in milliseconds.
-        "log.flush.start.offset.checkpoint.interval.ms": Int = "60000", at_least(0), READ_ONLY, WITH_POINTS;
+        "log.flush.start.offset.checkpoint.interval.ms": Int = "60000", at_least(0), READ_ONLY, WITH_RECOVERY_POINTS;
         /// The maximum time for a broker to report a failed log directory to the controller before it shuts down, in milliseconds.
         "log.dir.failure.timeout.ms": Long = "30000", at_least(1), READ_ONLY, DIR_FAILURE;
         /// The delay of background tasks after startup, in milliseconds.
-        "log.initial.task.delay.ms": Long = "30000", at_least(0), READ_ONLY, AT_ONCE;
+        "log.initial.task.delay.ms": Long = "30000", at_least(0), READ_ONLY, NO_TASK_DELAY;
         /// The number of threads that move replicas between log directories.
-        "num.replica.alter.log.dirs.threads": Int = null, Check::Any, READ_ONLY, MOVES;
+        "num.replica.alter.log.dirs.threads": Int = null, Check::Any, READ_ONLY, NO_OWN_THREAD;
         /// The interval between checks for expired producers, in milliseconds.
-        "producer.id.expiration.check.interval.ms": Int = "600000", at_least(1), READ_ONLY, MOVES;
+        "producer.id.expiration.check.interval.ms": Int = "600000", at_least(1), READ_ONLY, NO_OWN_THREAD;
     }
     refused {
         /// The log directories in which no new partitions are created.

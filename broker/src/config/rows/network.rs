@@ -1,6 +1,6 @@
 //! Listeners, connections, and memory for requests.
 
-use super::reasons::{BYTES, CONNECTS, EARLY, NO_JVM};
+use super::reasons::{FIXED_TIMEOUTS, LIMITED_BY_SIZE, NO_EARLY_START, NO_JVM};
 use crate::config::check::{Check, at_least};
 use crate::config::listeners::{Endpoints, ProtocolMap, SecurityProtocol};
 use crate::config::per_address::PerAddress;
@@ -70,18 +70,18 @@ section! {
 
     no_effect {
         /// The maximum time that the broker waits for the response to its own requests, in milliseconds.
-        "request.timeout.ms": Int = "30000", at_least(1), READ_ONLY, CONNECTS;
+        "request.timeout.ms": Int = "30000", at_least(1), READ_ONLY, FIXED_TIMEOUTS;
         /// The number of threads that read requests from the network and send responses.
         "num.network.threads": Int = "3", at_least(1), CLUSTER_WIDE, NO_JVM;
         /// The maximum number of queued requests before the broker stops reading.
-        "queued.max.requests": Int = "500", at_least(1), READ_ONLY, BYTES;
+        "queued.max.requests": Int = "500", at_least(1), READ_ONLY, LIMITED_BY_SIZE;
         /// The initial timeout for connecting to another node, in milliseconds.
-        "socket.connection.setup.timeout.ms": Long = "10000", Check::Any, READ_ONLY, CONNECTS;
+        "socket.connection.setup.timeout.ms": Long = "10000", Check::Any, READ_ONLY, FIXED_TIMEOUTS;
         /// The maximum timeout for connecting to another node, in milliseconds.
-        "socket.connection.setup.timeout.max.ms": Long = "30000", Check::Any, READ_ONLY, CONNECTS;
+        "socket.connection.setup.timeout.max.ms": Long = "30000", Check::Any, READ_ONLY, FIXED_TIMEOUTS;
     }
     refused {
         /// The listeners that open before the broker has loaded the cluster's metadata.
-        "early.start.listeners": List = null, Check::Any, READ_ONLY, EARLY;
+        "early.start.listeners": List = null, Check::Any, READ_ONLY, NO_EARLY_START;
     }
 }

@@ -1,6 +1,6 @@
 //! The identity of this process in its cluster.
 
-use super::reasons::{CLASSES, NO_JVM, UNSTABLE, WAITS};
+use super::reasons::{NO_JAVA_CLASSES, NO_JVM, NO_STARTUP_TIMEOUT, UNSTABLE};
 use crate::config::check::{Check, at_least};
 use crate::config::roles::Roles;
 use crate::config::row::{CLUSTER_WIDE, READ_ONLY, section};
@@ -37,17 +37,17 @@ section! {
 
     no_effect {
         /// The maximum time for a starting broker to register with the controller, in milliseconds.
-        "initial.broker.registration.timeout.ms": Int = "60000", at_least(1), READ_ONLY, WAITS;
+        "initial.broker.registration.timeout.ms": Int = "60000", at_least(1), READ_ONLY, NO_STARTUP_TIMEOUT;
         /// The number of threads for background tasks.
         "background.threads": Int = "10", at_least(1), CLUSTER_WIDE, NO_JVM;
         /// The number of threads that process requests.
         "num.io.threads": Int = "8", at_least(1), CLUSTER_WIDE, NO_JVM;
         /// The maximum time for a broker to start, in milliseconds.
-        "server.max.startup.time.ms": Long = "9223372036854775807", at_least(0), READ_ONLY, WAITS;
+        "server.max.startup.time.ms": Long = "9223372036854775807", at_least(0), READ_ONLY, NO_STARTUP_TIMEOUT;
     }
     refused {
         /// Plug-ins that resolve variables in configuration values.
-        "config.providers": List = "", Check::Any, READ_ONLY, CLASSES;
+        "config.providers": List = "", Check::Any, READ_ONLY, NO_JAVA_CLASSES;
         /// If true, unstable API versions are advertised.
         "unstable.api.versions.enable": Boolean = "false", Check::Any, READ_ONLY, UNSTABLE;
         /// If true, unstable feature levels can be used.

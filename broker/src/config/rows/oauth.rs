@@ -4,9 +4,9 @@ use crate::config::check::Check;
 use crate::config::row::{READ_ONLY, section};
 use crate::config::value::{Ms, Secret};
 
-use super::reasons::BY_KEYS;
+use super::reasons::BUILT_IN_VALIDATOR;
 
-/// The names, in all versions, of the Kafka class that does what Sapwood's validator does.
+/// The current and former names of the Kafka class that Sapwood's validator replaces.
 const VALIDATORS: &[&str] = &[
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
     "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
@@ -46,6 +46,6 @@ section! {
 
     no_effect {
         /// The class that validates credentials. Files for Kafka set it to the class that validates tokens with a provider's keys.
-        "sasl.server.callback.handler.class": Class = null, Check::OneOf(VALIDATORS), READ_ONLY, BY_KEYS;
+        "sasl.server.callback.handler.class": Class = null, Check::OneOf(VALIDATORS), READ_ONLY, BUILT_IN_VALIDATOR;
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::super::classify::{Known, classify};
+use super::super::classify::{KeyKind, classify};
 use super::super::describe;
 use super::super::layers::Layers;
 use super::super::resources::GROUP_ROWS;
@@ -55,7 +55,7 @@ const NOT_DYNAMIC: &[&str] = &[
 ];
 
 struct KafkaKey {
-    whose: &'static str,
+    owner: &'static str,
     key: &'static str,
     kind: &'static str,
     default: &'static str,
@@ -67,42 +67,37 @@ fn kafka_keys() -> impl Iterator<Item = KafkaKey> {
     text.lines().filter(|line| !line.starts_with('#')).map(|line| {
         let mut columns = line.split('\t');
         let mut next = || columns.next().expect("five columns");
-        KafkaKey { whose: next(), key: next(), kind: next(), default: next(), update: next() }
+        KafkaKey { owner: next(), key: next(), kind: next(), default: next(), update: next() }
     })
 }
 
-fn of(whose: &str) -> Vec<KafkaKey> {
-    kafka_keys().filter(|kafka_keys| kafka_keys.whose == whose).collect()
+fn of(owner: &str) -> Vec<KafkaKey> {
+    kafka_keys().filter(|kafka| kafka.owner == owner).collect()
 }
 
 #[test]
 fn every_key_of_kafka_is_known() {
     let unknown: Vec<&str> = kafka_keys()
-        .filter(|kafka_keys| matches!(classify(kafka_keys.key), Known::Unknown))
-        .map(|kafka_keys| kafka_keys.key)
+        .filter(|kafka| matches!(classify(kafka.key), KeyKind::Unknown))
+        .map(|kafka| kafka.key)
         .collect();
     assert_eq!(unknown, Vec::<&str>::new());
 }
 
 #[test]
 fn broker_keys_have_the_same_type_as_in_kafka() {
-    for kafka_keys in of("broker") {
-        let row = broker_rows()
-            .get(kafka_keys.key)
-            .unwrap_or_else(|| panic!("{} has no row", kafka_keys.key));
-        assert_eq!(row.kind.name(), kafka_keys.kind, "{}", kafka_keys.key);
+    for kafka in of("broker") {
+        let row =
+            broker_rows().get(kafka.key).unwrap_or_else(|| panic!("{} has no row", kafka.key));
+        assert_eq!(row.kind.name(), kafka.kind, "{}", kafka.key);
     }
 }
 
 #[test]
 fn broker_keys_have_the_same_default_as_in_kafka_except_for_those_listed() {
-    let differs =
-        |kafka_keys: &KafkaKey| default_text(&broker_rows()[kafka_keys.key]) != kafka_keys.default;
-    let different: Vec<&str> = of("broker")
-        .iter()
-        .filter(|kafka_keys| differs(kafka_keys))
-        .map(|kafka_keys| kafka_keys.key)
-        .collect();
+    let differs = |kafka: &KafkaKey| default_text(&broker_rows()[kafka.key]) != kafka.default;
+    let different: Vec<&str> =
+        of("broker").iter().filter(|kafka| differs(kafka)).map(|kafka| kafka.key).collect();
     let mut expected: Vec<&str> = OTHER_DEFAULTS.iter().map(|(key, _)| *key).collect();
     expected.sort_unstable();
     assert_eq!(different, expected);
@@ -110,50 +105,41 @@ fn broker_keys_have_the_same_default_as_in_kafka_except_for_those_listed() {
 
 #[test]
 fn broker_keys_are_as_dynamic_as_in_kafka_except_for_those_listed() {
-    let differs = |kafka_keys: &KafkaKey| {
-        update_text(broker_rows()[kafka_keys.key].update) != kafka_keys.update
-    };
-    let different: Vec<&str> = of("broker")
-        .iter()
-        .filter(|kafka_keys| differs(kafka_keys))
-        .map(|kafka_keys| kafka_keys.key)
-        .collect();
+    let differs = |kafka: &KafkaKey| update_text(broker_rows()[kafka.key].update) != kafka.update;
+    let different: Vec<&str> =
+        of("broker").iter().filter(|kafka| differs(kafka)).map(|kafka| kafka.key).collect();
     assert_eq!(different, NOT_DYNAMIC);
 }
 
 #[test]
 fn topic_keys_have_the_same_type_as_in_kafka() {
-    for kafka_keys in
-        of("topic").iter().filter(|kafka_keys| kafka_keys.key != "internal.segment.bytes")
-    {
-        let topic = TopicConfig::row(kafka_keys.key)
-            .unwrap_or_else(|| panic!("{} has no row", kafka_keys.key));
-        assert_eq!(topic.row.kind.name(), kafka_keys.kind, "{}", kafka_keys.key);
+    for kafka in of("topic").iter().filter(|kafka| kafka.key != "internal.segment.bytes") {
+        let topic =
+            TopicConfig::row(kafka.key).unwrap_or_else(|| panic!("{} has no row", kafka.key));
+        assert_eq!(topic.row.kind.name(), kafka.kind, "{}", kafka.key);
     }
 }
 
 #[test]
 fn a_topic_without_overrides_has_the_same_values_as_in_kafka() {
     let described = describe::topic(&Layers::default(), &BTreeMap::<String, String>::new());
-    for kafka_keys in
-        of("topic").iter().filter(|kafka_keys| kafka_keys.key != "internal.segment.bytes")
-    {
-        let ours = described.iter().find(|ours| ours.name == kafka_keys.key);
+    for kafka in of("topic").iter().filter(|kafka| kafka.key != "internal.segment.bytes") {
+        let ours = described.iter().find(|ours| ours.name == kafka.key);
         let value = ours.and_then(|ours| ours.value.as_deref());
-        assert_eq!(value, Some(kafka_keys.default), "{}", kafka_keys.key);
+        assert_eq!(value, Some(kafka.default), "{}", kafka.key);
     }
 }
 
 #[test]
 fn group_keys_have_the_same_type_and_default_as_in_kafka() {
-    for kafka_keys in of("group") {
-        let group = GROUP_ROWS.iter().find(|group| group.row.key == kafka_keys.key);
-        let row = group.unwrap_or_else(|| panic!("{} has no row", kafka_keys.key)).row;
+    for kafka in of("group") {
+        let group = GROUP_ROWS.iter().find(|group| group.row.key == kafka.key);
+        let row = group.unwrap_or_else(|| panic!("{} has no row", kafka.key)).row;
         assert_eq!(
             (row.kind.name(), default_text(&row)),
-            (kafka_keys.kind, kafka_keys.default),
+            (kafka.kind, kafka.default),
             "{}",
-            kafka_keys.key
+            kafka.key
         );
     }
 }

@@ -1,65 +1,69 @@
-//! Reasons why a key has no effect or is refused. Each completes a sentence that begins with the key.
+//! Reasons why a key has no effect or is refused. Messages and the documentation show them next to the key.
 
-pub(in crate::config) const ASSIGNED: &str =
-    "assignments are computed immediately, in the heartbeat that requires them";
-pub(super) const AT_ONCE: &str = "background tasks run as soon as there is work";
-pub(super) const AT_ONCE_COPIED: &str =
-    "a leader responds to its followers as soon as it has a record";
-pub(super) const BOUNDLESS: &str = "there are no separate limits for the settings of a group";
+pub(super) const BUILT_IN_VALIDATOR: &str =
+    "tokens are always validated with their provider's keys";
 pub(super) const BY_FEATURE: &str =
     "both protocols are enabled; the consumer protocol requires the feature group.version";
-pub(super) const BY_KEYS: &str = "tokens are always validated with their provider's keys";
-pub(super) const BY_BYTES: &str =
-    "snapshots only depend on metadata.log.max.record.bytes.between.snapshots";
-pub(super) const BYTES: &str =
-    "requests in progress are limited by their size, with queued.max.request.bytes";
-pub(super) const CLASSES: &str = "Sapwood cannot load Java classes, and ignoring this one would silently disable what it enforces";
 pub(super) const CLEANER_BUFFERS: &str =
     "compaction uses buffers of 1 MB, and fills a key map to 90%";
-pub(super) const CONNECTS: &str = "the timeouts for connections to other nodes are fixed";
 pub(super) const CORDON: &str = "log directories cannot be cordoned yet";
 pub(super) const DIR_FAILURE: &str = "a failed log directory does not stop the broker";
-pub(super) const EARLY: &str = "all listeners open when the broker is ready to serve clients";
-pub(super) const ELECTED: &str =
-    "if it is allowed, it takes place as soon as no other replica can lead";
-pub(super) const ITSELF: &str =
+pub(super) const FIXED_TIMEOUTS: &str = "the timeouts for connections to other nodes are fixed";
+pub(super) const FORMAT_DETECTED: &str =
     "the format is detected from the file, and a changed file is always accepted";
-pub(super) const KERNEL: &str = "the kernel sizes the buffers of connections to other nodes";
-pub(super) const MACHINES: &str =
+pub(super) const IMMEDIATE_ELECTION: &str =
+    "if enabled, an unclean election happens as soon as no other replica can lead";
+pub(in crate::config) const INLINE_ASSIGNMENT: &str =
+    "assignments are computed immediately, in the heartbeat that requires them";
+pub(super) const INLINE_COORDINATOR: &str =
     "a coordinator runs on the thread of its partition, and writes immediately";
+pub(super) const KERNEL_BUFFERS: &str =
+    "the kernel sizes the buffers of connections to other nodes";
+pub(super) const LIMITED_BY_SIZE: &str =
+    "requests in progress are limited by their size, with queued.max.request.bytes";
 pub(super) const MIGRATION: &str = "a group can always have members of both protocols";
-pub(super) const MOVES: &str = "this task needs no thread or timer of its own";
-pub(super) const NEWEST: &str =
+pub(super) const NEWEST_TLS_VERSION: &str =
     "the newest version in ssl.enabled.protocols that both sides support is used";
+pub(super) const NO_EARLY_START: &str =
+    "all listeners open when the broker is ready to serve clients";
+pub(super) const NO_FETCH_MINIMUM: &str =
+    "a leader responds to its followers as soon as it has a record";
+pub(super) const NO_GROUP_LIMITS: &str = "there are no separate limits for the settings of a group";
+pub(super) const NO_JAVA_CLASSES: &str = "Sapwood cannot load Java classes, and ignoring this one would silently disable what it enforces";
 pub(super) const NO_JVM: &str =
     "there is no JVM and no such thread pool: connections are served by one thread per core";
+pub(super) const NO_OWN_THREAD: &str = "this task needs no thread or timer of its own";
+pub(super) const NO_PURGATORY: &str =
+    "completed requests are removed immediately, so there is nothing to purge";
 pub(in crate::config) const NO_PUSH: &str = "clients are not asked for metrics";
 pub(super) const NO_QUOTAS: &str =
     "rates are not sampled: a client above its quota is paused until it has made up for the excess";
 pub(super) const NO_SASL: &str = "this part of SASL is not implemented yet";
 pub(in crate::config) const NO_SHARE: &str = "share groups are not implemented yet";
+pub(super) const NO_STARTUP_TIMEOUT: &str =
+    "the broker reports its progress while it starts, and takes as long as the recovery needs";
 pub(in crate::config) const NO_STREAMS: &str = "streams groups (KIP-1071) are not implemented yet; without them, Kafka Streams uses classic groups";
-pub(super) const NO_TIERS: &str = "tiered storage is not implemented: all segments are local";
+pub(super) const NO_TASK_DELAY: &str = "background tasks run as soon as there is work";
+pub(in crate::config) const NO_TIERS: &str =
+    "tiered storage is not implemented: all segments are local";
 pub(super) const NO_TXN: &str = "two-phase commits (KIP-939) are not implemented yet";
 pub(super) const ONE_FETCHER: &str =
     "a follower uses one connection to each leader for all partitions";
 pub(super) const PATTERNS: &str =
     "patterns are matched again as soon as topics are created or deleted";
-pub(super) const PLAIN: &str = "records of groups are small, and are not compressed";
+pub(super) const PLAIN_COUNTERS: &str =
+    "metrics are exported as plain counters; rates are calculated by the monitoring system";
 pub(super) const PREALLOCATED: &str =
     "segments are preallocated in steps that grow with the write rate of the partition";
-pub(super) const PULLED: &str =
-    "metrics are exported as plain counters; rates are calculated by the monitoring system";
 pub(super) const QUORUM_BYTES: &str = "controllers choose the size of their fetches themselves";
 pub(super) const QUORUM_TIMES: &str =
     "the timeouts of controllers are fixed: they elect a leader within two seconds";
 pub(super) const SAMPLES: &str = "the processing times of the controller are available as metrics";
 pub(super) const SNAPSHOTS: &str =
     "the metadata log is truncated at each snapshot, and only contains later records";
-pub(super) const TICKETS: &str =
-    "completed requests are removed immediately, so there is nothing to purge";
+pub(super) const SNAPSHOTS_BY_SIZE: &str =
+    "snapshots only depend on metadata.log.max.record.bytes.between.snapshots";
+pub(super) const UNCOMPRESSED: &str = "records of groups are small, and are not compressed";
 pub(super) const UNSTABLE: &str = "there are no unstable versions to enable";
-pub(super) const WITH_POINTS: &str =
+pub(super) const WITH_RECOVERY_POINTS: &str =
     "it is saved with the recovery points, and immediately when records are deleted on request";
-pub(super) const WAITS: &str =
-    "the broker reports its progress while it starts, and takes as long as the recovery needs";

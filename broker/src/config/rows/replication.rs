@@ -1,7 +1,8 @@
 //! Replication.
 
 use super::reasons::{
-    AT_ONCE_COPIED, ELECTED, KERNEL, NO_TIERS, ONE_FETCHER, QUORUM_TIMES, TICKETS, WITH_POINTS,
+    IMMEDIATE_ELECTION, KERNEL_BUFFERS, NO_FETCH_MINIMUM, NO_PURGATORY, NO_TIERS, ONE_FETCHER,
+    QUORUM_TIMES, WITH_RECOVERY_POINTS,
 };
 use crate::config::check::{Check, at_least};
 use crate::config::row::{CLUSTER_WIDE, READ_ONLY, section};
@@ -26,17 +27,17 @@ section! {
     replica_fetch_backoff: Ms<i32> = "replica.fetch.backoff.ms", "1000", at_least(0), READ_ONLY;
     /// The maximum time that a follower waits for the leader's response in addition to `replica.fetch.wait.max.ms`, in milliseconds.
     replica_socket_timeout: Ms<i32> = "replica.socket.timeout.ms", "30000", at_least(1), READ_ONLY;
-    /// The selection of the replica that a consumer reads from. If it is not set, consumers read from the leader. With Kafka's
+    /// The policy that selects the replica that a consumer reads from. If it is not set, consumers read from the leader. With Kafka's
     /// `org.apache.kafka.common.replica.RackAwareReplicaSelector`, they read from an in-sync replica whose `broker.rack` matches their
     /// `client.rack` (KIP-392). New records reach followers up to `replica.fetch.wait.max.ms` later.
     replica_selector_class: Option<String> = "replica.selector.class", null, Check::OneOf(&["org.apache.kafka.common.replica.RackAwareReplicaSelector"]), READ_ONLY;
     /// If true, a replica that lacks acknowledged records can become the leader if no other one is available. This trades durability for
     /// availability.
     unclean_leader_election_enable: bool = "unclean.leader.election.enable", "false", Check::Any, CLUSTER_WIDE;
-    /// The maximum rate at which this broker sends records as a leader to throttled replicas that are not in sync, in bytes a second. The
+    /// The maximum rate at which this broker sends records as a leader to throttled replicas that are not in sync, in bytes per second. The
     /// topics' `leader.replication.throttled.replicas` lists these replicas.
     leader_replication_throttled_rate: i64 = "leader.replication.throttled.rate", "9223372036854775807", at_least(0), CLUSTER_WIDE;
-    /// The maximum rate at which this broker fetches records for its own throttled replicas that are not in sync, in bytes a second. The
+    /// The maximum rate at which this broker fetches records for its own throttled replicas that are not in sync, in bytes per second. The
     /// topics' `follower.replication.throttled.replicas` lists these replicas.
     follower_replication_throttled_rate: i64 = "follower.replication.throttled.rate", "9223372036854775807", at_least(0), CLUSTER_WIDE;
     /// If true, leadership is automatically moved back to the preferred replicas.
@@ -46,23 +47,23 @@ section! {
 
     no_effect {
         /// The interval at which high watermarks are saved, in milliseconds.
-        "replica.high.watermark.checkpoint.interval.ms": Long = "5000", at_least(1), READ_ONLY, WITH_POINTS;
+        "replica.high.watermark.checkpoint.interval.ms": Long = "5000", at_least(1), READ_ONLY, WITH_RECOVERY_POINTS;
         /// The number of connections for fetching from each leader.
         "num.replica.fetchers": Int = "1", at_least(1), CLUSTER_WIDE, ONE_FETCHER;
         /// The minimum size of a fetch response to a follower, in bytes, unless `replica.fetch.wait.max.ms` has passed.
-        "replica.fetch.min.bytes": Int = "1", Check::Any, READ_ONLY, AT_ONCE_COPIED;
+        "replica.fetch.min.bytes": Int = "1", Check::Any, READ_ONLY, NO_FETCH_MINIMUM;
         /// The size of the receive buffer of a follower's connection, in bytes.
-        "replica.socket.receive.buffer.bytes": Int = "65536", Check::Any, READ_ONLY, KERNEL;
+        "replica.socket.receive.buffer.bytes": Int = "65536", Check::Any, READ_ONLY, KERNEL_BUFFERS;
         /// The maximum time that a controller waits for a broker's response, in milliseconds.
         "controller.socket.timeout.ms": Int = "30000", Check::Any, READ_ONLY, QUORUM_TIMES;
         /// The interval between checks for partitions that need an unclean leader election, in milliseconds.
-        "unclean.leader.election.interval.ms": Long = "300000", at_least(1), READ_ONLY, ELECTED;
+        "unclean.leader.election.interval.ms": Long = "300000", at_least(1), READ_ONLY, IMMEDIATE_ELECTION;
         /// The number of completed produce requests after which they are purged from the purgatory.
-        "producer.purgatory.purge.interval.requests": Int = "1000", Check::Any, READ_ONLY, TICKETS;
+        "producer.purgatory.purge.interval.requests": Int = "1000", Check::Any, READ_ONLY, NO_PURGATORY;
         /// The number of completed fetch requests after which they are purged from the purgatory.
-        "fetch.purgatory.purge.interval.requests": Int = "1000", Check::Any, READ_ONLY, TICKETS;
+        "fetch.purgatory.purge.interval.requests": Int = "1000", Check::Any, READ_ONLY, NO_PURGATORY;
         /// The number of completed DeleteRecords requests after which they are purged from the purgatory.
-        "delete.records.purgatory.purge.interval.requests": Int = "1", Check::Any, READ_ONLY, TICKETS;
+        "delete.records.purgatory.purge.interval.requests": Int = "1", Check::Any, READ_ONLY, NO_PURGATORY;
         /// If true, a new follower starts after the records that are already in remote storage.
         "follower.fetch.last.tiered.offset.enable": Boolean = "false", Check::Any, CLUSTER_WIDE, NO_TIERS;
     }

@@ -1,6 +1,6 @@
 //! Authentication and authorization.
 
-use super::reasons::{CLASSES, NO_JVM, NO_SASL};
+use super::reasons::{NO_JAVA_CLASSES, NO_JVM, NO_SASL};
 use crate::config::check::{Check, between};
 use crate::config::row::{PER_BROKER, READ_ONLY, chapter};
 
@@ -74,7 +74,7 @@ chapter! {
     }
     refused {
         /// A plug-in that determines the user of a connection.
-        "principal.builder.class": Class = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", Check::Any, READ_ONLY, CLASSES;
+        "principal.builder.class": Class = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder", Check::Any, READ_ONLY, NO_JAVA_CLASSES;
         /// A plug-in for SASL clients.
         "sasl.client.callback.handler.class": Class = null, Check::Any, READ_ONLY, NO_SASL;
         /// A plug-in for SASL logins.

@@ -1,6 +1,6 @@
 //! The group protocols of KIP-932 and KIP-1071.
 
-use super::reasons::{CLASSES, NO_SHARE, NO_STREAMS};
+use super::reasons::{NO_JAVA_CLASSES, NO_SHARE, NO_STREAMS};
 use crate::config::check::{Check, at_least, between};
 use crate::config::row::{CLUSTER_WIDE, READ_ONLY, chapter};
 
@@ -137,6 +137,6 @@ chapter! {
     }
     refused {
         /// A plug-in that describes the topology of streams groups.
-        "group.streams.topology.description.plugin.class": Class = null, Check::Any, READ_ONLY, CLASSES;
+        "group.streams.topology.description.plugin.class": Class = null, Check::Any, READ_ONLY, NO_JAVA_CLASSES;
     }
 }

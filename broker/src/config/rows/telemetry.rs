@@ -1,6 +1,6 @@
 //! Metrics and the HTTP listener.
 
-use super::reasons::{NO_PUSH, PULLED};
+use super::reasons::{NO_PUSH, PLAIN_COUNTERS};
 use crate::config::check::{Check, at_least};
 use crate::config::listeners::{GraphiteAddress, HttpListener};
 use crate::config::row::{CLUSTER_WIDE, READ_ONLY, section};
@@ -29,17 +29,17 @@ section! {
 
     no_effect {
         /// Classes that receive all metrics.
-        "metric.reporters": List = "", Check::Any, CLUSTER_WIDE, PULLED;
+        "metric.reporters": List = "", Check::Any, CLUSTER_WIDE, PLAIN_COUNTERS;
         /// Classes that receive Kafka's older kind of metrics.
-        "kafka.metrics.reporters": List = "", Check::Any, READ_ONLY, PULLED;
+        "kafka.metrics.reporters": List = "", Check::Any, READ_ONLY, PLAIN_COUNTERS;
         /// The interval at which `kafka.metrics.reporters` receive metrics, in seconds.
-        "kafka.metrics.polling.interval.secs": Int = "10", at_least(1), READ_ONLY, PULLED;
+        "kafka.metrics.polling.interval.secs": Int = "10", at_least(1), READ_ONLY, PLAIN_COUNTERS;
         /// The number of samples for the rate of a metric.
-        "metrics.num.samples": Int = "2", at_least(1), READ_ONLY, PULLED;
+        "metrics.num.samples": Int = "2", at_least(1), READ_ONLY, PLAIN_COUNTERS;
         /// The duration of each sample for the rate of a metric, in milliseconds.
-        "metrics.sample.window.ms": Long = "30000", at_least(1), READ_ONLY, PULLED;
+        "metrics.sample.window.ms": Long = "30000", at_least(1), READ_ONLY, PLAIN_COUNTERS;
         /// The level of detail of metrics: `INFO`, `DEBUG` or `TRACE`.
-        "metrics.recording.level": String = "INFO", Check::Any, READ_ONLY, PULLED;
+        "metrics.recording.level": String = "INFO", Check::Any, READ_ONLY, PLAIN_COUNTERS;
         /// The maximum size of the metrics that a client pushes at once (KIP-714), in bytes.
         "telemetry.max.bytes": Int = "1048576", at_least(1), READ_ONLY, NO_PUSH;
     }

@@ -16,7 +16,7 @@ chapter! {
         "log.local.retention.bytes": Long = "-2", at_least(-2), CLUSTER_WIDE, NO_TIERS;
         /// The minimum age of a segment before it is copied to remote storage, in milliseconds.
         "log.remote.copy.lag.ms": Long = "0", at_least(-1), CLUSTER_WIDE, NO_TIERS;
-        /// The minimum size of the log behind a segment before it is copied to remote storage, in bytes.
+        /// The minimum amount of data after a segment before it is copied to remote storage, in bytes.
         "log.remote.copy.lag.bytes": Long = "-1", at_least(-1), CLUSTER_WIDE, NO_TIERS;
         /// The maximum time for a fetch from remote storage, in milliseconds.
         "remote.fetch.max.wait.ms": Int = "500", at_least(1), CLUSTER_WIDE, NO_TIERS;
@@ -42,13 +42,13 @@ chapter! {
         "remote.log.manager.task.retry.backoff.max.ms": Long = "30000", at_least(1), READ_ONLY, NO_TIERS;
         /// The maximum random variation of the retry backoff, as a fraction.
         "remote.log.manager.task.retry.jitter": Double = "0.2", Check::Fraction(0.0, 0.5), READ_ONLY, NO_TIERS;
-        /// The maximum rate at which segments are copied to remote storage, in bytes a second.
+        /// The maximum rate at which segments are copied to remote storage, in bytes per second.
         "remote.log.manager.copy.max.bytes.per.second": Long = "9223372036854775807", at_least(1), CLUSTER_WIDE, NO_TIERS;
         /// The number of samples for the rate of copying.
         "remote.log.manager.copy.quota.window.num": Int = "11", at_least(1), READ_ONLY, NO_TIERS;
         /// The duration of each sample for the rate of copying, in seconds.
         "remote.log.manager.copy.quota.window.size.seconds": Int = "1", at_least(1), READ_ONLY, NO_TIERS;
-        /// The maximum rate at which segments are read from remote storage, in bytes a second.
+        /// The maximum rate at which segments are read from remote storage, in bytes per second.
         "remote.log.manager.fetch.max.bytes.per.second": Long = "9223372036854775807", at_least(1), CLUSTER_WIDE, NO_TIERS;
         /// The number of samples for the rate of reading.
         "remote.log.manager.fetch.quota.window.num": Int = "11", at_least(1), READ_ONLY, NO_TIERS;

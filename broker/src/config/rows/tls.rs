@@ -6,10 +6,10 @@ use crate::config::value::Kind;
 use crate::config::value::{Secret, Value, choice};
 use std::fmt;
 
-use super::reasons::{CLASSES, ITSELF, NEWEST, NO_JVM};
+use super::reasons::{FORMAT_DETECTED, NEWEST_TLS_VERSION, NO_JAVA_CLASSES, NO_JVM};
 
 choice! {
-    /// The client authentication over TLS (`ssl.client.auth`).
+    /// The TLS client authentication mode (`ssl.client.auth`).
     ClientAuth {
         /// Clients must have a valid certificate.
         Required = "required",
@@ -43,7 +43,7 @@ section! {
     ssl_truststore_password: Option<Secret> = "ssl.truststore.password", null, Check::Any, READ_ONLY;
     /// The trusted CA certificates as PEM text, instead of a file.
     ssl_truststore_certificates: Option<Secret> = "ssl.truststore.certificates", null, Check::Any, READ_ONLY;
-    /// The client authentication. `required`: clients must present a certificate that a trusted CA has signed. `requested`: they can
+    /// The client authentication mode. `required`: clients must present a certificate signed by a trusted CA. `requested`: they can
     /// present one. `none`: they are not asked for one.
     ssl_client_auth: ClientAuth = "ssl.client.auth", "none", Check::OneOf(&["required", "requested", "none"]), READ_ONLY;
     /// The rules that map the distinguished name of a client certificate to a user name, such as `RULE:^CN=(.*?),.*$/$1/L,DEFAULT`, as in
@@ -59,11 +59,11 @@ section! {
 
     no_effect {
         /// The newest TLS version that is used.
-        "ssl.protocol": String = "TLSv1.3", Check::Any, PER_BROKER, NEWEST;
+        "ssl.protocol": String = "TLSv1.3", Check::Any, PER_BROKER, NEWEST_TLS_VERSION;
         /// The file format of the keystore.
-        "ssl.keystore.type": String = "JKS", Check::Any, PER_BROKER, ITSELF;
+        "ssl.keystore.type": String = "JKS", Check::Any, PER_BROKER, FORMAT_DETECTED;
         /// The file format of the truststore.
-        "ssl.truststore.type": String = "JKS", Check::Any, PER_BROKER, ITSELF;
+        "ssl.truststore.type": String = "JKS", Check::Any, PER_BROKER, FORMAT_DETECTED;
         /// The algorithm of the JVM's key manager.
         "ssl.keymanager.algorithm": String = "SunX509", Check::Any, PER_BROKER, NO_JVM;
         /// The algorithm of the JVM's trust manager.
@@ -73,13 +73,13 @@ section! {
         /// The JVM's random number generator for TLS.
         "ssl.secure.random.implementation": String = null, Check::Any, PER_BROKER, NO_JVM;
         /// If true, a certificate can be replaced by one with another distinguished name.
-        "ssl.allow.dn.changes": Boolean = "false", Check::Any, READ_ONLY, ITSELF;
+        "ssl.allow.dn.changes": Boolean = "false", Check::Any, READ_ONLY, FORMAT_DETECTED;
         /// If true, a certificate can be replaced by one with other subject alternative names.
-        "ssl.allow.san.changes": Boolean = "false", Check::Any, READ_ONLY, ITSELF;
+        "ssl.allow.san.changes": Boolean = "false", Check::Any, READ_ONLY, FORMAT_DETECTED;
     }
     refused {
         /// A plug-in that implements TLS.
-        "ssl.engine.factory.class": Class = null, Check::Any, READ_ONLY, CLASSES;
+        "ssl.engine.factory.class": Class = null, Check::Any, READ_ONLY, NO_JAVA_CLASSES;
     }
 }
 

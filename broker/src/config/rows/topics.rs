@@ -1,6 +1,6 @@
 //! Topic creation.
 
-use super::reasons::CLASSES;
+use super::reasons::NO_JAVA_CLASSES;
 use crate::config::check::{Check, at_least};
 use crate::config::row::{READ_ONLY, section};
 
@@ -19,8 +19,8 @@ section! {
     delete_topic_enable: bool = "delete.topic.enable", "true", Check::Any, READ_ONLY;
     refused {
         /// A plug-in that can reject the creation of topics.
-        "create.topic.policy.class.name": Class = null, Check::Any, READ_ONLY, CLASSES;
+        "create.topic.policy.class.name": Class = null, Check::Any, READ_ONLY, NO_JAVA_CLASSES;
         /// A plug-in that can reject configuration changes.
-        "alter.config.policy.class.name": Class = null, Check::Any, READ_ONLY, CLASSES;
+        "alter.config.policy.class.name": Class = null, Check::Any, READ_ONLY, NO_JAVA_CLASSES;
     }
 }

@@ -1,6 +1,6 @@
 //! Transactions.
 
-use super::reasons::{MACHINES, NO_TXN};
+use super::reasons::{INLINE_COORDINATOR, NO_TXN};
 use crate::config::check::{Check, at_least};
 use crate::config::row::{CLUSTER_WIDE, READ_ONLY, section};
 use crate::config::value::{Count, Ms};
@@ -29,17 +29,17 @@ section! {
 
     no_effect {
         /// The size of the buffer for reading `__transaction_state` when a coordinator loads, in bytes.
-        "transaction.state.log.load.buffer.size": Int = "5242880", at_least(1), READ_ONLY, MACHINES;
+        "transaction.state.log.load.buffer.size": Int = "5242880", at_least(1), READ_ONLY, INLINE_COORDINATOR;
         /// The interval between checks for transactions that have timed out, in milliseconds. Sapwood aborts each one as soon as it times
         /// out.
-        "transaction.abort.timed.out.transaction.cleanup.interval.ms": Int = "10000", at_least(1), READ_ONLY, MACHINES;
+        "transaction.abort.timed.out.transaction.cleanup.interval.ms": Int = "10000", at_least(1), READ_ONLY, INLINE_COORDINATOR;
         /// If true, a partition verifies with the coordinator that a transaction is open before it accepts the transaction's records.
         /// Sapwood always does this.
-        "transaction.partition.verification.enable": Boolean = "true", Check::Any, CLUSTER_WIDE, MACHINES;
+        "transaction.partition.verification.enable": Boolean = "true", Check::Any, CLUSTER_WIDE, INLINE_COORDINATOR;
         /// The initial time between two attempts to verify a transaction's partitions, in milliseconds.
-        "add.partitions.to.txn.retry.backoff.ms": Int = "20", at_least(1), READ_ONLY, MACHINES;
+        "add.partitions.to.txn.retry.backoff.ms": Int = "20", at_least(1), READ_ONLY, INLINE_COORDINATOR;
         /// The maximum time between two attempts to verify a transaction's partitions, in milliseconds.
-        "add.partitions.to.txn.retry.backoff.max.ms": Int = "100", at_least(0), READ_ONLY, MACHINES;
+        "add.partitions.to.txn.retry.backoff.max.ms": Int = "100", at_least(0), READ_ONLY, INLINE_COORDINATOR;
     }
     refused {
         /// If true, producers can take part in two-phase commits.

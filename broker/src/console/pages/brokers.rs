@@ -8,7 +8,7 @@ use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use protocol::ids::NodeId;
 
-use super::layout::{in_path, layout, starting};
+use super::layout::{in_path, layout, scrolling_table, starting};
 use super::numbers;
 use crate::console::state::Console;
 use crate::metadata::{self, Image};
@@ -63,37 +63,32 @@ fn shares(image: &Image) -> BTreeMap<NodeId, Share> {
 fn brokers(image: &Image, here: NodeId) -> Markup {
     let shares = shares(image);
     let share = |id| shares.get(&id).copied().unwrap_or_default();
-    html! {
-        div.scroll tabindex="0" role="region" aria-label="Brokers" {
-            table {
-                thead { tr {
-                    th.number scope="col" { "Broker" }
-                    th scope="col" { "State" }
-                    th.wide scope="col" { "Address" }
-                    th.wide scope="col" { "Rack" }
-                    th.number scope="col" { "Leads" }
-                    th.number scope="col" { "Replicas" }
-                    th.number scope="col" { "Not in sync" }
-                } }
-                tbody {
-                    @for broker in image.brokers().iter() {
-                        @let share = share(broker.id);
-                        tr {
-                            td.number { (broker.id) }
-                            td { (state(broker)) @if broker.id == here { span.quiet { " (this one)" } } }
-                            td.wide { code { (address(broker)) } }
-                            td.wide { (broker.rack.as_deref().unwrap_or("–")) }
-                            td.number { (numbers::whole(share.leads as u64)) }
-                            td.number { (numbers::whole(share.replicas as u64)) }
-                            td.number {
-                                @if share.behind == 0 { "0" } @else { span.bad { (numbers::whole(share.behind as u64)) } }
-                            }
-                        }
-                    }
+    let head = html! {
+        th.number scope="col" { "Broker" }
+        th scope="col" { "State" }
+        th.wide scope="col" { "Address" }
+        th.wide scope="col" { "Rack" }
+        th.number scope="col" { "Leads" }
+        th.number scope="col" { "Replicas" }
+        th.number scope="col" { "Not in sync" }
+    };
+    let body = html! {
+        @for broker in image.brokers().iter() {
+            @let share = share(broker.id);
+            tr {
+                td.number { (broker.id) }
+                td { (state(broker)) @if broker.id == here { span.quiet { " (this one)" } } }
+                td.wide { code { (address(broker)) } }
+                td.wide { (broker.rack.as_deref().unwrap_or("–")) }
+                td.number { (numbers::whole(share.leads as u64)) }
+                td.number { (numbers::whole(share.replicas as u64)) }
+                td.number {
+                    @if share.behind == 0 { "0" } @else { span.bad { (numbers::whole(share.behind as u64)) } }
                 }
             }
         }
-    }
+    };
+    scrolling_table("Brokers", &head, &body)
 }
 
 fn state(broker: &metadata::Broker) -> Markup {
@@ -142,7 +137,7 @@ fn troubled(image: &Image) -> Markup {
     }
 }
 
-/// Lists the members of the metadata quorum, as its leader knows them.
+/// Lists the members of the metadata quorum, as reported by its leader.
 fn controllers(quorum: &QuorumInfo) -> Markup {
     let voters = quorum
         .voters
@@ -150,28 +145,23 @@ fn controllers(quorum: &QuorumInfo) -> Markup {
         .map(|one| (one, if quorum.leader == Some(one.id) { "active" } else { "voter" }));
     let observers = quorum.observers.iter().map(|one| (one, "observer"));
     let end = quorum.voters.iter().map(|one| one.log_end_offset.get()).max().unwrap_or_default();
-    html! {
-        div.scroll tabindex="0" role="region" aria-label="Controllers" {
-            table {
-                thead { tr {
-                    th.number scope="col" { "Node" }
-                    th scope="col" { "Role" }
-                    th.number scope="col" { "Lag" }
-                    th.number scope="col" { "Last contact" }
-                } }
-                tbody {
-                    @for (one, part) in voters.chain(observers) {
-                        tr {
-                            td.number { (one.id) }
-                            td { (part) }
-                            td.number { (behind(one, end)) }
-                            td.number { (heard(one, quorum.leader)) }
-                        }
-                    }
-                }
+    let head = html! {
+        th.number scope="col" { "Node" }
+        th scope="col" { "Role" }
+        th.number scope="col" { "Lag" }
+        th.number scope="col" { "Last contact" }
+    };
+    let body = html! {
+        @for (one, part) in voters.chain(observers) {
+            tr {
+                td.number { (one.id) }
+                td { (part) }
+                td.number { (behind(one, end)) }
+                td.number { (heard(one, quorum.leader)) }
             }
         }
-    }
+    };
+    scrolling_table("Controllers", &head, &body)
 }
 
 fn behind(one: &ReplicaInfo, end: i64) -> String {

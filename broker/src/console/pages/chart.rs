@@ -4,7 +4,8 @@ use std::fmt::Write;
 
 use maud::{Markup, html};
 
-use crate::console::history::{POINT, POINTS};
+use super::numbers;
+use crate::console::history::{POINT, POINTS, Track};
 
 /// A line of a chart.
 pub(super) struct Line {
@@ -18,6 +19,19 @@ const HEIGHT: f32 = 100.0;
 
 /// The minimum number of points. The chart of a new broker starts with a few minutes and grows to an hour.
 const SHORTEST: usize = 30;
+
+/// Draws the charts of bytes and records, for the broker or for a topic.
+pub(super) fn throughput(track: &Track) -> Markup {
+    let traffic = [
+        Line { name: "in", points: track.points(|rates| rates.bytes_in) },
+        Line { name: "out", points: track.points(|rates| rates.bytes_out) },
+    ];
+    let records = [Line { name: "in", points: track.points(|rates| rates.records_in) }];
+    html! {
+        (chart("Traffic", &traffic, numbers::bytes_per_second))
+        (chart("Records", &records, numbers::per_second))
+    }
+}
 
 /// Draws a chart with its heading, its scale, and its newest values as text.
 pub(super) fn chart(title: &str, lines: &[Line], unit: fn(f32) -> String) -> Markup {

@@ -4,7 +4,7 @@ use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 
-use super::layout::{in_path, layout, missing, starting};
+use super::layout::{in_path, layout, missing, scrolling_table, starting};
 use super::numbers;
 use crate::console::groups::{self, Group, Member};
 use crate::console::state::Console;
@@ -38,65 +38,55 @@ fn positions(group: &Group) -> Markup {
         return html! { p.quiet { "The group has not committed any offsets." } };
     }
     let furthest = group.positions.iter().filter_map(|position| position.lag).max().unwrap_or(0);
-    html! {
-        div.scroll tabindex="0" role="region" aria-label="Committed offsets" {
-            table {
-                thead { tr {
-                    th scope="col" { "Topic" }
-                    th.number scope="col" { "Partition" }
-                    th.number scope="col" { "Offset" }
-                    th.number.wide scope="col" { "End offset" }
-                    th.number scope="col" { "Lag" }
-                    th.wide scope="col" { span.quiet { "relative lag" } }
-                } }
-                tbody {
-                    @for position in &group.positions {
-                        tr {
-                            td { a href={ "/topics/" (in_path(&position.topic)) } { (position.topic) } }
-                            td.number { (position.partition) }
-                            td.number { (numbers::whole(position.committed.get())) }
-                            @match position.end.zip(position.lag) {
-                                Some((end, lag)) => {
-                                    td.number.wide { (numbers::whole(end.get())) }
-                                    td.number { (numbers::whole(lag)) }
-                                    td.wide { meter min="0" max=(furthest.max(1)) value=(lag) { (numbers::whole(lag)) } }
-                                }
-                                None => td colspan="3" { span.quiet { "on another broker" } }
-                            }
-                        }
+    let head = html! {
+        th scope="col" { "Topic" }
+        th.number scope="col" { "Partition" }
+        th.number scope="col" { "Offset" }
+        th.number.wide scope="col" { "End offset" }
+        th.number scope="col" { "Lag" }
+        th.wide scope="col" { span.quiet { "relative lag" } }
+    };
+    let body = html! {
+        @for position in &group.positions {
+            tr {
+                td { a href={ "/topics/" (in_path(&position.topic)) } { (position.topic) } }
+                td.number { (position.partition) }
+                td.number { (numbers::whole(position.committed.get())) }
+                @match position.end.zip(position.lag) {
+                    Some((end, lag)) => {
+                        td.number.wide { (numbers::whole(end.get())) }
+                        td.number { (numbers::whole(lag)) }
+                        td.wide { meter min="0" max=(furthest.max(1)) value=(lag) { (numbers::whole(lag)) } }
                     }
+                    None => td colspan="3" { span.quiet { "on another broker" } }
                 }
             }
         }
-    }
+    };
+    scrolling_table("Committed offsets", &head, &body)
 }
 
 fn members(members: &[Member]) -> Markup {
     if members.is_empty() {
         return html! { p.quiet { "The group has no members." } };
     }
-    html! {
-        div.scroll tabindex="0" role="region" aria-label="Members" {
-            table {
-                thead { tr {
-                    th scope="col" { "Client" }
-                    th scope="col" { "Host" }
-                    th.wide scope="col" { "Member id" }
-                    th scope="col" { "Assignment" }
-                } }
-                tbody {
-                    @for member in members {
-                        tr {
-                            td { (member.client_id) @if let Some(name) = &member.instance_id { " (" (name) ")" } }
-                            td { (member.client_host.trim_start_matches('/')) }
-                            td.wide { code { (member.id) } }
-                            td { (share(member)) }
-                        }
-                    }
-                }
+    let head = html! {
+        th scope="col" { "Client" }
+        th scope="col" { "Host" }
+        th.wide scope="col" { "Member id" }
+        th scope="col" { "Assignment" }
+    };
+    let body = html! {
+        @for member in members {
+            tr {
+                td { (member.client_id) @if let Some(name) = &member.instance_id { " (" (name) ")" } }
+                td { (member.client_host.trim_start_matches('/')) }
+                td.wide { code { (member.id) } }
+                td { (share(member)) }
             }
         }
-    }
+    };
+    scrolling_table("Members", &head, &body)
 }
 
 fn share(member: &Member) -> String {

@@ -4,7 +4,7 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 
-use super::layout::{in_path, layout, starting};
+use super::layout::{in_path, layout, scrolling_table, starting};
 use super::numbers;
 use crate::console::groups::{self, Group};
 use crate::console::state::Console;
@@ -27,28 +27,23 @@ pub(super) async fn page(State(console): State<Console>) -> Response {
 
 /// Renders a table of groups, each with its lag.
 pub(super) fn table(groups: &[(&Group, i64)]) -> Markup {
-    html! {
-        div.scroll tabindex="0" role="region" aria-label="Consumer groups" {
-            table {
-                thead { tr {
-                    th scope="col" { "Group" }
-                    th scope="col" { "State" }
-                    th.number scope="col" { "Members" }
-                    th.number.wide scope="col" { "Topics" }
-                    th.number scope="col" { "Lag" }
-                } }
-                tbody {
-                    @for (group, lag) in groups {
-                        tr {
-                            td { a href={ "/groups/" (in_path(&group.id)) } { (group.id) } }
-                            td { (group.state) }
-                            td.number { (group.members.len()) }
-                            td.number.wide { (group.topics()) }
-                            td.number { (numbers::whole(*lag)) }
-                        }
-                    }
-                }
+    let head = html! {
+        th scope="col" { "Group" }
+        th scope="col" { "State" }
+        th.number scope="col" { "Members" }
+        th.number.wide scope="col" { "Topics" }
+        th.number scope="col" { "Lag" }
+    };
+    let body = html! {
+        @for (group, lag) in groups {
+            tr {
+                td { a href={ "/groups/" (in_path(&group.id)) } { (group.id) } }
+                td { (group.state) }
+                td.number { (group.members.len()) }
+                td.number.wide { (group.topics()) }
+                td.number { (numbers::whole(*lag)) }
             }
         }
-    }
+    };
+    scrolling_table("Consumer groups", &head, &body)
 }

@@ -40,6 +40,15 @@ pub(super) fn layout(title: &str, here: &str, content: &Markup) -> Markup {
     }
 }
 
+/// Renders a table that scrolls sideways on narrow screens. `head` holds the header cells, and `body` the rows.
+pub(super) fn scrolling_table(label: &str, head: &Markup, body: &Markup) -> Markup {
+    html! {
+        div.scroll tabindex="0" role="region" aria-label=(label) {
+            table { thead { tr { (head) } } tbody { (body) } }
+        }
+    }
+}
+
 /// Returns the page that is shown before the broker serves clients.
 pub(super) fn starting() -> Response {
     let content = html! {

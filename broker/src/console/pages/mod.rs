@@ -5,7 +5,6 @@
 
 mod brokers;
 mod chart;
-mod files;
 mod group;
 mod groups;
 mod layout;
@@ -20,7 +19,7 @@ use axum::Router;
 use axum::http::{HeaderValue, header};
 use axum::middleware;
 use axum::response::Response;
-use axum::routing::get;
+use axum::routing::{MethodRouter, get};
 
 use super::state::Console;
 
@@ -39,13 +38,20 @@ pub(super) fn router() -> Router<Console> {
         .route("/groups", get(groups::page))
         .route("/groups/{group}", get(group::page))
         .route("/transactions", get(transactions::page))
-        .route("/style.css", get(files::style))
-        .route("/tail.js", get(files::script))
-        .route("/icon.svg", get(files::icon))
-        .layer(middleware::map_response(guarded))
+        .route("/style.css", file("text/css; charset=utf-8", include_str!("style.css")))
+        .route("/tail.js", file("text/javascript; charset=utf-8", include_str!("tail.js")))
+        .route("/icon.svg", file("image/svg+xml", include_str!("icon.svg")))
+        .layer(middleware::map_response(add_security_headers))
 }
 
-async fn guarded(mut response: Response) -> Response {
+/// Serves an embedded file. Browsers revalidate it on each visit, so that a new version of the broker takes effect at once.
+fn file(content_type: &'static str, content: &'static str) -> MethodRouter<Console> {
+    get(move || async move {
+        ([(header::CONTENT_TYPE, content_type), (header::CACHE_CONTROL, "no-cache")], content)
+    })
+}
+
+async fn add_security_headers(mut response: Response) -> Response {
     let headers = response.headers_mut();
     headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));

@@ -34,12 +34,12 @@ pub(super) fn bytes(count: f64) -> String {
 }
 
 /// Formats a number of bytes per second.
-pub(super) fn bytes_a_second(rate: f32) -> String {
+pub(super) fn bytes_per_second(rate: f32) -> String {
     format!("{}/s", bytes(f64::from(rate)))
 }
 
 /// Formats a rate, with a decimal place if it is small.
-pub(super) fn a_second(rate: f32) -> String {
+pub(super) fn per_second(rate: f32) -> String {
     match rate {
         0.0 => "0/s".to_owned(),
         rate if rate < 10.0 => format!("{rate:.1}/s"),

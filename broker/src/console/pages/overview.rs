@@ -6,12 +6,12 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 
-use super::chart::{Line, chart};
+use super::chart::{Line, chart, throughput};
 use super::layout::{layout, starting};
 use super::{groups, numbers, topics};
 use crate::console::groups as coordinated;
 use crate::console::state::Console;
-use crate::console::transactions::obstacles;
+use crate::console::transactions::blocking_transactions;
 use crate::node::Broker;
 use crate::node::disk_space::space;
 
@@ -61,14 +61,10 @@ fn warnings(broker: &Broker) -> Markup {
     let offline = broker.offline_partitions(&image);
     let short =
         partitions().filter(|partition| partition.isr.len() < partition.replicas.len()).count();
-    let hanging = obstacles(broker).iter().filter(|one| one.is_late(broker)).count();
-    let failed = broker.partitions.logs.dirs().filter(|dir| dir.health().failure().is_some());
-    let full = broker
-        .partitions
-        .logs
-        .dirs()
-        .enumerate()
-        .filter(|(number, _)| !broker.partitions.disk_space.has_space(*number));
+    let hanging = blocking_transactions(broker).iter().filter(|one| one.is_late(broker)).count();
+    let (logs, disk_space) = (&broker.partitions.logs, &broker.partitions.disk_space);
+    let failed = logs.dirs().filter(|dir| dir.health().failure().is_some());
+    let full = logs.dirs().enumerate().filter(|(number, _)| !disk_space.has_space(*number));
     html! {
         @for dir in failed {
             p.notice { strong.bad { "A log dir has failed: " } code { (dir.path().display()) }
@@ -101,10 +97,10 @@ fn tiles(console: &Console, broker: &Broker, listed: &[topics::Listed]) -> Marku
     let tile = |name: &str, value: String| html! { div { dt { (name) } dd { (value) } } };
     html! {
         dl.tiles {
-            (tile("Records in", numbers::a_second(now.records_in)))
-            (tile("In", numbers::bytes_a_second(now.bytes_in)))
-            (tile("Out", numbers::bytes_a_second(now.bytes_out)))
-            (tile("Requests", numbers::a_second(now.requests)))
+            (tile("Records in", numbers::per_second(now.records_in)))
+            (tile("In", numbers::bytes_per_second(now.bytes_in)))
+            (tile("Out", numbers::bytes_per_second(now.bytes_out)))
+            (tile("Requests", numbers::per_second(now.requests)))
             (tile("Connections", numbers::whole(connections)))
             (tile("Topics", numbers::whole(listed.len() as u64)))
             (tile("Partitions", numbers::whole(partitions as u64)))
@@ -116,17 +112,11 @@ fn tiles(console: &Console, broker: &Broker, listed: &[topics::Listed]) -> Marku
 fn charts(console: &Console) -> Markup {
     let history = console.history.lock();
     let track = history.all();
-    let traffic = [
-        Line { name: "in", points: track.points(|rates| rates.bytes_in) },
-        Line { name: "out", points: track.points(|rates| rates.bytes_out) },
-    ];
-    let records = [Line { name: "in", points: track.points(|rates| rates.records_in) }];
     let requests = [Line { name: "all", points: track.points(|rates| rates.requests) }];
     html! {
         div.charts {
-            (chart("Traffic", &traffic, numbers::bytes_a_second))
-            (chart("Records", &records, numbers::a_second))
-            (chart("Requests", &requests, numbers::a_second))
+            (throughput(track))
+            (chart("Requests", &requests, numbers::per_second))
         }
     }
 }

@@ -1,7 +1,7 @@
 //! `/topics/{topic}/tail`: new records, as server-sent events.
 //!
 //! Each event contains the records since the last one. If there are more than a person can read, some are skipped, and the
-//! event has their number. Nothing is buffered for slow clients: the next read follows when the last event has been sent.
+//! event says how many. Nothing is buffered for slow clients: the next read follows when the last event has been sent.
 //! The id of an event holds the positions after it, so that a browser that reconnects continues where it was.
 
 use std::convert::Infallible;
@@ -31,7 +31,7 @@ struct Tail {
     broker: Arc<Broker>,
     topic: TopicName,
     positions: Positions,
-    _place: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
 /// The query parameters.
@@ -57,7 +57,7 @@ pub(super) async fn stream(
     let Some(broker) = console.broker() else { return starting() };
     let topics = broker.partitions.registry.topics();
     let Some(hosted) = topics.by_name(&name) else { return missing("topic", &name, "/topics") };
-    let Ok(place) = Arc::clone(&console.tails).try_acquire_owned() else {
+    let Ok(permit) = Arc::clone(&console.tails).try_acquire_owned() else {
         let message = "too many clients are following topics; try again later\n";
         return (StatusCode::SERVICE_UNAVAILABLE, message).into_response();
     };
@@ -66,7 +66,7 @@ pub(super) async fn stream(
     let mut positions = Positions::ends(hosted);
     positions.go_back(last.unwrap_or(&params.from));
     let (broker, topic) = (Arc::clone(broker), hosted.name.clone());
-    let tail = Tail { broker, topic, positions, _place: place };
+    let tail = Tail { broker, topic, positions, _permit: permit };
     Sse::new(events(tail)).keep_alive(KeepAlive::default()).into_response()
 }
 
@@ -75,12 +75,12 @@ fn events(tail: Tail) -> impl Stream<Item = Result<Event, Infallible>> {
         loop {
             tokio::time::sleep(PAUSE).await;
             // Reading may block on the disk.
-            let look = move || {
+            let read = move || {
                 let Tail { broker, topic, positions, .. } = &mut tail;
                 let (records, passed_over) = newest::since(broker, topic, positions, RECORDS);
                 (tail, Update { records, passed_over })
             };
-            let (back, update) = tokio::task::spawn_blocking(look).await.ok()?;
+            let (back, update) = tokio::task::spawn_blocking(read).await.ok()?;
             tail = back;
             if !update.records.is_empty() {
                 let event = Event::default().id(tail.positions.to_string());

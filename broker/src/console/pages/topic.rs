@@ -7,9 +7,9 @@ use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use protocol::ids::NodeId;
 
-use super::chart::{Line, chart};
+use super::chart::throughput;
 use super::groups::table as group_table;
-use super::layout::{in_path, layout, missing, starting};
+use super::layout::{in_path, layout, missing, scrolling_table, starting};
 use super::numbers;
 use crate::console::groups::{self, Group};
 use crate::console::history::{History, TOPICS_MAX};
@@ -85,17 +85,7 @@ fn charts(name: &str, history: &History) -> Markup {
     let Some(track) = history.topic(name).filter(|track| track.has_points()) else {
         return html! { p.quiet { "No chart yet: charts begin with the first traffic, for at most " (TOPICS_MAX) " topics." } };
     };
-    let traffic = [
-        Line { name: "in", points: track.points(|rates| rates.bytes_in) },
-        Line { name: "out", points: track.points(|rates| rates.bytes_out) },
-    ];
-    let records = [Line { name: "in", points: track.points(|rates| rates.records_in) }];
-    html! {
-        div.charts {
-            (chart("Traffic", &traffic, numbers::bytes_a_second))
-            (chart("Records", &records, numbers::a_second))
-        }
-    }
+    html! { div.charts { (throughput(track)) } }
 }
 
 /// Renders a table of partitions. Its bars show how evenly they are filled.
@@ -115,49 +105,44 @@ fn partitions(broker: &Broker, topic: &Topic) -> Markup {
     let largest =
         rows.iter().filter_map(|(.., here)| here.map(|(_, bytes, _)| bytes)).max().unwrap_or(0);
     let nodes = |ids: &[NodeId]| ids.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ");
-    html! {
-        div.scroll tabindex="0" role="region" aria-label="Partitions" {
-            table {
-                thead { tr {
-                    th.number scope="col" { "#" }
-                    th.number scope="col" { "Leader" }
-                    th.wide scope="col" { "Replicas" }
-                    th.wide scope="col" { "In sync" }
-                    th.number scope="col" { "Start offset" }
-                    th.number scope="col" { "End offset" }
-                    th.number.wide scope="col" { "Segments" }
-                    th.number scope="col" { "Size" }
-                    th.wide scope="col" { span.quiet { "relative size" } }
-                } }
-                tbody {
-                    @for (index, partition, here) in &rows {
-                        tr {
-                            td.number { (index) }
-                            td.number { @match partition.leader { Some(leader) => (leader), None => span.bad { "none" } } }
-                            td.wide { (nodes(&partition.replicas)) }
-                            td.wide { (nodes(&partition.isr)) }
-                            @match here {
-                                Some((offsets, bytes, segments)) => {
-                                    td.number { (numbers::whole(offsets.start.get())) }
-                                    td.number { (numbers::whole(offsets.high_watermark.get())) }
-                                    td.number.wide { (segments) }
-                                    td.number { (numbers::bytes(*bytes as f64)) }
-                                    td.wide { meter min="0" max=(largest.max(1)) value=(bytes) { (numbers::bytes(*bytes as f64)) } }
-                                }
-                                None => td colspan="5" {
-                                    @if partition.leader == Some(broker.node_id) {
-                                        span.bad { "not open: see the broker's log" }
-                                    } @else {
-                                        span.quiet { "on another broker" }
-                                    }
-                                }
-                            }
+    let head = html! {
+        th.number scope="col" { "#" }
+        th.number scope="col" { "Leader" }
+        th.wide scope="col" { "Replicas" }
+        th.wide scope="col" { "In sync" }
+        th.number scope="col" { "Start offset" }
+        th.number scope="col" { "End offset" }
+        th.number.wide scope="col" { "Segments" }
+        th.number scope="col" { "Size" }
+        th.wide scope="col" { span.quiet { "relative size" } }
+    };
+    let body = html! {
+        @for (index, partition, here) in &rows {
+            tr {
+                td.number { (index) }
+                td.number { @match partition.leader { Some(leader) => (leader), None => span.bad { "none" } } }
+                td.wide { (nodes(&partition.replicas)) }
+                td.wide { (nodes(&partition.isr)) }
+                @match here {
+                    Some((offsets, bytes, segments)) => {
+                        td.number { (numbers::whole(offsets.start.get())) }
+                        td.number { (numbers::whole(offsets.high_watermark.get())) }
+                        td.number.wide { (segments) }
+                        td.number { (numbers::bytes(*bytes as f64)) }
+                        td.wide { meter min="0" max=(largest.max(1)) value=(bytes) { (numbers::bytes(*bytes as f64)) } }
+                    }
+                    None => td colspan="5" {
+                        @if partition.leader == Some(broker.node_id) {
+                            span.bad { "not open: see the broker's log" }
+                        } @else {
+                            span.quiet { "on another broker" }
                         }
                     }
                 }
             }
         }
-    }
+    };
+    scrolling_table("Partitions", &head, &body)
 }
 
 fn consumers(readers: &[(&Group, i64)]) -> Markup {

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use protocol::ids::TopicName;
 use serde::Deserialize;
 
-use super::layout::{in_path, layout, starting};
+use super::layout::{in_path, layout, scrolling_table, starting};
 use super::numbers;
 use crate::console::history::{History, Rates};
 use crate::console::state::Console;
@@ -130,34 +130,27 @@ pub(super) fn table(topics: &[&Listed], params: Option<&Params>) -> Markup {
             }
         }
     };
-    html! {
-        div.scroll tabindex="0" role="region" aria-label="Topics" {
-            table {
-                thead {
-                    tr {
-                        (heading("Topic", "name", Sort::Name, ""))
-                        (heading("Partitions", "partitions", Sort::Partitions, "number"))
-                        (heading("Records", "records", Sort::Records, "number wide"))
-                        (heading("Size", "size", Sort::Size, "number"))
-                        (heading("In", "in", Sort::In, "number"))
-                        (heading("Out", "out", Sort::Out, "number wide"))
-                    }
-                }
-                tbody {
-                    @for topic in topics {
-                        tr {
-                            td { a href={ "/topics/" (in_path(&topic.name)) } { (topic.name) } }
-                            td.number { (topic.partitions) }
-                            td.number.wide { (numbers::whole(topic.records)) }
-                            td.number { (numbers::bytes(topic.bytes as f64)) }
-                            td.number { (numbers::bytes_a_second(topic.rates.bytes_in)) }
-                            td.number.wide { (numbers::bytes_a_second(topic.rates.bytes_out)) }
-                        }
-                    }
-                }
+    let head = html! {
+        (heading("Topic", "name", Sort::Name, ""))
+        (heading("Partitions", "partitions", Sort::Partitions, "number"))
+        (heading("Records", "records", Sort::Records, "number wide"))
+        (heading("Size", "size", Sort::Size, "number"))
+        (heading("In", "in", Sort::In, "number"))
+        (heading("Out", "out", Sort::Out, "number wide"))
+    };
+    let body = html! {
+        @for topic in topics {
+            tr {
+                td { a href={ "/topics/" (in_path(&topic.name)) } { (topic.name) } }
+                td.number { (topic.partitions) }
+                td.number.wide { (numbers::whole(topic.records)) }
+                td.number { (numbers::bytes(topic.bytes as f64)) }
+                td.number { (numbers::bytes_per_second(topic.rates.bytes_in)) }
+                td.number.wide { (numbers::bytes_per_second(topic.rates.bytes_out)) }
             }
         }
-    }
+    };
+    scrolling_table("Topics", &head, &body)
 }
 
 /// Returns the other query parameters, to be kept in links that change the order.

@@ -1,7 +1,7 @@
-//! The log entries of a proposal: its records, split only where the cluster stays consistent if only the first part is committed.
+//! The log entries of a proposal. Records are split only where committing just the first part leaves the cluster consistent.
 //!
 //! An entry is sent between controllers in one message and written in one piece, so its size must not grow with the
-//! cluster. The records of a request stay together, except for partition changes: a failed broker may lead very many
+//! cluster. The records of a request stay together, except for partition changes: a failed broker may lead thousands of
 //! partitions, and each change is complete in itself. A new controller finishes what its predecessor has left half done
 //! ([`super::super::leaders::ClusterEvent::TakenOver`]).
 

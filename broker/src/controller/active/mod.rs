@@ -1,6 +1,6 @@
 //! The active controller: batches requests into proposals for the metadata log, and releases the replies.
 //!
-//! It only reacts to events and returns what to do next. Its host does the waiting, the writing and the timekeeping.
+//! This state machine only reacts to events and returns what to do next. Its host does the waiting, the writing and the timekeeping.
 //!
 //! ```text
 //! submit ─► waiting ─► propose: Controller::handle, one after the other ─► Proposal ─► (the host commits it)
@@ -9,7 +9,7 @@
 //!
 //! # Rules
 //!
-//! - **One proposal at a time**, for all waiting requests. More requests gather while it is committed.
+//! - **One proposal at a time**, for all waiting requests. More requests queue up while it is being committed.
 //! - **Replies depend on the log.** They are released when the proposal is committed; errors too, since "already exists" may
 //!   refer to a creation in the same proposal. If there is nothing to write, the host confirms that this node still leads.
 //! - **Heartbeats do not wait for the log.** They extend a session at once, even during a commit: a slow disk must not
@@ -30,7 +30,7 @@ use entries::Entries;
 /// The maximum number of requests in a proposal.
 const REQUESTS_MAX: usize = 256;
 
-/// The size of a log entry beyond its records.
+/// The overhead of a log entry, in addition to its records.
 const FRAMING_BYTES: u64 = 256;
 
 /// A request with its deadline and where to send the reply.
@@ -50,9 +50,9 @@ pub type Answered<T> = (T, Result<Reply, SubmitError>);
 /// The active controller. See the module documentation.
 #[derive(Debug)]
 pub struct ActiveController<T> {
-    /// Its image is ahead of the log by the current proposal.
+    /// The controller. Its image is ahead of the log by the current proposal.
     controller: Controller,
-    /// True once it has received its first tick.
+    /// True once the controller has received its first tick.
     has_begun: bool,
     /// The committed image.
     committed: Image,
@@ -157,7 +157,7 @@ impl<T> ActiveController<T> {
         Some(Proposal { entries, may_use_headroom })
     }
 
-    /// The proposal was committed, or this node was confirmed as the leader.
+    /// Releases the replies, now that the proposal is committed or this node is confirmed as the leader.
     ///
     /// # Panics
     ///
@@ -174,14 +174,14 @@ impl<T> ActiveController<T> {
         assert!(decided.asked.is_empty(), "the controller replies to every request immediately");
     }
 
-    /// The proposal failed for good. Its decisions are rolled back.
+    /// Rolls back the decisions of a proposal that has failed permanently.
     ///
     /// # Panics
     ///
     /// If nothing was proposed.
     pub fn refused(&mut self, why: &SubmitError) {
         let decided = self.proposed.take().expect("a proposal is in flight");
-        self.controller = self.controller.begin_again(self.committed.clone());
+        self.controller = self.controller.restart_from(self.committed.clone());
         self.has_begun = false;
         let asked = decided.asked.into_values();
         self.answers.extend(asked.map(|(_, reply_to)| (reply_to, Err(why.clone()))));
@@ -204,7 +204,7 @@ impl<T> ActiveController<T> {
         std::mem::take(&mut self.answers)
     }
 
-    /// Returns when it needs to run again if nothing happens before.
+    /// Returns the time of the next deadline or timer.
     pub fn wake_at(&self) -> Option<Instant> {
         let asked = self.proposed.iter().flat_map(|decided| decided.asked.values());
         let deadlines = asked.map(|(deadline, _)| *deadline);
@@ -214,7 +214,7 @@ impl<T> ActiveController<T> {
         deadlines.chain(own).min()
     }
 
-    /// Fails all open requests, because this node has lost the leadership or is stopping. Requests in the current
+    /// Fails all open requests, because this node has lost leadership or is stopping. Requests in the current
     /// proposal may still take effect.
     pub fn resign(self, why: &SubmitError) -> Vec<Answered<T>> {
         let asked = self.proposed.into_iter().flat_map(|decided| decided.asked.into_values());

@@ -18,7 +18,7 @@ const ROOMY: LogSpace = LogSpace { room: 8 << 20, headroom: 4 << 20 };
 /// Clients are identified by numbers.
 type Active = ActiveController<u32>;
 
-const NOBODY: [u32; 0] = [];
+const NO_CLIENTS: [u32; 0] = [];
 
 fn at(seconds: u64) -> Now {
     Now { instant: Instant(Duration::from_secs(seconds)), wall: TimestampMs(0) }
@@ -91,12 +91,12 @@ fn answered(active: &mut Active) -> Vec<u32> {
     active
         .take_answers()
         .into_iter()
-        .map(|(who, answer)| answer.map(|_| who).expect("a reply"))
+        .map(|(client, answer)| answer.map(|_| client).expect("a reply"))
         .collect()
 }
 
 fn refused(active: &mut Active) -> Vec<(u32, SubmitError)> {
-    let refused = |(who, answer): Answered<u32>| (who, answer.expect_err("rejected"));
+    let refused = |(client, answer): Answered<u32>| (client, answer.expect_err("rejected"));
     active.take_answers().into_iter().map(refused).collect()
 }
 
@@ -110,7 +110,7 @@ fn pending_requests_share_an_entry_and_are_answered_once_it_is_committed() {
     assert_eq!(framing::decode(&proposal.entries[0]).map(|records| records.len()), Ok(4));
     ask(&mut active, at(1), 3, creation("ccc", 1));
     assert!(active.propose(at(1), ROOMY).is_none(), "one proposal at a time");
-    assert_eq!(answered(&mut active), NOBODY);
+    assert_eq!(answered(&mut active), NO_CLIENTS);
     active.committed();
     assert_eq!(answered(&mut active), [1, 2]);
     assert_eq!(commit(&mut active, at(1)), [3]);
@@ -125,7 +125,7 @@ fn a_refusal_writes_nothing_and_waits_until_leadership_is_confirmed() {
     ask(&mut active, at(1), 2, creation("a", 1));
     let proposal = active.propose(at(1), ROOMY).expect("a request is pending");
     assert!(proposal.entries.is_empty());
-    assert_eq!(answered(&mut active), NOBODY);
+    assert_eq!(answered(&mut active), NO_CLIENTS);
     active.committed();
     assert_eq!(answered(&mut active), [2]);
 }
@@ -146,7 +146,7 @@ fn a_slow_log_neither_delays_heartbeats_nor_fences_live_brokers() {
         }
     }
     active.committed();
-    assert_eq!(answered(&mut active), NOBODY, "a request that timed out gets no second reply");
+    assert_eq!(answered(&mut active), NO_CLIENTS, "a request that timed out gets no second reply");
     commit(&mut active, at(60));
     let brokers = active.controller.image().brokers();
     assert!(brokers.is_active(NodeId(1)) && !brokers.is_active(NodeId(2)));
@@ -156,10 +156,10 @@ fn a_slow_log_neither_delays_heartbeats_nor_fences_live_brokers() {
 fn a_heartbeat_that_changes_or_depends_on_uncommitted_state_waits_for_the_log() {
     let mut active = with_brokers();
     ask(&mut active, at(1), 1, Heartbeat { want_fence: true, ..heartbeat(1) });
-    assert_eq!(answered(&mut active), NOBODY);
+    assert_eq!(answered(&mut active), NO_CLIENTS);
     active.propose(at(1), ROOMY).expect("broker 1 must be fenced");
     ask(&mut active, at(1), 2, Heartbeat { want_fence: true, ..heartbeat(1) });
-    assert_eq!(answered(&mut active), NOBODY, "its fencing is not committed yet");
+    assert_eq!(answered(&mut active), NO_CLIENTS, "its fencing is not committed yet");
     active.committed();
     assert_eq!(answered(&mut active), [1]);
     assert_eq!(commit(&mut active, at(1)), [2]);
@@ -172,7 +172,7 @@ fn a_queued_request_that_times_out_has_no_effect() {
     active.propose(at(0), ROOMY).expect("a request is pending");
     ask(&mut active, at(0), 2, creation("bb", 1));
     active.expire(at(30).instant);
-    let timed_out = |who| (who, SubmitError::TimedOut);
+    let timed_out = |client| (client, SubmitError::TimedOut);
     assert_eq!(refused(&mut active), [timed_out(2), timed_out(1)]);
     active.committed();
     commit(&mut active, at(30));

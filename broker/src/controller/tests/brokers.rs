@@ -6,32 +6,32 @@ use protocol::ids::LeaderEpoch;
 
 #[test]
 fn each_new_process_gets_a_higher_epoch_and_a_repeated_registration_the_same() {
-    let mut stage = Stage::with_brokers(&[1]);
-    assert_eq!(stage.ask(registration(1, false)), Ok(1));
-    assert_eq!(stage.ask(registration(2, false)), Ok(2));
-    assert_eq!(stage.log.len(), 2);
+    let mut harness = Harness::with_brokers(&[1]);
+    assert_eq!(harness.ask(registration(1, false)), Ok(1));
+    assert_eq!(harness.ask(registration(2, false)), Ok(2));
+    assert_eq!(harness.log.len(), 2);
 }
 
 #[test]
 fn a_second_process_with_the_id_of_a_live_broker_is_rejected_until_its_session_ends() {
-    let mut stage = Stage::with_brokers(&[1]);
+    let mut harness = Harness::with_brokers(&[1]);
     let second = || RegisterBroker { incarnation: Uuid::from_u128(99), ..registration(1, false) };
-    assert_eq!(code(stage.ask(second())), ErrorCode::DuplicateBrokerRegistration);
-    stage.later(Duration::from_secs(9));
-    assert_eq!(stage.ask(second()), Ok(2));
+    assert_eq!(code(harness.ask(second())), ErrorCode::DuplicateBrokerRegistration);
+    harness.later(Duration::from_secs(9));
+    assert_eq!(harness.ask(second()), Ok(2));
 }
 
 #[test]
 fn a_single_broker_leads_again_immediately_after_a_restart_in_a_new_epoch() {
-    let mut stage = Stage::new(Options { local: Some(NodeId(1)), ..Options::default() });
-    stage.ask(registration(1, false)).expect("registered");
-    stage.create("logs", 3, 1);
+    let mut harness = Harness::new(Options { local: Some(NodeId(1)), ..Options::default() });
+    harness.ask(registration(1, false)).expect("registered");
+    harness.create("logs", 3, 1);
     let restarted = RegisterBroker { incarnation: Uuid::from_u128(99), ..registration(1, false) };
-    let before = stage.log.len();
-    assert_eq!(stage.ask(restarted), Ok(2));
-    assert_eq!(stage.log.len(), before + 1 + 3, "one for the broker, one per partition");
+    let before = harness.log.len();
+    assert_eq!(harness.ask(restarted), Ok(2));
+    assert_eq!(harness.log.len(), before + 1 + 3, "one for the broker, one per partition");
     for index in 0..3 {
-        let partition = stage.partition("logs", index);
+        let partition = harness.partition("logs", index);
         assert_eq!((partition.leader, partition.leader_epoch), (Some(NodeId(1)), LeaderEpoch(1)));
         assert_eq!(*partition.isr, nodes(&[1]));
     }
@@ -39,60 +39,63 @@ fn a_single_broker_leads_again_immediately_after_a_restart_in_a_new_epoch() {
 
 #[test]
 fn a_broker_of_another_cluster_is_rejected() {
-    let mut stage = Stage::new(Options::default());
+    let mut harness = Harness::new(Options::default());
     let bootstrap = |wanted: Option<&str>| Bootstrap {
         cluster_id: wanted.map(Arc::from),
         fresh_cluster_id: "drawn".into(),
     };
-    assert_eq!(stage.ask(bootstrap(Some("ours"))).as_deref(), Ok("ours"));
-    assert_eq!(stage.ask(bootstrap(None)).as_deref(), Ok("ours"), "generated once");
-    assert_eq!(code(stage.ask(bootstrap(Some("theirs")))), ErrorCode::InconsistentClusterId);
-    let features = stage.controller.image().features();
+    assert_eq!(harness.ask(bootstrap(Some("ours"))).as_deref(), Ok("ours"));
+    assert_eq!(harness.ask(bootstrap(None)).as_deref(), Ok("ours"), "generated once");
+    assert_eq!(code(harness.ask(bootstrap(Some("theirs")))), ErrorCode::InconsistentClusterId);
+    let features = harness.controller.image().features();
     assert_eq!(features.level(METADATA_VERSION), 33, "the level is set from the start");
     let stranger = RegisterBroker { cluster_id: Some("theirs".into()), ..registration(1, false) };
-    assert_eq!(code(stage.ask(stranger)), ErrorCode::InconsistentClusterId);
-    assert_eq!(stage.log.len(), 1 + KNOWN_FEATURES.len());
+    assert_eq!(code(harness.ask(stranger)), ErrorCode::InconsistentClusterId);
+    assert_eq!(harness.log.len(), 1 + KNOWN_FEATURES.len());
 }
 
 #[test]
 fn a_silent_broker_is_fenced_unless_it_shares_the_controllers_process() {
-    let mut stage = Stage::new(Options { local: Some(NodeId(1)), ..Options::default() });
-    stage.ask(registration(1, false)).expect("registered");
-    stage.ask(registration(2, false)).expect("registered");
-    let wake = stage.controller.wake_at().expect("the session of broker 2 is tracked");
-    assert_eq!(wake, stage.now.instant.after(Duration::from_secs(9)));
-    stage.later(Duration::from_millis(8_999));
-    stage.tick();
-    assert!(stage.controller.image().brokers().is_active(NodeId(2)));
-    stage.later(Duration::from_millis(1));
-    stage.tick();
-    assert!(!stage.controller.image().brokers().is_active(NodeId(2)));
-    assert!(stage.controller.image().brokers().is_active(NodeId(1)));
-    assert_eq!(stage.controller.wake_at(), None);
+    let mut harness = Harness::new(Options { local: Some(NodeId(1)), ..Options::default() });
+    harness.ask(registration(1, false)).expect("registered");
+    harness.ask(registration(2, false)).expect("registered");
+    let wake = harness.controller.wake_at().expect("the session of broker 2 is tracked");
+    assert_eq!(wake, harness.now.instant.after(Duration::from_secs(9)));
+    harness.later(Duration::from_millis(8_999));
+    harness.tick();
+    assert!(harness.controller.image().brokers().is_active(NodeId(2)));
+    harness.later(Duration::from_millis(1));
+    harness.tick();
+    assert!(!harness.controller.image().brokers().is_active(NodeId(2)));
+    assert!(harness.controller.image().brokers().is_active(NodeId(1)));
+    assert_eq!(harness.controller.wake_at(), None);
 }
 
 #[test]
 fn a_new_controller_gives_every_broker_a_full_session() {
-    let mut stage = Stage::with_brokers(&[1]);
-    stage.later(Duration::from_secs(60));
-    let image = stage.controller.image().clone();
-    stage.controller = Controller::new(image, Arc::default(), Arc::new(AnyConfig));
-    stage.tick();
-    assert!(stage.controller.image().brokers().is_active(NodeId(1)));
-    assert_eq!(stage.controller.wake_at(), Some(stage.now.instant.after(Duration::from_secs(9))));
+    let mut harness = Harness::with_brokers(&[1]);
+    harness.later(Duration::from_secs(60));
+    let image = harness.controller.image().clone();
+    harness.controller = Controller::new(image, Arc::default(), Arc::new(AnyConfig));
+    harness.tick();
+    assert!(harness.controller.image().brokers().is_active(NodeId(1)));
+    assert_eq!(
+        harness.controller.wake_at(),
+        Some(harness.now.instant.after(Duration::from_secs(9)))
+    );
 }
 
 #[test]
-fn the_session_of_the_previous_controllers_broker_began_when_it_was_last_heard() {
-    let mut stage = Stage::with_brokers(&[1, 2]);
-    let image = stage.controller.image().clone();
+fn the_session_of_the_previous_controller_counts_from_its_last_message() {
+    let mut harness = Harness::with_brokers(&[1, 2]);
+    let image = harness.controller.image().clone();
     let mut ends_after = |silence| {
         let controller = Controller::new(image.clone(), Arc::default(), Arc::new(AnyConfig));
-        let heard = stage.now.instant;
-        stage.later(Duration::from_secs(silence));
-        stage.controller = controller.after(NodeId(1), heard);
-        stage.tick();
-        stage.controller.wake_at().expect("two sessions").since(heard).as_secs_f64()
+        let heard = harness.now.instant;
+        harness.later(Duration::from_secs(silence));
+        harness.controller = controller.after(NodeId(1), heard);
+        harness.tick();
+        harness.controller.wake_at().expect("two sessions").since(heard).as_secs_f64()
     };
     assert_eq!(ends_after(3), 9.0, "a full session since the last heartbeat");
     assert_eq!(ends_after(8), 12.5, "half a session remains to send a heartbeat");
@@ -100,8 +103,8 @@ fn the_session_of_the_previous_controllers_broker_began_when_it_was_last_heard()
 
 #[test]
 fn a_fenced_broker_is_unfenced_once_it_has_caught_up() {
-    let mut stage = Stage::new(Options::default());
-    let epoch = stage.ask(registration(1, true)).expect("registered");
+    let mut harness = Harness::new(Options::default());
+    let epoch = harness.ask(registration(1, true)).expect("registered");
     let beat = |caught_up| Heartbeat {
         id: NodeId(1),
         epoch,
@@ -110,18 +113,18 @@ fn a_fenced_broker_is_unfenced_once_it_has_caught_up() {
         want_shut_down: false,
         read_only: false,
     };
-    assert!(stage.ask(beat(false)).expect("a current epoch").fenced);
-    assert!(!stage.ask(beat(true)).expect("a current epoch").fenced);
+    assert!(harness.ask(beat(false)).expect("a current epoch").fenced);
+    assert!(!harness.ask(beat(true)).expect("a current epoch").fenced);
     let stale = Heartbeat { epoch: 0, ..beat(true) };
-    assert_eq!(code(stage.ask(stale)), ErrorCode::StaleBrokerEpoch);
+    assert_eq!(code(harness.ask(stale)), ErrorCode::StaleBrokerEpoch);
 }
 
 #[test]
 fn a_broker_may_shut_down_after_its_leaderships_have_moved() {
-    let mut stage = Stage::with_brokers(&[1, 2]);
-    let mut topic = stage.new_topic("logs", -1, -1);
+    let mut harness = Harness::with_brokers(&[1, 2]);
+    let mut topic = harness.new_topic("logs", -1, -1);
     topic.assignments = vec![(PartitionIndex(0), nodes(&[1, 2]))];
-    stage.create_one(topic).expect("created");
+    harness.create_one(topic).expect("created");
     let stop = Heartbeat {
         id: NodeId(1),
         epoch: 1,
@@ -130,74 +133,74 @@ fn a_broker_may_shut_down_after_its_leaderships_have_moved() {
         want_shut_down: true,
         read_only: false,
     };
-    let reply = stage.ask(stop).expect("a current epoch");
+    let reply = harness.ask(stop).expect("a current epoch");
     assert!(reply.should_shut_down);
-    assert_eq!(stage.partition("logs", 0).leader, Some(NodeId(2)));
-    assert!(stage.ask(stop).expect("a current epoch").fenced);
+    assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(2)));
+    assert!(harness.ask(stop).expect("a current epoch").fenced);
 }
 
 #[test]
 fn producer_ids_are_allocated_in_blocks_and_never_twice() {
-    let mut stage = Stage::with_brokers(&[1]);
+    let mut harness = Harness::with_brokers(&[1]);
     let ask = AllocateProducerIds { broker: NodeId(1), broker_epoch: 1 };
     let blocks: Vec<i64> =
-        (0..3).map(|_| stage.ask(ask).expect("a current epoch").first.get()).collect();
+        (0..3).map(|_| harness.ask(ask).expect("a current epoch").first.get()).collect();
     assert_eq!(blocks, [0, 1_000, 2_000]);
     let stale = AllocateProducerIds { broker_epoch: 7, ..ask };
-    assert_eq!(code(stage.ask(stale)), ErrorCode::StaleBrokerEpoch);
+    assert_eq!(code(harness.ask(stale)), ErrorCode::StaleBrokerEpoch);
 }
 
 #[test]
 fn an_unregistered_broker_leads_no_partitions() {
-    let mut stage = Stage::with_brokers(&[1, 2]);
-    stage.create("logs", 4, 2);
-    assert_eq!(stage.ask(UnregisterBroker { id: NodeId(1) }), Ok(()));
+    let mut harness = Harness::with_brokers(&[1, 2]);
+    harness.create("logs", 4, 2);
+    assert_eq!(harness.ask(UnregisterBroker { id: NodeId(1) }), Ok(()));
     for index in 0..4 {
-        assert_eq!(stage.partition("logs", index).leader, Some(NodeId(2)));
+        assert_eq!(harness.partition("logs", index).leader, Some(NodeId(2)));
     }
-    let unknown = stage.ask(UnregisterBroker { id: NodeId(1) });
+    let unknown = harness.ask(UnregisterBroker { id: NodeId(1) });
     assert_eq!(code(unknown), ErrorCode::BrokerIdNotRegistered);
 }
 
 #[test]
 fn lowering_a_feature_requires_an_explicit_downgrade() {
     let known = KnownFeature { name: "group.version".into(), levels: 0..=2 };
-    let mut stage = Stage::new(Options { features: vec![known], ..Options::default() });
+    let mut harness = Harness::new(Options { features: vec![known], ..Options::default() });
     let update = |name: &str, level, allow_downgrade| {
         let update = FeatureUpdate { name: name.into(), level, allow_downgrade };
         UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() }
     };
-    assert_eq!(stage.ask(update("group.version", 2, false)), Ok(()));
-    let refused = stage.ask(update("group.version", 1, false));
+    assert_eq!(harness.ask(update("group.version", 2, false)), Ok(()));
+    let refused = harness.ask(update("group.version", 1, false));
     assert_eq!(code(refused), ErrorCode::InvalidUpdateVersion);
-    assert_eq!(stage.ask(update("group.version", 1, true)), Ok(()));
-    let refused = stage.ask(update("group.version", 2, true));
+    assert_eq!(harness.ask(update("group.version", 1, true)), Ok(()));
+    let refused = harness.ask(update("group.version", 2, true));
     assert_eq!(code(refused), ErrorCode::InvalidUpdateVersion, "this is not a downgrade");
-    assert_eq!(stage.ask(update("group.version", 0, true)), Ok(()));
-    assert_eq!(stage.controller.image().features().level("group.version"), 0);
-    assert_eq!(stage.controller.image().features().iter().count(), 0);
+    assert_eq!(harness.ask(update("group.version", 0, true)), Ok(()));
+    assert_eq!(harness.controller.image().features().level("group.version"), 0);
+    assert_eq!(harness.controller.image().features().iter().count(), 0);
 }
 
 #[test]
 fn an_unsupported_feature_level_is_never_finalized() {
-    let mut stage = Stage::new(Options::default());
+    let mut harness = Harness::new(Options::default());
     for (name, level) in [(METADATA_VERSION, 34), (METADATA_VERSION, 0), ("x.version", 1)] {
         let update = FeatureUpdate { name: name.into(), level, allow_downgrade: true };
         let update =
             UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() };
-        assert_eq!(code(stage.ask(update)), ErrorCode::InvalidUpdateVersion);
+        assert_eq!(code(harness.ask(update)), ErrorCode::InvalidUpdateVersion);
     }
     let without = FeatureUpdate { name: "x.version".into(), level: 0, allow_downgrade: true };
     let without =
         UpdateFeatures { updates: vec![without], validate_only: false, known: Vec::new() };
-    assert_eq!(stage.ask(without), Ok(()), "the feature is already off");
-    assert!(stage.log.is_empty());
+    assert_eq!(harness.ask(without), Ok(()), "the feature is already off");
+    assert!(harness.log.is_empty());
 }
 
 #[test]
 fn if_one_node_does_not_support_a_feature_none_of_the_requested_features_change() {
     let known = |last| KnownFeature { name: "group.version".into(), levels: 0..=last };
-    let mut stage = Stage::new(Options { features: vec![known(2)], ..Options::default() });
+    let mut harness = Harness::new(Options { features: vec![known(2)], ..Options::default() });
     let update =
         |level| FeatureUpdate { name: "group.version".into(), level, allow_downgrade: false };
     let mut request = UpdateFeatures {
@@ -205,37 +208,37 @@ fn if_one_node_does_not_support_a_feature_none_of_the_requested_features_change(
         validate_only: false,
         known: vec![(NodeId(1), vec![known(2)]), (NodeId(7), vec![known(1)])],
     };
-    let refusal = stage.ask(request.clone()).expect_err("node 7 is older");
+    let refusal = harness.ask(request.clone()).expect_err("node 7 is older");
     let why = "feature group.version cannot be set to level 2: node 7 supports levels 0 to 1";
     assert_eq!(refusal.message, why);
-    assert!(stage.log.is_empty(), "either all features change or none");
+    assert!(harness.log.is_empty(), "either all features change or none");
     request.known[1].1 = vec![known(2)];
-    assert_eq!(stage.ask(request), Ok(()));
+    assert_eq!(harness.ask(request), Ok(()));
 }
 
 #[test]
 fn a_new_controller_completes_a_half_written_change() {
-    let mut stage = Stage::with_brokers(&[1, 2]);
-    stage.create("logs", 4, 2);
-    let before = stage.log.len();
-    stage.ask(UnregisterBroker { id: NodeId(1) }).expect("it is registered");
+    let mut harness = Harness::with_brokers(&[1, 2]);
+    harness.create("logs", 4, 2);
+    let before = harness.log.len();
+    harness.ask(UnregisterBroker { id: NodeId(1) }).expect("it is registered");
     // The entry with the broker's removal was committed, but not those with the changes of its partitions.
-    let half = Image::default().apply(&stage.log[..=before]);
+    let half = Image::default().apply(&harness.log[..=before]);
     assert!(half.check().is_err(), "a partition has an unregistered leader");
-    stage.controller = stage.controller.begin_again(half);
-    stage.tick();
-    assert_eq!(stage.controller.image().check(), Ok(()));
-    assert!((0..4).all(|index| stage.partition("logs", index).leader == Some(NodeId(2))));
+    harness.controller = harness.controller.restart_from(half);
+    harness.tick();
+    assert_eq!(harness.controller.image().check(), Ok(()));
+    assert!((0..4).all(|index| harness.partition("logs", index).leader == Some(NodeId(2))));
 }
 
 /// Regression: a broker that could not write kept its leaderships, and producers waited until someone freed space.
 #[test]
 fn a_broker_that_cannot_write_leads_only_partitions_without_other_in_sync_replicas() {
-    let mut stage = Stage::with_brokers(&[1, 2, 3]);
+    let mut harness = Harness::with_brokers(&[1, 2, 3]);
     for (name, replicas) in [("logs", nodes(&[1, 2])), ("single", nodes(&[1]))] {
-        let mut topic = stage.new_topic(name, -1, -1);
+        let mut topic = harness.new_topic(name, -1, -1);
         topic.assignments = vec![(PartitionIndex(0), replicas)];
-        stage.create_one(topic).expect("created");
+        harness.create_one(topic).expect("created");
     }
     let beat = |read_only| Heartbeat {
         id: NodeId(1),
@@ -245,21 +248,21 @@ fn a_broker_that_cannot_write_leads_only_partitions_without_other_in_sync_replic
         want_shut_down: false,
         read_only,
     };
-    assert!(!stage.ask(beat(true)).expect("a current epoch").fenced);
-    stage.leaders_react();
+    assert!(!harness.ask(beat(true)).expect("a current epoch").fenced);
+    harness.leaders_react();
     let stands = |topic| {
-        let partition = stage.partition(topic, 0);
+        let partition = harness.partition(topic, 0);
         (partition.leader, partition.isr.to_vec())
     };
     assert_eq!(stands("logs"), (Some(NodeId(2)), nodes(&[2])));
     assert_eq!(stands("single"), (Some(NodeId(1)), nodes(&[1])), "it can still be read");
-    stage.create("new", 2, 2);
-    assert!((0..2).all(|index| !stage.partition("new", index).replicas.contains(&NodeId(1))));
+    harness.create("new", 2, 2);
+    assert!((0..2).all(|index| !harness.partition("new", index).replicas.contains(&NodeId(1))));
 
-    let join = |stage: &mut Stage| {
-        let partition = stage.partition("logs", 0);
+    let join = |harness: &mut Harness| {
+        let partition = harness.partition("logs", 0);
         let change = IsrChange {
-            topic_id: stage.controller.image().topic("logs").expect("it exists").id,
+            topic_id: harness.controller.image().topic("logs").expect("it exists").id,
             partition: PartitionIndex(0),
             leader_epoch: partition.leader_epoch,
             partition_epoch: partition.partition_epoch,
@@ -268,28 +271,32 @@ fn a_broker_that_cannot_write_leads_only_partitions_without_other_in_sync_replic
         };
         let request =
             AlterPartition { broker: NodeId(2), broker_epoch: 2, partitions: vec![change] };
-        stage.ask(request).expect("a current epoch").remove(0).map(|state| state.isr.to_vec())
+        harness.ask(request).expect("a current epoch").remove(0).map(|state| state.isr.to_vec())
     };
-    assert_eq!(code(join(&mut stage)), ErrorCode::IneligibleReplica);
-    stage.ask(beat(false)).expect("a current epoch");
-    assert_eq!(join(&mut stage), Ok(nodes(&[2, 1])));
+    assert_eq!(code(join(&mut harness)), ErrorCode::IneligibleReplica);
+    harness.ask(beat(false)).expect("a current epoch");
+    assert_eq!(join(&mut harness), Ok(nodes(&[2, 1])));
 }
 
 #[test]
 fn partitions_of_a_failed_disk_are_led_by_another_in_sync_replica() {
-    let mut stage = Stage::with_brokers(&[1, 2]);
-    stage.create("both", 2, 2);
-    let topic = stage.controller.image().topic("both").expect("it exists").id;
+    let mut harness = Harness::with_brokers(&[1, 2]);
+    harness.create("both", 2, 2);
+    let topic = harness.controller.image().topic("both").expect("it exists").id;
     let partitions = (0..3).map(|index| (topic, PartitionIndex(index))).collect();
     let failed = ReplicasFailed { id: NodeId(1), epoch: 1, partitions };
     for _again in 0..2 {
-        assert_eq!(stage.ask(failed.clone()), Ok(()));
+        assert_eq!(harness.ask(failed.clone()), Ok(()));
         for index in 0..2 {
-            let partition = stage.partition("both", index);
+            let partition = harness.partition("both", index);
             assert_eq!((partition.leader, &*partition.isr), (Some(NodeId(2)), &nodes(&[2])[..]));
         }
     }
     let other = ReplicasFailed { id: NodeId(2), epoch: 2, ..failed };
-    assert_eq!(stage.ask(other), Ok(()));
-    assert_eq!(stage.partition("both", 0).leader, Some(NodeId(2)), "no other replica is complete");
+    assert_eq!(harness.ask(other), Ok(()));
+    assert_eq!(
+        harness.partition("both", 0).leader,
+        Some(NodeId(2)),
+        "no other replica is complete"
+    );
 }

@@ -41,11 +41,11 @@ impl ConfigRules for Rules {
     }
 }
 
-fn stage() -> Stage {
-    let mut stage = Stage::with_rules(Options::default(), Arc::new(Rules));
-    stage.ask(registration(1, false)).expect("registered");
-    stage.create("logs", 1, 1);
-    stage
+fn harness() -> Harness {
+    let mut harness = Harness::with_rules(Options::default(), Arc::new(Rules));
+    harness.ask(registration(1, false)).expect("registered");
+    harness.create("logs", 1, 1);
+    harness
 }
 
 fn logs() -> ConfigResource {
@@ -57,95 +57,95 @@ fn change(key: &str, operation: ConfigOperation, value: &str) -> ConfigChange {
     ConfigChange { key: key.into(), operation, value }
 }
 
-fn alter(stage: &mut Stage, changes: &[ConfigChange]) -> Result<(), Refusal> {
+fn alter(harness: &mut Harness, changes: &[ConfigChange]) -> Result<(), Refusal> {
     let resources = vec![(logs(), changes.to_vec())];
-    stage.ask(IncrementalAlterConfigs { resources, validate_only: false }).remove(0)
+    harness.ask(IncrementalAlterConfigs { resources, validate_only: false }).remove(0)
 }
 
-fn values(stage: &Stage) -> Vec<(String, String)> {
-    let values = stage.controller.image().configs().of(&logs()).cloned().unwrap_or_default();
+fn values(harness: &Harness) -> Vec<(String, String)> {
+    let values = harness.controller.image().configs().of(&logs()).cloned().unwrap_or_default();
     values.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect()
 }
 
 #[test]
 fn keys_are_set_and_deleted_one_by_one() {
-    let mut stage = stage();
+    let mut harness = harness();
     let set = change("retention.ms", ConfigOperation::Set, "5");
-    assert_eq!(alter(&mut stage, std::slice::from_ref(&set)), Ok(()));
-    assert_eq!(values(&stage), [("retention.ms".into(), "5".into())]);
-    let before = stage.log.len();
-    assert_eq!(alter(&mut stage, &[set]), Ok(()));
-    assert_eq!(stage.log.len(), before, "an unchanged value is not written again");
-    assert_eq!(alter(&mut stage, &[change("retention.ms", ConfigOperation::Delete, "")]), Ok(()));
-    assert_eq!(values(&stage), []);
+    assert_eq!(alter(&mut harness, std::slice::from_ref(&set)), Ok(()));
+    assert_eq!(values(&harness), [("retention.ms".into(), "5".into())]);
+    let before = harness.log.len();
+    assert_eq!(alter(&mut harness, &[set]), Ok(()));
+    assert_eq!(harness.log.len(), before, "an unchanged value is not written again");
+    assert_eq!(alter(&mut harness, &[change("retention.ms", ConfigOperation::Delete, "")]), Ok(()));
+    assert_eq!(values(&harness), []);
 }
 
 #[test]
 fn appending_to_a_list_extends_its_current_value() {
-    let mut stage = stage();
+    let mut harness = harness();
     let append = |value: &str| [change("cleanup.policy", ConfigOperation::Append, value)];
-    assert_eq!(alter(&mut stage, &append("compact")), Ok(()));
-    assert_eq!(alter(&mut stage, &append("more")), Ok(()));
-    assert_eq!(values(&stage), [("cleanup.policy".into(), "delete,compact,more".into())]);
+    assert_eq!(alter(&mut harness, &append("compact")), Ok(()));
+    assert_eq!(alter(&mut harness, &append("more")), Ok(()));
+    assert_eq!(values(&harness), [("cleanup.policy".into(), "delete,compact,more".into())]);
 }
 
 #[test]
 fn an_obsolete_key_is_accepted_but_not_stored() {
-    let mut stage = stage();
-    let before = stage.log.len();
-    assert_eq!(alter(&mut stage, &[change("of.the.past", ConfigOperation::Set, "2.8")]), Ok(()));
-    let mut topic = stage.new_topic("old", 1, 1);
+    let mut harness = harness();
+    let before = harness.log.len();
+    assert_eq!(alter(&mut harness, &[change("of.the.past", ConfigOperation::Set, "2.8")]), Ok(()));
+    let mut topic = harness.new_topic("old", 1, 1);
     topic.configs = vec![("of.the.past".into(), Some("2.8".into()))];
-    assert!(stage.create_one(topic).is_ok());
-    assert!(!stage.log[before..].iter().any(|record| matches!(record, Record::Config(_))));
+    assert!(harness.create_one(topic).is_ok());
+    assert!(!harness.log[before..].iter().any(|record| matches!(record, Record::Config(_))));
 }
 
 #[test]
 fn a_key_that_conflicts_with_another_one_is_rejected() {
-    let mut stage = stage();
-    assert_eq!(alter(&mut stage, &[change("this", ConfigOperation::Set, "1")]), Ok(()));
+    let mut harness = harness();
+    assert_eq!(alter(&mut harness, &[change("this", ConfigOperation::Set, "1")]), Ok(()));
     let that = [change("that", ConfigOperation::Set, "1")];
-    assert_eq!(code(alter(&mut stage, &that)), ErrorCode::InvalidConfig);
-    assert_eq!(values(&stage), [("this".into(), "1".into())]);
+    assert_eq!(code(alter(&mut harness, &that)), ErrorCode::InvalidConfig);
+    assert_eq!(values(&harness), [("this".into(), "1".into())]);
 }
 
 #[test]
 fn one_invalid_key_rejects_the_whole_change() {
-    let mut stage = stage();
+    let mut harness = harness();
     let changes = [
         change("a", ConfigOperation::Set, "1"),
         change("retention.ms", ConfigOperation::Set, "soon"),
     ];
-    assert_eq!(code(alter(&mut stage, &changes)), ErrorCode::InvalidConfig);
-    assert_eq!(values(&stage), []);
+    assert_eq!(code(alter(&mut harness, &changes)), ErrorCode::InvalidConfig);
+    assert_eq!(values(&harness), []);
     let twice = [change("a", ConfigOperation::Set, "1"), change("a", ConfigOperation::Delete, "")];
-    assert_eq!(code(alter(&mut stage, &twice)), ErrorCode::InvalidRequest);
+    assert_eq!(code(alter(&mut harness, &twice)), ErrorCode::InvalidRequest);
     let null = ConfigChange { value: None, ..change("a", ConfigOperation::Set, "") };
-    assert_eq!(code(alter(&mut stage, &[null])), ErrorCode::InvalidRequest);
+    assert_eq!(code(alter(&mut harness, &[null])), ErrorCode::InvalidRequest);
     let long = [change("a", ConfigOperation::Set, &"x".repeat(40_000))];
-    assert_eq!(code(alter(&mut stage, &long)), ErrorCode::InvalidConfig);
+    assert_eq!(code(alter(&mut harness, &long)), ErrorCode::InvalidConfig);
 }
 
 #[test]
 fn alter_configs_replaces_all_keys() {
-    let mut stage = stage();
-    let replace = |stage: &mut Stage, values: &[(&str, Option<&str>)]| {
+    let mut harness = harness();
+    let replace = |harness: &mut Harness, values: &[(&str, Option<&str>)]| {
         let values = values.iter().map(|(key, value)| ((*key).into(), value.map(Into::into)));
         let resources = vec![(logs(), values.collect())];
-        stage.ask(AlterConfigs { resources, validate_only: false }).remove(0)
+        harness.ask(AlterConfigs { resources, validate_only: false }).remove(0)
     };
-    assert_eq!(replace(&mut stage, &[("a", Some("1")), ("b", Some("2"))]), Ok(()));
-    assert_eq!(replace(&mut stage, &[("b", Some("3"))]), Ok(()));
-    assert_eq!(values(&stage), [("b".into(), "3".into())]);
-    assert_eq!(code(replace(&mut stage, &[("c", None)])), ErrorCode::InvalidRequest);
-    assert_eq!(replace(&mut stage, &[]), Ok(()));
-    assert_eq!(values(&stage), []);
+    assert_eq!(replace(&mut harness, &[("a", Some("1")), ("b", Some("2"))]), Ok(()));
+    assert_eq!(replace(&mut harness, &[("b", Some("3"))]), Ok(()));
+    assert_eq!(values(&harness), [("b".into(), "3".into())]);
+    assert_eq!(code(replace(&mut harness, &[("c", None)])), ErrorCode::InvalidRequest);
+    assert_eq!(replace(&mut harness, &[]), Ok(()));
+    assert_eq!(values(&harness), []);
 }
 
 #[test]
 fn a_resource_must_exist_and_be_named_once_in_a_request() {
     use crate::metadata::ResourceKind::{Broker, ClientMetrics, Group, Topic};
-    let mut stage = stage();
+    let mut harness = harness();
     let table = [
         (Topic, "logs", ErrorCode::None),
         (Topic, "nothing", ErrorCode::UnknownTopicOrPartition),
@@ -162,7 +162,7 @@ fn a_resource_must_exist_and_be_named_once_in_a_request() {
         let changes = vec![change("k", ConfigOperation::Set, "v")];
         let resources = vec![(resource, changes)];
         let reply =
-            stage.ask(IncrementalAlterConfigs { resources, validate_only: false }).remove(0);
+            harness.ask(IncrementalAlterConfigs { resources, validate_only: false }).remove(0);
         assert_eq!(
             reply.map_or_else(|refusal| refusal.code, |()| ErrorCode::None),
             expected,
@@ -170,21 +170,21 @@ fn a_resource_must_exist_and_be_named_once_in_a_request() {
         );
     }
     let resources = vec![(logs(), vec![]), (logs(), vec![])];
-    let reply = stage.ask(IncrementalAlterConfigs { resources, validate_only: false });
+    let reply = harness.ask(IncrementalAlterConfigs { resources, validate_only: false });
     reply.into_iter().for_each(|each| assert_eq!(code(each), ErrorCode::InvalidRequest));
 }
 
 #[test]
 fn a_topic_is_not_created_with_an_invalid_configuration() {
-    let mut stage = stage();
-    let mut topic = stage.new_topic("new", 1, 1);
+    let mut harness = harness();
+    let mut topic = harness.new_topic("new", 1, 1);
     topic.configs = vec![("retention.ms".into(), Some("soon".into()))];
-    assert_eq!(code(stage.create_one(topic.clone())), ErrorCode::InvalidConfig);
-    assert!(stage.controller.image().topic("new").is_none());
+    assert_eq!(code(harness.create_one(topic.clone())), ErrorCode::InvalidConfig);
+    assert!(harness.controller.image().topic("new").is_none());
     topic.configs = vec![("retention.ms".into(), None)];
-    assert_eq!(code(stage.create_one(topic.clone())), ErrorCode::InvalidConfig);
+    assert_eq!(code(harness.create_one(topic.clone())), ErrorCode::InvalidConfig);
     topic.configs = vec![("retention.ms".into(), Some("5".into()))];
-    assert!(stage.create_one(topic).is_ok());
+    assert!(harness.create_one(topic).is_ok());
     let name = protocol::ids::TopicName::new("new").expect("a valid topic name");
-    assert!(stage.controller.image().configs().of_topic(&name).is_some());
+    assert!(harness.controller.image().configs().of_topic(&name).is_some());
 }

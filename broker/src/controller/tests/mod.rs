@@ -17,14 +17,14 @@ use crate::machine::Effects;
 use crate::metadata::Partition;
 
 /// A controller with its log, as a host would run it.
-pub(super) struct Stage {
+pub(super) struct Harness {
     pub(super) controller: Controller,
     pub(super) log: Vec<Record>,
     pub(super) now: Now,
     ids: u128,
 }
 
-impl Stage {
+impl Harness {
     /// Creates the controller of a new cluster.
     pub(super) fn new(options: Options) -> Self {
         Self::with_rules(options, Arc::new(AnyConfig))
@@ -38,11 +38,11 @@ impl Stage {
 
     /// Creates a controller with these brokers, all active.
     pub(super) fn with_brokers(ids: &[i32]) -> Self {
-        let mut stage = Self::new(Options::default());
+        let mut harness = Self::new(Options::default());
         for id in ids {
-            stage.ask(registration(*id, false)).expect("registered");
+            harness.ask(registration(*id, false)).expect("registered");
         }
-        stage
+        harness
     }
 
     /// Submits a request, applies its records and returns the reply.
@@ -91,7 +91,7 @@ impl Stage {
         reply.pop().expect("one reply for one topic")
     }
 
-    /// Acts as the live leaders after brokers have failed: each proposes an ISR without them.
+    /// Plays the role of the live leaders after brokers have failed: each proposes an ISR without them.
     pub(super) fn leaders_react(&mut self) {
         let image = self.controller.image().clone();
         let serves = |id: &NodeId| image.brokers().check_in_sync(*id, None).is_ok();

@@ -6,120 +6,124 @@ use protocol::ids::{LeaderEpoch, TopicName};
 use crate::metadata::ConfigResource;
 
 fn grow(
-    stage: &mut Stage,
+    harness: &mut Harness,
     count: i32,
     assignments: Option<Vec<Vec<NodeId>>>,
 ) -> Result<(), Refusal> {
     let topics = vec![MorePartitions { name: "logs".into(), count, assignments }];
-    stage.ask(CreatePartitions { topics, validate_only: false }).remove(0)
+    harness.ask(CreatePartitions { topics, validate_only: false }).remove(0)
 }
 
 /// Regression: 32 of 40 groups lost their offsets, since a group's partition depends on the number of partitions.
 #[test]
 fn coordinator_topics_cannot_get_more_partitions() {
-    let mut stage = Stage::with_brokers(&[1]);
+    let mut harness = Harness::with_brokers(&[1]);
     for name in ["__consumer_offsets", "__transaction_state"] {
-        stage.create(name, 50, 1);
+        harness.create(name, 50, 1);
         let topics = vec![MorePartitions { name: name.into(), count: 60, assignments: None }];
-        let reply = stage.ask(CreatePartitions { topics, validate_only: false }).remove(0);
+        let reply = harness.ask(CreatePartitions { topics, validate_only: false }).remove(0);
         assert_eq!(code(reply), ErrorCode::InvalidPartitions);
     }
 }
 
 #[test]
 fn a_topic_that_a_request_names_twice_is_neither_extended_nor_deleted() {
-    let mut stage = Stage::with_brokers(&[1]);
-    stage.create("logs", 1, 1);
+    let mut harness = Harness::with_brokers(&[1]);
+    harness.create("logs", 1, 1);
     let more = |count| MorePartitions { name: "logs".into(), count, assignments: None };
     let reply =
-        stage.ask(CreatePartitions { topics: vec![more(2), more(3)], validate_only: false });
+        harness.ask(CreatePartitions { topics: vec![more(2), more(3)], validate_only: false });
     reply.into_iter().for_each(|topic| assert_eq!(code(topic), ErrorCode::InvalidRequest));
     let topic = || TopicRef::Name("logs".into());
-    let reply = stage.ask(DeleteTopics { topics: vec![topic(), topic()] });
+    let reply = harness.ask(DeleteTopics { topics: vec![topic(), topic()] });
     reply.into_iter().for_each(|topic| assert_eq!(code(topic), ErrorCode::InvalidRequest));
-    assert_eq!(stage.partition("logs", 0).replicas.len(), 1);
+    assert_eq!(harness.partition("logs", 0).replicas.len(), 1);
 }
 
 #[test]
 fn the_partition_count_can_only_increase() {
-    let mut stage = Stage::with_brokers(&[1, 2]);
-    stage.create("logs", 2, 2);
-    assert_eq!(grow(&mut stage, 5, None), Ok(()));
-    assert_eq!(stage.partition("logs", 4).replicas.len(), 2);
-    assert_eq!(grow(&mut stage, 6, Some(vec![nodes(&[2, 1])])), Ok(()));
-    assert_eq!(*stage.partition("logs", 5).replicas, nodes(&[2, 1]));
+    let mut harness = Harness::with_brokers(&[1, 2]);
+    harness.create("logs", 2, 2);
+    assert_eq!(grow(&mut harness, 5, None), Ok(()));
+    assert_eq!(harness.partition("logs", 4).replicas.len(), 2);
+    assert_eq!(grow(&mut harness, 6, Some(vec![nodes(&[2, 1])])), Ok(()));
+    assert_eq!(*harness.partition("logs", 5).replicas, nodes(&[2, 1]));
     for count in [6, 5, 0, -1] {
-        assert_eq!(code(grow(&mut stage, count, None)), ErrorCode::InvalidPartitions);
+        assert_eq!(code(grow(&mut harness, count, None)), ErrorCode::InvalidPartitions);
     }
     let few = Some(vec![nodes(&[1, 2])]);
-    assert_eq!(code(grow(&mut stage, 8, few)), ErrorCode::InvalidReplicaAssignment);
+    assert_eq!(code(grow(&mut harness, 8, few)), ErrorCode::InvalidReplicaAssignment);
     let narrow = Some(vec![nodes(&[1])]);
-    assert_eq!(code(grow(&mut stage, 7, narrow)), ErrorCode::InvalidReplicaAssignment);
-    assert_eq!(code(grow(&mut stage, 50_000, None)), ErrorCode::PolicyViolation);
-    assert_eq!(stage.controller.image().topics().partition_count(), 6);
+    assert_eq!(code(grow(&mut harness, 7, narrow)), ErrorCode::InvalidReplicaAssignment);
+    assert_eq!(code(grow(&mut harness, 50_000, None)), ErrorCode::PolicyViolation);
+    assert_eq!(harness.controller.image().topics().partition_count(), 6);
 }
 
 #[test]
 fn the_limit_for_new_partitions_applies_to_the_whole_request() {
-    let mut stage = Stage::with_brokers(&[1]);
+    let mut harness = Harness::with_brokers(&[1]);
     let names = ["a", "b", "c"];
-    names.iter().for_each(|name| drop(stage.create(name, 1, 1)));
+    names.iter().for_each(|name| drop(harness.create(name, 1, 1)));
     let more =
         |name: &&str| MorePartitions { name: (*name).into(), count: 5_001, assignments: None };
     let topics = names.iter().map(more).collect();
-    let reply = stage.ask(CreatePartitions { topics, validate_only: false });
+    let reply = harness.ask(CreatePartitions { topics, validate_only: false });
     let codes: Vec<_> = reply.into_iter().map(|grown| grown.err().map(|why| why.code)).collect();
     assert_eq!(codes, [None, None, Some(ErrorCode::PolicyViolation)]);
 }
 
 /// Returns a topic whose partition 0 is led by broker 1, with broker 2 in sync.
-fn led_by_1() -> Stage {
-    let mut stage = Stage::with_brokers(&[1, 2]);
-    let mut topic = stage.new_topic("logs", -1, -1);
+fn led_by_1() -> Harness {
+    let mut harness = Harness::with_brokers(&[1, 2]);
+    let mut topic = harness.new_topic("logs", -1, -1);
     topic.assignments = vec![(PartitionIndex(0), nodes(&[1, 2]))];
-    stage.create_one(topic).expect("created");
-    stage
+    harness.create_one(topic).expect("created");
+    harness
 }
 
-fn proposal(stage: &Stage, isr: &[i32]) -> IsrChange {
-    let partition = stage.partition("logs", 0);
+fn proposal(harness: &Harness, isr: &[i32]) -> IsrChange {
+    let partition = harness.partition("logs", 0);
     IsrChange {
-        topic_id: stage.controller.image().topic("logs").expect("it exists").id,
+        topic_id: harness.controller.image().topic("logs").expect("it exists").id,
         partition: PartitionIndex(0),
         leader_epoch: partition.leader_epoch,
         partition_epoch: partition.partition_epoch,
         isr: nodes(isr),
-        joining: isr.iter().filter_map(|id| Some((NodeId(*id), epoch_of(stage, *id)?))).collect(),
+        joining: isr.iter().filter_map(|id| Some((NodeId(*id), epoch_of(harness, *id)?))).collect(),
     }
 }
 
-fn epoch_of(stage: &Stage, id: i32) -> Option<i64> {
-    Some(stage.controller.image().brokers().get(NodeId(id))?.epoch)
+fn epoch_of(harness: &Harness, id: i32) -> Option<i64> {
+    Some(harness.controller.image().brokers().get(NodeId(id))?.epoch)
 }
 
-fn propose(stage: &mut Stage, broker: i32, change: IsrChange) -> Result<PartitionState, Refusal> {
+fn propose(
+    harness: &mut Harness,
+    broker: i32,
+    change: IsrChange,
+) -> Result<PartitionState, Refusal> {
     let broker = NodeId(broker);
-    let broker_epoch = stage.controller.image().brokers().get(broker).expect("registered").epoch;
+    let broker_epoch = harness.controller.image().brokers().get(broker).expect("registered").epoch;
     let request = AlterPartition { broker, broker_epoch, partitions: vec![change] };
-    stage.ask(request).expect("a current epoch").remove(0)
+    harness.ask(request).expect("a current epoch").remove(0)
 }
 
 #[test]
 fn an_isr_change_requires_the_current_partition_epoch() {
-    let mut stage = led_by_1();
-    let shrink = proposal(&stage, &[1]);
-    let state = propose(&mut stage, 1, shrink.clone()).expect("the ISR shrinks");
+    let mut harness = led_by_1();
+    let shrink = proposal(&harness, &[1]);
+    let state = propose(&mut harness, 1, shrink.clone()).expect("the ISR shrinks");
     assert_eq!((&*state.isr, state.partition_epoch), (&nodes(&[1])[..], 1));
-    assert_eq!(code(propose(&mut stage, 1, shrink)), ErrorCode::InvalidUpdateVersion);
-    let widen = proposal(&stage, &[1, 2]);
-    assert!(propose(&mut stage, 1, widen).is_ok());
-    assert_eq!(stage.partition("logs", 0).partition_epoch, 2);
+    assert_eq!(code(propose(&mut harness, 1, shrink)), ErrorCode::InvalidUpdateVersion);
+    let widen = proposal(&harness, &[1, 2]);
+    assert!(propose(&mut harness, 1, widen).is_ok());
+    assert_eq!(harness.partition("logs", 0).partition_epoch, 2);
 }
 
 #[test]
 fn invalid_isr_changes_are_rejected() {
-    let mut stage = led_by_1();
-    let good = proposal(&stage, &[1]);
+    let mut harness = led_by_1();
+    let good = proposal(&harness, &[1]);
     let ahead = IsrChange { leader_epoch: LeaderEpoch(9), ..good.clone() };
     let unknown = IsrChange { topic_id: TopicId::ZERO, ..good.clone() };
     let missing = IsrChange { partition: PartitionIndex(7), ..good.clone() };
@@ -128,47 +132,47 @@ fn invalid_isr_changes_are_rejected() {
         (1, unknown, ErrorCode::UnknownTopicId),
         (1, missing, ErrorCode::UnknownTopicOrPartition),
         (2, good.clone(), ErrorCode::InvalidRequest),
-        (1, proposal(&stage, &[2]), ErrorCode::InvalidRequest),
-        (1, proposal(&stage, &[1, 1]), ErrorCode::InvalidRequest),
-        (1, proposal(&stage, &[1, 3]), ErrorCode::InvalidRequest),
+        (1, proposal(&harness, &[2]), ErrorCode::InvalidRequest),
+        (1, proposal(&harness, &[1, 1]), ErrorCode::InvalidRequest),
+        (1, proposal(&harness, &[1, 3]), ErrorCode::InvalidRequest),
     ];
     for (broker, change, expected) in table {
-        assert_eq!(code(propose(&mut stage, broker, change.clone())), expected, "{change:?}");
+        assert_eq!(code(propose(&mut harness, broker, change.clone())), expected, "{change:?}");
     }
     let request = AlterPartition { broker: NodeId(1), broker_epoch: 99, partitions: vec![good] };
-    assert_eq!(code(stage.ask(request)), ErrorCode::StaleBrokerEpoch);
+    assert_eq!(code(harness.ask(request)), ErrorCode::StaleBrokerEpoch);
 }
 
 #[test]
 fn a_fenced_broker_cannot_join_the_isr() {
-    let mut stage = led_by_1();
-    fence(&mut stage, 2);
-    assert_eq!(*stage.partition("logs", 0).isr, nodes(&[1]));
-    let widen = proposal(&stage, &[1, 2]);
-    assert_eq!(code(propose(&mut stage, 1, widen)), ErrorCode::IneligibleReplica);
+    let mut harness = led_by_1();
+    fence(&mut harness, 2);
+    assert_eq!(*harness.partition("logs", 0).isr, nodes(&[1]));
+    let widen = proposal(&harness, &[1, 2]);
+    assert_eq!(code(propose(&mut harness, 1, widen)), ErrorCode::IneligibleReplica);
 }
 
 #[test]
 fn a_restarted_broker_cannot_join_the_isr_with_its_previous_epoch() {
-    let mut stage = led_by_1();
-    fence(&mut stage, 2);
-    let back = heartbeat(&stage, 2);
-    stage.ask(back).expect("a current epoch");
-    let widen = proposal(&stage, &[1, 2]);
-    stage.later(Duration::from_secs(60));
+    let mut harness = led_by_1();
+    fence(&mut harness, 2);
+    let back = heartbeat(&harness, 2);
+    harness.ask(back).expect("a current epoch");
+    let widen = proposal(&harness, &[1, 2]);
+    harness.later(Duration::from_secs(60));
     let again = RegisterBroker { incarnation: Uuid::from_u128(9), ..registration(2, false) };
-    stage.ask(again).expect("registered again");
-    assert_eq!(stage.partition("logs", 0).partition_epoch, widen.partition_epoch);
-    assert_eq!(code(propose(&mut stage, 1, widen)), ErrorCode::IneligibleReplica);
-    let unheard = IsrChange { joining: Vec::new(), ..proposal(&stage, &[1, 2]) };
-    assert_eq!(code(propose(&mut stage, 1, unheard)), ErrorCode::IneligibleReplica);
-    let widen = proposal(&stage, &[1, 2]);
-    assert!(propose(&mut stage, 1, widen).is_ok());
+    harness.ask(again).expect("registered again");
+    assert_eq!(harness.partition("logs", 0).partition_epoch, widen.partition_epoch);
+    assert_eq!(code(propose(&mut harness, 1, widen)), ErrorCode::IneligibleReplica);
+    let unheard = IsrChange { joining: Vec::new(), ..proposal(&harness, &[1, 2]) };
+    assert_eq!(code(propose(&mut harness, 1, unheard)), ErrorCode::IneligibleReplica);
+    let widen = proposal(&harness, &[1, 2]);
+    assert!(propose(&mut harness, 1, widen).is_ok());
 }
 
-fn heartbeat(stage: &Stage, id: i32) -> Heartbeat {
+fn heartbeat(harness: &Harness, id: i32) -> Heartbeat {
     let id = NodeId(id);
-    let epoch = stage.controller.image().brokers().get(id).expect("registered").epoch;
+    let epoch = harness.controller.image().brokers().get(id).expect("registered").epoch;
     Heartbeat {
         id,
         epoch,
@@ -180,188 +184,188 @@ fn heartbeat(stage: &Stage, id: i32) -> Heartbeat {
 }
 
 /// Sends a heartbeat of a healthy broker.
-pub(super) fn hear_from(stage: &mut Stage, id: i32) {
-    let request = heartbeat(stage, id);
-    assert!(!stage.ask(request).expect("a current epoch").fenced);
+pub(super) fn hear_from(harness: &mut Harness, id: i32) {
+    let request = heartbeat(harness, id);
+    assert!(!harness.ask(request).expect("a current epoch").fenced);
 }
 
-fn fence(stage: &mut Stage, id: i32) {
-    let request = Heartbeat { want_fence: true, ..heartbeat(stage, id) };
-    assert!(stage.ask(request).expect("a current epoch").fenced);
-    stage.leaders_react();
+fn fence(harness: &mut Harness, id: i32) {
+    let request = Heartbeat { want_fence: true, ..heartbeat(harness, id) };
+    assert!(harness.ask(request).expect("a current epoch").fenced);
+    harness.leaders_react();
 }
 
 /// Regression: three brokers lost power and two returned. The ISR had shrunk to the third, though no leader had written without them.
 #[test]
 fn when_all_replicas_fail_at_once_the_first_to_return_leads() {
-    let mut stage = Stage::with_brokers(&[1, 2, 3]);
-    let mut topic = stage.new_topic("logs", -1, -1);
+    let mut harness = Harness::with_brokers(&[1, 2, 3]);
+    let mut topic = harness.new_topic("logs", -1, -1);
     topic.assignments = vec![(PartitionIndex(0), nodes(&[1, 2, 3]))];
-    stage.create_one(topic).expect("created");
+    harness.create_one(topic).expect("created");
     for id in [1, 2, 3] {
-        let request = Heartbeat { want_fence: true, ..heartbeat(&stage, id) };
-        assert!(stage.ask(request).expect("a current epoch").fenced);
+        let request = Heartbeat { want_fence: true, ..heartbeat(&harness, id) };
+        assert!(harness.ask(request).expect("a current epoch").fenced);
     }
-    let partition = stage.partition("logs", 0);
+    let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, &*partition.isr), (None, &nodes(&[1, 2, 3])[..]));
     let again = RegisterBroker { incarnation: Uuid::from_u128(9), ..registration(2, true) };
-    stage.ask(again).expect("registered again");
-    let back = heartbeat(&stage, 2);
-    assert!(!stage.ask(back).expect("a current epoch").fenced);
-    assert_eq!(stage.partition("logs", 0).leader, Some(NodeId(2)));
+    harness.ask(again).expect("registered again");
+    let back = heartbeat(&harness, 2);
+    assert!(!harness.ask(back).expect("a current epoch").fenced);
+    assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(2)));
 }
 
 /// Regression: 3,780 of 4,000 acknowledged records were lost, since a replica that was removed and added again counted as in sync.
 #[test]
 fn a_removed_replica_ends_the_leader_epoch() {
-    let mut stage = Stage::with_brokers(&[1, 2, 3]);
-    let mut topic = stage.new_topic("logs", -1, -1);
+    let mut harness = Harness::with_brokers(&[1, 2, 3]);
+    let mut topic = harness.new_topic("logs", -1, -1);
     topic.assignments = vec![(PartitionIndex(0), nodes(&[2, 3]))];
-    stage.create_one(topic).expect("created");
-    assert_eq!(reassign(&mut stage, Some(&[2])), Ok(()));
-    hear_from(&mut stage, 2);
-    let partition = stage.partition("logs", 0);
+    harness.create_one(topic).expect("created");
+    assert_eq!(reassign(&mut harness, Some(&[2])), Ok(()));
+    hear_from(&mut harness, 2);
+    let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, partition.leader_epoch), (Some(NodeId(2)), LeaderEpoch(1)));
     // The leader does not know of the change yet, and believes that 3 has everything.
-    let before = IsrChange { leader_epoch: LeaderEpoch(0), ..proposal(&stage, &[2, 3]) };
-    assert_eq!(reassign(&mut stage, Some(&[3])), Ok(()));
-    assert_eq!(code(propose(&mut stage, 2, before)), ErrorCode::FencedLeaderEpoch);
-    assert_eq!(*stage.partition("logs", 0).replicas, nodes(&[3, 2]));
-    assert_eq!(reassign(&mut stage, None), Ok(()));
-    let partition = stage.partition("logs", 0);
+    let before = IsrChange { leader_epoch: LeaderEpoch(0), ..proposal(&harness, &[2, 3]) };
+    assert_eq!(reassign(&mut harness, Some(&[3])), Ok(()));
+    assert_eq!(code(propose(&mut harness, 2, before)), ErrorCode::FencedLeaderEpoch);
+    assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[3, 2]));
+    assert_eq!(reassign(&mut harness, None), Ok(()));
+    let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, partition.leader_epoch), (&nodes(&[2])[..], LeaderEpoch(2)));
 }
 
 #[test]
 fn old_replicas_stay_until_the_new_ones_are_alive_and_in_sync() {
-    let mut stage = kept_by_1();
-    assert_eq!(reassign(&mut stage, Some(&[2, 3])), Ok(()));
-    let widen = proposal(&stage, &[1, 2]);
-    propose(&mut stage, 1, widen).expect("2 has caught up");
-    let request = Heartbeat { want_fence: true, ..heartbeat(&stage, 2) };
-    stage.ask(request).expect("a current epoch");
-    let widen = proposal(&stage, &[1, 2, 3]);
-    propose(&mut stage, 1, widen).expect("3 has caught up");
-    assert_eq!(stage.partition("logs", 0).replicas.len(), 3, "2 is down");
-    let back = heartbeat(&stage, 2);
-    stage.ask(back).expect("a current epoch");
-    assert_eq!(*stage.partition("logs", 0).replicas, nodes(&[2, 3]));
+    let mut harness = kept_by_1();
+    assert_eq!(reassign(&mut harness, Some(&[2, 3])), Ok(()));
+    let widen = proposal(&harness, &[1, 2]);
+    propose(&mut harness, 1, widen).expect("2 has caught up");
+    let request = Heartbeat { want_fence: true, ..heartbeat(&harness, 2) };
+    harness.ask(request).expect("a current epoch");
+    let widen = proposal(&harness, &[1, 2, 3]);
+    propose(&mut harness, 1, widen).expect("3 has caught up");
+    assert_eq!(harness.partition("logs", 0).replicas.len(), 3, "2 is down");
+    let back = heartbeat(&harness, 2);
+    harness.ask(back).expect("a current epoch");
+    assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[2, 3]));
 }
 
 #[test]
 fn a_replica_that_lost_records_leaves_the_isr_even_if_it_is_the_last_one() {
-    let mut stage = led_by_1();
-    let topic = stage.controller.image().topic("logs").expect("it exists").id;
+    let mut harness = led_by_1();
+    let topic = harness.controller.image().topic("logs").expect("it exists").id;
     let partitions = vec![(topic, PartitionIndex(0)), (TopicId::ZERO, PartitionIndex(0))];
-    let shrink = proposal(&stage, &[1]);
-    propose(&mut stage, 1, shrink).expect("2 is behind");
-    fence(&mut stage, 1);
+    let shrink = proposal(&harness, &[1]);
+    propose(&mut harness, 1, shrink).expect("2 is behind");
+    fence(&mut harness, 1);
     let again = RegisterBroker { incarnation: Uuid::from_u128(9), ..registration(1, true) };
-    let epoch = stage.ask(again).expect("registered again");
-    assert_eq!(stage.ask(ReplicasLost { id: NodeId(1), epoch, partitions }), Ok(()));
-    let back = heartbeat(&stage, 1);
-    stage.ask(back).expect("a current epoch");
-    let partition = stage.partition("logs", 0);
+    let epoch = harness.ask(again).expect("registered again");
+    assert_eq!(harness.ask(ReplicasLost { id: NodeId(1), epoch, partitions }), Ok(()));
+    let back = heartbeat(&harness, 1);
+    harness.ask(back).expect("a current epoch");
+    let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, &*partition.isr), (None, &nodes(&[])[..]));
 }
 
 #[test]
 fn a_fenced_leader_is_replaced_from_the_isr_which_always_keeps_its_last_replica() {
-    let mut stage = led_by_1();
-    fence(&mut stage, 1);
-    let partition = stage.partition("logs", 0);
+    let mut harness = led_by_1();
+    fence(&mut harness, 1);
+    let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, partition.leader_epoch), (Some(NodeId(2)), LeaderEpoch(1)));
     assert_eq!(*partition.isr, nodes(&[2]));
-    fence(&mut stage, 2);
-    let partition = stage.partition("logs", 0);
+    fence(&mut harness, 2);
+    let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, partition.leader_epoch), (None, LeaderEpoch(2)));
     assert_eq!(*partition.isr, nodes(&[2]), "only broker 2 is known to be complete");
-    let back = heartbeat(&stage, 1);
-    assert!(!stage.ask(back).expect("a current epoch").fenced);
-    assert_eq!(stage.partition("logs", 0).leader, None, "broker 1 may lack records");
-    let back = heartbeat(&stage, 2);
-    stage.ask(back).expect("a current epoch");
-    let partition = stage.partition("logs", 0);
+    let back = heartbeat(&harness, 1);
+    assert!(!harness.ask(back).expect("a current epoch").fenced);
+    assert_eq!(harness.partition("logs", 0).leader, None, "broker 1 may lack records");
+    let back = heartbeat(&harness, 2);
+    harness.ask(back).expect("a current epoch");
+    let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, partition.leader_epoch), (Some(NodeId(2)), LeaderEpoch(3)));
 }
 
-fn elect_preferred(stage: &mut Stage) -> Result<(), Refusal> {
+fn elect_preferred(harness: &mut Harness) -> Result<(), Refusal> {
     let partitions = Some(vec![("logs".to_owned(), PartitionIndex(0))]);
-    stage.ask(ElectLeaders { unclean: false, partitions }).remove(0).outcome
+    harness.ask(ElectLeaders { unclean: false, partitions }).remove(0).outcome
 }
 
 /// `replicas` are those that have reported their log ends, best first.
 fn elect_unclean(
-    stage: &mut Stage,
+    harness: &mut Harness,
     replicas: &[i32],
     only_if_enabled: bool,
 ) -> Result<(), Refusal> {
     let replicas = nodes(replicas);
     let election = UncleanElection { topic: "logs".into(), partition: PartitionIndex(0), replicas };
     let request = UncleanElections { partitions: vec![election], only_if_enabled };
-    stage.ask(request).remove(0).outcome
+    harness.ask(request).remove(0).outcome
 }
 
 #[test]
 fn the_preferred_replica_is_elected_if_it_is_in_sync() {
-    let mut stage = led_by_1();
-    assert_eq!(code(elect_preferred(&mut stage)), ErrorCode::ElectionNotNeeded);
-    fence(&mut stage, 1);
-    assert_eq!(code(elect_preferred(&mut stage)), ErrorCode::PreferredLeaderNotAvailable);
-    let back = heartbeat(&stage, 1);
-    stage.ask(back).expect("a current epoch");
-    let widen = proposal(&stage, &[2, 1]);
-    propose(&mut stage, 2, widen).expect("the ISR expands");
-    assert_eq!(elect_preferred(&mut stage), Ok(()));
-    assert_eq!(stage.partition("logs", 0).leader, Some(NodeId(1)));
+    let mut harness = led_by_1();
+    assert_eq!(code(elect_preferred(&mut harness)), ErrorCode::ElectionNotNeeded);
+    fence(&mut harness, 1);
+    assert_eq!(code(elect_preferred(&mut harness)), ErrorCode::PreferredLeaderNotAvailable);
+    let back = heartbeat(&harness, 1);
+    harness.ask(back).expect("a current epoch");
+    let widen = proposal(&harness, &[2, 1]);
+    propose(&mut harness, 2, widen).expect("the ISR expands");
+    assert_eq!(elect_preferred(&mut harness), Ok(()));
+    assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(1)));
     let unknown =
         ElectLeaders { unclean: false, partitions: Some(vec![("x".into(), PartitionIndex(0))]) };
-    assert_eq!(code(stage.ask(unknown).remove(0).outcome), ErrorCode::UnknownTopicOrPartition);
+    assert_eq!(code(harness.ask(unknown).remove(0).outcome), ErrorCode::UnknownTopicOrPartition);
 }
 
 #[test]
 fn an_unclean_election_takes_the_best_live_replica_and_only_when_there_is_no_leader() {
-    let mut stage = Stage::with_brokers(&[1, 2, 3]);
-    let mut topic = stage.new_topic("logs", -1, -1);
+    let mut harness = Harness::with_brokers(&[1, 2, 3]);
+    let mut topic = harness.new_topic("logs", -1, -1);
     topic.assignments = vec![(PartitionIndex(0), nodes(&[1, 2, 3]))];
-    stage.create_one(topic).expect("created");
-    let refused = elect_unclean(&mut stage, &[3, 2], false);
+    harness.create_one(topic).expect("created");
+    let refused = elect_unclean(&mut harness, &[3, 2], false);
     assert_eq!(code(refused), ErrorCode::ElectionNotNeeded);
-    let shrink = proposal(&stage, &[1]);
-    propose(&mut stage, 1, shrink).expect("the others are behind");
-    fence(&mut stage, 1);
-    let refused = elect_unclean(&mut stage, &[], false);
+    let shrink = proposal(&harness, &[1]);
+    propose(&mut harness, 1, shrink).expect("the others are behind");
+    fence(&mut harness, 1);
+    let refused = elect_unclean(&mut harness, &[], false);
     assert_eq!(code(refused), ErrorCode::EligibleLeadersNotAvailable);
-    let refused = elect_unclean(&mut stage, &[9], false);
+    let refused = elect_unclean(&mut harness, &[9], false);
     assert_eq!(code(refused), ErrorCode::EligibleLeadersNotAvailable, "it has no replica");
-    assert_eq!(elect_unclean(&mut stage, &[1, 3, 2], false), Ok(()));
-    let partition = stage.partition("logs", 0);
+    assert_eq!(elect_unclean(&mut harness, &[1, 3, 2], false), Ok(()));
+    let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, &*partition.isr), (Some(NodeId(3)), &nodes(&[3])[..]));
 }
 
 #[test]
 fn an_automatic_unclean_election_must_be_enabled_for_the_topic() {
-    let mut stage = led_by_1();
-    let shrink = proposal(&stage, &[1]);
-    propose(&mut stage, 1, shrink).expect("2 is behind");
-    fence(&mut stage, 1);
-    let refused = elect_unclean(&mut stage, &[2], true);
+    let mut harness = led_by_1();
+    let shrink = proposal(&harness, &[1]);
+    propose(&mut harness, 1, shrink).expect("2 is behind");
+    fence(&mut harness, 1);
+    let refused = elect_unclean(&mut harness, &[2], true);
     assert_eq!(code(refused), ErrorCode::EligibleLeadersNotAvailable);
     let allow = ConfigChange::set("unclean.leader.election.enable".into(), "true".into());
     let logs = ConfigResource::topic(&TopicName::new("logs").expect("a valid topic name"));
     let resources = vec![(logs, vec![allow])];
-    stage.ask(IncrementalAlterConfigs { resources, validate_only: false });
-    assert_eq!(elect_unclean(&mut stage, &[2], true), Ok(()));
-    let partition = stage.partition("logs", 0);
+    harness.ask(IncrementalAlterConfigs { resources, validate_only: false });
+    assert_eq!(elect_unclean(&mut harness, &[2], true), Ok(()));
+    let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, &*partition.isr), (Some(NodeId(2)), &nodes(&[2])[..]));
 }
 
-fn reassign(stage: &mut Stage, replicas: Option<&[i32]>) -> Result<(), Refusal> {
-    reassign_with(stage, replicas, true)
+fn reassign(harness: &mut Harness, replicas: Option<&[i32]>) -> Result<(), Refusal> {
+    reassign_with(harness, replicas, true)
 }
 
 fn reassign_with(
-    stage: &mut Stage,
+    harness: &mut Harness,
     replicas: Option<&[i32]>,
     may_change_factor: bool,
 ) -> Result<(), Refusal> {
@@ -370,43 +374,43 @@ fn reassign_with(
         partition: PartitionIndex(0),
         replicas: replicas.map(nodes),
     };
-    stage.ask(AlterReassignments { partitions: vec![one], may_change_factor }).remove(0)
+    harness.ask(AlterReassignments { partitions: vec![one], may_change_factor }).remove(0)
 }
 
 /// Returns three brokers, and a topic that only broker 1 has a replica of.
-fn kept_by_1() -> Stage {
-    let mut stage = Stage::with_brokers(&[1, 2, 3]);
-    let mut topic = stage.new_topic("logs", -1, -1);
+fn kept_by_1() -> Harness {
+    let mut harness = Harness::with_brokers(&[1, 2, 3]);
+    let mut topic = harness.new_topic("logs", -1, -1);
     topic.assignments = vec![(PartitionIndex(0), nodes(&[1]))];
-    stage.create_one(topic).expect("created");
-    stage
+    harness.create_one(topic).expect("created");
+    harness
 }
 
 #[test]
 fn a_replica_can_be_moved_without_permission_to_change_the_replication_factor() {
-    let mut stage = kept_by_1();
-    let refused = reassign_with(&mut stage, Some(&[1, 2]), false).expect_err("a factor of two");
+    let mut harness = kept_by_1();
+    let refused = reassign_with(&mut harness, Some(&[1, 2]), false).expect_err("a factor of two");
     assert_eq!(refused.code, ErrorCode::InvalidReplicationFactor);
-    assert_eq!(reassign_with(&mut stage, Some(&[2]), false), Ok(()));
+    assert_eq!(reassign_with(&mut harness, Some(&[2]), false), Ok(()));
     // While 2 copies the log, both are replicas, and one of them will be removed.
-    assert_eq!(reassign_with(&mut stage, Some(&[3]), false), Ok(()));
-    assert_eq!(reassign_with(&mut stage, None, false), Ok(()));
-    assert_eq!(*stage.partition("logs", 0).replicas, nodes(&[1])[..]);
+    assert_eq!(reassign_with(&mut harness, Some(&[3]), false), Ok(()));
+    assert_eq!(reassign_with(&mut harness, None, false), Ok(()));
+    assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[1])[..]);
 }
 
 #[test]
 fn old_replicas_are_removed_once_all_new_ones_are_in_sync() {
-    let mut stage = kept_by_1();
-    assert_eq!(reassign(&mut stage, Some(&[2, 3])), Ok(()));
-    let partition = stage.partition("logs", 0);
+    let mut harness = kept_by_1();
+    assert_eq!(reassign(&mut harness, Some(&[2, 3])), Ok(()));
+    let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, &*partition.isr), (&nodes(&[2, 3, 1])[..], &nodes(&[1])[..]));
     assert_eq!((partition.leader, partition.settled_replicas()), (Some(NodeId(1)), 1));
-    let widen = proposal(&stage, &[1, 2]);
-    propose(&mut stage, 1, widen).expect("2 has caught up");
-    assert_eq!(stage.partition("logs", 0).replicas.len(), 3, "3 has not");
-    let widen = proposal(&stage, &[1, 2, 3]);
-    propose(&mut stage, 1, widen).expect("3 has caught up");
-    let partition = stage.partition("logs", 0);
+    let widen = proposal(&harness, &[1, 2]);
+    propose(&mut harness, 1, widen).expect("2 has caught up");
+    assert_eq!(harness.partition("logs", 0).replicas.len(), 3, "3 has not");
+    let widen = proposal(&harness, &[1, 2, 3]);
+    propose(&mut harness, 1, widen).expect("3 has caught up");
+    let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, &*partition.isr), (&nodes(&[2, 3])[..], &nodes(&[2, 3])[..]));
     assert_eq!((partition.leader, partition.leader_epoch), (Some(NodeId(2)), LeaderEpoch(1)));
     assert!(partition.reassignment.is_none());
@@ -415,24 +419,24 @@ fn old_replicas_are_removed_once_all_new_ones_are_in_sync() {
 #[test]
 fn coordinator_topics_get_more_replicas_when_brokers_join() {
     let names = [TopicName::CONSUMER_OFFSETS, TopicName::TRANSACTION_STATE];
-    let mut stage = Stage::new(Options {
+    let mut harness = Harness::new(Options {
         offsets_replication_factor: 3,
         transactions_replication_factor: 2,
         ..Options::default()
     });
-    stage.ask(registration(1, false)).expect("registered");
+    harness.ask(registration(1, false)).expect("registered");
     for name in names {
-        let topic = stage.new_topic(name, 3, 1);
-        stage.create_one(topic).expect("created");
+        let topic = harness.new_topic(name, 3, 1);
+        harness.create_one(topic).expect("created");
     }
     for id in [2, 3, 4] {
-        stage.ask(registration(id, true)).expect("registered");
-        let serves = heartbeat(&stage, id);
-        stage.ask(serves).expect("a current epoch");
+        harness.ask(registration(id, true)).expect("registered");
+        let serves = heartbeat(&harness, id);
+        harness.ask(serves).expect("a current epoch");
     }
     for (name, copies) in names.into_iter().zip([3, 2]) {
         for index in 0..3 {
-            let partition = stage.partition(name, index);
+            let partition = harness.partition(name, index);
             assert_eq!((partition.replicas.len(), &*partition.isr), (copies, &nodes(&[1])[..]));
         }
     }
@@ -440,15 +444,15 @@ fn coordinator_topics_get_more_replicas_when_brokers_join() {
 
 #[test]
 fn a_reassignment_in_progress_can_be_cancelled() {
-    let mut stage = kept_by_1();
-    assert_eq!(code(reassign(&mut stage, None)), ErrorCode::NoReassignmentInProgress);
-    assert_eq!(reassign(&mut stage, Some(&[2, 3])), Ok(()));
-    assert_eq!(reassign(&mut stage, None), Ok(()));
-    let partition = stage.partition("logs", 0);
+    let mut harness = kept_by_1();
+    assert_eq!(code(reassign(&mut harness, None)), ErrorCode::NoReassignmentInProgress);
+    assert_eq!(reassign(&mut harness, Some(&[2, 3])), Ok(()));
+    assert_eq!(reassign(&mut harness, None), Ok(()));
+    let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, &*partition.isr), (&nodes(&[1])[..], &nodes(&[1])[..]));
     assert!(partition.reassignment.is_none());
     for wrong in [&[][..], &[9], &[1, 1]] {
-        let refused = reassign(&mut stage, Some(wrong));
+        let refused = reassign(&mut harness, Some(wrong));
         assert_eq!(code(refused), ErrorCode::InvalidReplicaAssignment, "{wrong:?}");
     }
 }
@@ -456,16 +460,16 @@ fn a_reassignment_in_progress_can_be_cancelled() {
 /// Regression, found by a seed: the original replica had just lost its disk when the reassignment was cancelled.
 #[test]
 fn a_cancelled_replica_that_is_complete_stays_until_the_others_prove_that_they_are_alive() {
-    let mut stage = kept_by_1();
-    assert_eq!(reassign(&mut stage, Some(&[1, 2, 3])), Ok(()));
-    let widen = proposal(&stage, &[1, 2]);
-    propose(&mut stage, 1, widen).expect("2 has caught up");
+    let mut harness = kept_by_1();
+    assert_eq!(reassign(&mut harness, Some(&[1, 2, 3])), Ok(()));
+    let widen = proposal(&harness, &[1, 2]);
+    propose(&mut harness, 1, widen).expect("2 has caught up");
     for _ in 0..2 {
-        assert_eq!(reassign(&mut stage, None), Ok(()));
-        assert_eq!(*stage.partition("logs", 0).replicas, nodes(&[1, 2]));
+        assert_eq!(reassign(&mut harness, None), Ok(()));
+        assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[1, 2]));
     }
-    hear_from(&mut stage, 1);
-    let partition = stage.partition("logs", 0);
+    hear_from(&mut harness, 1);
+    let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, &*partition.isr), (&nodes(&[1])[..], &nodes(&[1])[..]));
     assert!(partition.reassignment.is_none());
 }
@@ -473,34 +477,34 @@ fn a_cancelled_replica_that_is_complete_stays_until_the_others_prove_that_they_a
 /// Regression, found by a seed: a broker had just lost its disk, and its session had not expired. Everything else was deleted.
 #[test]
 fn complete_replicas_stay_until_a_remaining_one_proves_that_it_is_alive() {
-    let mut stage = led_by_1();
-    assert_eq!(reassign(&mut stage, Some(&[2])), Ok(()));
-    hear_from(&mut stage, 1);
-    assert_eq!(*stage.partition("logs", 0).replicas, nodes(&[2, 1]), "2 may be dead");
-    let epoch = epoch_of(&stage, 2).expect("it is registered");
-    let topic = stage.controller.image().topic("logs").expect("it exists").id;
+    let mut harness = led_by_1();
+    assert_eq!(reassign(&mut harness, Some(&[2])), Ok(()));
+    hear_from(&mut harness, 1);
+    assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[2, 1]), "2 may be dead");
+    let epoch = epoch_of(&harness, 2).expect("it is registered");
+    let topic = harness.controller.image().topic("logs").expect("it exists").id;
     let partitions = vec![(topic, PartitionIndex(0))];
-    assert_eq!(stage.ask(ReplicasLost { id: NodeId(2), epoch, partitions }), Ok(()));
-    hear_from(&mut stage, 2);
-    let partition = stage.partition("logs", 0);
+    assert_eq!(harness.ask(ReplicasLost { id: NodeId(2), epoch, partitions }), Ok(()));
+    hear_from(&mut harness, 2);
+    let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, &*partition.isr), (&nodes(&[2, 1])[..], &nodes(&[1])[..]));
 }
 
 #[test]
 fn a_surplus_replica_is_removed_unless_it_alone_is_in_sync() {
-    let mut stage = led_by_1();
-    assert_eq!(reassign(&mut stage, Some(&[2])), Ok(()));
-    hear_from(&mut stage, 2);
-    let partition = stage.partition("logs", 0);
+    let mut harness = led_by_1();
+    assert_eq!(reassign(&mut harness, Some(&[2])), Ok(()));
+    hear_from(&mut harness, 2);
+    let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, partition.leader), (&nodes(&[2])[..], Some(NodeId(2))));
 
-    let mut stage = led_by_1();
-    let shrink = proposal(&stage, &[1]);
-    propose(&mut stage, 1, shrink).expect("2 is behind");
-    assert_eq!(reassign(&mut stage, Some(&[2])), Ok(()));
-    assert_eq!(stage.partition("logs", 0).leader, Some(NodeId(1)));
-    let widen = proposal(&stage, &[2, 1]);
-    propose(&mut stage, 1, widen).expect("2 has caught up");
-    let partition = stage.partition("logs", 0);
+    let mut harness = led_by_1();
+    let shrink = proposal(&harness, &[1]);
+    propose(&mut harness, 1, shrink).expect("2 is behind");
+    assert_eq!(reassign(&mut harness, Some(&[2])), Ok(()));
+    assert_eq!(harness.partition("logs", 0).leader, Some(NodeId(1)));
+    let widen = proposal(&harness, &[2, 1]);
+    propose(&mut harness, 1, widen).expect("2 has caught up");
+    let partition = harness.partition("logs", 0);
     assert_eq!((&*partition.replicas, partition.leader), (&nodes(&[2])[..], Some(NodeId(2))));
 }

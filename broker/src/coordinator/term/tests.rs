@@ -16,18 +16,18 @@ use crate::group::{
 use crate::machine::{Producer, Ticket};
 
 /// Does nothing: the test drives the coordinator by itself.
-struct Nobody;
+struct NoopWaiter;
 
-impl Waiter for Nobody {
+impl Waiter for NoopWaiter {
     fn wake(&self) {}
 }
 
 const ME: NodeId = NodeId(1);
 
-/// A coordinator on a partition of a disk in memory, driven by hand.
+/// A coordinator on a partition of an in-memory disk, driven by hand.
 struct Driver {
     disk: MemDisk,
-    partition: Partition<MemDisk, Nobody>,
+    partition: Partition<MemDisk, NoopWaiter>,
     coordinator: CoordinatorTerm<Coordinator>,
     now: Now,
     tickets: u64,
@@ -72,7 +72,7 @@ impl Driver {
     fn load(&mut self) {
         let (Next::Load(mut loader), _) = self.next() else { panic!("a load is due") };
         while let Some(plan) = loader.plan(&self.partition).expect("the partition is served") {
-            loader.fold(plan.load()).expect("the records are readable");
+            loader.replay(plan.load()).expect("the records are readable");
         }
         self.coordinator.loaded(self.now, Ok(*loader));
     }
@@ -131,7 +131,7 @@ fn fetch() -> OffsetFetch {
 }
 
 /// Returns the errors of commits and fetches, and the fetched offsets.
-fn told(released: &[Output]) -> Vec<(ErrorCode, i64)> {
+fn outcomes(released: &[Output]) -> Vec<(ErrorCode, i64)> {
     let one = |output: &Output| match &output.reply {
         Reply::OffsetCommit(reply) | Reply::StageOffsets(reply) => {
             (reply.topics[0].partitions[0].1, -1)
@@ -149,16 +149,16 @@ fn told(released: &[Output]) -> Vec<(ErrorCode, i64)> {
 fn a_commit_is_answered_once_it_is_on_disk_and_survives_a_change_of_leader() {
     let mut driver = Driver::new();
     let loading = (ErrorCode::CoordinatorLoadInProgress, -1);
-    assert_eq!(told(&driver.ask(commit(5))), [loading]);
+    assert_eq!(outcomes(&driver.ask(commit(5))), [loading]);
     driver.load();
-    assert_eq!(told(&driver.ask(commit(5))), []);
+    assert_eq!(outcomes(&driver.ask(commit(5))), []);
     assert_eq!(driver.coordinator.waits_for(), Some(Offset(1)));
     driver.sync();
-    assert_eq!(told(&driver.next().1), [(ErrorCode::None, -1)]);
+    assert_eq!(outcomes(&driver.next().1), [(ErrorCode::None, -1)]);
 
     driver.lead_again(1);
     driver.load();
-    assert_eq!(told(&driver.ask(fetch())), [(ErrorCode::None, 5)]);
+    assert_eq!(outcomes(&driver.ask(fetch())), [(ErrorCode::None, 5)]);
 }
 
 /// The client had timed out and aborted. Its offsets came after the marker, and began a transaction that never ended:
@@ -171,13 +171,13 @@ fn offsets_are_not_staged_in_a_transaction_that_may_have_ended_since_it_was_veri
     let verified_at = driver.partition.marker_cursor().ok();
     let stage = |verified_at| StageOffsets { producer, verified_at, commit: commit(5) };
     let marker = EndTransactionMarker { outcome: Outcome::Abort, coordinator_epoch: 0 };
-    driver.ask(EndStaged { producer, marker, raises: false });
+    driver.ask(EndStaged { producer, marker, bumps_epoch: false });
     let refused = [(ErrorCode::CoordinatorLoadInProgress, -1)];
-    assert_eq!(told(&driver.ask(stage(verified_at))), refused);
+    assert_eq!(outcomes(&driver.ask(stage(verified_at))), refused);
     assert!(!driver.partition.has_open(producer));
 
     let verified_at = driver.partition.marker_cursor().ok();
-    assert_eq!(told(&driver.ask(stage(verified_at))), [], "it waits for the disk");
+    assert_eq!(outcomes(&driver.ask(stage(verified_at))), [], "it waits for the disk");
     assert!(driver.partition.has_open(producer));
 }
 
@@ -190,11 +190,11 @@ fn loaded_offsets_are_returned_only_once_they_are_acknowledged() {
     driver.lead_again(1);
     driver.load();
     assert!(!driver.coordinator.is_available(&driver.partition));
-    assert_eq!(told(&driver.ask(fetch())), [(ErrorCode::CoordinatorLoadInProgress, -1)]);
+    assert_eq!(outcomes(&driver.ask(fetch())), [(ErrorCode::CoordinatorLoadInProgress, -1)]);
     assert_eq!(driver.coordinator.waits_for(), Some(Offset(1)));
     driver.sync();
     assert!(driver.coordinator.is_available(&driver.partition));
-    assert_eq!(told(&driver.ask(fetch())), [(ErrorCode::None, 5)]);
+    assert_eq!(outcomes(&driver.ask(fetch())), [(ErrorCode::None, 5)]);
 }
 
 #[test]
@@ -203,7 +203,7 @@ fn pending_requests_fail_when_leadership_is_lost_or_the_disk_is_too_slow() {
     driver.load();
     driver.ask(commit(5));
     driver.later(GroupConfig::default().commit_timeout);
-    assert_eq!(told(&driver.next().1), [(ErrorCode::CoordinatorNotAvailable, -1)]);
+    assert_eq!(outcomes(&driver.next().1), [(ErrorCode::CoordinatorNotAvailable, -1)]);
 
     driver.ask(commit(6));
     driver.partition.become_leader(
@@ -212,8 +212,8 @@ fn pending_requests_fail_when_leadership_is_lost_or_the_disk_is_too_slow() {
     );
     let (next, released) = driver.next();
     assert!(matches!(next, Next::End));
-    assert_eq!(told(&released), [(ErrorCode::NotCoordinator, -1)]);
-    assert_eq!(told(&driver.ask(commit(7))), [(ErrorCode::NotCoordinator, -1)]);
+    assert_eq!(outcomes(&released), [(ErrorCode::NotCoordinator, -1)]);
+    assert_eq!(outcomes(&driver.ask(commit(7))), [(ErrorCode::NotCoordinator, -1)]);
 }
 
 #[test]
@@ -233,7 +233,7 @@ fn a_coordinator_that_cannot_write_fails_pending_requests_and_reloads_its_log() 
     }
     let not_available = (ErrorCode::CoordinatorNotAvailable, -1);
     assert!(
-        released.len() > 1 && told(&released).iter().all(|told| *told == not_available),
+        released.len() > 1 && outcomes(&released).iter().all(|outcome| *outcome == not_available),
         "{released:?}"
     );
     assert!(matches!(driver.next().0, Next::Wait(Some(_))), "it pauses before it tries again");
@@ -242,14 +242,14 @@ fn a_coordinator_that_cannot_write_fails_pending_requests_and_reloads_its_log() 
     driver.later(PAUSE);
     driver.load();
     driver.sync();
-    assert_eq!(told(&driver.ask(fetch())), [(ErrorCode::None, 6)]);
+    assert_eq!(outcomes(&driver.ask(fetch())), [(ErrorCode::None, 6)]);
 }
 
 #[test]
-fn a_coordinator_that_was_given_up_while_loading_does_not_return() {
+fn a_coordinator_that_resigned_while_loading_does_not_become_active() {
     let mut driver = Driver::new();
     let (Next::Load(loader), _) = driver.next() else { panic!("a load is due") };
-    driver.coordinator.give_up(&mut Vec::new());
+    driver.coordinator.resign(&mut Vec::new());
     driver.coordinator.loaded(driver.now, Ok(*loader));
     let released = driver.ask(DescribeGroup { group: "g".into() });
     let Some(Reply::DescribeGroup(group)) = released.first().map(|output| &output.reply) else {

@@ -3,7 +3,7 @@
 //! | | |
 //! |---|---|
 //! | `uniform` | gives members equal numbers of partitions, and moves as few as possible |
-//! | `range` | gives each member consecutive partitions, and the same numbers in all topics with the same subscribers, for joins |
+//! | `range` | gives each member consecutive partitions, the same ones in all topics with the same subscribers, as joins require |
 //!
 //! Where several members qualify, `uniform` prefers one in the rack of a replica (KIP-881), and spreads each topic.
 
@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use protocol::ids::{PartitionIndex, TopicId};
 
-use super::{Place, Places};
+use super::{PartitionSet, TopicIdPartition};
 use crate::group::ids::{InstanceId, MemberId};
 
 /// A member that takes part in the assignment.
@@ -20,17 +20,17 @@ pub(super) struct Subscriber<'a> {
     pub(super) id: &'a MemberId,
     pub(super) instance_id: Option<&'a InstanceId>,
     pub(super) rack: Option<&'a str>,
-    /// The topics that it subscribes to. All of them exist in the `Offer`.
+    /// The topics that it subscribes to. All of them exist in the `TopicRacks`.
     pub(super) topics: &'a BTreeSet<TopicId>,
     /// Its previous target.
-    pub(super) before: Option<&'a Places>,
+    pub(super) before: Option<&'a PartitionSet>,
 }
 
 /// The subscribed topics. For each partition: the racks of its replicas.
-pub(super) type Offer = BTreeMap<TopicId, Vec<BTreeSet<Arc<str>>>>;
+pub(super) type TopicRacks = BTreeMap<TopicId, Vec<BTreeSet<Arc<str>>>>;
 
 /// An assignment strategy. Returns the partitions of each subscriber, in the order of the subscribers.
-pub(super) type Assignor = fn(&[Subscriber<'_>], &Offer) -> Vec<Places>;
+pub(super) type Assignor = fn(&[Subscriber<'_>], &TopicRacks) -> Vec<PartitionSet>;
 
 /// All assignors, under Kafka's names.
 pub(super) const ASSIGNORS: [(&str, Assignor); 2] = [("uniform", uniform), ("range", range)];
@@ -43,24 +43,25 @@ pub fn known_assignor(name: &str) -> Option<&'static str> {
     ASSIGNORS.iter().map(|(known, _)| *known).find(is_it)
 }
 
-fn uniform(subscribers: &[Subscriber<'_>], offer: &Offer) -> Vec<Places> {
-    let mut sharing = Sharing::of(subscribers, kept(subscribers, offer));
+fn uniform(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<PartitionSet> {
+    let mut balancer = Balancer::of(subscribers, kept(subscribers, topic_racks));
     let topics_by_subscribers = topics_by_subscribers(subscribers);
-    // Each move lowers the sum of the squares, so this ends. Members with the most partitions donate first, which avoids needless moves.
-    for from in [Donors::Nobody, Donors::Richest, Donors::Richer] {
+    // Each move lowers the sum of the squared partition counts, so the loop terminates. Members with the most partitions donate
+    // first, which avoids needless moves.
+    for from in [Donors::None, Donors::MostLoaded, Donors::Overloaded] {
         let mut has_moved = true;
         while std::mem::take(&mut has_moved) {
-            for (takers, topics) in &topics_by_subscribers {
-                sharing.invite(takers);
+            for (candidates, topics) in &topics_by_subscribers {
+                balancer.set_candidates(candidates);
                 for topic in topics {
-                    has_moved |= sharing.assign_topic(*topic, &offer[topic], from);
+                    has_moved |= balancer.assign_topic(*topic, &topic_racks[topic], from);
                 }
             }
             // After the first pass, every partition has an owner.
-            has_moved &= from != Donors::Nobody;
+            has_moved &= from != Donors::None;
         }
     }
-    sharing.shares
+    balancer.shares
 }
 
 /// Returns the topics, grouped by their set of subscribers. In most groups, all members subscribe to all topics.
@@ -70,28 +71,31 @@ fn topics_by_subscribers(subscribers: &[Subscriber<'_>]) -> Vec<(Vec<usize>, Vec
         by_subscription.entry(subscriber.topics).or_default().push(at);
     }
     let mut wanted: BTreeMap<TopicId, Vec<&Vec<usize>>> = BTreeMap::new();
-    for (topics, takers) in &by_subscription {
-        topics.iter().for_each(|topic| wanted.entry(*topic).or_default().push(takers));
+    for (topics, candidates) in &by_subscription {
+        topics.iter().for_each(|topic| wanted.entry(*topic).or_default().push(candidates));
     }
     let mut topics_by_subscribers: BTreeMap<Vec<&Vec<usize>>, Vec<TopicId>> = BTreeMap::new();
-    for (topic, takers) in wanted {
-        topics_by_subscribers.entry(takers).or_default().push(topic);
+    for (topic, candidates) in wanted {
+        topics_by_subscribers.entry(candidates).or_default().push(topic);
     }
-    let takers = |parts: Vec<&Vec<usize>>| parts.into_iter().flatten().copied().collect();
-    topics_by_subscribers.into_iter().map(|(parts, topics)| (takers(parts), topics)).collect()
+    let candidates = |parts: Vec<&Vec<usize>>| parts.into_iter().flatten().copied().collect();
+    topics_by_subscribers.into_iter().map(|(parts, topics)| (candidates(parts), topics)).collect()
 }
 
 /// Returns what each member keeps: its previous partitions, if they exist and it still subscribes to them.
-fn kept(subscribers: &[Subscriber<'_>], offer: &Offer) -> Vec<Places> {
-    let mut taken = Places::new();
-    let keeps = |subscriber: &Subscriber<'_>, (topic, index): &Place| {
-        let partitions = offer.get(topic).map_or(0, Vec::len);
+fn kept(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<PartitionSet> {
+    let mut taken = PartitionSet::new();
+    let keeps = |subscriber: &Subscriber<'_>, (topic, index): &TopicIdPartition| {
+        let partitions = topic_racks.get(topic).map_or(0, Vec::len);
         subscriber.topics.contains(topic)
             && usize::try_from(index.get()).is_ok_and(|at| at < partitions)
     };
     let shares = subscribers.iter().map(|subscriber| {
         let before = subscriber.before.into_iter().flatten();
-        before.filter(|place| keeps(subscriber, place) && taken.insert(**place)).copied().collect()
+        before
+            .filter(|partition| keeps(subscriber, partition) && taken.insert(**partition))
+            .copied()
+            .collect()
     });
     shares.collect()
 }
@@ -100,21 +104,21 @@ fn kept(subscribers: &[Subscriber<'_>], offer: &Offer) -> Vec<Places> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Donors {
     /// No member: only partitions without an owner are assigned.
-    Nobody,
+    None,
     /// Only the members that have the most partitions of all subscribers.
-    Richest,
+    MostLoaded,
     /// All members that have two partitions more than another subscriber.
-    Richer,
+    Overloaded,
 }
 
-/// An assignment in progress. It handles one topic after the other.
-struct Sharing<'a> {
+/// An assignment in progress. It handles one topic at a time.
+struct Balancer<'a> {
     subscribers: &'a [Subscriber<'a>],
-    shares: Vec<Places>,
+    shares: Vec<PartitionSet>,
     /// The owner of each partition.
-    owners: BTreeMap<Place, usize>,
+    owners: BTreeMap<TopicIdPartition, usize>,
     /// The subscribers of the topic, in the order of their ranks: large groups look up the lowest one thousands of times.
-    takers: BTreeSet<Rank>,
+    candidates: BTreeSet<Rank>,
     /// The number of partitions of the topic that each subscriber has.
     here: Vec<usize>,
 }
@@ -122,14 +126,14 @@ struct Sharing<'a> {
 /// A subscriber's number of partitions in total, its number of partitions of the topic, and its index.
 type Rank = (usize, usize, usize);
 
-impl<'a> Sharing<'a> {
-    fn of(subscribers: &'a [Subscriber<'a>], shares: Vec<Places>) -> Self {
-        let owned = |(at, share): (usize, &Places)| {
-            share.iter().map(move |place| (*place, at)).collect::<Vec<_>>()
+impl<'a> Balancer<'a> {
+    fn of(subscribers: &'a [Subscriber<'a>], shares: Vec<PartitionSet>) -> Self {
+        let owned = |(at, share): (usize, &PartitionSet)| {
+            share.iter().map(move |partition| (*partition, at)).collect::<Vec<_>>()
         };
         let owners = shares.iter().enumerate().flat_map(owned).collect();
         let here = vec![0; subscribers.len()];
-        Self { subscribers, shares, owners, takers: BTreeSet::new(), here }
+        Self { subscribers, shares, owners, candidates: BTreeSet::new(), here }
     }
 
     fn rank(&self, at: usize) -> Rank {
@@ -137,39 +141,39 @@ impl<'a> Sharing<'a> {
     }
 
     /// Sets the subscribers of the next topics.
-    fn invite(&mut self, takers: &[usize]) {
-        self.takers = takers.iter().map(|at| self.rank(*at)).collect();
+    fn set_candidates(&mut self, candidates: &[usize]) {
+        self.candidates = candidates.iter().map(|at| self.rank(*at)).collect();
     }
 
     /// Changes a subscriber's partitions, and updates its rank.
-    fn change(&mut self, at: usize, change: impl FnOnce(&mut Places, &mut usize)) {
-        self.takers.remove(&self.rank(at));
+    fn change(&mut self, at: usize, change: impl FnOnce(&mut PartitionSet, &mut usize)) {
+        self.candidates.remove(&self.rank(at));
         change(&mut self.shares[at], &mut self.here[at]);
-        self.takers.insert(self.rank(at));
+        self.candidates.insert(self.rank(at));
     }
 
     /// Returns the lowest and the highest number of partitions that a subscriber has.
     fn extremes(&self) -> (usize, usize) {
         let has = |rank: Option<&Rank>| rank.expect("the topic has a subscriber").0;
-        (has(self.takers.first()), has(self.takers.last()))
+        (has(self.candidates.first()), has(self.candidates.last()))
     }
 
     /// Assigns the partitions of a topic. Returns whether any of them has a new owner.
     fn assign_topic(&mut self, topic: TopicId, racks: &[BTreeSet<Arc<str>>], from: Donors) -> bool {
         let (least, most) = self.extremes();
-        if from != Donors::Nobody && most < least + 2 {
+        if from != Donors::None && most < least + 2 {
             return false;
         }
         for owner in self.owners_of(topic) {
             self.change(owner, |_, here| *here += 1);
         }
-        let mut places: Vec<_> = (0..).map(PartitionIndex).zip(racks).collect();
-        if from != Donors::Nobody {
+        let mut partitions: Vec<_> = (0..).map(PartitionIndex).zip(racks).collect();
+        if from != Donors::None {
             // A member that gives partitions away keeps the first ones, as in Kafka.
-            places.reverse();
+            partitions.reverse();
         }
         let mut has_moved = false;
-        for (index, racks) in places {
+        for (index, racks) in partitions {
             has_moved |= self.settle((topic, index), racks, from);
         }
         for owner in self.owners_of(topic) {
@@ -183,16 +187,21 @@ impl<'a> Sharing<'a> {
         self.owners.range(all).map(|(_, owner)| *owner).collect()
     }
 
-    fn settle(&mut self, place: Place, racks: &BTreeSet<Arc<str>>, from: Donors) -> bool {
+    fn settle(
+        &mut self,
+        partition: TopicIdPartition,
+        racks: &BTreeSet<Arc<str>>,
+        from: Donors,
+    ) -> bool {
         let (least, most) = self.extremes();
-        let owner = self.owners.get(&place).copied();
+        let owner = self.owners.get(&partition).copied();
         let keeps = |owner: usize| {
             let has = self.shares[owner].len();
             match from {
-                Donors::Nobody => true,
+                Donors::None => true,
                 _ if has < least + 2 => true,
-                Donors::Richest => has < most,
-                Donors::Richer => false,
+                Donors::MostLoaded => has < most,
+                Donors::Overloaded => false,
             }
         };
         if owner.is_some_and(keeps) {
@@ -201,32 +210,32 @@ impl<'a> Sharing<'a> {
         let next = self.next(least, racks);
         if let Some(owner) = owner {
             self.change(owner, |share, here| {
-                share.remove(&place);
+                share.remove(&partition);
                 *here -= 1;
             });
         }
         self.change(next, |share, here| {
-            share.insert(place);
+            share.insert(partition);
             *here += 1;
         });
-        self.owners.insert(place, next);
+        self.owners.insert(partition, next);
         true
     }
 
     /// Returns a member with the fewest partitions: preferably in the rack of a replica, then with the fewest partitions of the topic.
     fn next(&self, least: usize, racks: &BTreeSet<Arc<str>>) -> usize {
         let is_near = |at: usize| self.subscribers[at].rack.is_none_or(|rack| racks.contains(rack));
-        let mut poorest = self.takers.range((least, 0, 0)..(least + 1, 0, 0));
-        let near = poorest.clone().find(|(.., at)| is_near(*at));
-        near.or_else(|| poorest.next()).expect("there is a poorest subscriber").2
+        let mut least_loaded = self.candidates.range((least, 0, 0)..(least + 1, 0, 0));
+        let near = least_loaded.clone().find(|(.., at)| is_near(*at));
+        near.or_else(|| least_loaded.next()).expect("the topic has a subscriber").2
     }
 }
 
-fn range(subscribers: &[Subscriber<'_>], offer: &Offer) -> Vec<Places> {
-    let mut shares = vec![Places::new(); subscribers.len()];
-    for (mut takers, topics) in topics_by_subscribers(subscribers) {
+fn range(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<PartitionSet> {
+    let mut shares = vec![PartitionSet::new(); subscribers.len()];
+    for (mut candidates, topics) in topics_by_subscribers(subscribers) {
         // Static members are sorted by instance id, so they get the same partitions after a restart.
-        takers.sort_by_key(|at| {
+        candidates.sort_by_key(|at| {
             (
                 subscribers[*at].instance_id.is_none(),
                 subscribers[*at].instance_id,
@@ -234,19 +243,24 @@ fn range(subscribers: &[Subscriber<'_>], offer: &Offer) -> Vec<Places> {
             )
         });
         for topic in topics {
-            assign_ranges(&takers, topic, offer[&topic].len(), &mut shares);
+            assign_ranges(&candidates, topic, topic_racks[&topic].len(), &mut shares);
         }
     }
     shares
 }
 
 /// Gives each member a range of consecutive partitions.
-fn assign_ranges(takers: &[usize], topic: TopicId, partitions: usize, shares: &mut [Places]) {
+fn assign_ranges(
+    candidates: &[usize],
+    topic: TopicId,
+    partitions: usize,
+    shares: &mut [PartitionSet],
+) {
     let mut indexes = (0..).map(PartitionIndex).take(partitions);
-    for (place, taker) in takers.iter().enumerate() {
-        let more = usize::from(place < partitions % takers.len());
-        let run = indexes.by_ref().take(partitions / takers.len() + more);
-        shares[*taker].extend(run.map(|index| (topic, index)));
+    for (at, candidate) in candidates.iter().enumerate() {
+        let more = usize::from(at < partitions % candidates.len());
+        let run = indexes.by_ref().take(partitions / candidates.len() + more);
+        shares[*candidate].extend(run.map(|index| (topic, index)));
     }
 }
 
@@ -262,14 +276,19 @@ mod tests {
     }
 
     /// Topics with these numbers of partitions. All replicas of a partition are in one rack.
-    fn offer(topics: &[u8]) -> Offer {
+    fn topic_racks(topics: &[u8]) -> TopicRacks {
         let racks = |partition: u8| BTreeSet::from([["a", "b"][usize::from(partition % 2)].into()]);
         let topics = topics.iter().zip(0..);
         topics.map(|(count, number)| (topic(number), (0..*count).map(racks).collect())).collect()
     }
 
     /// Runs the assignor for members that subscribe to the topics whose bits are set.
-    fn shared(assignor: Assignor, wants: &[u8], offer: &Offer, before: &[Places]) -> Vec<Places> {
+    fn run_assignor(
+        assignor: Assignor,
+        wants: &[u8],
+        topic_racks: &TopicRacks,
+        before: &[PartitionSet],
+    ) -> Vec<PartitionSet> {
         let ids: Vec<MemberId> = (0..wants.len()).map(|at| at.to_string().into()).collect();
         let topics = |wants: &u8| (0..3).filter(|bit| wants & (1 << bit) != 0).map(topic).collect();
         let topics: Vec<BTreeSet<TopicId>> = wants.iter().map(topics).collect();
@@ -281,7 +300,7 @@ mod tests {
                 topics,
                 before: before.get(at),
             });
-        assignor(&subscribers.collect::<Vec<_>>(), offer)
+        assignor(&subscribers.collect::<Vec<_>>(), topic_racks)
     }
 
     proptest! {
@@ -291,15 +310,15 @@ mod tests {
             topics in prop::collection::vec(0u8..12, 3),
             fewer in 0usize..3,
         ) {
-            let offer = offer(&topics);
+            let topic_racks = topic_racks(&topics);
             for (name, assignor) in ASSIGNORS {
-                let before = shared(assignor, &wants[fewer.min(wants.len() - 1)..], &offer, &[]);
-                let shares = shared(assignor, &wants, &offer, &before);
-                let mut given = Places::new();
+                let before = run_assignor(assignor, &wants[fewer.min(wants.len() - 1)..], &topic_racks, &[]);
+                let shares = run_assignor(assignor, &wants, &topic_racks, &before);
+                let mut given = PartitionSet::new();
                 for (share, wants) in shares.iter().zip(&wants) {
-                    for place in share {
-                        prop_assert!(given.insert(*place), "{name}: {place:?} is assigned twice");
-                        prop_assert!((0..3).any(|bit| wants & (1 << bit) != 0 && topic(bit) == place.0));
+                    for partition in share {
+                        prop_assert!(given.insert(*partition), "{name}: {partition:?} is assigned twice");
+                        prop_assert!((0..3).any(|bit| wants & (1 << bit) != 0 && topic(bit) == partition.0));
                     }
                 }
                 let is_wanted = |bit: &usize| wants.iter().any(|wants| wants & (1 << bit) != 0);
@@ -310,14 +329,14 @@ mod tests {
 
         #[test]
         fn equal_subscribers_get_equal_shares_and_few_partitions_move(members in 1usize..9, count in 0u8..40, joins in 0usize..4) {
-            let offer = offer(&[count, 3, 0]);
-            let before = shared(uniform, &vec![3; members], &offer, &[]);
-            let after = shared(uniform, &vec![3; members + joins], &offer, &before);
+            let topic_racks = topic_racks(&[count, 3, 0]);
+            let before = run_assignor(uniform, &vec![3; members], &topic_racks, &[]);
+            let after = run_assignor(uniform, &vec![3; members + joins], &topic_racks, &before);
             for shares in [&before, &after] {
-                let sizes = || shares.iter().map(Places::len);
+                let sizes = || shares.iter().map(PartitionSet::len);
                 prop_assert!(sizes().max() <= sizes().min().map(|least| least + 1));
             }
-            let moved: usize = after.iter().skip(members).map(Places::len).sum();
+            let moved: usize = after.iter().skip(members).map(PartitionSet::len).sum();
             let stayed: usize = before.iter().zip(&after).map(|(one, other)| one.intersection(other).count()).sum();
             prop_assert_eq!(moved + stayed, usize::from(count) + 3);
         }
@@ -326,16 +345,17 @@ mod tests {
     /// librdkafka's own tests rely on it.
     #[test]
     fn a_member_that_gives_up_partitions_keeps_the_first_ones() {
-        let offer = offer(&[6]);
+        let topic_racks = topic_racks(&[6]);
         let mut shares = Vec::new();
         for expected in [
             &[&[0, 1, 2, 3, 4, 5][..]][..],
             &[&[0, 1, 2], &[3, 4, 5]],
             &[&[0, 1], &[3, 4], &[2, 5]],
         ] {
-            shares = shared(uniform, &vec![1; expected.len()], &offer, &shares);
-            let numbers =
-                |share: &Places| share.iter().map(|place| place.1.get()).collect::<Vec<_>>();
+            shares = run_assignor(uniform, &vec![1; expected.len()], &topic_racks, &shares);
+            let numbers = |share: &PartitionSet| {
+                share.iter().map(|partition| partition.1.get()).collect::<Vec<_>>()
+            };
             assert_eq!(shares.iter().map(numbers).collect::<Vec<_>>(), expected);
         }
     }
@@ -349,14 +369,14 @@ mod tests {
 
     #[test]
     fn a_range_has_the_same_partition_numbers_in_each_topic() {
-        let numbers = |share: &Places, of: u8| {
+        let numbers = |share: &PartitionSet, of: u8| {
             share
                 .iter()
-                .filter(|place| place.0 == topic(of))
-                .map(|place| place.1.get())
+                .filter(|partition| partition.0 == topic(of))
+                .map(|partition| partition.1.get())
                 .collect::<Vec<_>>()
         };
-        let shares = shared(range, &[3, 3, 3], &offer(&[7, 7, 0]), &[]);
+        let shares = run_assignor(range, &[3, 3, 3], &topic_racks(&[7, 7, 0]), &[]);
         assert_eq!(numbers(&shares[0], 0), [0, 1, 2]);
         assert_eq!(numbers(&shares[2], 0), [5, 6]);
         assert!(shares.iter().all(|share| numbers(share, 0) == numbers(share, 1)));
@@ -364,7 +384,7 @@ mod tests {
 
     #[test]
     fn among_equal_assignments_partitions_stay_in_their_rack() {
-        let shares = shared(uniform, &[0, 1, 1], &offer(&[8, 0, 0]), &[]);
+        let shares = run_assignor(uniform, &[0, 1, 1], &topic_racks(&[8, 0, 0]), &[]);
         assert!(shares[1].iter().all(|(_, index)| index.get() % 2 == 0), "{shares:?}");
     }
 }

@@ -1,8 +1,8 @@
 //! Members that use the classic protocol, in a group of the consumer protocol. They allow a group to change its
-//! protocol without downtime, one client after the other, and in either direction.
+//! protocol without downtime, one client at a time, and in either direction.
 //!
 //! Such a member sends JoinGroup, SyncGroup and Heartbeat as usual. Its generation is its member epoch, there is no leader, and the
-//! coordinator computes its assignment. It gives up partitions by joining again, and is told to do so whenever its assignment changes.
+//! coordinator computes its assignment. It revokes partitions by rejoining, and is told to do so whenever its assignment changes.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,8 +10,8 @@ use std::sync::Arc;
 use protocol::ErrorCode;
 use protocol::consumer as embedded;
 
-use super::conversion::{places, share};
-use super::{ConsumerGroup, JOINS, Place};
+use super::conversion::{encode_assignment, resolve_partitions};
+use super::{ConsumerGroup, JOIN_EPOCH, TopicIdPartition};
 use crate::group::ids::{Generation, GroupId, InstanceId, MemberId};
 use crate::group::input::{Output, Reply};
 use crate::group::machine::Coordinator;
@@ -45,9 +45,9 @@ impl ConsumerGroup {
 
     /// Returns whether a member must rejoin to learn of a change.
     fn needs_rejoin(&self, id: &MemberId, current: &Current) -> bool {
-        let is_free = |place: &Place| !self.is_taken(place, id);
+        let is_free = |partition: &TopicIdPartition| !self.is_taken(partition, id);
         let target = self.targets.get(id).into_iter().flatten();
-        let mut missing = target.filter(|place| !current.assigned.contains_key(*place));
+        let mut missing = target.filter(|partition| !current.assigned.contains_key(*partition));
         match current.state {
             _ if current.epoch < self.epoch.epoch => true,
             MemberState::Revoking => true,
@@ -58,11 +58,6 @@ impl ConsumerGroup {
 }
 
 impl Coordinator {
-    /// Returns the group, if it uses the consumer protocol.
-    fn consumers(&self, id: &GroupId) -> Option<&ConsumerGroup> {
-        self.stored.group(id)?.consumer.as_ref()
-    }
-
     /// Handles the JoinGroup of a member that uses the classic protocol.
     pub(in crate::group) fn classic_joins(
         &mut self,
@@ -101,7 +96,7 @@ impl Coordinator {
         if is_new && request.requires_known_member_id && request.instance_id.is_none() {
             return Ok(JoinGroupReply::refused(ErrorCode::MemberIdRequired, member_id));
         }
-        let group = self.consumers(&request.group).ok_or(ErrorCode::UnknownMemberId)?;
+        let group = self.stored.consumer_group(&request.group).ok_or(ErrorCode::UnknownMemberId)?;
         if !is_new {
             group.check_name(&member_id, request.instance_id.as_ref())?;
         }
@@ -109,7 +104,7 @@ impl Coordinator {
         let heartbeat = ConsumerHeartbeat {
             group: request.group.clone(),
             member_id: member_id.clone(),
-            epoch: known.as_ref().map_or(JOINS, |known| known.epoch),
+            epoch: known.as_ref().map_or(JOIN_EPOCH, |known| known.epoch),
             instance_id: request.instance_id.clone(),
             rack: sent.rack.as_deref().map(Arc::from),
             client_id: Arc::clone(&request.client_id),
@@ -118,10 +113,12 @@ impl Coordinator {
             topics: Some(sent.topics.iter().cloned().collect::<BTreeSet<_>>()),
             // A classic member has no pattern, even if the static member that it replaces had one.
             pattern: Some(None),
-            found: None,
+            matched: None,
             assignor: None,
             // If the member was removed, its previous partitions have other owners now.
-            reads: Some(known.map(|_| places(&sent.owned, &request.image)).unwrap_or_default()),
+            owned: Some(
+                known.map(|_| resolve_partitions(&sent.owned, &request.image)).unwrap_or_default(),
+            ),
             session_timeout: request.session_timeout,
             image: Arc::clone(&request.image),
             classic: Some(ClassicMember {
@@ -141,8 +138,8 @@ impl Coordinator {
 
     /// Handles a SyncGroup. Returns `None` if the group uses the classic protocol.
     pub(in crate::group) fn classic_sync(&self, request: &SyncGroup) -> Option<SyncGroupReply> {
-        let group = self.consumers(&request.group)?;
-        let share = || {
+        let group = self.stored.consumer_group(&request.group)?;
+        let reply = || {
             let (classic, current) =
                 group.classic(&request.member_id, request.instance_id.as_ref())?;
             if current.epoch != request.generation.0 {
@@ -155,10 +152,10 @@ impl Coordinator {
                 error: ErrorCode::None,
                 protocol_type: Some(CONSUMER.into()),
                 protocol: classic.protocols.first().map(|protocol| Arc::clone(&protocol.name)),
-                assignment: share(&current, &request.image),
+                assignment: encode_assignment(&current, &request.image),
             })
         };
-        Some(share().unwrap_or_else(SyncGroupReply::refused))
+        Some(reply().unwrap_or_else(SyncGroupReply::refused))
     }
 
     /// Handles a Heartbeat. Returns `None` if the group uses the classic protocol.
@@ -167,7 +164,7 @@ impl Coordinator {
         now: Now,
         request: &Heartbeat,
     ) -> Option<ErrorCode> {
-        let group = self.consumers(&request.group)?;
+        let group = self.stored.consumer_group(&request.group)?;
         let (classic, current) =
             match group.classic(&request.member_id, request.instance_id.as_ref()) {
                 Ok(found) => found,
@@ -176,18 +173,18 @@ impl Coordinator {
         if current.epoch != request.generation.0 {
             return Some(ErrorCode::IllegalGeneration);
         }
-        let has_news = group.needs_rejoin(&request.member_id, &current)
+        let must_rejoin = group.needs_rejoin(&request.member_id, &current)
             || group.common_protocol(&self.config).is_some();
         let rebalance_timeout = group.members[&request.member_id].rebalance_timeout;
         let until = now.instant.after(classic.session_timeout);
         self.timers.set(Timer::Session(request.group.clone(), request.member_id.clone()), until);
-        // Until the member joins again, its new partitions are not read.
+        // Until the member rejoins, its new partitions are not read.
         let late = Timer::Revoke(request.group.clone(), request.member_id.clone());
-        match has_news {
+        match must_rejoin {
             true => self.timers.set_first(late, now.instant.after(rebalance_timeout)),
             false => self.timers.cancel(&late),
         }
-        Some(if has_news { ErrorCode::RebalanceInProgress } else { ErrorCode::None })
+        Some(if must_rejoin { ErrorCode::RebalanceInProgress } else { ErrorCode::None })
     }
 
     /// Handles a LeaveGroup. Returns `None` if the group uses the classic protocol.
@@ -197,7 +194,7 @@ impl Coordinator {
         members: &[LeavingMember],
         out: &mut Out<Self>,
     ) -> Option<Vec<LeftMember>> {
-        let group = self.consumers(id)?;
+        let group = self.stored.consumer_group(id)?;
         let mut gone = Vec::new();
         let mut leave = |member: &LeavingMember| {
             let name = member.instance_id.as_ref();

@@ -28,11 +28,12 @@ impl ConsumerGroup {
             return Err(ErrorCode::UnsupportedVersion);
         }
         let epoch = request.generation.0;
-        let mut places = request.topics.iter().flat_map(|topic| {
+        let mut partitions = request.topics.iter().flat_map(|topic| {
             topic.partitions.iter().map(|partition| (topic.id, partition.partition))
         });
-        let reads = |place| current.assigned.get(&place).is_some_and(|since| *since <= epoch);
-        match epoch == current.epoch || epoch < current.epoch && places.all(reads) {
+        let is_owned =
+            |partition| current.assigned.get(&partition).is_some_and(|since| *since <= epoch);
+        match epoch == current.epoch || epoch < current.epoch && partitions.all(is_owned) {
             true => Ok(()),
             // STALE_MEMBER_EPOCH is fatal for Java's producer. After ILLEGAL_GENERATION, it aborts its transaction and continues.
             false if is_classic || is_staged => Err(ErrorCode::IllegalGeneration),

@@ -1,7 +1,7 @@
 //! Converts groups from one protocol to the other, with all their members and partitions.
 //!
 //! The first heartbeat of the consumer protocol converts a classic group. Once all members use the classic protocol and have reached their
-//! targets, they have to join again, and the first JoinGroup converts the group back. Epochs and partitions stay the same.
+//! targets, they have to rejoin, and the first JoinGroup converts the group back. Epochs and partitions stay the same.
 //!
 //! A classic group whose assignments carry user data, as those of Kafka Streams do, is not converted: the data would be lost (KIP-848).
 
@@ -14,7 +14,7 @@ use protocol::ids::{TimestampMs, TopicPartition};
 
 use super::draft::FRAME;
 use super::heartbeat::{no_such_group, no_such_member};
-use super::{ConsumerGroup, JOINS, Place, Places};
+use super::{ConsumerGroup, JOIN_EPOCH, PartitionSet, TopicIdPartition};
 use crate::group::classic::ClassicGroup;
 use crate::group::config::GroupConfig;
 use crate::group::ids::{Generation, GroupId, MemberId};
@@ -35,7 +35,7 @@ use crate::machine::{Now, Out};
 use crate::metadata::Image;
 
 impl ConsumerGroup {
-    /// Returns the facts that describe a classic group. Each member keeps its partitions. `None`: the members are not consumers.
+    /// Returns the facts that describe a classic group. Each member keeps its partitions. `None` if they are not consumers.
     pub(super) fn from_classic(group: &ClassicGroup, image: &Image) -> Option<Vec<Fact>> {
         if !group.is_consumer() {
             return None;
@@ -45,28 +45,30 @@ impl ConsumerGroup {
             Fact::Epoch(Some(GroupEpoch { epoch, topics: 0 })),
             Fact::TargetEpoch(Some(epoch)),
         ];
-        let mut taken = Places::new();
+        let mut taken = PartitionSet::new();
         for member in group.members.iter() {
             let sent = embedded::Subscription::decode(&member.protocols.first()?.metadata).ok()?;
-            let share = embedded::Assignment::decode(&member.assignment).ok()?;
+            let assignment = embedded::Assignment::decode(&member.assignment).ok()?;
             // A member that has joined the next generation owns only the partitions that it lists.
             let has_rejoined =
                 group.state == GroupState::CompletingRebalance || member.join.is_some();
-            let mut reads =
-                places(if has_rejoined { &sent.owned } else { &share.partitions }, image);
-            reads.retain(|place| taken.insert(*place));
-            let assigned = reads.iter().map(|place| (*place, epoch)).collect();
+            let mut owned = resolve_partitions(
+                if has_rejoined { &sent.owned } else { &assignment.partitions },
+                image,
+            );
+            owned.retain(|partition| taken.insert(*partition));
+            let assigned = owned.iter().map(|partition| (*partition, epoch)).collect();
             let current = Current { epoch, previous: epoch, assigned, ..Current::default() };
             facts.extend([
                 Fact::Member(member.id.clone(), Some(of_classic(member, sent))),
-                Fact::Target(member.id.clone(), Some(reads)),
+                Fact::Target(member.id.clone(), Some(owned)),
                 Fact::Current(member.id.clone(), Some(current)),
             ]);
         }
         Some(facts)
     }
 
-    /// Returns the protocol that the members would select in a classic group. `None`: the group cannot become one, or not yet.
+    /// Returns the protocol that the members would select in a classic group. `None` if the group cannot be converted now.
     pub(super) fn common_protocol(&self, config: &GroupConfig) -> Option<Arc<str>> {
         let classic = self.members.values().map(|member| member.classic.as_ref());
         let classic = classic.collect::<Option<Vec<_>>>().filter(|members| !members.is_empty())?;
@@ -119,7 +121,7 @@ impl ConsumerGroup {
                 rebalance_timeout: member.rebalance_timeout,
                 session_timeout: classic.session_timeout,
                 subscription: sent.map(|sent| sent.metadata.clone()).unwrap_or_default(),
-                assignment: share(&self.current(id), &request.image),
+                assignment: encode_assignment(&self.current(id), &request.image),
             }
         };
         let leader =
@@ -136,8 +138,8 @@ impl ConsumerGroup {
 }
 
 /// Encodes a member's partitions as an assignment of the classic protocol.
-pub(super) fn share(current: &Current, image: &Image) -> Bytes {
-    let partition = |(topic, partition): &Place| {
+pub(super) fn encode_assignment(current: &Current, image: &Image) -> Bytes {
+    let partition = |(topic, partition): &TopicIdPartition| {
         let topic = image.topics().by_id(*topic)?.name.clone();
         Some(TopicPartition { topic, partition: *partition })
     };
@@ -151,9 +153,12 @@ fn needs_user_data(group: &ClassicGroup) -> bool {
     if group.protocol.as_deref() == Some("cooperative-sticky") {
         return false;
     }
-    let shares = group.members.iter().map(|one| embedded::Assignment::decode(&one.assignment));
+    let assignments = group.members.iter().map(|one| embedded::Assignment::decode(&one.assignment));
     group.is_consumer()
-        && shares.flatten().filter_map(|share| share.user_data).any(|data| !data.is_empty())
+        && assignments
+            .flatten()
+            .filter_map(|assignment| assignment.user_data)
+            .any(|data| !data.is_empty())
 }
 
 fn of_classic(member: &Member, sent: embedded::Subscription) -> Subscription {
@@ -183,7 +188,9 @@ impl Coordinator {
         // A pending member id is not a member yet.
         let members = match self.live.get(id).filter(|live| !live.members.is_empty()) {
             None => Some(Vec::new()),
-            Some(_) if request.epoch != JOINS => return Err(no_such_member(&request.member_id)),
+            Some(_) if request.epoch != JOIN_EPOCH => {
+                return Err(no_such_member(&request.member_id));
+            }
             Some(live) if needs_user_data(live) => {
                 let message = format!(
                     "Cannot upgrade classic group {id} to consumer group because an unsupported custom assignor is in use. \
@@ -198,7 +205,7 @@ impl Coordinator {
         members.map(|members| (record, members)).ok_or_else(|| no_such_group(id))
     }
 
-    /// Ends the live classic group. Members with parked requests are told to join again.
+    /// Ends the live classic group. Members with parked requests are told to rejoin.
     pub(super) fn take_over(&mut self, now: Now, id: &GroupId, out: &mut Out<Self>) {
         let Some(group) = self.live.get(id) else { return };
         for member in group.members.iter() {
@@ -225,8 +232,7 @@ impl Coordinator {
         out: &mut Out<Self>,
     ) -> bool {
         let id = &request.group;
-        let group = self.stored.group(id).and_then(|group| group.consumer.as_ref());
-        let Some(group) = group else { return true };
+        let Some(group) = self.stored.consumer_group(id) else { return true };
         let Some(metadata) = group.as_classic(&self.config, now.wall, request) else {
             return false;
         };
@@ -244,7 +250,7 @@ impl Coordinator {
         metadata: GroupMetadata,
         out: &mut Out<Self>,
     ) {
-        self.seen.remove(id);
+        self.soft_state.remove(id);
         for member in &metadata.members {
             self.timers.cancel(&Timer::Revoke(id.clone(), member.member_id.clone()));
         }
@@ -264,8 +270,8 @@ impl Coordinator {
     }
 }
 
-/// Returns those partitions whose topics exist.
-pub(super) fn places(partitions: &[TopicPartition], image: &Image) -> Places {
-    let place = |one: &TopicPartition| Some((image.topic(&one.topic)?.id, one.partition));
-    partitions.iter().filter_map(place).collect()
+/// Resolves topic names to ids. Partitions of unknown topics are left out.
+pub(super) fn resolve_partitions(partitions: &[TopicPartition], image: &Image) -> PartitionSet {
+    let partition = |one: &TopicPartition| Some((image.topic(&one.topic)?.id, one.partition));
+    partitions.iter().filter_map(partition).collect()
 }

@@ -10,8 +10,7 @@ use crate::group::messages::{DescribedConsumer, DescribedConsumerGroup};
 impl Coordinator {
     /// Describes the group. The error is set if there is no group of this kind.
     pub(in crate::group) fn describe_consumers(&self, id: GroupId) -> DescribedConsumerGroup {
-        let group = self.stored.group(&id).and_then(|group| group.consumer.as_ref());
-        let Some(group) = group else {
+        let Some(group) = self.stored.consumer_group(&id) else {
             return DescribedConsumerGroup::failed(ErrorCode::GroupIdNotFound, id);
         };
         let members = group.members.iter().map(|(id, member)| DescribedConsumer {

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use protocol::ids::TopicId;
 
-use super::Places;
-use super::assignors::{ASSIGNORS, Assignor, Offer, Subscriber};
-use super::group::{ConsumerGroup, SubscriptionKey, gone};
+use super::PartitionSet;
+use super::assignors::{ASSIGNORS, Assignor, Subscriber, TopicRacks};
+use super::group::{ConsumerGroup, SubscriptionKey, member_tombstones};
 use super::reconcile::{self, Goal};
 use crate::group::ids::{GroupId, MemberId};
 use crate::group::records::{Fact, GroupEpoch, Record};
@@ -45,7 +45,7 @@ impl<'a> Draft<'a> {
 
     /// Removes a member, and the patterns that only it used.
     pub(super) fn remove(&mut self, id: &MemberId) {
-        gone(id).into_iter().for_each(|fact| self.add(fact));
+        member_tombstones(id).into_iter().for_each(|fact| self.add(fact));
         self.forget_patterns();
     }
 
@@ -59,15 +59,15 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Raises the group epoch if the group or its subscribed topics have changed. Returns whether it did.
-    pub(super) fn raise(&mut self, has_changed: bool, image: Option<&Image>) -> bool {
+    /// Bumps the group epoch if the group or its subscribed topics have changed. Returns whether it did.
+    pub(super) fn bump_epoch(&mut self, has_changed: bool, image: Option<&Image>) -> bool {
         let GroupEpoch { epoch, topics: before } = self.group.epoch;
         let topics = image.map_or(0, |image| self.group.fingerprint(image));
-        let raises = has_changed || topics != before;
-        if raises {
+        let bumps = has_changed || topics != before;
+        if bumps {
             self.add(Fact::Epoch(Some(GroupEpoch { epoch: epoch + 1, topics })));
         }
-        raises
+        bumps
     }
 
     /// Computes the targets for the current group epoch, if they are missing.
@@ -85,12 +85,12 @@ impl<'a> Draft<'a> {
     }
 
     /// Moves a member one step towards its target.
-    pub(super) fn reconcile(&mut self, id: &MemberId, reads: Option<&Places>) {
-        let nothing = Places::new();
+    pub(super) fn reconcile(&mut self, id: &MemberId, owned: Option<&PartitionSet>) {
+        let nothing = PartitionSet::new();
         let target = self.group.targets.get(id).unwrap_or(&nothing);
         let goal = Goal { epoch: self.group.assignment_epoch, target };
-        let is_taken = |place: &_| self.group.is_taken(place, id);
-        if let Some(next) = reconcile::next(&self.group.current(id), goal, reads, is_taken) {
+        let is_taken = |partition: &_| self.group.is_taken(partition, id);
+        if let Some(next) = reconcile::next(&self.group.current(id), goal, owned, is_taken) {
             self.add(Fact::Current(id.clone(), Some(next)));
         }
     }
@@ -99,7 +99,7 @@ impl<'a> Draft<'a> {
 /// The size of a record without its fact: the group id, and the batch around it.
 pub(super) const FRAME: usize = 512;
 
-fn targets(group: &ConsumerGroup, image: &Image, default: &str) -> Vec<(MemberId, Places)> {
+fn targets(group: &ConsumerGroup, image: &Image, default: &str) -> Vec<(MemberId, PartitionSet)> {
     let topics = |key| group.topics_of(key, image).map(|topic| topic.id).collect();
     let distinct_subscriptions: BTreeMap<SubscriptionKey<'_>, BTreeSet<TopicId>> =
         group.distinct_subscriptions().into_iter().map(|key| (key, topics(key))).collect();
@@ -111,16 +111,16 @@ fn targets(group: &ConsumerGroup, image: &Image, default: &str) -> Vec<(MemberId
         before: group.targets.get(id),
     });
     let subscribers: Vec<_> = subscribers.collect();
-    let is_near_something = subscribers.iter().any(|one| one.rack.is_some());
+    let uses_racks = subscribers.iter().any(|one| one.rack.is_some());
     let wanted: BTreeSet<TopicId> = distinct_subscriptions.values().flatten().copied().collect();
-    let offer = wanted.into_iter().filter_map(|id| {
+    let topic_racks = wanted.into_iter().filter_map(|id| {
         let racks = |partition: &Arc<crate::metadata::Partition>| {
-            let brokers = partition.replicas.iter().filter(|_| is_near_something);
+            let brokers = partition.replicas.iter().filter(|_| uses_racks);
             brokers.filter_map(|id| image.brokers().get(*id)?.rack.clone()).collect()
         };
         Some((id, image.topics().by_id(id)?.partitions.iter().map(racks).collect()))
     });
-    let shares = assignor(group, default).1(&subscribers, &offer.collect::<Offer>());
+    let shares = assignor(group, default).1(&subscribers, &topic_racks.collect::<TopicRacks>());
     group.members.keys().cloned().zip(shares).collect()
 }
 

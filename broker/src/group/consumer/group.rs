@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use protocol::ids::{TopicId, TopicName};
 
-use super::{AWAY, ConsumerGroupState, Place, Places};
+use super::{ConsumerGroupState, PartitionSet, STATIC_LEAVE_EPOCH, TopicIdPartition};
 use crate::group::ids::{InstanceId, MemberId};
 use crate::group::records::{Current, Fact, GroupEpoch, Subscription};
 use crate::metadata::{Image, Topic};
@@ -21,7 +21,7 @@ pub struct ConsumerGroup {
     /// The members and their subscriptions.
     pub members: BTreeMap<MemberId, Subscription>,
     /// The partitions that each member should own.
-    pub targets: BTreeMap<MemberId, Places>,
+    pub targets: BTreeMap<MemberId, PartitionSet>,
     /// The partitions that each member owns.
     pub current: BTreeMap<MemberId, Current>,
     /// The topics that match each subscribed pattern.
@@ -44,18 +44,18 @@ impl ConsumerGroup {
 
     /// Returns the state of the group.
     pub fn state(&self) -> ConsumerGroupState {
-        let is_there = |id: &MemberId| {
+        let is_reconciled = |id: &MemberId| {
             let (current, target) = (self.current.get(id), self.targets.get(id));
             current.is_some_and(|current| {
                 current.epoch == self.assignment_epoch
                     && current.revoking.is_empty()
-                    && current.assigned.len() == target.map_or(0, Places::len)
+                    && current.assigned.len() == target.map_or(0, PartitionSet::len)
             })
         };
         match () {
             () if self.members.is_empty() => ConsumerGroupState::Empty,
             () if self.epoch.epoch > self.assignment_epoch => ConsumerGroupState::Assigning,
-            () if !self.members.keys().all(is_there) => ConsumerGroupState::Reconciling,
+            () if !self.members.keys().all(is_reconciled) => ConsumerGroupState::Reconciling,
             () => ConsumerGroupState::Stable,
         }
     }
@@ -72,17 +72,18 @@ impl ConsumerGroup {
     }
 
     /// Returns whether another member owns the partition, or has not revoked it yet.
-    pub(super) fn is_taken(&self, place: &Place, by_others_than: &MemberId) -> bool {
-        let holds =
-            |one: &Current| one.assigned.contains_key(place) || one.revoking.contains(place);
+    pub(super) fn is_taken(&self, partition: &TopicIdPartition, by_others_than: &MemberId) -> bool {
+        let holds = |one: &Current| {
+            one.assigned.contains_key(partition) || one.revoking.contains(partition)
+        };
         self.current.iter().any(|(id, current)| id != by_others_than && holds(current))
     }
 
     /// Returns whether any member subscribes to the topic.
     pub(in crate::group) fn wants(&self, topic: &TopicName) -> bool {
         self.distinct_subscriptions().into_iter().any(|(names, pattern)| {
-            let found = pattern.and_then(|pattern| self.patterns.get(pattern));
-            names.contains(topic) || found.is_some_and(|found| found.contains(topic))
+            let matched = pattern.and_then(|pattern| self.patterns.get(pattern));
+            names.contains(topic) || matched.is_some_and(|matched| matched.contains(topic))
         })
     }
 
@@ -97,8 +98,8 @@ impl ConsumerGroup {
         (names, pattern): SubscriptionKey<'a>,
         image: &'a Image,
     ) -> impl Iterator<Item = &'a Arc<Topic>> {
-        let found = pattern.and_then(|pattern| self.patterns.get(pattern));
-        names.iter().chain(found.into_iter().flatten()).filter_map(|name| image.topic(name))
+        let matched = pattern.and_then(|pattern| self.patterns.get(pattern));
+        names.iter().chain(matched.into_iter().flatten()).filter_map(|name| image.topic(name))
     }
 
     /// Returns a hash of the subscribed topics and their numbers of partitions. If another release computes it
@@ -117,7 +118,7 @@ impl ConsumerGroup {
     pub(in crate::group) fn tombstones(&self) -> Vec<Fact> {
         let members = self.members.keys().chain(self.targets.keys()).chain(self.current.keys());
         let members: BTreeSet<_> = members.collect();
-        let mut facts: Vec<_> = members.into_iter().flat_map(gone).collect();
+        let mut facts: Vec<_> = members.into_iter().flat_map(member_tombstones).collect();
         facts.extend(self.patterns.keys().map(|pattern| Fact::Pattern(pattern.clone(), None)));
         facts.extend([Fact::TargetEpoch(None), Fact::Epoch(None)]);
         facts
@@ -128,10 +129,10 @@ impl ConsumerGroup {
         let mut taken = BTreeSet::new();
         for (id, current) in &self.current {
             let held = current.assigned.keys().chain(&current.revoking);
-            if let Some(place) = held.into_iter().find(|place| !taken.insert(**place)) {
-                return Err(format!("{place:?} is assigned to {id} and to another member"));
+            if let Some(partition) = held.into_iter().find(|partition| !taken.insert(**partition)) {
+                return Err(format!("{partition:?} is assigned to {id} and to another member"));
             }
-            if current.epoch > self.epoch.epoch || current.epoch < AWAY {
+            if current.epoch > self.epoch.epoch || current.epoch < STATIC_LEAVE_EPOCH {
                 return Err(format!("{id} has the invalid epoch {}", current.epoch));
             }
         }
@@ -140,8 +141,10 @@ impl ConsumerGroup {
             return Ok(());
         }
         let mut shared = BTreeSet::new();
-        let twice = self.targets.values().flatten().find(|place| !shared.insert(**place));
-        twice.map_or(Ok(()), |place| Err(format!("{place:?} is in the targets of two members")))
+        let twice = self.targets.values().flatten().find(|partition| !shared.insert(**partition));
+        twice.map_or(Ok(()), |partition| {
+            Err(format!("{partition:?} is in the targets of two members"))
+        })
     }
 }
 
@@ -155,7 +158,7 @@ impl Subscription {
 }
 
 /// Returns the tombstones of a member.
-pub(super) fn gone(id: &MemberId) -> [Fact; 3] {
+pub(super) fn member_tombstones(id: &MemberId) -> [Fact; 3] {
     [
         Fact::Current(id.clone(), None),
         Fact::Target(id.clone(), None),

@@ -6,9 +6,9 @@ use protocol::ErrorCode;
 
 use super::assignors::ASSIGNORS;
 use super::draft::Draft;
-use super::group::gone;
-use super::seen::Seen;
-use super::{AWAY, ConsumerGroup, JOINS, LEAVES, Places};
+use super::group::member_tombstones;
+use super::soft_state::SoftState;
+use super::{ConsumerGroup, JOIN_EPOCH, LEAVE_EPOCH, PartitionSet, STATIC_LEAVE_EPOCH};
 use crate::group::ids::{GroupId, MemberId};
 use crate::group::input::{Output, Reply};
 use crate::group::machine::Coordinator;
@@ -27,7 +27,7 @@ impl Coordinator {
         out: &mut Out<Self>,
     ) {
         let answer = match request.epoch {
-            LEAVES | AWAY => self.consumer_leaves(request, out),
+            LEAVE_EPOCH | STATIC_LEAVE_EPOCH => self.consumer_leaves(request, out),
             _ => self.consumer_joins_or_stays(now, request, out),
         };
         match answer {
@@ -52,12 +52,11 @@ impl Coordinator {
             let message = format!("A group id may have at most {} bytes.", GroupId::LENGTH_MAX);
             return Err(Refused { error: ErrorCode::InvalidGroupId, message });
         }
-        let (gives_way, members) = self.convert_to_consumer(request)?;
-        let nobody = ConsumerGroup::default();
-        let stored = self.stored.group(id).and_then(|group| group.consumer.as_ref());
-        let group = match stored {
+        let (tombstone, members) = self.convert_to_consumer(request)?;
+        let empty = ConsumerGroup::default();
+        let group = match self.stored.consumer_group(id) {
             Some(group) => group,
-            None if request.epoch == JOINS => &nobody,
+            None if request.epoch == JOIN_EPOCH => &empty,
             None => return Err(no_such_member(&request.member_id)),
         };
         let before = group.current(&request.member_id);
@@ -65,24 +64,24 @@ impl Coordinator {
         members.into_iter().for_each(|fact| draft.add(fact));
         admit(&mut draft, request, self.config.consumer_size_max)?;
         let has_changed = subscribe(&mut draft, request);
-        let seen = self.seen.get(id);
-        if has_changed || !seen.is_some_and(|seen| Arc::ptr_eq(&seen.image, &request.image)) {
-            let raised = draft.raise(has_changed, Some(&request.image));
-            self.generations += u64::from(raised);
+        let soft_state = self.soft_state.get(id);
+        if has_changed || !soft_state.is_some_and(|it| Arc::ptr_eq(&it.image, &request.image)) {
+            let bumped = draft.bump_epoch(has_changed, Some(&request.image));
+            self.generations += u64::from(bumped);
         }
         draft.assign(&request.image, self.config.consumer_assignor);
-        draft.reconcile(&request.member_id, request.reads.as_ref());
+        draft.reconcile(&request.member_id, request.owned.as_ref());
         if !draft.fits(self.config.record_bytes_max) {
             let message = "The subscription or the assignment is too large for a record.";
             return Err(Refused { error: ErrorCode::InvalidRequest, message: message.into() });
         }
         let current = draft.group.current(&request.member_id);
-        let stale_pattern = stale_pattern(&draft.group, request, seen);
+        let stale_pattern = stale_pattern(&draft.group, request, soft_state);
         let rebalance_timeout = draft.group.members[&request.member_id].rebalance_timeout;
-        gives_way.into_iter().for_each(|record| out.record(record));
+        tombstone.into_iter().for_each(|record| out.record(record));
         draft.into_records(id).for_each(|record| out.record(record));
         self.take_over(now, id, out);
-        let is_told = self.record_heartbeat(now, request, &before, &current);
+        let sends_assignment = self.record_heartbeat(now, request, &before, &current);
         let revoke = Timer::Revoke(id.clone(), request.member_id.clone());
         match current.state {
             MemberState::Revoking if before.revoking == current.revoking => {}
@@ -94,7 +93,7 @@ impl Coordinator {
         Ok(ConsumerHeartbeatReply {
             member_id: request.member_id.clone(),
             epoch: current.epoch,
-            assigned: is_told.then(|| current.assigned.into_keys().collect()),
+            assigned: sends_assignment.then(|| current.assigned.into_keys().collect()),
             stale_pattern,
         })
     }
@@ -110,19 +109,19 @@ impl Coordinator {
         let session = Timer::Session(request.group.clone(), request.member_id.clone());
         self.timers.set(session, now.instant.after(request.session_timeout));
         self.empty_since.remove(&request.group);
-        let seen = self.seen.entry(request.group.clone()).or_default();
-        seen.image = Arc::clone(&request.image);
-        if let Some((pattern, _)) = &request.found {
-            seen.patterns.insert(pattern.clone(), Arc::clone(&request.image));
+        let soft_state = self.soft_state.entry(request.group.clone()).or_default();
+        soft_state.image = Arc::clone(&request.image);
+        if let Some((pattern, _)) = &request.matched {
+            soft_state.patterns.insert(pattern.clone(), Arc::clone(&request.image));
         }
-        let reads_it = |reads: &Places| reads.iter().eq(current.assigned.keys());
-        let record_heartbeat = request.reads.as_ref().map(reads_it);
-        if current.assigned != before.assigned || record_heartbeat == Some(false) {
-            seen.unconfirmed.insert(request.member_id.clone());
-        } else if record_heartbeat == Some(true) {
-            seen.unconfirmed.remove(&request.member_id);
+        let is_current = |owned: &PartitionSet| owned.iter().eq(current.assigned.keys());
+        let is_confirmed = request.owned.as_ref().map(is_current);
+        if current.assigned != before.assigned || is_confirmed == Some(false) {
+            soft_state.unconfirmed.insert(request.member_id.clone());
+        } else if is_confirmed == Some(true) {
+            soft_state.unconfirmed.remove(&request.member_id);
         }
-        let is_unconfirmed = seen.unconfirmed.contains(&request.member_id);
+        let is_unconfirmed = soft_state.unconfirmed.contains(&request.member_id);
         request.is_full() || request.epoch != before.epoch || is_unconfirmed
     }
 }
@@ -136,7 +135,7 @@ pub(super) fn no_such_group(id: &GroupId) -> Refused {
     Refused { error: ErrorCode::GroupIdNotFound, message }
 }
 
-/// The client joins again after this error. GROUP_ID_NOT_FOUND would be fatal, but the group may only have been converted, or have expired.
+/// The client rejoins after this error. GROUP_ID_NOT_FOUND would be fatal, but the group may only have been converted, or have expired.
 pub(super) fn no_such_member(id: &MemberId) -> Refused {
     let message = format!("Unknown member {id}: it must rejoin.");
     Refused { error: ErrorCode::UnknownMemberId, message }
@@ -146,7 +145,7 @@ pub(super) fn no_such_member(id: &MemberId) -> Refused {
 fn validate(request: &ConsumerHeartbeat) -> Result<(), Refused> {
     let invalid = |message: &str| refuse(ErrorCode::InvalidRequest, message);
     let is_known = |name: &str| ASSIGNORS.iter().any(|(known, _)| *known == name);
-    let wants_something = request.topics.is_some() || request.pattern.is_some();
+    let subscribes = request.topics.is_some() || request.pattern.is_some();
     match &request.assignor {
         Some(name) if !is_known(name) => {
             let known = ASSIGNORS.map(|(name, _)| name).join(", ");
@@ -159,15 +158,15 @@ fn validate(request: &ConsumerHeartbeat) -> Result<(), Refused> {
         () if request.group.is_empty() => invalid("The group id must not be empty."),
         () if request.text_bytes_max() > TEXT_BYTES_MAX => invalid("A string is too long."),
         () if request.member_id.is_empty() => invalid("The member id must not be empty."),
-        () if request.epoch < AWAY => invalid("The member epoch is invalid."),
-        () if request.epoch != JOINS => Ok(()),
+        () if request.epoch < STATIC_LEAVE_EPOCH => invalid("The member epoch is invalid."),
+        () if request.epoch != JOIN_EPOCH => Ok(()),
         () if request.rebalance_timeout.is_none() => {
             invalid("A joining member must set its rebalance timeout.")
         }
-        () if request.reads.as_ref().is_none_or(|reads| !reads.is_empty()) => {
+        () if request.owned.as_ref().is_none_or(|owned| !owned.is_empty()) => {
             invalid("A joining member must not own any partitions.")
         }
-        () if !wants_something => invalid("A joining member must subscribe to topics."),
+        () if !subscribes => invalid("A joining member must subscribe to topics."),
         () => Ok(()),
     }
 }
@@ -178,7 +177,7 @@ fn admit(
     request: &ConsumerHeartbeat,
     size_max: usize,
 ) -> Result<(), Refused> {
-    let (id, joins) = (&request.member_id, request.epoch == JOINS);
+    let (id, joins) = (&request.member_id, request.epoch == JOIN_EPOCH);
     let known = draft.group.members.get_key_value(id).map(|(id, _)| id);
     let holder = match &request.instance_id {
         None => known.cloned(),
@@ -207,7 +206,9 @@ fn admit(
             let message = format!("The group.instance.id now belongs to member {holder}.");
             refuse(ErrorCode::FencedInstanceId, message)
         }
-        Some(holder) if draft.group.current(&holder).epoch != AWAY && !changes(&holder) => {
+        Some(holder)
+            if draft.group.current(&holder).epoch != STATIC_LEAVE_EPOCH && !changes(&holder) =>
+        {
             let message = format!("The group.instance.id is still in use by member {holder}.");
             refuse(ErrorCode::UnreleasedInstanceId, message)
         }
@@ -218,23 +219,25 @@ fn admit(
     }
 }
 
-/// Replaces a static member that is back under a new id. The new one inherits its subscription and its target.
+/// Replaces a static member that has returned under a new id. The new one inherits its subscription and its target.
 fn replace(draft: &mut Draft<'_>, old: &MemberId, new: &MemberId) {
     let member = draft.group.members.get(old).cloned();
     let target = draft.group.targets.get(old).cloned();
-    gone(old).into_iter().for_each(|fact| draft.add(fact));
+    member_tombstones(old).into_iter().for_each(|fact| draft.add(fact));
     draft.add(Fact::Member(new.clone(), member));
     draft.add(Fact::Target(new.clone(), target));
 }
 
 /// Fences a member that sends the wrong epoch: its partitions may have new owners.
 fn check_epoch(current: &Current, request: &ConsumerHeartbeat) -> Result<(), Refused> {
-    let reads_only_its_own = || {
-        let reads = request.reads.as_ref();
-        reads.is_some_and(|reads| reads.iter().all(|place| current.assigned.contains_key(place)))
+    let owns_only_assigned = || {
+        let owned = request.owned.as_ref();
+        owned.is_some_and(|owned| {
+            owned.iter().all(|partition| current.assigned.contains_key(partition))
+        })
     };
     // The response with the new epoch may have been lost.
-    let has_missed_one = request.epoch == current.previous && reads_only_its_own();
+    let has_missed_one = request.epoch == current.previous && owns_only_assigned();
     if request.epoch == current.epoch || request.epoch < current.epoch && has_missed_one {
         return Ok(());
     }
@@ -255,39 +258,39 @@ fn subscribe(draft: &mut Draft<'_>, request: &ConsumerHeartbeat) -> bool {
     if before.as_ref() != Some(&after) {
         draft.add(Fact::Member(request.member_id.clone(), Some(after)));
     }
-    let news = request
-        .found
+    let new_match = request
+        .matched
         .as_ref()
         .filter(|(pattern, topics)| draft.group.patterns.get(pattern) != Some(topics));
-    if let Some((pattern, topics)) = news {
+    if let Some((pattern, topics)) = new_match {
         draft.add(Fact::Pattern(pattern.clone(), Some(topics.clone())));
     }
     if has_changed {
         draft.forget_patterns();
     }
-    has_changed || news.is_some()
+    has_changed || new_match.is_some()
 }
 
 /// Returns the member's pattern if topics have changed since it was matched. The caller matches it again, with the member's permissions.
 fn stale_pattern(
     group: &ConsumerGroup,
     request: &ConsumerHeartbeat,
-    seen: Option<&Seen>,
+    soft_state: Option<&SoftState>,
 ) -> Option<Arc<str>> {
     let pattern = group.members[&request.member_id].pattern.clone()?;
-    let is_found = request.found.as_ref().is_some_and(|(found, _)| *found == pattern);
-    let looked_up = seen.and_then(|seen| seen.patterns.get(&pattern));
+    let is_matched = request.matched.as_ref().is_some_and(|(matched, _)| *matched == pattern);
+    let looked_up = soft_state.and_then(|soft_state| soft_state.patterns.get(&pattern));
     let has_same_topics =
-        looked_up.is_some_and(|image| image.topics().has_names_of(request.image.topics()));
-    (!is_found && !has_same_topics).then_some(pattern)
+        looked_up.is_some_and(|image| image.topics().has_same_topics(request.image.topics()));
+    (!is_matched && !has_same_topics).then_some(pattern)
 }
 
 impl ConsumerHeartbeat {
     /// Returns whether the request has all fields, as after an error. Then the response has all fields, too.
     fn is_full(&self) -> bool {
-        let says_all =
-            self.rebalance_timeout.is_some() && self.topics.is_some() && self.reads.is_some();
-        self.epoch == JOINS || says_all
+        let has_all_fields =
+            self.rebalance_timeout.is_some() && self.topics.is_some() && self.owned.is_some();
+        self.epoch == JOIN_EPOCH || has_all_fields
     }
 
     /// The length of the longest string in the request.

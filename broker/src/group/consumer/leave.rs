@@ -4,7 +4,7 @@ use protocol::ErrorCode;
 
 use super::draft::Draft;
 use super::heartbeat::no_such_group;
-use super::{AWAY, Places};
+use super::{PartitionSet, STATIC_LEAVE_EPOCH};
 use crate::group::ids::{GroupId, MemberId};
 use crate::group::machine::Coordinator;
 use crate::group::messages::{ConsumerHeartbeat, ConsumerHeartbeatReply, Refused};
@@ -37,8 +37,7 @@ impl Coordinator {
         out: &mut Out<Self>,
     ) -> Result<ConsumerHeartbeatReply, Refused> {
         let (id, member) = (&request.group, &request.member_id);
-        let group = self.stored.group(id).and_then(|group| group.consumer.as_ref());
-        let group = group.ok_or_else(|| no_such_group(id))?;
+        let group = self.stored.consumer_group(id).ok_or_else(|| no_such_group(id))?;
         let known = group.members.get(member);
         let is_static = known.is_some_and(|known| known.instance_id.is_some());
         if known.is_none() {
@@ -49,16 +48,17 @@ impl Coordinator {
             };
             return Err(Refused { error, message: format!("Unknown member {member}.") });
         }
-        if request.epoch == AWAY && is_static {
+        if request.epoch == STATIC_LEAVE_EPOCH && is_static {
             // Its partitions are reserved until its session ends.
             let mut draft = Draft::of(group);
             let mut away = draft.group.current(member);
-            (away.epoch, away.state, away.revoking) = (AWAY, MemberState::Stable, Places::new());
+            (away.epoch, away.state, away.revoking) =
+                (STATIC_LEAVE_EPOCH, MemberState::Stable, PartitionSet::new());
             draft.add(Fact::Current(member.clone(), Some(away)));
             draft.into_records(id).for_each(|record| out.record(record));
             self.timers.cancel(&Timer::Revoke(id.clone(), member.clone()));
         } else {
-            tracing::info!(group = %id, %member, "a member leaves");
+            tracing::info!(group = %id, %member, "a member left the group");
             self.remove_consumers(id, std::slice::from_ref(member), out);
         }
         let (member_id, epoch) = (member.clone(), request.epoch);
@@ -73,7 +73,7 @@ impl Coordinator {
         why: &str,
         out: &mut Out<Self>,
     ) -> bool {
-        let group = self.stored.group(id).and_then(|group| group.consumer.as_ref());
+        let group = self.stored.consumer_group(id);
         let is_known = group.is_some_and(|group| group.members.contains_key(member));
         if is_known {
             tracing::info!(group = %id, %member, why, "removing a member");
@@ -92,15 +92,15 @@ impl Coordinator {
             self.timers.cancel(&Timer::Session(id.clone(), member.clone()));
             self.timers.cancel(&Timer::Revoke(id.clone(), member.clone()));
         }
-        let group = self.stored.group(id).and_then(|group| group.consumer.as_ref());
-        let mut draft = Draft::of(group.expect("the group has these members"));
+        let group = self.stored.consumer_group(id).expect("the group has these members");
+        let mut draft = Draft::of(group);
         members.iter().for_each(|member| draft.remove(member));
-        draft.raise(true, self.seen.get(id).map(|seen| &*seen.image));
+        draft.bump_epoch(true, self.soft_state.get(id).map(|soft_state| &*soft_state.image));
         self.generations += 1;
         if draft.group.members.is_empty() {
-            self.seen.remove(id);
-        } else if let Some(seen) = self.seen.get_mut(id) {
-            seen.unconfirmed.retain(|member| draft.group.members.contains_key(member));
+            self.soft_state.remove(id);
+        } else if let Some(soft_state) = self.soft_state.get_mut(id) {
+            soft_state.unconfirmed.retain(|member| draft.group.members.contains_key(member));
         }
         draft.into_records(id).for_each(|record| out.record(record));
     }

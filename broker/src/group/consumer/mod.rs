@@ -6,13 +6,13 @@
 //!
 //! # The epochs
 //!
-//! | epoch | is raised when |
+//! | epoch | is bumped when |
 //! |---|---|
 //! | group epoch | members join, leave, or change their subscriptions; the topics change |
 //! | assignment epoch | targets are computed for the group epoch |
 //! | member epoch | the member has revoked everything outside its target; it becomes the assignment epoch |
 //!
-//! A member that sends an epoch other than its own is fenced: it gives up all partitions, and joins again with epoch 0.
+//! A member that sends an epoch other than its own is fenced: it revokes all partitions, and rejoins with epoch 0.
 //!
 //! # The states of a member
 //!
@@ -38,12 +38,12 @@ mod group;
 mod heartbeat;
 mod leave;
 mod reconcile;
-mod seen;
+mod soft_state;
 mod state;
 
 pub use assignors::known_assignor;
 pub use group::ConsumerGroup;
-pub(super) use seen::Seen;
+pub(super) use soft_state::SoftState;
 pub use state::ConsumerGroupState;
 
 use std::collections::BTreeSet;
@@ -51,18 +51,18 @@ use std::sync::Arc;
 
 use protocol::ids::{PartitionIndex, TopicId, TopicName};
 
-/// A partition, by its topic's id.
-pub type Place = (TopicId, PartitionIndex);
+/// A partition, identified by its topic id and index.
+pub type TopicIdPartition = (TopicId, PartitionIndex);
 
-/// Partitions of any topics.
-pub type Places = BTreeSet<Place>;
+/// A set of partitions, which may belong to different topics.
+pub type PartitionSet = BTreeSet<TopicIdPartition>;
 
 /// The member epoch in the heartbeat of a member that joins.
-pub(super) const JOINS: i32 = 0;
+pub(super) const JOIN_EPOCH: i32 = 0;
 /// The member epoch in the heartbeat of a member that leaves.
-pub(super) const LEAVES: i32 = -1;
+pub(super) const LEAVE_EPOCH: i32 = -1;
 /// The member epoch in the heartbeat of a static member that leaves temporarily.
-pub(super) const AWAY: i32 = -2;
+pub(super) const STATIC_LEAVE_EPOCH: i32 = -2;
 
 /// A pattern, and the topics that match it.
-pub type Found = (Arc<str>, BTreeSet<TopicName>);
+pub type PatternMatch = (Arc<str>, BTreeSet<TopicName>);

@@ -1,6 +1,6 @@
 //! Reconciliation: the next step from a member's current assignment to its target.
 
-use super::{Place, Places};
+use super::{PartitionSet, TopicIdPartition};
 use crate::group::records::{Current, MemberState};
 
 /// The target of a member.
@@ -9,39 +9,44 @@ pub(super) struct Goal<'a> {
     /// The assignment epoch.
     pub(super) epoch: i32,
     /// The partitions that the member should own.
-    pub(super) target: &'a Places,
+    pub(super) target: &'a PartitionSet,
 }
 
-/// Returns a member's next state, or `None` for no change. `reads`: the partitions it reports. `is_taken`: whether others own a partition.
+/// Returns a member's next state, or `None` if it does not change. `owned` has the partitions that the member reports, and
+/// `is_taken` returns whether another member owns a partition.
 pub(super) fn next(
     current: &Current,
     goal: Goal<'_>,
-    reads: Option<&Places>,
-    is_taken: impl Fn(&Place) -> bool,
+    owned: Option<&PartitionSet>,
+    is_taken: impl Fn(&TopicIdPartition) -> bool,
 ) -> Option<Current> {
-    let has_let_go = |of: &Places| reads.is_some_and(|reads| reads.is_disjoint(of));
+    let has_revoked = |of: &PartitionSet| owned.is_some_and(|owned| owned.is_disjoint(of));
     let epoch = match current.state {
         MemberState::Stable if current.epoch == goal.epoch => return None,
-        MemberState::Revoking if !has_let_go(&current.revoking) => return None,
+        MemberState::Revoking if !has_revoked(&current.revoking) => return None,
         // The new epoch distinguishes later commits from those before the revocation.
         MemberState::Revoking => current.epoch + 1,
         MemberState::Stable | MemberState::Waiting => current.epoch,
     };
     let before = |epoch| if epoch == current.epoch { current.previous } else { current.epoch };
-    let (mut assigned, revoked) =
-        (current.assigned.clone(), |place: &Place| !goal.target.contains(place));
-    let revoking: Places =
-        assigned.extract_if(.., |place, _| revoked(place)).map(|(place, _)| place).collect();
-    if !revoking.is_empty() && !has_let_go(&revoking) {
+    let mut assigned = current.assigned.clone();
+    let revoked = |partition: &TopicIdPartition| !goal.target.contains(partition);
+    let revoking: PartitionSet = assigned
+        .extract_if(.., |partition, _| revoked(partition))
+        .map(|(partition, _)| partition)
+        .collect();
+    if !revoking.is_empty() && !has_revoked(&revoking) {
         let previous = before(epoch);
         return Some(Current { epoch, previous, state: MemberState::Revoking, assigned, revoking });
     }
-    let missing = goal.target.iter().filter(|place| !current.assigned.contains_key(*place));
-    let (taken, free): (Vec<&Place>, Vec<&Place>) = missing.partition(|place| is_taken(place));
-    assigned.extend(free.into_iter().map(|place| (*place, goal.epoch)));
+    let missing = goal.target.iter().filter(|partition| !current.assigned.contains_key(*partition));
+    let (taken, free): (Vec<&TopicIdPartition>, Vec<_>) =
+        missing.partition(|partition| is_taken(partition));
+    assigned.extend(free.into_iter().map(|partition| (*partition, goal.epoch)));
     let state = if taken.is_empty() { MemberState::Stable } else { MemberState::Waiting };
     let previous = before(goal.epoch);
-    let next = Current { epoch: goal.epoch, previous, state, assigned, revoking: Places::new() };
+    let next =
+        Current { epoch: goal.epoch, previous, state, assigned, revoking: PartitionSet::new() };
     (next != *current).then_some(next)
 }
 
@@ -51,36 +56,37 @@ mod tests {
 
     use super::*;
 
-    fn places(partitions: &[i32]) -> Places {
+    fn set(partitions: &[i32]) -> PartitionSet {
         partitions.iter().map(|index| (TopicId::ZERO, PartitionIndex(*index))).collect()
     }
 
     fn at(epoch: i32, partitions: &[i32]) -> Current {
-        let assigned = places(partitions).into_iter().map(|place| (place, epoch)).collect();
+        let assigned = set(partitions).into_iter().map(|partition| (partition, epoch)).collect();
         Current { epoch, previous: epoch, assigned, ..Current::default() }
     }
 
     #[test]
     fn a_member_revokes_partitions_before_it_gets_others() {
-        let (target, free) = (places(&[1, 2]), |_: &Place| false);
+        let (target, free) = (set(&[1, 2]), |_: &TopicIdPartition| false);
         let goal = Goal { epoch: 5, target: &target };
-        let asked = next(&at(3, &[0, 1]), goal, Some(&places(&[0, 1])), free).expect("a step");
+        let asked = next(&at(3, &[0, 1]), goal, Some(&set(&[0, 1])), free).expect("a step");
         assert_eq!((asked.state, asked.epoch), (MemberState::Revoking, 3));
-        assert_eq!((asked.assigned.len(), &asked.revoking), (1, &places(&[0])));
+        assert_eq!((asked.assigned.len(), &asked.revoking), (1, &set(&[0])));
         assert_eq!(next(&asked, goal, None, free), None, "it has not confirmed the revocation");
-        assert_eq!(next(&asked, goal, Some(&places(&[0, 1])), free), None);
-        let done = next(&asked, goal, Some(&places(&[1])), free).expect("a step");
+        assert_eq!(next(&asked, goal, Some(&set(&[0, 1])), free), None);
+        let done = next(&asked, goal, Some(&set(&[1])), free).expect("a step");
         assert_eq!((done.state, done.epoch), (MemberState::Stable, 5));
-        assert_eq!(done.assigned.keys().copied().collect::<Places>(), target);
+        assert_eq!(done.assigned.keys().copied().collect::<PartitionSet>(), target);
         assert_eq!(next(&done, goal, None, free), None);
     }
 
     #[test]
     fn a_member_waits_for_partitions_that_others_still_own() {
-        let target = places(&[0, 1]);
+        let target = set(&[0, 1]);
         let goal = Goal { epoch: 2, target: &target };
-        let is_taken = |place: &Place| place.1 == PartitionIndex(1);
-        let waiting = next(&at(0, &[]), goal, Some(&Places::new()), is_taken).expect("a step");
+        let is_taken = |partition: &TopicIdPartition| partition.1 == PartitionIndex(1);
+        let waiting =
+            next(&at(0, &[]), goal, Some(&PartitionSet::new()), is_taken).expect("a step");
         assert_eq!((waiting.state, waiting.epoch), (MemberState::Waiting, 2));
         assert_eq!(next(&waiting, goal, None, is_taken), None);
         let done = next(&waiting, goal, None, |_| false).expect("a step");

@@ -34,7 +34,7 @@ pub struct JoinGroup {
     pub protocols: Vec<Protocol>,
     /// The reason, as the client gives it (KIP-800, since version 8).
     pub reason: Option<Arc<str>>,
-    /// True since version 4 (KIP-394): a dynamic member without an id is given one, and has to join again with it.
+    /// True since version 4 (KIP-394): a dynamic member without an id is given one, and has to rejoin with it.
     pub requires_known_member_id: bool,
     /// True since version 9 (KIP-814): a static leader that comes back can be told to keep the assignment.
     pub supports_skipping_assignment: bool,
@@ -71,7 +71,7 @@ pub struct Protocol {
 /// The response to a JoinGroup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JoinGroupReply {
-    /// NONE: continue with SyncGroup. MEMBER_ID_REQUIRED: join again with [`Self::member_id`]. Otherwise the join is refused.
+    /// NONE: continue with SyncGroup. MEMBER_ID_REQUIRED: rejoin with [`Self::member_id`]. Otherwise the join is refused.
     pub error: ErrorCode,
     /// The id to use from now on; empty if the client has to start over without one.
     pub member_id: MemberId,
@@ -140,7 +140,7 @@ pub struct SyncGroup {
 /// The response to a SyncGroup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SyncGroupReply {
-    /// NONE: start consuming. REBALANCE_IN_PROGRESS: join again.
+    /// NONE: start consuming. REBALANCE_IN_PROGRESS: rejoin.
     pub error: ErrorCode,
     /// The group's protocol type, on success.
     pub protocol_type: Option<Arc<str>>,

@@ -7,7 +7,7 @@ use std::time::Duration;
 use protocol::ErrorCode;
 use protocol::ids::TopicName;
 
-use crate::group::consumer::{ConsumerGroupState, Found, Places};
+use crate::group::consumer::{ConsumerGroupState, PartitionSet, PatternMatch};
 use crate::group::ids::{GroupId, InstanceId, MemberId};
 use crate::group::records::{ClassicMember, Current, Subscription};
 use crate::metadata::Image;
@@ -19,7 +19,7 @@ pub struct ConsumerHeartbeat {
     pub group: GroupId,
     /// The member id. Since version 1, the client chooses it.
     pub member_id: MemberId,
-    /// The member epoch; 0: it joins, −1: it leaves, −2: it is static, and will soon be back.
+    /// The member epoch; 0: it joins, −1: it leaves, −2: it is static, and leaves temporarily.
     pub epoch: i32,
     /// The instance id of a static member.
     pub instance_id: Option<InstanceId>,
@@ -36,11 +36,11 @@ pub struct ConsumerHeartbeat {
     /// The regular expression for further topics; `Some(None)` removes it.
     pub pattern: Option<Option<Arc<str>>>,
     /// The topics that match the pattern, if it was just evaluated.
-    pub found: Option<Found>,
+    pub matched: Option<PatternMatch>,
     /// The assignor that the member prefers.
     pub assignor: Option<Arc<str>>,
     /// The partitions that the member owns.
-    pub reads: Option<Places>,
+    pub owned: Option<PartitionSet>,
     /// The session timeout.
     pub session_timeout: Duration,
     /// The cluster metadata, with all topics.
@@ -56,8 +56,8 @@ pub struct ConsumerHeartbeatReply {
     pub member_id: MemberId,
     /// The member epoch to use from now on.
     pub epoch: i32,
-    /// The partitions to read; `None`: those of the last response.
-    pub assigned: Option<Places>,
+    /// The partitions to read; `None` if they have not changed since the last response.
+    pub assigned: Option<PartitionSet>,
     /// The member's pattern, if topics have changed since it was last matched. Ask again with the topics that match it now.
     pub stale_pattern: Option<Arc<str>>,
 }
@@ -115,5 +115,5 @@ pub struct DescribedConsumer {
     /// The current assignment.
     pub current: Current,
     /// The target assignment.
-    pub target: Places,
+    pub target: PartitionSet,
 }

@@ -100,7 +100,7 @@ pub struct StageOffsets {
     /// The producer of the transaction.
     pub producer: Producer,
     /// The partition's [`MarkerCursor`] when the transaction was confirmed as open: it may have ended since.
-    /// `None`: the epoch fences late offsets.
+    /// `None` if the producer epoch fences late offsets.
     pub verified_at: Option<MarkerCursor>,
     /// The offsets, and their group.
     pub commit: OffsetCommit,
@@ -114,7 +114,7 @@ pub struct EndStaged {
     /// The marker, with the outcome.
     pub marker: EndTransactionMarker,
     /// True if the offsets were staged under the previous epoch: those under this one belong to a later transaction.
-    pub raises: bool,
+    pub bumps_epoch: bool,
 }
 
 /// OffsetFetch for one group, versions 1 to 10.

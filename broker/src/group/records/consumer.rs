@@ -13,7 +13,7 @@ use protocol::coordinator::{
 use protocol::fields::{FieldError, Reader, text};
 use protocol::ids::{PartitionIndex, TimestampMs, TopicId, TopicName};
 
-use crate::group::consumer::{Place, Places};
+use crate::group::consumer::{PartitionSet, TopicIdPartition};
 use crate::group::ids::{GroupId, InstanceId, MemberId};
 use crate::group::messages::classic::Protocol;
 use crate::machine::fields::{Encoded, decode, duration, millis};
@@ -28,7 +28,7 @@ pub enum Fact {
     /// The group epoch that the targets were computed for.
     TargetEpoch(Option<i32>),
     /// The partitions that a member should own.
-    Target(MemberId, Option<Places>),
+    Target(MemberId, Option<PartitionSet>),
     /// The partitions that a member owns.
     Current(MemberId, Option<Current>),
     /// The topics that match a pattern.
@@ -98,9 +98,9 @@ pub struct Current {
     /// The state of the member.
     pub state: MemberState,
     /// The partitions that it owns, each with the epoch in which it was assigned. Commits from that epoch on are accepted (KIP-1251).
-    pub assigned: BTreeMap<Place, i32>,
+    pub assigned: BTreeMap<TopicIdPartition, i32>,
     /// The partitions that it has to revoke.
-    pub revoking: Places,
+    pub revoking: PartitionSet,
 }
 
 impl Fact {
@@ -130,10 +130,10 @@ impl Fact {
                 16 + id.len() + value.as_ref().map_or(0, |one| size_of(one.iter()))
             }
             Self::Current(id, value) => {
-                let places = value.as_ref();
-                let places =
-                    places.map(|one| size_of(one.assigned.keys()) + size_of(one.revoking.iter()));
-                32 + id.len() + places.unwrap_or(0)
+                let partitions = value.as_ref();
+                let partitions = partitions
+                    .map(|one| size_of(one.assigned.keys()) + size_of(one.revoking.iter()));
+                32 + id.len() + partitions.unwrap_or(0)
             }
             Self::Pattern(pattern, value) => {
                 let names = value.iter().flatten().map(|name| name.len() + 4).sum::<usize>();
@@ -158,9 +158,13 @@ impl Fact {
             Self::TargetEpoch(value) => record(&of_group(), *value, |assignment_epoch| {
                 TargetEpochValue { assignment_epoch, ..TargetEpochValue::default() }
             }),
-            Self::Target(id, value) => record(&of_member(id), value.as_ref(), |places| {
-                TargetValue { topic_partitions: by_topic(places.iter().map(|place| (place, None))) }
-            }),
+            Self::Target(id, value) => {
+                record(&of_member(id), value.as_ref(), |partitions| TargetValue {
+                    topic_partitions: by_topic(
+                        partitions.iter().map(|partition| (partition, None)),
+                    ),
+                })
+            }
             Self::Current(id, value) => record(&of_member(id), value.as_ref(), Current::to_value),
             Self::Pattern(pattern, value) => {
                 let key = PatternKey { group_id: text(group), regular_expression: text(pattern) };
@@ -194,7 +198,7 @@ impl Fact {
                 let MemberKey { group_id, member_id } = key.read()?;
                 let id = MemberId::new(&member_id);
                 let target =
-                    |it: TargetValue| Ok(places(it.topic_partitions, 0).into_keys().collect());
+                    |it: TargetValue| Ok(from_topics(it.topic_partitions, 0).into_keys().collect());
                 let fact = match kind {
                     MemberValue::KIND => Self::Member(id, decode(value, Subscription::from_value)?),
                     TargetValue::KIND => Self::Target(id, decode(value, target)?),
@@ -214,9 +218,9 @@ impl Fact {
 }
 
 /// Returns the maximum size of encoded partitions: each one takes little, but a topic id is added for each topic.
-fn size_of<'a>(places: impl Iterator<Item = &'a Place>) -> usize {
+fn size_of<'a>(partitions: impl Iterator<Item = &'a TopicIdPartition>) -> usize {
     let (mut size, mut topic) = (8, None);
-    for (of, _) in places {
+    for (of, _) in partitions {
         size += if topic.replace(of) == Some(of) { 8 } else { 48 };
     }
     size
@@ -265,7 +269,7 @@ impl Subscription {
 
 impl Current {
     fn to_value(&self) -> CurrentValue {
-        let assigned = self.assigned.iter().map(|(place, since)| (place, Some(*since)));
+        let assigned = self.assigned.iter().map(|(partition, since)| (partition, Some(*since)));
         CurrentValue {
             member_epoch: self.epoch,
             previous_member_epoch: self.previous,
@@ -287,30 +291,33 @@ impl Current {
             2 => MemberState::Waiting,
             other => return Err(FieldError::State(other)),
         };
-        let assigned = places(value.assigned_partitions, epoch);
-        let revoking = places(value.partitions_pending_revocation, epoch).into_keys().collect();
+        let assigned = from_topics(value.assigned_partitions, epoch);
+        let revoking =
+            from_topics(value.partitions_pending_revocation, epoch).into_keys().collect();
         Ok(Self { epoch, previous, state, assigned, revoking })
     }
 }
 
 /// Groups sorted partitions by topic. Each may have the epoch since which it is assigned.
-fn by_topic<'a>(places: impl Iterator<Item = (&'a Place, Option<i32>)>) -> Vec<AssignedTopic> {
-    let places: Vec<_> = places.collect();
-    let topics = places.chunk_by(|(one, _), (other, _)| one.0 == other.0);
-    let topic = |places: &[(&Place, Option<i32>)]| AssignedTopic {
-        topic_id: places[0].0.0.0,
-        partitions: places.iter().map(|((_, index), _)| index.get()).collect(),
-        assignment_epochs: places.iter().map(|(_, since)| *since).collect(),
+fn by_topic<'a>(
+    partitions: impl Iterator<Item = (&'a TopicIdPartition, Option<i32>)>,
+) -> Vec<AssignedTopic> {
+    let partitions: Vec<_> = partitions.collect();
+    let topics = partitions.chunk_by(|(one, _), (other, _)| one.0 == other.0);
+    let topic = |partitions: &[(&TopicIdPartition, Option<i32>)]| AssignedTopic {
+        topic_id: partitions[0].0.0.0,
+        partitions: partitions.iter().map(|((_, index), _)| index.get()).collect(),
+        assignment_epochs: partitions.iter().map(|(_, since)| *since).collect(),
     };
     topics.map(topic).collect()
 }
 
 /// Returns each partition with the epoch since which it is assigned. `since` is the default.
-fn places(topics: Vec<AssignedTopic>, since: i32) -> BTreeMap<Place, i32> {
+fn from_topics(topics: Vec<AssignedTopic>, since: i32) -> BTreeMap<TopicIdPartition, i32> {
     let of_topic = |AssignedTopic { topic_id, partitions, assignment_epochs }| {
         let epochs = assignment_epochs.into_iter().flatten().chain(std::iter::repeat(since));
-        let place = move |index| (TopicId(topic_id), PartitionIndex(index));
-        partitions.into_iter().map(place).zip(epochs)
+        let partition = move |index| (TopicId(topic_id), PartitionIndex(index));
+        partitions.into_iter().map(partition).zip(epochs)
     };
     topics.into_iter().flat_map(of_topic).collect()
 }

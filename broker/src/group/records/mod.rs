@@ -1,10 +1,10 @@
 //! The records of a `__consumer_offsets` partition, in Kafka's own layout.
 //!
 //! Kafka's tools, Burrow, and Kafka brokers that take over our data can read the records. This module converts between the coordinator's
-//! types and the layouts in [`protocol::coordinator`]. Records of share and streams groups are [`Decoded::Foreign`].
+//! types and the layouts in [`protocol::coordinator`]. Records of share and streams groups are skipped.
 //!
 //! A null value is a tombstone. Unknown records are ignored, and never rewritten: if a later release wrote them, they
-//! must still be there when it comes back.
+//! must still be there after the next upgrade.
 
 mod consumer;
 mod group_metadata;
@@ -25,7 +25,7 @@ pub use offset_commit::CommittedOffset;
 
 use super::ids::GroupId;
 use crate::machine::fields::{Encoded, decode};
-use crate::machine::{Producer, Setting};
+use crate::machine::{BatchKind, Producer};
 
 /// One durable fact about groups and their offsets.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -55,7 +55,7 @@ pub enum Record {
         /// The fact. It is boxed because it is larger than an offset, and one request may contain very many offsets.
         fact: Box<Fact>,
     },
-    /// An offset that is committed when this producer's transaction is (KIP-98).
+    /// An offset that takes effect when this producer's transaction commits (KIP-98).
     Staged {
         /// The producer of the transaction.
         producer: Producer,
@@ -77,22 +77,13 @@ pub enum Record {
     },
 }
 
-/// The result of decoding a key and a value.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Decoded {
-    /// A fact for [`Machine::apply`](crate::machine::Machine::apply).
-    Known(Record),
-    /// A record of a kind that we do not support; the number is its key's layout. Ignore it.
-    Foreign(i16),
-}
-
 impl Record {
     /// Returns the kind of batch that the record is written in: plain, transactional or control.
-    pub fn setting(&self) -> Setting {
+    pub fn batch_kind(&self) -> BatchKind {
         match self {
-            Self::Offset { .. } | Self::Group { .. } | Self::Consumer { .. } => Setting::Plain,
-            Self::Staged { producer, .. } => Setting::Transaction(*producer),
-            Self::Ended { producer, marker } => Setting::Marker(*producer, *marker),
+            Self::Offset { .. } | Self::Group { .. } | Self::Consumer { .. } => BatchKind::Plain,
+            Self::Staged { producer, .. } => BatchKind::Transaction(*producer),
+            Self::Ended { producer, marker } => BatchKind::Marker(*producer, *marker),
         }
     }
 
@@ -149,10 +140,10 @@ impl Record {
         }
     }
 
-    /// Decodes a record.
-    pub fn decode(key: Bytes, value: Option<Bytes>) -> Result<Decoded, FieldError> {
+    /// Decodes a record. Returns `None` if its kind is not supported.
+    pub fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<Self>, FieldError> {
         let mut key = Reader::versioned(key, None)?;
-        Ok(Decoded::Known(match key.version() {
+        Ok(Some(match key.version() {
             OLD_OFFSET_COMMIT | OffsetCommitValue::KIND => {
                 let OffsetCommitKey { group, topic, partition } = key.read()?;
                 Self::Offset {
@@ -166,9 +157,9 @@ impl Record {
                 group: GroupId::new(&key.read::<ClassicGroupKey>()?.group),
                 value: decode(value, |value| Ok(GroupMetadata::from_value(value)))?,
             },
-            other => match Fact::decode(&mut key, value)? {
+            _ => match Fact::decode(&mut key, value)? {
                 Some((group, fact)) => Self::Consumer { group, fact: fact.into() },
-                None => return Ok(Decoded::Foreign(other)),
+                None => return Ok(None),
             },
         }))
     }

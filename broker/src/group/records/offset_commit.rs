@@ -29,8 +29,8 @@ const PLAIN: i16 = 3;
 const WITH_TOPIC_ID: i16 = 4;
 
 impl CommittedOffset {
-    /// Clears the fields that its layout cannot store, so that the state in memory equals what will be read again.
-    pub(in crate::group) fn without_what_is_not_kept(mut self) -> Self {
+    /// Clears the fields that its layout cannot store, so that the state in memory equals the state after a replay.
+    pub(in crate::group) fn normalized(mut self) -> Self {
         if self.expires != TimestampMs::NONE {
             self.leader_epoch = LeaderEpoch::NONE;
             self.topic_id = TopicId::ZERO;

@@ -1,4 +1,4 @@
-//! Checks that we read what Kafka wrote, and that we write the same bytes. They are in `golden`.
+//! Checks that we read what Kafka wrote, and that we write the same bytes. The samples are in `golden`.
 
 use std::time::Duration;
 
@@ -28,10 +28,7 @@ fn unhex(text: &str) -> Bytes {
 }
 
 fn decode(bytes: Encoded) -> Record {
-    match Record::decode(bytes.key, bytes.value).expect("Kafka wrote it") {
-        Decoded::Known(record) => record,
-        Decoded::Foreign(key) => panic!("key {key} is foreign"),
-    }
+    Record::decode(bytes.key, bytes.value).expect("Kafka wrote it").expect("a supported kind")
 }
 
 fn layout(name: &str) -> Encoded {
@@ -53,7 +50,7 @@ fn metadata(layout_name: &str) -> GroupMetadata {
 }
 
 #[test]
-fn records_of_a_kafka_broker_are_read_and_rewritten_to_the_byte() {
+fn records_of_a_kafka_broker_are_read_and_rewritten_byte_for_byte() {
     for (name, bytes) in golden(BROKER).chain(golden(CONSUMER)) {
         assert_eq!(decode(bytes.clone()).encode(), bytes, "{name}");
     }
@@ -149,7 +146,7 @@ fn the_oldest_key_of_an_offset_commit_is_read() {
 fn records_of_unsupported_kinds_are_skipped() {
     // The key of a share group.
     let key = Bytes::from_static(&[0, 11, 0, 1, b'g']);
-    assert_eq!(Record::decode(key, None), Ok(Decoded::Foreign(11)));
+    assert_eq!(Record::decode(key, None), Ok(None));
 }
 
 #[test]
@@ -170,9 +167,9 @@ fn a_truncated_or_corrupt_record_never_causes_a_panic() {
             assert!(foreign || result.is_err(), "{name} cut to {cut}");
         }
         for at in 0..value.len() {
-            let mut lying = value.to_vec();
-            lying[at] ^= 0x7f;
-            let _ = Record::decode(bytes.key.clone(), Some(lying.into()));
+            let mut corrupt = value.to_vec();
+            corrupt[at] ^= 0x7f;
+            let _ = Record::decode(bytes.key.clone(), Some(corrupt.into()));
         }
         for cut in 0..bytes.key.len() {
             assert!(

@@ -35,15 +35,20 @@ impl Acls {
     }
 
     /// Returns all entries that apply to a resource: those for its name, for `*`, and for every prefix of its name.
-    pub fn about(&self, resource: ResourceType, name: &str) -> impl Iterator<Item = &AclEntry> {
+    pub fn applicable_to(
+        &self,
+        resource: ResourceType,
+        name: &str,
+    ) -> impl Iterator<Item = &AclEntry> {
         let literal = |name: &str| self.of(&ResourcePattern::literal(resource, name));
         let exact = literal(name).into_iter().chain((name != ANY).then(|| literal(ANY)).flatten());
-        exact.chain(self.beginnings(resource, name)).flat_map(|entries| entries.iter())
+        exact.chain(self.prefix_entries(resource, name)).flat_map(|entries| entries.iter())
     }
 
-    /// Returns the entries for the prefixes of a name. From the greatest pattern that is not above the name, each step goes to the prefix
-    /// that the pattern shares with the name. The number of steps depends on the distinct prefixes, not on the number of patterns.
-    fn beginnings(&self, resource: ResourceType, name: &str) -> Vec<&Arc<Entries>> {
+    /// Returns the entries for the prefixes of a name. The search starts at the greatest pattern that is not above the name. Each step
+    /// jumps to the prefix that the pattern shares with the name.
+    /// The number of steps depends on the distinct prefixes, not on the number of patterns.
+    fn prefix_entries(&self, resource: ResourceType, name: &str) -> Vec<&Arc<Entries>> {
         let mut found = Vec::new();
         let mut from = Bound::Included(ResourcePattern::prefixed(resource, name));
         while let Some((pattern, entries)) = self.0.last_below(&from) {
@@ -66,30 +71,26 @@ impl Acls {
 
     /// Returns the entries that match a filter.
     pub fn matching(&self, filter: &AclFilter) -> Vec<(ResourcePattern, AclEntry)> {
-        let meant = self.iter().filter(|(pattern, _)| filter.takes_pattern(pattern));
+        let meant = self.iter().filter(|(pattern, _)| filter.matches_pattern(pattern));
         let rows = meant.flat_map(|(pattern, entries)| {
-            let entries = entries.iter().filter(|entry| filter.takes_entry(entry));
+            let entries = entries.iter().filter(|entry| filter.matches_entry(entry));
             entries.map(|entry| (pattern.clone(), entry.clone()))
         });
         rows.collect()
     }
 
     pub(super) fn fold(&mut self, record: &AclRecord) {
-        let mut entries = self.of(&record.pattern).map(|held| (**held).clone()).unwrap_or_default();
-        match record.holds {
+        self.0.update(&record.pattern, |entries| match record.is_present {
             true => entries.insert(record.entry.clone()),
             false => entries.remove(&record.entry),
-        };
-        match entries.is_empty() {
-            true => self.0.remove(&record.pattern),
-            false => self.0.insert(record.pattern.clone(), Arc::new(entries)),
-        };
+        });
     }
 
     pub(super) fn list(&self, records: &mut Vec<Record>) {
         for (pattern, entries) in self.iter() {
             let row = |entry: &AclEntry| {
-                AclRecord { pattern: pattern.clone(), entry: entry.clone(), holds: true }.into()
+                AclRecord { pattern: pattern.clone(), entry: entry.clone(), is_present: true }
+                    .into()
             };
             records.extend(entries.iter().map(row));
         }

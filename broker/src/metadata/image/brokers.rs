@@ -139,7 +139,7 @@ pub struct Broker {
     pub fenced: bool,
     /// True if its leaderships are being moved, because it is about to stop.
     pub shutting_down: bool,
-    /// True if its disks accept no records at the moment: they are full, or do not respond.
+    /// True if its disks are currently not writable: they are full or unresponsive.
     pub read_only: bool,
 }
 
@@ -154,7 +154,7 @@ impl Broker {
         !self.fenced && !self.shutting_down
     }
 
-    /// Returns whether it may become a leader, and its disks accept records.
+    /// Returns whether it may become a leader, and its disks are writable.
     pub fn takes_records(&self) -> bool {
         self.may_lead() && !self.read_only
     }

@@ -1,4 +1,4 @@
-//! The invariants of every image, whatever has happened to the cluster.
+//! The invariants that hold for every image.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ impl Image {
     /// Checks the invariants between the parts of an image. The error names the one that is violated.
     ///
     /// - Topic ids and names refer to each other, and every topic has a partition.
-    /// - A partition's replicas are distinct, and its ISR is a subset of them. It is empty only if the last one has lost its disks.
+    /// - A partition's replicas are distinct, and include its ISR. The ISR is empty only if its last member has lost its disks.
     /// - Eligible replicas are replicas, too, but not in the ISR.
     /// - A leader is in the ISR, and its broker is alive.
     /// - No broker epoch is higher than the last one that was assigned.

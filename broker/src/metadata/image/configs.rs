@@ -44,10 +44,10 @@ impl Configs {
     }
 
     pub(super) fn fold(&mut self, record: &ConfigRecord) {
-        match &record.value {
-            Some(value) => self.set(record, value.clone()),
-            None => self.unset(record),
-        }
+        self.0.update(&record.resource, |values| match &record.value {
+            Some(value) => values.insert(record.key.clone(), value.clone()),
+            None => values.remove(&record.key),
+        });
     }
 
     pub(super) fn forget_topic(&mut self, topic: &TopicName) {
@@ -62,25 +62,6 @@ impl Configs {
                 value: Some(value.clone()),
             });
             records.extend(rows.map(Record::from));
-        }
-    }
-
-    fn set(&mut self, record: &ConfigRecord, value: Arc<str>) {
-        if let Some(values) = self.0.get_mut(&record.resource) {
-            Arc::make_mut(values).insert(record.key.clone(), value);
-        } else {
-            let values = BTreeMap::from([(record.key.clone(), value)]);
-            self.0.insert(record.resource.clone(), Arc::new(values));
-        }
-    }
-
-    fn unset(&mut self, record: &ConfigRecord) {
-        let Some(values) = self.0.get_mut(&record.resource) else {
-            return;
-        };
-        Arc::make_mut(values).remove(&record.key);
-        if values.is_empty() {
-            self.0.remove(&record.resource);
         }
     }
 }

@@ -25,7 +25,7 @@ use protocol::ids::{NodeId, PartitionIndex, ProducerId, TopicPartition};
 
 use super::feature::Features;
 use super::record::{ClusterRecord, FeatureRecord, ProducerIdsRecord, Record};
-use crate::machine::place_of;
+use crate::machine::partition_for;
 
 pub use acls::{Acls, Entries};
 pub use brokers::{Broker, Brokers};
@@ -63,7 +63,7 @@ impl Image {
     ///
     /// # Panics
     ///
-    /// Panics on a record that no controller can have decided for this image, such as a change to a partition that does
+    /// Panics on a record that no controller could have written for this image, such as a change to a partition that does
     /// not exist. The log does not belong to this image then, and every later image would be wrong.
     pub fn fold(&mut self, record: &Record) {
         match record {
@@ -128,8 +128,10 @@ impl Image {
     /// Returns `None` until the topic exists.
     pub fn coordinator(&self, topic: &str, id: &str) -> Option<(TopicPartition, Option<NodeId>)> {
         let topic = self.topic(topic)?;
-        let partition =
-            place_of(id, i32::try_from(topic.partitions.len()).ok().filter(|count| *count > 0)?);
+        let partition = partition_for(
+            id,
+            i32::try_from(topic.partitions.len()).ok().filter(|count| *count > 0)?,
+        );
         let leader = topic.partition(partition)?.leader;
         Some((TopicPartition { topic: topic.name.clone(), partition }, leader))
     }

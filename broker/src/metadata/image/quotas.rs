@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::metadata::map::ChunkedMap;
-use crate::metadata::quota::{Named, Quota, QuotaClient, QuotaEntity, QuotaKey};
+use crate::metadata::quota::{EntityName, Quota, QuotaClient, QuotaEntity, QuotaKey};
 use crate::metadata::record::{QuotaRecord, Record};
 
 /// The quotas of one entity.
@@ -36,9 +36,9 @@ impl Quotas {
         if self.is_empty() {
             return None;
         }
-        let user = || Some(Named::Name(user.into()));
-        let client = || Some(Named::Name(client.into()));
-        let default = || Some(Named::Default);
+        let user = || Some(EntityName::Name(user.into()));
+        let client = || Some(EntityName::Name(client.into()));
+        let default = || Some(EntityName::Default);
         let order = [
             (user(), client()),
             (user(), default()),
@@ -62,17 +62,17 @@ impl Quotas {
     }
 
     /// Returns the quota that applies to an address or a topic: its own, or the default.
-    pub fn of_one(
+    pub fn find_named(
         &self,
         key: QuotaKey,
-        kind: fn(Named) -> QuotaEntity,
+        kind: fn(EntityName) -> QuotaEntity,
         name: &str,
     ) -> Option<(Quota, QuotaEntity)> {
         if self.is_empty() {
             return None;
         }
-        let one = kind(Named::Name(name.into()));
-        let quota = self.get(key, &one).or_else(|| self.get(key, &kind(Named::Default)))?;
+        let one = kind(EntityName::Name(name.into()));
+        let quota = self.get(key, &one).or_else(|| self.get(key, &kind(EntityName::Default)))?;
         Some((quota, one))
     }
 
@@ -81,15 +81,10 @@ impl Quotas {
     }
 
     pub(super) fn fold(&mut self, record: &QuotaRecord) {
-        let mut values = self.of(&record.entity).map(|held| (**held).clone()).unwrap_or_default();
-        match record.quota {
+        self.0.update(&record.entity, |values| match record.quota {
             Some(quota) => values.insert(record.key, quota),
             None => values.remove(&record.key),
-        };
-        match values.is_empty() {
-            true => self.0.remove(&record.entity),
-            false => self.0.insert(record.entity.clone(), Arc::new(values)),
-        };
+        });
     }
 
     pub(super) fn list(&self, records: &mut Vec<Record>) {
@@ -111,8 +106,8 @@ mod tests {
     fn the_most_specific_client_quota_applies() {
         let named = |name: &str| match name {
             "" => None,
-            "*" => Some(Named::Default),
-            name => Some(Named::Name(name.into())),
+            "*" => Some(EntityName::Default),
+            name => Some(EntityName::Name(name.into())),
         };
         let rows = [
             ("ada", "web", 1),
@@ -156,10 +151,10 @@ mod tests {
             let (entity, quota) = (QuotaEntity::Address(named), Some(Quota::new(quota)));
             QuotaRecord { entity, key: QuotaKey::Connections, quota }.into()
         };
-        let own = record(Named::Name("10.0.0.1".into()), 1.0);
-        let image = Image::default().apply(&[own, record(Named::Default, 2.0)]);
+        let own = record(EntityName::Name("10.0.0.1".into()), 1.0);
+        let image = Image::default().apply(&[own, record(EntityName::Default, 2.0)]);
         let find = |kind, name| {
-            let found = image.quotas().of_one(QuotaKey::Connections, kind, name);
+            let found = image.quotas().find_named(QuotaKey::Connections, kind, name);
             found.map(|(quota, _)| quota.per_second())
         };
         assert_eq!(find(QuotaEntity::Address, "10.0.0.1"), Some(1.0));

@@ -46,7 +46,7 @@ impl Topics {
         self.by_name.values()
     }
 
-    /// Returns the topics from this name on, sorted by name. For responses that are split into pages.
+    /// Returns the topics starting at this name, sorted by name. Used for paginated responses.
     pub fn iter_from(&self, name: &str) -> impl Iterator<Item = &Arc<Topic>> {
         self.by_name.iter_from(name).map(|(_, topic)| topic)
     }
@@ -57,7 +57,7 @@ impl Topics {
     }
 
     /// Returns whether both have the same topics, regardless of the partitions.
-    pub fn has_names_of(&self, other: &Self) -> bool {
+    pub fn has_same_topics(&self, other: &Self) -> bool {
         self.names == other.names
     }
 
@@ -178,10 +178,24 @@ pub struct Partition {
 }
 
 impl Partition {
-    /// Returns the number of replicas that are not just being added. `min.insync.replicas` does not require more than
-    /// that: otherwise a partition that gets more replicas could not be written to until they have copied it.
+    /// Returns the number of replicas without those that are being added. It caps `min.insync.replicas`:
+    /// otherwise a partition that gets more replicas could not be written to until they have copied it.
     pub fn settled_replicas(&self) -> usize {
         self.replicas.len().saturating_sub(self.reassignment.adding.len())
+    }
+
+    /// Returns a record that only bumps the partition epoch. Callers override the fields that they change.
+    pub fn next_change(&self, topic_id: TopicId, index: PartitionIndex) -> PartitionChangeRecord {
+        PartitionChangeRecord {
+            topic_id,
+            partition: index,
+            replicas: None,
+            isr: None,
+            leader: None,
+            partition_epoch: self.partition_epoch + 1,
+            eligible: None,
+            reassignment: self.reassignment.clone(),
+        }
     }
 
     fn new(record: &PartitionRecord) -> Self {

@@ -38,16 +38,10 @@ impl Users {
     }
 
     pub(super) fn fold(&mut self, record: &ScramCredentialRecord) {
-        let mut credentials =
-            self.get(&record.user).map(|held| (**held).clone()).unwrap_or_default();
-        match &record.credential {
+        self.0.update(&record.user, |credentials| match &record.credential {
             Some(credential) => credentials.insert(record.hash, Arc::new(credential.clone())),
             None => credentials.remove(&record.hash),
-        };
-        match credentials.is_empty() {
-            true => self.0.remove(&record.user),
-            false => self.0.insert(record.user.clone(), Arc::new(credentials)),
-        };
+        });
     }
 
     pub(super) fn list(&self, records: &mut Vec<Record>) {

@@ -7,7 +7,7 @@ use protocol::ids::{Offset, TopicPartition};
 use storage::checkpoint::Checkpoint;
 
 use super::{Dir, FoundLog, Logs};
-use crate::node::points::Points;
+use crate::node::checkpoint_offsets::CheckpointOffsets;
 
 /// The order of writing. The log start comes first: without it, deleted records below the recovery point would count as lost.
 const ORDER: [Checkpoint; 4] = [
@@ -19,7 +19,7 @@ const ORDER: [Checkpoint; 4] = [
 
 /// The lock for writing the checkpoints of a log dir. It is acquired before a partition's lock.
 #[derive(Debug)]
-pub(crate) struct Turn<'a> {
+pub(crate) struct CheckpointGuard<'a> {
     log_dir: usize,
     _held: MutexGuard<'a, ()>,
 }
@@ -29,27 +29,31 @@ impl Logs {
     /// append, or new records would count as durable.
     pub(crate) fn lower(
         &self,
-        turn: &Turn<'_>,
+        guard: &CheckpointGuard<'_>,
         id: &TopicPartition,
         end: Offset,
     ) -> io::Result<()> {
-        let changed = self.dirs[turn.log_dir].points.lock().lower(id, end);
-        self.save(turn, changed)
+        let changed = self.dirs[guard.log_dir].points.lock().lower(id, end);
+        self.save(guard, changed)
     }
 
     /// Removes an earlier log with the same name from the checkpoints, before a new one is created: its offsets no longer apply.
-    pub(super) fn forget(&self, turn: &Turn<'_>, id: &TopicPartition) -> io::Result<()> {
-        let changed = self.dirs[turn.log_dir].points.lock().forget(id);
-        self.save(turn, changed)
+    pub(super) fn forget(
+        &self,
+        guard: &CheckpointGuard<'_>,
+        id: &TopicPartition,
+    ) -> io::Result<()> {
+        let changed = self.dirs[guard.log_dir].points.lock().forget(id);
+        self.save(guard, changed)
     }
 
     /// Writes the checkpoints that have changed, and those that an earlier call has failed to write.
     pub(super) fn save(
         &self,
-        turn: &Turn<'_>,
+        guard: &CheckpointGuard<'_>,
         changed: impl IntoIterator<Item = Checkpoint>,
     ) -> io::Result<()> {
-        let Dir { dir, points, unsaved, .. } = &self.dirs[turn.log_dir];
+        let Dir { dir, points, unsaved, .. } = &self.dirs[guard.log_dir];
         let mut unsaved = unsaved.lock();
         unsaved.extend(changed);
         for checkpoint in ORDER {
@@ -73,13 +77,17 @@ impl Logs {
     }
 
     /// Acquires the lock needed to read the offsets of the logs in a dir and write them to its checkpoints.
-    pub(crate) fn turn(&self, log_dir: usize) -> Turn<'_> {
-        Turn { log_dir, _held: self.dirs[log_dir].turn.lock() }
+    pub(crate) fn lock_checkpoints(&self, log_dir: usize) -> CheckpointGuard<'_> {
+        CheckpointGuard { log_dir, _held: self.dirs[log_dir].write_lock.lock() }
     }
 
     /// Writes the checkpoints of a dir, except for the cleaner's.
-    pub(crate) fn write_checkpoints(&self, turn: &Turn<'_>, points: &Points) -> io::Result<()> {
-        let mut known = self.dirs[turn.log_dir].points.lock();
+    pub(crate) fn write_checkpoints(
+        &self,
+        guard: &CheckpointGuard<'_>,
+        points: &CheckpointOffsets,
+    ) -> io::Result<()> {
+        let mut known = self.dirs[guard.log_dir].points.lock();
         let mut points = points.clone();
         for id in self.unopened.lock().keys() {
             points.take_over(id, &mut known);
@@ -87,7 +95,7 @@ impl Logs {
         points.cleaner = std::mem::take(&mut known.cleaner);
         *known = points;
         drop(known);
-        self.save(turn, ORDER.into_iter().filter(|checkpoint| *checkpoint != Checkpoint::Cleaner))
+        self.save(guard, ORDER.into_iter().filter(|checkpoint| *checkpoint != Checkpoint::Cleaner))
     }
 
     /// Returns the high watermark of a partition, as of the last checkpoint.
@@ -109,6 +117,6 @@ impl Logs {
 
     /// Writes the cleaner's checkpoint of a dir.
     pub(crate) fn write_cleaner_points(&self, number: usize) -> io::Result<()> {
-        self.save(&self.turn(number), [Checkpoint::Cleaner])
+        self.save(&self.lock_checkpoints(number), [Checkpoint::Cleaner])
     }
 }

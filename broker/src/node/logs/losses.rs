@@ -1,18 +1,18 @@
-//! Losses: the evidence by which a broker notices that a log dir or a folder is not as it left it.
+//! Losses: the evidence by which a broker notices that a log dir or a directory is not as it left it.
 //!
 //! | accident | evidence |
 //! |---|---|
 //! | a dir was replaced by an empty one | the list of its siblings is missing |
 //! | a dir was restored from a copy that is older than the last start | it does not name the last [`Process`] |
 //! | a dir was restored from a later copy | its siblings remember a higher [generation](Generations) |
-//! | the folder of a partition was deleted | the checkpoint of recovery points still lists the partition |
+//! | the directory of a partition was deleted | the checkpoint of recovery points still lists the partition |
 
 use std::io;
 use std::path::Path;
 
 use protocol::ids::TopicPartition;
 use storage::checkpoint::Checkpoint;
-use storage::dir::{self, Generations, LogDir, Memory, Process};
+use storage::dir::{self, Freshness, Generations, LogDir, Process};
 use storage::disk::AnyDisk;
 use tracing::debug;
 
@@ -30,14 +30,15 @@ impl Logs {
         let stored = self.dirs().map(LogDir::generations).collect::<io::Result<Vec<_>>>()?;
         let mut known = Generations::default();
         stored.iter().for_each(|stored| known.merge(stored));
-        let memory =
-            |(dir, own): (&LogDir<AnyDisk>, &Generations)| match dir.memory(process.registered)? {
-                _ if own.of(dir) < known.of(dir) => Ok(Memory::Outdated),
-                Memory::Blank if !has_replicas => Ok(Memory::Current),
-                memory => io::Result::Ok(memory),
-            };
-        self.memories = self.dirs().zip(&stored).map(memory).collect::<Result<_, _>>()?;
-        self.note_process(process, |memory| memory)?;
+        let freshness = |(dir, own): (&LogDir<AnyDisk>, &Generations)| match dir
+            .freshness(process.registered)?
+        {
+            _ if own.of(dir) < known.of(dir) => Ok(Freshness::Outdated),
+            Freshness::Blank if !has_replicas => Ok(Freshness::Current),
+            freshness => io::Result::Ok(freshness),
+        };
+        self.dir_freshness = self.dirs().zip(&stored).map(freshness).collect::<Result<_, _>>()?;
+        self.note_process(process, |freshness| freshness)?;
         // The loss is on record now, and must not be found again once the replicas have caught up.
         for (dir, own) in self.dirs().zip(&stored) {
             if own.of(dir) < known.of(dir) {
@@ -54,15 +55,19 @@ impl Logs {
 
     /// Marks the dirs as current from the next start on, because the controller knows which replicas are incomplete.
     pub(crate) fn mark_dirs_current(&self, process: Process) -> io::Result<()> {
-        match self.memories.iter().all(|memory| *memory == Memory::Current) {
+        match self.dir_freshness.iter().all(|freshness| *freshness == Freshness::Current) {
             true => Ok(()),
-            false => self.note_process(process, |_| Memory::Current),
+            false => self.note_process(process, |_| Freshness::Current),
         }
     }
 
-    fn note_process(&self, process: Process, memory: impl Fn(Memory) -> Memory) -> io::Result<()> {
-        let mut each = self.dirs().zip(&self.memories);
-        each.try_for_each(|(dir, known)| dir.note_process(process, memory(*known)))
+    fn note_process(
+        &self,
+        process: Process,
+        freshness: impl Fn(Freshness) -> Freshness,
+    ) -> io::Result<()> {
+        let mut each = self.dirs().zip(&self.dir_freshness);
+        each.try_for_each(|(dir, known)| dir.note_process(process, freshness(*known)))
     }
 
     /// Begins the next generation of a dir, if it has siblings that can remember it. Blocks.
@@ -71,7 +76,7 @@ impl Logs {
         if self.dirs.len() == 1 || dir.health().failure().is_some() {
             return;
         }
-        let _turn = self.turn(log_dir);
+        let _guard = self.lock_checkpoints(log_dir);
         let known = self.generations.lock().clone();
         match dir.next_generation(known) {
             Ok(written) => self.generations.lock().merge(&written),
@@ -88,12 +93,13 @@ impl Logs {
 
     /// Returns whether a dir was restored from an older copy, so that its logs may lack acknowledged records.
     pub(crate) fn is_outdated(&self, log_dir: usize) -> bool {
-        self.memories[log_dir] == Memory::Outdated
+        self.dir_freshness[log_dir] == Freshness::Outdated
     }
 
     /// Returns whether no dir was lost or restored, so that the checkpoints list every log that this broker has used.
     pub(crate) fn are_intact(&self) -> bool {
-        self.memories.contains(&Memory::Current) && !self.memories.contains(&Memory::Outdated)
+        self.dir_freshness.contains(&Freshness::Current)
+            && !self.dir_freshness.contains(&Freshness::Outdated)
     }
 
     /// Returns whether the checkpoints of a dir list a partition.
@@ -112,10 +118,10 @@ impl Logs {
         log_dir: usize,
         partitions: impl IntoIterator<Item = &'a TopicPartition>,
     ) -> io::Result<()> {
-        let turn = self.turn(log_dir);
+        let guard = self.lock_checkpoints(log_dir);
         for partition in partitions {
             self.dirs[log_dir].points.lock().recovery.entry(partition.clone()).or_default();
         }
-        self.save(&turn, [Checkpoint::RecoveryPoint])
+        self.save(&guard, [Checkpoint::RecoveryPoint])
     }
 }

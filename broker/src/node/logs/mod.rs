@@ -11,24 +11,24 @@ use parking_lot::Mutex;
 use protocol::ids::{NodeId, Offset, TimestampMs, TopicId, TopicPartition};
 use storage::checkpoint::{Checkpoint, Offsets};
 use storage::dir::{
-    self, ClusterId, DirectoryId, Folder, Generations, LogDir, Memory, Owner, Retire,
+    self, ClusterId, DirectoryId, Folder, Freshness, Generations, LogDir, Owner, Retire,
 };
 use storage::disk::{AnyDisk, Disk};
 use storage::files::OpenFiles;
 use storage::log::{Log, LogConfig, Lost, OpenError, Opening};
 use tokio::sync::Notify;
 
+use super::checkpoint_offsets::CheckpointOffsets;
 use super::descriptors::budget;
-use super::points::Points;
-use crate::platform::{Chance, Platform};
+use crate::platform::{Platform, Random};
 
 /// The log dirs, which are locked, and the offsets in their checkpoints.
 #[derive(Debug)]
 pub(crate) struct Logs {
     dirs: Vec<Dir>,
     files: OpenFiles<AnyDisk>,
-    /// The result of comparing each dir with the last process.
-    memories: Vec<Memory>,
+    /// The state of each dir, compared with how the last process left it.
+    dir_freshness: Vec<Freshness>,
     /// The generations that the dirs have made durable.
     generations: Mutex<Generations>,
     /// The logs that were found but could not be opened. Their files and checkpoints are left alone until
@@ -40,19 +40,19 @@ pub(crate) struct Logs {
 #[derive(Clone, Copy, Debug)]
 struct Unopened {
     log_dir: usize,
-    /// True if the disk or the system refused it, and may accept it later. A damaged log stays damaged.
-    may_pass: bool,
+    /// True if the error came from the disk or the system, so that a retry may succeed. A damaged log stays damaged.
+    is_transient: bool,
 }
 
 #[derive(Debug)]
 struct Dir {
     dir: LogDir<AnyDisk>,
     /// Held while its checkpoints are written.
-    turn: Mutex<()>,
-    /// The offsets in its checkpoints, or those about to be written. Only the holder of [`Logs::turn`] changes and
+    write_lock: Mutex<()>,
+    /// The offsets in its checkpoints, or those about to be written. Only the holder of [`Logs::lock_checkpoints`] changes and
     /// writes them. This mutex is never held across a write, since a partition's lock may be held at the same time.
-    points: Mutex<Points>,
-    /// The checkpoints whose files may differ from `points`, because a write has failed. Only the holder of `turn` uses them.
+    points: Mutex<CheckpointOffsets>,
+    /// The checkpoints whose files may differ from `points`, because a write has failed. Only the holder of `write_lock` uses them.
     unsaved: Mutex<BTreeSet<Checkpoint>>,
     /// Notified when its checkpoints should be written early.
     checkpoints_wanted: Notify,
@@ -74,7 +74,7 @@ impl Logs {
         cluster_id: Option<&str>,
         has_metadata: bool,
     ) -> Result<Self, LogsError> {
-        let Platform { disk, chance, .. } = platform;
+        let Platform { disk, random, .. } = platform;
         let wanted = match cluster_id {
             Some(text) => {
                 Some(ClusterId::new(text).ok_or_else(|| LogsError::ClusterId(text.to_owned()))?)
@@ -87,7 +87,7 @@ impl Logs {
             let owner = Owner {
                 node_id,
                 cluster_id: wanted.clone(),
-                fresh_directory_id: DirectoryId::from_random(chance.uuid().as_u128()),
+                fresh_directory_id: DirectoryId::from_random(random.uuid().as_u128()),
             };
             let dir = LogDir::open(disk, path, &owner)?;
             dirs.push(Dir::read(dir));
@@ -95,11 +95,11 @@ impl Logs {
         let all: Vec<&LogDir<AnyDisk>> = dirs.iter().map(|dir| &dir.dir).collect();
         dir::check_siblings(&all, has_metadata)?;
         let files = OpenFiles::new(disk.clone(), budget());
-        let memories = vec![Memory::Current; dirs.len()];
+        let dir_freshness = vec![Freshness::Current; dirs.len()];
         Ok(Self {
             dirs,
             files,
-            memories,
+            dir_freshness,
             generations: Mutex::default(),
             unopened: Mutex::default(),
         })
@@ -111,7 +111,7 @@ impl Logs {
         ids.flatten().next().map(ClusterId::as_str)
     }
 
-    /// Adds all dirs to this cluster.
+    /// Marks all dirs as belonging to this cluster.
     pub(crate) fn join(&mut self, cluster_id: &str) -> Result<(), LogsError> {
         let id = ClusterId::new(cluster_id);
         let id = id.ok_or_else(|| LogsError::ClusterId(cluster_id.to_owned()))?;
@@ -127,9 +127,9 @@ impl Logs {
         &self.dirs[number].dir
     }
 
-    /// Returns every partition in the dirs. Finishes the deletion of folders that was interrupted when the broker stopped. A
-    /// partition in two dirs is an error, unless one of them was restored from an older copy: the folder there is set aside.
-    pub(crate) fn find(&self, chance: &Chance) -> io::Result<Vec<FoundLog>> {
+    /// Returns every partition in the dirs. Finishes the deletion of directories that was interrupted when the broker stopped. A
+    /// partition in two dirs is an error, unless one of them was restored from an older copy: the directory there is set aside.
+    pub(crate) fn find(&self, random: &Random) -> io::Result<Vec<FoundLog>> {
         let mut found: Vec<FoundLog> = Vec::new();
         let mut places = HashMap::new();
         for (log_dir, dir) in self.dirs().enumerate() {
@@ -137,12 +137,12 @@ impl Logs {
                 match folder {
                     Folder::Partition(partition) => {
                         if self.is_outdated(log_dir) && places.contains_key(&partition) {
-                            dir.retire(&partition, Retire::Stray, chance.uuid())?;
+                            dir.retire(&partition, Retire::Stray, random.uuid())?;
                             continue;
                         }
                         if let Some(other) = places.insert(partition.clone(), log_dir) {
                             if self.is_outdated(other) {
-                                self.dir(other).retire(&partition, Retire::Stray, chance.uuid())?;
+                                self.dir(other).retire(&partition, Retire::Stray, random.uuid())?;
                                 found.retain(|found| found.partition != partition);
                                 found.push(FoundLog { partition, log_dir });
                                 continue;
@@ -150,7 +150,7 @@ impl Logs {
                             let [first, second] =
                                 [other, log_dir].map(|number| self.dir(number).path().display());
                             return Err(io::Error::other(format!(
-                                "partition {partition} is in two log dirs, {first} and {second}: move one of its folders away"
+                                "partition {partition} is in two log dirs, {first} and {second}: move one of its directories away"
                             )));
                         }
                         found.push(FoundLog { partition, log_dir });
@@ -185,13 +185,17 @@ impl Logs {
         let path = dir.dir.partition_path(&found.partition);
         let opened = self.open_log(&path, config, opening, &found.partition).and_then(|log| {
             if log.lost().is_some() {
-                self.lower(&self.turn(found.log_dir), &found.partition, log.end_offset())?;
+                self.lower(
+                    &self.lock_checkpoints(found.log_dir),
+                    &found.partition,
+                    log.end_offset(),
+                )?;
             }
             Ok(log)
         });
         if let Err(error) = &opened {
-            let may_pass = matches!(error, OpenError::Io(_) | OpenError::Gone { .. });
-            let why = Unopened { log_dir: found.log_dir, may_pass };
+            let is_transient = matches!(error, OpenError::Io(_) | OpenError::Gone { .. });
+            let why = Unopened { log_dir: found.log_dir, is_transient };
             self.unopened.lock().insert(found.partition.clone(), why);
         }
         opened
@@ -202,12 +206,13 @@ impl Logs {
         self.unopened.lock().contains_key(partition)
     }
 
-    /// Returns the logs that could not be opened, but may be now.
+    /// Returns the logs that could not be opened, but are worth retrying.
     pub(crate) fn to_open_again(&self) -> Vec<FoundLog> {
         let unopened = self.unopened.lock();
-        let passing = unopened.iter().filter(|(_, why)| why.may_pass);
-        let found = passing.map(|(partition, why)| (partition.clone(), why.log_dir));
-        found.map(|(partition, log_dir)| FoundLog { partition, log_dir }).collect()
+        let transient = unopened.iter().filter(|(_, why)| why.is_transient);
+        transient
+            .map(|(id, why)| FoundLog { partition: id.clone(), log_dir: why.log_dir })
+            .collect()
     }
 
     /// Returns the dirs of the logs that could not be opened, once for each log.
@@ -220,12 +225,12 @@ impl Logs {
         self.unopened.lock().get(partition).map(|why| why.log_dir)
     }
 
-    /// Forgets an unopened log, because it is hosted now or its folder is gone.
+    /// Forgets an unopened log, because it is hosted now or its directory is gone.
     pub(crate) fn forget_unopened(&self, partition: &TopicPartition) {
         self.unopened.lock().remove(partition);
     }
 
-    /// Returns the id of the topic that a log belongs to, if its folder names it.
+    /// Returns the id of the topic that a log belongs to, if its directory names it.
     pub(crate) fn topic_id(&self, found: &FoundLog) -> Option<TopicId> {
         let dir = &self.dirs[found.log_dir].dir;
         storage::checkpoint::partition_metadata::read(
@@ -248,10 +253,10 @@ impl Logs {
         let works = |number: &usize| self.dir(*number).health().failure().is_none();
         let number = match self.begun(partition) {
             Some(number) if works(&number) => number,
-            // A second folder with the same name would prevent the next start.
+            // A second directory with the same name would prevent the next start.
             Some(number) => {
                 let dir = self.dir(number).path().display();
-                let why = format!("its folder is in the failed log dir {dir}");
+                let why = format!("its directory is in the failed log dir {dir}");
                 return Err(io::Error::other(why).into());
             }
             None => (0..self.dirs.len())
@@ -260,7 +265,7 @@ impl Logs {
                 .ok_or_else(|| io::Error::other("every log dir has failed"))?,
         };
         // Offsets that were collected earlier must be written before this, or not at all.
-        self.forget(&self.turn(number), partition)?;
+        self.forget(&self.lock_checkpoints(number), partition)?;
         let path = self.dir(number).create_partition(partition)?;
         let opening = Opening {
             topic_id: Some(topic_id),
@@ -272,7 +277,7 @@ impl Logs {
         Ok((number, self.open_log(&path, config, opening, partition)?))
     }
 
-    /// Returns the dir that has a folder for this partition.
+    /// Returns the dir that has a directory for this partition.
     fn begun(&self, partition: &TopicPartition) -> Option<usize> {
         let is_there =
             |dir: &LogDir<AnyDisk>| dir.disk().list(&dir.partition_path(partition)).is_ok();
@@ -293,7 +298,7 @@ impl Logs {
         if let Some(Lost { from, up_to }) = recovery.lost {
             tracing::error!(
                 %partition, folder = %path.display(), from = from.get(), up_to = up_to.get(), end = log.end_offset().get(),
-                "records that were on disk are missing: files were truncated or removed. The partition serves the remaining records. To recover the others, stop the broker and restore the folder before more is written"
+                "records that were on disk are missing: files were truncated or removed. The partition serves the remaining records. To recover the others, stop the broker and restore the directory before more is written"
             );
         }
         Ok(log)
@@ -323,14 +328,20 @@ impl Dir {
                 Offsets::new()
             })
         };
-        let points = Points {
+        let points = CheckpointOffsets {
             recovery: read(Checkpoint::RecoveryPoint),
             start: read(Checkpoint::LogStart),
             high_watermark: read(Checkpoint::HighWatermark),
             cleaner: read(Checkpoint::Cleaner),
         };
-        let (turn, points) = (Mutex::new(()), Mutex::new(points));
-        Self { dir, turn, points, unsaved: Mutex::default(), checkpoints_wanted: Notify::new() }
+        let (write_lock, points) = (Mutex::new(()), Mutex::new(points));
+        Self {
+            dir,
+            write_lock,
+            points,
+            unsaved: Mutex::default(),
+            checkpoints_wanted: Notify::new(),
+        }
     }
 }
 

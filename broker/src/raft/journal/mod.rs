@@ -191,7 +191,7 @@ impl<D: Disk> Journal<D> {
         self.sync()
     }
 
-    /// Removes segments that contain only purged entries, once the purge is durable. A failed removal is repeated next
+    /// Removes segments that contain only purged entries, once the purge is durable. A failed removal is retried next
     /// time.
     pub(super) fn remove_purged(&mut self) -> io::Result<()> {
         let purged = self.purged.map(|purged| purged.index);

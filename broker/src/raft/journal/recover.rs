@@ -70,28 +70,28 @@ impl<D: Disk> Journal<D> {
     ) -> Result<(Self, Contents), OpenError> {
         let mut segments = find(&disk, dir)?;
         drop_unused(&disk, &mut segments)?;
-        let mut reading = Reading::default();
+        let mut replay = Replay::default();
         let mut full = Vec::new();
         let last = segments.pop();
         for segment in segments {
-            let end = reading.read(&segment)?;
+            let end = replay.read(&segment)?;
             segment.check_full(end)?;
-            full.push(Segment { path: segment.path, last_index: reading.last_index });
+            full.push(Segment { path: segment.path, last_index: replay.last_index });
         }
         let active = match last {
             Some(last) => {
-                let end = reading.read(&last)?;
-                last.check_torn(end, reading.next_sequence)?;
-                reopen(&disk, last, end, reading.last_index)?
+                let end = replay.read(&last)?;
+                last.check_torn(end, replay.next_sequence)?;
+                reopen(&disk, last, end, replay.last_index)?
             }
             None => {
                 let head = JournalRecord::Head { last: None, vote: None };
-                reading.next_sequence = 1;
+                replay.next_sequence = 1;
                 begin(&disk, dir, &options, 0, &head).map_err(io_error(dir))?
             }
         };
         disk.sync_dir(dir).map_err(io_error(dir))?;
-        let Reading { contents, next_sequence, .. } = reading;
+        let Replay { contents, next_sequence, .. } = replay;
         let journal = Self {
             disk,
             dir: dir.into(),
@@ -110,13 +110,13 @@ impl<D: Disk> Journal<D> {
 }
 
 /// A segment as found on disk.
-struct Found {
+struct SegmentFile {
     sequence: u64,
     path: PathBuf,
     bytes: Vec<u8>,
 }
 
-impl Found {
+impl SegmentFile {
     /// Checks a segment that has a successor. It was durable before the next one was created.
     fn check_full(&self, end: usize) -> Result<(), OpenError> {
         match is_zero(&self.bytes[end..]) {
@@ -148,7 +148,7 @@ impl Found {
 
 /// The state after the frames read so far.
 #[derive(Default)]
-struct Reading {
+struct Replay {
     contents: Contents,
     /// The number of the next frame.
     next_sequence: u64,
@@ -156,9 +156,9 @@ struct Reading {
     last_index: Option<u64>,
 }
 
-impl Reading {
+impl Replay {
     /// Reads a segment up to the first invalid frame, and returns its position.
-    fn read(&mut self, segment: &Found) -> Result<usize, OpenError> {
+    fn read(&mut self, segment: &SegmentFile) -> Result<usize, OpenError> {
         let is_first = self.next_sequence == 0;
         if is_first {
             self.next_sequence = segment.sequence;
@@ -180,7 +180,12 @@ impl Reading {
         }
     }
 
-    fn add(&mut self, segment: &Found, at: usize, frame: &Frame<'_>) -> Result<(), OpenError> {
+    fn add(
+        &mut self,
+        segment: &SegmentFile,
+        at: usize,
+        frame: &Frame<'_>,
+    ) -> Result<(), OpenError> {
         let foreign = |source| OpenError::Foreign { path: segment.path.clone(), source };
         let record = JournalRecord::take(frame.kind, frame.version, frame.body).map_err(foreign)?;
         if (at == 0) != matches!(record, JournalRecord::Head { .. }) {
@@ -198,7 +203,7 @@ impl Reading {
 }
 
 /// Returns all segments in the directory, in order. Creates the directory if it is missing.
-fn find<D: Disk>(disk: &D, dir: &Path) -> Result<Vec<Found>, OpenError> {
+fn find<D: Disk>(disk: &D, dir: &Path) -> Result<Vec<SegmentFile>, OpenError> {
     disk.create_dir(dir).map_err(io_error(dir))?;
     if let Some(above) = dir.parent() {
         disk.sync_dir(above).map_err(io_error(above))?;
@@ -212,15 +217,15 @@ fn find<D: Disk>(disk: &D, dir: &Path) -> Result<Vec<Found>, OpenError> {
         let file = disk.open(&path, OpenMode::Read).map_err(io_error(&path))?;
         file.forget_cached(0..u64::MAX).map_err(io_error(&path))?;
         let bytes = disk::read_file(disk, &path).map_err(io_error(&path))?;
-        segments.push(Found { sequence, path, bytes });
+        segments.push(SegmentFile { sequence, path, bytes });
     }
     segments.sort_by_key(|segment| segment.sequence);
     Ok(segments)
 }
 
 /// Removes a last segment without frames, whose creation was interrupted by a power failure.
-fn drop_unused<D: Disk>(disk: &D, segments: &mut Vec<Found>) -> Result<(), OpenError> {
-    let unused = |last: &mut Found| Frame::find_all(&last.bytes).next().is_none();
+fn drop_unused<D: Disk>(disk: &D, segments: &mut Vec<SegmentFile>) -> Result<(), OpenError> {
+    let unused = |last: &mut SegmentFile| Frame::find_all(&last.bytes).next().is_none();
     match segments.pop_if(unused) {
         Some(last) => disk.remove_file(&last.path).map_err(io_error(&last.path)),
         None => Ok(()),
@@ -230,7 +235,7 @@ fn drop_unused<D: Disk>(disk: &D, segments: &mut Vec<Found>) -> Result<(), OpenE
 /// Continues with the last segment: zeroes a torn write, and syncs everything that was read.
 fn reopen<D: Disk>(
     disk: &D,
-    last: Found,
+    last: SegmentFile,
     end: usize,
     last_index: Option<u64>,
 ) -> Result<Active<D::File>, OpenError> {

@@ -15,7 +15,7 @@ const SMALL: JournalOptions =
     JournalOptions { segment_bytes: 2_048, step_bytes: 1_024, headroom_bytes: 512 };
 
 fn open(disk: &MemDisk) -> Result<(Journal<MemDisk>, Contents), OpenError> {
-    disk.create_dir(Path::new("/log")).expect("the folder can be created");
+    disk.create_dir(Path::new("/log")).expect("the directory can be created");
     disk.sync_dir(Path::new("/")).expect("the disk works");
     Journal::open(disk.clone(), Path::new(DIR), SMALL)
 }
@@ -50,7 +50,7 @@ fn purge(journal: &mut Journal<MemDisk>, upto: LogId) -> io::Result<()> {
 #[test]
 fn a_new_journal_is_empty_and_its_records_survive_a_restart() {
     let disk = MemDisk::new();
-    let (mut journal, contents) = open(&disk).expect("an empty folder is a new journal");
+    let (mut journal, contents) = open(&disk).expect("an empty directory is a new journal");
     assert_eq!(contents, Contents::default());
     write(&mut journal, &[JournalRecord::Vote(Vote::new(1, me())), entry(0, 10), entry(1, 0)]);
     write(
@@ -71,10 +71,10 @@ fn a_new_journal_is_empty_and_its_records_survive_a_restart() {
 #[test]
 fn purging_removes_segments_but_keeps_the_vote() {
     let disk = MemDisk::new();
-    let (mut journal, _) = open(&disk).expect("an empty folder is a new journal");
+    let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
     write(&mut journal, &[JournalRecord::Vote(Vote::new_committed(3, me()))]);
     (0..40).for_each(|index| write(&mut journal, &[entry(index, 300)]));
-    let segments = || disk.list(Path::new(DIR)).expect("the folder exists").len();
+    let segments = || disk.list(Path::new(DIR)).expect("the directory exists").len();
     let before = segments();
     assert!(before > 3, "{before} segments");
     purge(&mut journal, log_id(35)).expect("the disk works");
@@ -88,7 +88,7 @@ fn purging_removes_segments_but_keeps_the_vote() {
 #[test]
 fn a_log_purged_beyond_its_last_entry_continues_from_there() {
     let disk = MemDisk::new();
-    let (mut journal, _) = open(&disk).expect("an empty folder is a new journal");
+    let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
     write(&mut journal, &[entry(0, 10)]);
     purge(&mut journal, log_id(100)).expect("the disk works");
     write(&mut journal, &[entry(101, 10)]);
@@ -100,11 +100,11 @@ fn a_log_purged_beyond_its_last_entry_continues_from_there() {
 #[test]
 fn a_purge_of_a_later_term_does_not_hide_the_entries_after_it() {
     let disk = MemDisk::new();
-    let (mut journal, _) = open(&disk).expect("an empty folder is a new journal");
+    let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
     (0..20).for_each(|index| write(&mut journal, &[entry(index, 10)]));
     write(&mut journal, &[JournalRecord::Purge(types::log_id(9, me(), 10))]);
     // The head of the next segment has the last entry.
-    let segments = || disk.list(Path::new(DIR)).expect("the folder exists").len();
+    let segments = || disk.list(Path::new(DIR)).expect("the directory exists").len();
     while segments() == 1 {
         write(&mut journal, &[JournalRecord::Vote(Vote::new(9, me()))]);
     }
@@ -117,7 +117,7 @@ fn a_purge_of_a_later_term_does_not_hide_the_entries_after_it() {
 #[test]
 fn a_journal_of_a_newer_release_is_rejected_by_name() {
     let disk = MemDisk::new();
-    let (mut journal, _) = open(&disk).expect("an empty folder is a new journal");
+    let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
     write(&mut journal, &[entry(0, 10)]);
     let path = Path::new(DIR).join(segment_name(0));
     let first = |bytes: &[u8]| {
@@ -138,7 +138,7 @@ fn a_journal_of_a_newer_release_is_rejected_by_name() {
 #[test]
 fn damage_to_synced_records_is_an_error() {
     let disk = MemDisk::new();
-    let (mut journal, _) = open(&disk).expect("an empty folder is a new journal");
+    let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
     (0..4).for_each(|index| write(&mut journal, &[entry(index, 100)]));
     let path = Path::new(DIR).join(segment_name(0));
     disk.corrupt(&path, 150).expect("the file exists");
@@ -148,9 +148,9 @@ fn damage_to_synced_records_is_an_error() {
 #[test]
 fn a_missing_segment_is_an_error() {
     let disk = MemDisk::new();
-    let (mut journal, _) = open(&disk).expect("an empty folder is a new journal");
+    let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
     (0..40).for_each(|index| write(&mut journal, &[entry(index, 300)]));
-    let names = disk.list(Path::new(DIR)).expect("the folder exists");
+    let names = disk.list(Path::new(DIR)).expect("the directory exists");
     disk.remove_file(&Path::new(DIR).join(&names[1].name)).expect("the file exists");
     assert!(matches!(open(&disk), Err(OpenError::Damaged { .. })));
 }
@@ -158,7 +158,7 @@ fn a_missing_segment_is_an_error() {
 #[test]
 fn no_writes_are_accepted_after_a_failed_sync() {
     let disk = MemDisk::new();
-    let (mut journal, _) = open(&disk).expect("an empty folder is a new journal");
+    let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
     disk.inject(Fault::Sync, 1);
     journal.write(&[entry(0, 10)]).expect("writing works");
     assert!(journal.sync().is_err());
@@ -169,7 +169,7 @@ fn no_writes_are_accepted_after_a_failed_sync() {
 #[test]
 fn records_of_a_failed_sync_do_not_count_as_durable() {
     let disk = MemDisk::new();
-    let (mut journal, _) = open(&disk).expect("an empty folder is a new journal");
+    let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
     write(&mut journal, &[entry(0, 10)]);
     disk.inject(Fault::Sync, 1);
     journal.write(&[entry(1, 10)]).expect("writing works");
@@ -187,7 +187,7 @@ fn records_of_a_failed_sync_do_not_count_as_durable() {
 #[test]
 fn on_a_full_disk_votes_and_small_entries_use_the_headroom() {
     let disk = MemDisk::new();
-    let (mut journal, _) = open(&disk).expect("an empty folder is a new journal");
+    let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
     disk.inject(Fault::Allocate, 1);
     let room = journal.reserve(4_000);
     assert!(room >= SMALL.headroom_bytes, "{room} bytes of room");
@@ -201,12 +201,12 @@ fn on_a_full_disk_votes_and_small_entries_use_the_headroom() {
 #[test]
 fn without_space_for_a_new_segment_the_old_one_continues() {
     let disk = MemDisk::new();
-    let (mut journal, _) = open(&disk).expect("an empty folder is a new journal");
+    let (mut journal, _) = open(&disk).expect("an empty directory is a new journal");
     journal.reserve(10_000);
     // Make the disk as full as the files are now: there is room within them, but not for another file.
     let full: u64 = disk
         .list(Path::new(DIR))
-        .expect("the folder exists")
+        .expect("the directory exists")
         .iter()
         .map(|entry| disk.info(&Path::new(DIR).join(&entry.name)).expect("a file").len)
         .sum();
@@ -297,7 +297,7 @@ proptest! {
         seed in any::<u64>(),
     ) {
         let disk = MemDisk::new();
-        let (mut journal, contents) = open(&disk).expect("an empty folder is a new journal");
+        let (mut journal, contents) = open(&disk).expect("an empty directory is a new journal");
         disk.cut_power_after(cut);
         let (_, possible) = live(&mut journal, &steps, contents);
         disk.crash(seed);

@@ -38,7 +38,7 @@ where
         line.0.insert("ts".into(), time.into());
         line.0.insert("level".into(), metadata.level().as_str().into());
         line.0.insert("target".into(), metadata.target().into());
-        // Inserted now, so that it comes first whatever the order of the event's fields.
+        // Inserted now, so that it comes first regardless of the order of the event's fields.
         line.0.insert("message".into(), "".into());
         event.record(&mut line);
         writeln!(writer, "{}", Value::Object(line.0))

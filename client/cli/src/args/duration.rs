@@ -13,21 +13,21 @@ impl FromStr for DurationArg {
     fn from_str(text: &str) -> Result<Self, String> {
         let digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
         let (number, unit) = text.split_at(digits);
-        let number: u64 = number.parse().map_err(|_| wrong(text))?;
+        let number: u64 = number.parse().map_err(|_| invalid(text))?;
         let unit_ms: u64 = match unit {
             "ms" => 1,
             "" | "s" => 1_000,
             "m" => 60_000,
             "h" => 3_600_000,
             "d" => 86_400_000,
-            _ => return Err(wrong(text)),
+            _ => return Err(invalid(text)),
         };
-        let ms = number.checked_mul(unit_ms).ok_or_else(|| wrong(text))?;
+        let ms = number.checked_mul(unit_ms).ok_or_else(|| invalid(text))?;
         Ok(Self(Duration::from_millis(ms)))
     }
 }
 
-fn wrong(text: &str) -> String {
+fn invalid(text: &str) -> String {
     format!("invalid duration {text:?}; examples: 500ms, 30s, 2m, 1h, 7d")
 }
 
@@ -41,8 +41,8 @@ mod tests {
         assert_eq!(ms("500ms"), Ok(500));
         assert_eq!(ms("30"), Ok(30_000));
         assert_eq!(ms("2m"), Ok(120_000));
-        for wrong in ["", "s", "1.5s", "-1s", "1w", "99999999999999999999d"] {
-            assert!(ms(wrong).is_err(), "{wrong}");
+        for invalid in ["", "s", "1.5s", "-1s", "1w", "99999999999999999999d"] {
+            assert!(ms(invalid).is_err(), "{invalid}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The types of argument values: times, offsets, codecs and so on.
+//! Argument value types: times, offsets, codecs and so on.
 
 mod duration;
 mod offset;

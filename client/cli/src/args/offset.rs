@@ -27,7 +27,7 @@ impl OffsetArg {
     /// Returns the timestamp, if this is a time.
     pub(crate) fn timestamp(self) -> Option<TimestampMs> {
         match self {
-            Self::Time(moment) => Some(moment.timestamp()),
+            Self::Time(time) => Some(time.timestamp()),
             _ => None,
         }
     }
@@ -50,7 +50,7 @@ impl FromStr for OffsetArg {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = || {
+        let invalid = || {
             format!(
                 "invalid offset {text:?}; use start, end, an offset, -10 for the last ten, +10 to \
                  skip ten, @2026-01-31T12:00, @MILLISECONDS or @-1h"
@@ -61,10 +61,10 @@ impl FromStr for OffsetArg {
             "start" | "beginning" | "earliest" => Self::Start,
             "end" | "latest" => Self::End,
             _ => match text.split_at_checked(1) {
-                Some(("-", count)) => Self::BeforeEnd(number(count).ok_or_else(wrong)?),
-                Some(("+", count)) => Self::AfterStart(number(count).ok_or_else(wrong)?),
+                Some(("-", count)) => Self::BeforeEnd(number(count).ok_or_else(invalid)?),
+                Some(("+", count)) => Self::AfterStart(number(count).ok_or_else(invalid)?),
                 Some(("@", time)) => Self::Time(time.parse()?),
-                _ => Self::At(Offset(number(text).ok_or_else(wrong)?)),
+                _ => Self::At(Offset(number(text).ok_or_else(invalid)?)),
             },
         };
         Ok(start)
@@ -87,8 +87,8 @@ mod tests {
         let at = TimeArg::At(TimestampMs(1_700_000_000_000));
         assert_eq!(parse("@1700000000000"), Ok(OffsetArg::Time(at)));
         assert_eq!(parse("@-1h"), Ok(OffsetArg::Time(TimeArg::Ago(3_600_000))));
-        for wrong in ["", "-", "--1", "@", "@-", "1x", "stop"] {
-            assert!(parse(wrong).is_err(), "{wrong}");
+        for invalid in ["", "-", "--1", "@", "@-", "1x", "stop"] {
+            assert!(parse(invalid).is_err(), "{invalid}");
         }
     }
 

@@ -31,13 +31,13 @@ impl FromStr for OffsetRange {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = match text.parse() {
+        let invalid = match text.parse() {
             Ok(begin) => return Ok(Self { begin: Some(begin), stop: None }),
-            Err(wrong) => wrong,
+            Err(invalid) => invalid,
         };
         // Times contain colons too, so try each colon as the separator.
         let mut splits = text.match_indices(':').map(|(at, _)| (&text[..at], &text[at + 1..]));
-        splits.find_map(|(begin, stop)| split(begin, stop)).ok_or(wrong)
+        splits.find_map(|(begin, stop)| split(begin, stop)).ok_or(invalid)
     }
 }
 
@@ -89,8 +89,8 @@ mod tests {
             };
             assert_eq!(parse(text), Ok(range), "{text}");
         }
-        for wrong in ["", ":", "5:", "5:-1", "a:b", "@:end"] {
-            assert!(parse(wrong).is_err(), "{wrong}");
+        for invalid in ["", ":", "5:", "5:-1", "a:b", "@:end"] {
+            assert!(parse(invalid).is_err(), "{invalid}");
         }
     }
 }

@@ -40,8 +40,8 @@ impl FromStr for TimeArg {
 
     fn from_str(text: &str) -> Result<Self, String> {
         if let Some(ago) = text.strip_prefix('-') {
-            let ago: DurationArg = ago.parse().map_err(|_| wrong(text))?;
-            return i64::try_from(ago.0.as_millis()).map(Self::Ago).map_err(|_| wrong(text));
+            let ago: DurationArg = ago.parse().map_err(|_| invalid(text))?;
+            return i64::try_from(ago.0.as_millis()).map(Self::Ago).map_err(|_| invalid(text));
         }
         let is_number = text.bytes().all(|byte| byte.is_ascii_digit());
         let ms = match (is_number, text.len()) {
@@ -49,7 +49,7 @@ impl FromStr for TimeArg {
             (true, _) => epoch_ms(text),
             (false, _) => zoned_ms(text).or_else(|| civil_ms(text)),
         };
-        ms.map(|ms| Self::At(TimestampMs(ms))).ok_or_else(|| wrong(text))
+        ms.map(|ms| Self::At(TimestampMs(ms))).ok_or_else(|| invalid(text))
     }
 }
 
@@ -76,7 +76,7 @@ fn civil_ms(text: &str) -> Option<i64> {
     Some(zoned.timestamp().as_millisecond())
 }
 
-fn wrong(text: &str) -> String {
+fn invalid(text: &str) -> String {
     format!(
         "invalid time {text:?}; use 2026-01-31, 2026-01-31T12:00 (UTC), 2026-01-31T12:00+02:00, milliseconds, or -1h"
     )
@@ -97,8 +97,8 @@ mod tests {
         assert_eq!(ms("1704067200000"), at(1_704_067_200_000));
         assert_eq!(ms("1704067200"), at(1_704_067_200_000));
         assert_eq!(ms("-90m"), Ok(TimeArg::Ago(5_400_000)));
-        for wrong in ["", "-", "yesterday", "2024-13-01", "2024-01-01T25:00", "1h"] {
-            assert!(ms(wrong).is_err(), "{wrong}");
+        for invalid in ["", "-", "yesterday", "2024-13-01", "2024-01-01T25:00", "1h"] {
+            assert!(ms(invalid).is_err(), "{invalid}");
         }
     }
 
@@ -112,8 +112,8 @@ mod tests {
 
     #[test]
     fn a_named_time_zone_without_an_offset_is_rejected() {
-        for wrong in ["2024-01-01T12:00[Europe/Berlin]", "2024-01-01[Europe/Berlin]"] {
-            assert!(wrong.parse::<TimeArg>().is_err(), "{wrong}");
+        for invalid in ["2024-01-01T12:00[Europe/Berlin]", "2024-01-01[Europe/Berlin]"] {
+            assert!(invalid.parse::<TimeArg>().is_err(), "{invalid}");
         }
         let told = "2024-01-01T01:00+01:00[Europe/Berlin]".parse();
         assert_eq!(told, Ok(TimeArg::At(TimestampMs(1_704_067_200_000))), "the offset is enough");

@@ -1,4 +1,4 @@
-//! Sapwood's own commands, with one file or folder each.
+//! Sapwood's own commands, with one file or directory each.
 //!
 //! Each command is a struct of arguments with a `run` method, which prints to the given output and returns a
 //! [`Failure`]: what failed, why, how to fix it, and an exit code:
@@ -9,9 +9,9 @@
 //! | 1 | failure |
 //! | 2 | invalid command line |
 //! | 3 | something does not exist, or already exists |
-//! | 4 | no permission |
-//! | 5 | no broker was reachable, or none answered in time |
-//! | 10 | the cluster answered, but has a problem (`cluster health`, `doctor`) |
+//! | 4 | not authorized |
+//! | 5 | no broker was reachable, or none responded in time |
+//! | 10 | the cluster responded, but has a problem (`cluster health`, `doctor`) |
 
 mod acl;
 mod cluster;

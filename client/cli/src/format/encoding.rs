@@ -57,18 +57,18 @@ impl Encoding {
 
     /// Decodes a string. Returns `None` for `null` in JSON.
     pub(crate) fn decode(self, text: &[u8]) -> Result<Option<Vec<u8>>, Failure> {
-        let wrong = |what: &str| {
+        let invalid = |what: &str| {
             let shown = String::from_utf8_lossy(text);
             Failure::usage(format!("{shown:?} is not {what}"))
         };
         match self {
             Self::Plain => Ok(Some(text.to_vec())),
-            Self::Hex => hex(text).map(Some).ok_or_else(|| wrong("hexadecimal")),
-            Self::Base64 => BASE64_STANDARD.decode(text).map(Some).map_err(|_| wrong("base 64")),
+            Self::Hex => hex(text).map(Some).ok_or_else(|| invalid("hexadecimal")),
+            Self::Base64 => BASE64_STANDARD.decode(text).map(Some).map_err(|_| invalid("Base64")),
             Self::Json if text.trim_ascii() == b"null" => Ok(None),
             Self::Json => match serde_json::from_slice::<serde::de::IgnoredAny>(text) {
                 Ok(_) => Ok(Some(text.to_vec())),
-                Err(_) => Err(wrong("JSON")),
+                Err(_) => Err(invalid("JSON")),
             },
         }
     }

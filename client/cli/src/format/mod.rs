@@ -18,8 +18,8 @@
 //!
 //! After `%k`, `%v` and `%s`, `{hex}`, `{base64}` and `{json}` select an encoding. Escapes are `\n \r \t \\ \0 \xHH`.
 
-mod dating;
 mod encoding;
+mod time;
 
 use std::io::{self, Write};
 
@@ -30,7 +30,7 @@ pub(super) use encoding::Encoding;
 
 use super::escape;
 use super::failure::Failure;
-use dating::Dating;
+use time::TimeFormat;
 
 /// A parsed format.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,7 +49,7 @@ enum Piece {
     Partition,
     Offset,
     Epoch,
-    Timestamp(Dating),
+    Timestamp(TimeFormat),
     Iteration,
     Headers,
     EachHeader(Format),
@@ -60,8 +60,7 @@ impl Format {
     /// Parses the argument of `--format`.
     pub(super) fn parse(text: &str) -> Result<Self, Failure> {
         let mut rest = text;
-        let format = Self::parse_until(&mut rest, false)?;
-        Ok(format)
+        Self::parse_until(&mut rest, false)
     }
 
     /// Parses to the end, or to the closing brace of a header format.
@@ -126,7 +125,7 @@ impl Piece {
             Some('p') => Self::Partition,
             Some('o') => Self::Offset,
             Some('e') => Self::Epoch,
-            Some('T' | 'd') => Self::Timestamp(Dating::parse(rest)?),
+            Some('T' | 'd') => Self::Timestamp(TimeFormat::parse(rest)?),
             Some('i') => Self::Iteration,
             Some('H') => Self::HeaderCount,
             Some('h') => match rest.strip_prefix('{') {
@@ -157,7 +156,7 @@ impl Piece {
             Self::Partition => write!(out, "{}", record.partition.partition),
             Self::Offset => write!(out, "{}", record.offset),
             Self::Epoch => write!(out, "{}", record.leader_epoch),
-            Self::Timestamp(dating) => dating.print(record.timestamp, out),
+            Self::Timestamp(format) => format.print(record.timestamp, out),
             Self::Iteration => write!(out, "{number}"),
             Self::HeaderCount => write!(out, "{}", record.headers.len()),
             Self::EachHeader(format) => {

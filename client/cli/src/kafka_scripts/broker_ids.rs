@@ -2,27 +2,22 @@
 
 use protocol::ids::NodeId;
 
-use super::{DEFAULT_CAPACITY, Thrown, hash_order};
+use super::java::{join, parse_int};
+use super::{Thrown, hash_order};
 
 /// Parses an id.
 pub(super) fn parse(text: &str) -> Result<NodeId, Thrown> {
-    let message = format!("For input string: \"{text}\"");
-    let thrown = || Thrown::new("java.lang.NumberFormatException", message);
-    text.parse().map(NodeId).map_err(|_| thrown())
+    parse_int(text).map(NodeId)
 }
 
 /// Formats ids as `1,2,3`.
 pub(super) fn joined(ids: &[NodeId]) -> String {
-    texts(ids).join(",")
+    join(ids, ",")
 }
 
 /// Formats ids as `[1, 2, 3]`, like Java prints a list.
 pub(super) fn bracketed(ids: &[NodeId]) -> String {
-    format!("[{}]", texts(ids).join(", "))
-}
-
-fn texts(ids: &[NodeId]) -> Vec<String> {
-    ids.iter().map(ToString::to_string).collect()
+    format!("[{}]", join(ids, ", "))
 }
 
 /// Returns the `hashCode` of an `Integer`.
@@ -32,5 +27,5 @@ pub(super) fn hash(id: &NodeId) -> u32 {
 
 /// Sorts ids in the iteration order of a `HashSet`.
 pub(super) fn set_order(ids: Vec<NodeId>) -> Vec<NodeId> {
-    hash_order(ids, DEFAULT_CAPACITY, hash)
+    hash_order(ids, hash)
 }

@@ -109,7 +109,7 @@ fn run(words: Vec<String>) -> ExitCode {
         let parsed = match PARSER.parse(&words, screen) {
             Ok(parsed) => parsed,
             // argparse4j ends this tool, with exit code 1 even for help.
-            Err(Refused::Help | Refused::Wrong) => return 1,
+            Err(Refused::Help | Refused::Invalid) => return 1,
         };
         match cluster(&parsed, screen).await {
             Ok(()) => 0,
@@ -145,17 +145,14 @@ async fn cluster(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {
         }
         Some(UNREGISTER_CONTROLLER) => {
             // Sapwood does not support unregistering controllers.
-            link.reach("unregisterController", screen).await.map_err(Thrown::in_execution)?;
+            link.reach_wrapped("unregisterController", screen).await?;
             screen.line("The target cluster does not support the controller unregistration API.");
             Ok(())
         }
         Some(API_VERSIONS) => {
-            link.reach("listNodes", screen).await.map_err(Thrown::in_execution)?;
+            link.reach_wrapped("listNodes", screen).await?;
             let brokers = broker_api_versions::of_each(&link).await;
-            brokers
-                .map_err(|error| Thrown::from(error).in_execution())?
-                .iter()
-                .for_each(|line| screen.line(line));
+            brokers.map_err(Thrown::wrapped)?.iter().for_each(|line| screen.line(line));
             Ok(())
         }
         _ => cluster_id(&link, screen).await,
@@ -163,15 +160,14 @@ async fn cluster(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {
 }
 
 async fn cluster_id(link: &Link, screen: &mut Screen) -> Result<(), Thrown> {
-    link.reach("listNodes", screen).await.map_err(Thrown::in_execution)?;
-    let described = link.admin.describe_cluster().await;
-    let described = described.map_err(|error| Thrown::from(error).in_execution())?;
+    link.reach_wrapped("listNodes", screen).await?;
+    let described = link.admin.describe_cluster().await.map_err(Thrown::wrapped)?;
     screen.line(format!("Cluster ID: {}", described.id));
     Ok(())
 }
 
 async fn unregister(link: &Link, id: NodeId, screen: &mut Screen) -> Result<(), Thrown> {
-    link.reach("unregisterBroker", screen).await.map_err(Thrown::in_execution)?;
+    link.reach_wrapped("unregisterBroker", screen).await?;
     match link.admin.unregister_broker(id).await.map_err(Thrown::from) {
         Ok(()) => screen.line(format!("Broker {id} is no longer registered.")),
         Err(thrown) if thrown.is_a("UnsupportedVersionException") => {
@@ -183,9 +179,8 @@ async fn unregister(link: &Link, id: NodeId, screen: &mut Screen) -> Result<(), 
 }
 
 async fn list_endpoints(link: &Link, fenced: bool, screen: &mut Screen) -> Result<(), Thrown> {
-    link.reach("listNodes", screen).await.map_err(Thrown::in_execution)?;
-    let described = link.admin.describe_cluster().await;
-    let mut brokers = described.map_err(|error| Thrown::from(error).in_execution())?.brokers;
+    link.reach_wrapped("listNodes", screen).await?;
+    let mut brokers = link.admin.describe_cluster().await.map_err(Thrown::wrapped)?.brokers;
     brokers.retain(|broker| fenced || !broker.fenced);
     let host = brokers.iter().map(|broker| broker.address.host.len()).max().unwrap_or(100);
     let racks = brokers.iter().filter_map(|broker| Some(broker.rack.as_ref()?.len()));

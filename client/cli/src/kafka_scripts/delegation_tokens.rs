@@ -1,13 +1,12 @@
 //! `kafka-delegation-tokens`: creates, renews, expires and describes delegation tokens.
 
-use std::process::ExitCode;
-
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use client::admin::DelegationToken;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
+use super::java::principal;
 use super::link::Link;
 use super::{Kind, Opt, Parsed, Parser, Screen, Script, Stop, Thrown};
 
@@ -18,7 +17,7 @@ pub(super) const SCRIPT: Script = Script {
         "org.apache.kafka.tools.DelegationTokenCommand",
         "kafka.admin.DelegationTokenCommand",
     ],
-    run,
+    run: |words| PARSER.run(&words, tokens),
 };
 
 const BOOTSTRAP_SERVER: Opt =
@@ -102,13 +101,6 @@ const PARSER: Parser = Parser::new(
     ],
 );
 
-fn run(words: Vec<String>) -> ExitCode {
-    super::start(async move |screen| match tokens(&words, screen).await {
-        Ok(()) => 0,
-        Err(stop) => stop.end(&PARSER, screen),
-    })
-}
-
 async fn tokens(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
     let parsed = PARSER.parse(words)?;
     parsed.help_or_version(
@@ -161,9 +153,10 @@ async fn create(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(),
         renewers.join(", ")
     ));
     let owners = principals(parsed, OWNER_PRINCIPAL)?;
-    link.reach("createDelegationToken", screen).await.map_err(Thrown::in_execution)?;
+    link.reach_wrapped("createDelegationToken", screen).await?;
     let owner = owners.first().map(String::as_str);
-    let token = link.admin.create_token(owner, &renewers, lifetime).await.map_err(failed)?;
+    let token =
+        link.admin.create_token(owner, &renewers, lifetime).await.map_err(Thrown::wrapped)?;
     screen.line(format!("Created delegation token with tokenId : {}", token.id));
     print(&[token], screen);
     Ok(())
@@ -176,8 +169,8 @@ async fn renew(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), 
         "Calling renew token operation with hmac :{hmac} , renew-time-period :{period}"
     ));
     let secret = secret(&hmac)?;
-    link.reach("renewDelegationToken", screen).await.map_err(Thrown::in_execution)?;
-    let until = link.admin.renew_token(secret, period).await.map_err(failed)?;
+    link.reach_wrapped("renewDelegationToken", screen).await?;
+    let until = link.admin.renew_token(secret, period).await.map_err(Thrown::wrapped)?;
     screen.text(format!("Completed renew operation. New expiry date : {}", date(until)));
     Ok(())
 }
@@ -189,8 +182,8 @@ async fn expire(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(),
         "Calling expire token operation with hmac :{hmac} , expire-time-period :{period}"
     ));
     let secret = secret(&hmac)?;
-    link.reach("expireDelegationToken", screen).await.map_err(Thrown::in_execution)?;
-    let until = link.admin.expire_token(secret, period).await.map_err(failed)?;
+    link.reach_wrapped("expireDelegationToken", screen).await?;
+    let until = link.admin.expire_token(secret, period).await.map_err(Thrown::wrapped)?;
     screen.text(format!("Completed expire operation. New expiry date : {}", date(until)));
     Ok(())
 }
@@ -203,8 +196,8 @@ async fn describe(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(
             format!("Calling describe token operation for owners: [{}]", owners.join(", "))
         }
     });
-    link.reach("describeDelegationToken", screen).await.map_err(Thrown::in_execution)?;
-    let tokens = link.admin.describe_tokens(&owners).await.map_err(failed)?;
+    link.reach_wrapped("describeDelegationToken", screen).await?;
+    let tokens = link.admin.describe_tokens(&owners).await.map_err(Thrown::wrapped)?;
     screen.text(format!("Total number of tokens : {}", tokens.len()));
     print(&tokens, screen);
     Ok(())
@@ -218,26 +211,13 @@ fn long(parsed: &Parsed, option: Opt) -> Result<i64, Thrown> {
     parsed.number(option)?.ok_or_else(missing)
 }
 
-fn failed(error: client::error::Error) -> Thrown {
-    Thrown::from(error).in_execution()
-}
-
 fn secret(hmac: &str) -> Result<Vec<u8>, Thrown> {
     let garbled = |_| Thrown::illegal_argument("Input byte array has incorrect ending byte");
     STANDARD.decode(hmac).map_err(garbled)
 }
 
 fn principals(parsed: &Parsed, option: Opt) -> Result<Vec<String>, Thrown> {
-    let check = |text: String| {
-        let text = text.trim().to_owned();
-        match text.split_once(':') {
-            Some(_) => Ok(text),
-            None => Err(Thrown::illegal_argument(format!(
-                "expected a string in format principalType:principalName but got {text}"
-            ))),
-        }
-    };
-    parsed.values(option)?.into_iter().map(check).collect()
+    parsed.values(option)?.iter().map(|text| principal(text)).collect()
 }
 
 /// Prints each token as a paragraph, like Kafka's tool.

@@ -1,22 +1,21 @@
 //! `kafka-delete-records`: deletes records from the start of partitions.
 
 use std::collections::BTreeMap;
-use std::process::ExitCode;
 
 use protocol::ids::{Offset, TopicPartition};
 use serde_json::Value;
 
+use super::java::join;
 use super::link::Link;
 use super::{
-    DEFAULT_CAPACITY, Opt, Parser, Screen, Script, Stop, Thrown, duplicates, hash_order, json,
-    partition_hash,
+    Opt, Parser, Screen, Script, Stop, Thrown, duplicates, hash_order, json, partition_hash,
 };
 
 /// `kafka-delete-records.sh`.
 pub(super) const SCRIPT: Script = Script {
     name: "kafka-delete-records",
     classes: &["org.apache.kafka.tools.DeleteRecordsCommand", "kafka.admin.DeleteRecordsCommand"],
-    run,
+    run: |words| PARSER.run(&words, delete_records),
 };
 
 const BOOTSTRAP_SERVER: Opt = Opt::value(
@@ -41,13 +40,6 @@ const PARSER: Parser =
 /// The only version of the file format.
 const VERSION: i32 = 1;
 
-fn run(words: Vec<String>) -> ExitCode {
-    super::start(async move |screen| match delete_records(&words, screen).await {
-        Ok(()) => 0,
-        Err(stop) => stop.end(&PARSER, screen),
-    })
-}
-
 async fn delete_records(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
     let parsed = PARSER.parse(words)?;
     parsed.help_or_version(
@@ -59,15 +51,15 @@ async fn delete_records(words: &[String], screen: &mut Screen) -> Result<(), Sto
     let before = offsets(&json::file(&path)?)?;
 
     screen.line("Executing records delete operation");
-    let partitions = hash_order(before.keys().cloned().collect(), DEFAULT_CAPACITY, partition_hash);
+    let partitions = hash_order(before.keys().cloned().collect(), partition_hash);
     let reached = link.reach("deleteRecords(api=METADATA)", screen).await;
     screen.line("Records delete operation completed:");
     for of in partitions {
-        let told = match &reached {
+        let result = match &reached {
             Ok(()) => delete(&link, &of, before.get(&of).copied().flatten()).await,
             Err(thrown) => Err(thrown.clone()),
         };
-        screen.line(match told {
+        screen.line(match result {
             Ok(start) => format!("partition: {of}\tlow_watermark: {start}"),
             Err(thrown) => format!("partition: {of}\terror: {thrown}"),
         });
@@ -104,13 +96,12 @@ fn offsets(text: &str) -> Result<BTreeMap<TopicPartition, Option<Offset>>, Throw
     };
     let offsets = json::array(list)?.iter().map(read).collect::<Result<Vec<_>, Thrown>>()?;
     let named: Vec<TopicPartition> = offsets.iter().map(|(of, _)| of.clone()).collect();
-    let twice = duplicates(&named, partition_hash);
-    if twice.is_empty() {
+    let repeated = duplicates(&named, partition_hash);
+    if repeated.is_empty() {
         return Ok(offsets.into_iter().map(|(of, offset)| (of, Some(offset))).collect());
     }
-    let twice: Vec<String> = twice.iter().map(ToString::to_string).collect();
-    let twice = twice.join(",");
+    let repeated = join(&repeated, ",");
     let class = "org.apache.kafka.server.common.AdminCommandFailedException";
-    let message = format!("Offset json file contains duplicate topic partitions: {twice}");
+    let message = format!("Offset json file contains duplicate topic partitions: {repeated}");
     Err(Thrown::new(class, message))
 }

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use client::admin::ListedGroup;
 
 use super::link::Link;
-use super::{DEFAULT_CAPACITY, Opt, Parsed, Parser, Screen, Script, Stop, Thrown, hash_map_order};
+use super::{Opt, Parsed, Parser, Screen, Script, Stop, Thrown, hash_map_order};
 
 /// `kafka-groups.sh`.
 pub(super) const SCRIPT: Script =
@@ -92,7 +92,7 @@ fn known_type(text: &str) -> Option<&'static str> {
 
 async fn list(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), Thrown> {
     let groups = link.groups(screen).await?;
-    let groups = hash_map_order(groups, DEFAULT_CAPACITY, |group| group.group.clone());
+    let groups = hash_map_order(groups, |group| group.group.clone());
     let mut rows = Vec::new();
     for group in groups {
         let of_type =

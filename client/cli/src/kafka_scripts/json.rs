@@ -1,10 +1,10 @@
 //! Reading JSON files for tools, with Kafka's error messages.
 
-use protocol::ErrorCode;
-use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
+use protocol::ids::{PartitionIndex, TopicPartition};
 use serde_json::Value;
 
 use super::Thrown;
+use super::java::topic_name;
 
 /// Returns the content of a file.
 pub(super) fn file(path: &str) -> Result<String, Thrown> {
@@ -60,9 +60,7 @@ pub(super) fn long(value: &Value) -> Result<i64, Thrown> {
 pub(super) fn partition(object: &Value) -> Result<TopicPartition, Thrown> {
     let topic = text(field(object, "topic")?)?;
     let partition = PartitionIndex(integer(field(object, "partition")?)?);
-    let topic = TopicName::new(&topic)
-        .map_err(|_| Thrown::of_code(ErrorCode::InvalidTopicException, None))?;
-    Ok(TopicPartition { topic, partition })
+    Ok(TopicPartition { topic: topic_name(&topic)?, partition })
 }
 
 fn unexpected(kind: &str, value: &Value) -> Thrown {

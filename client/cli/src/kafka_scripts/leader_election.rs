@@ -1,24 +1,23 @@
 //! `kafka-leader-election`: elects preferred leaders, or any live replica.
 
-use std::process::ExitCode;
-
 use client::admin::{Each, Election};
 use client::error::Error;
 use protocol::ErrorCode;
-use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
+use protocol::ids::{PartitionIndex, TopicPartition};
 use serde_json::Value;
 
+use super::java::{join, topic_name};
 use super::link::{Link, command_config};
 use super::{
-    DEFAULT_CAPACITY, Kind, Opt, Parsed, Parser, Screen, Script, Stop, Thrown, duplicates,
-    hash_order, json, partition_hash,
+    Kind, Opt, Parsed, Parser, Screen, Script, Stop, Thrown, duplicates, hash_order, json,
+    partition_hash,
 };
 
 /// `kafka-leader-election.sh`.
 pub(super) const SCRIPT: Script = Script {
     name: "kafka-leader-election",
     classes: &["org.apache.kafka.tools.LeaderElectionCommand", "kafka.admin.LeaderElectionCommand"],
-    run,
+    run: |words| PARSER.run(&words, elect),
 };
 
 const BOOTSTRAP_SERVER: Opt = Opt::value(
@@ -89,13 +88,6 @@ const PARSER: Parser = Parser::new(
 const TIMEOUTS: [(&str, &str); 2] =
     [("default.api.timeout.ms", "30000"), ("request.timeout.ms", "15000")];
 
-fn run(words: Vec<String>) -> ExitCode {
-    super::start(async move |screen| match elect(&words, screen).await {
-        Ok(()) => 0,
-        Err(stop) => stop.end(&PARSER, screen),
-    })
-}
-
 async fn elect(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
     let parsed = PARSER.parse(words)?;
     parsed.help_or_version(
@@ -111,7 +103,7 @@ async fn elect(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
         Ok(link.admin.elect_leaders(election, partitions.as_deref()).await?)
     };
     match asked.await {
-        Ok(each) => Ok(tell(election, each, screen)?),
+        Ok(each) => Ok(print_results(election, each, screen)?),
         Err(thrown) => Err(unanswered(thrown, screen).into()),
     }
 }
@@ -145,10 +137,7 @@ fn election(parsed: &Parsed) -> Result<Election, Thrown> {
     match text.to_ascii_lowercase().as_str() {
         "preferred" => Ok(Election::Preferred),
         "unclean" => Ok(Election::Unclean),
-        _ => {
-            let message = format!("Cannot parse argument '{text}' of option election-type");
-            Err(Thrown::new("joptsimple.OptionArgumentConversionException", message))
-        }
+        _ => Err(ELECTION_TYPE.invalid(&text)),
     }
 }
 
@@ -161,8 +150,7 @@ fn partitions(parsed: &Parsed) -> Result<Option<Vec<TopicPartition>>, Thrown> {
     let (Some(topic), Some(partition)) = (parsed.value(TOPIC)?, parsed.number(PARTITION)?) else {
         return Ok(None);
     };
-    let topic = TopicName::new(&topic)
-        .map_err(|_| Thrown::of_code(ErrorCode::InvalidTopicException, None))?;
+    let topic = topic_name(&topic)?;
     Ok(Some(vec![TopicPartition { topic, partition: PartitionIndex(partition) }]))
 }
 
@@ -176,15 +164,11 @@ fn listed(text: &str) -> Result<Vec<TopicPartition>, Thrown> {
     let list = list.ok_or_else(|| wrong("is missing \"partitions\" field"))?;
     let partitions = json::array(list).and_then(|list| list.iter().map(json::partition).collect());
     let partitions: Vec<TopicPartition> = partitions.map_err(Thrown::in_runtime)?;
-    let twice = duplicates(&partitions, partition_hash);
-    match twice.is_empty() {
+    let repeated = duplicates(&partitions, partition_hash);
+    match repeated.is_empty() {
         true => Ok(partitions),
-        false => Err(wrong(&format!("contains duplicate partitions: [{}]", names(&twice)))),
+        false => Err(wrong(&format!("contains duplicate partitions: [{}]", join(&repeated, ", ")))),
     }
-}
-
-fn names(partitions: &[TopicPartition]) -> String {
-    partitions.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
 
 fn link(parsed: &Parsed, screen: &mut Screen) -> Result<Link, Thrown> {
@@ -218,7 +202,7 @@ fn unanswered(thrown: Thrown, screen: &mut Screen) -> Thrown {
     failed(message)
 }
 
-fn tell(
+fn print_results(
     election: Election,
     each: Each<TopicPartition, ()>,
     screen: &mut Screen,
@@ -227,7 +211,7 @@ fn tell(
         Election::Preferred => "PREFERRED",
         Election::Unclean => "UNCLEAN",
     };
-    let each = hash_order(each, DEFAULT_CAPACITY, |(id, _)| partition_hash(id));
+    let each = hash_order(each, |(id, _)| partition_hash(id));
     let (mut elected, mut unneeded, mut refused) = (Vec::new(), Vec::new(), Vec::new());
     for (id, done) in each {
         match done {
@@ -237,13 +221,13 @@ fn tell(
         }
     }
     if !elected.is_empty() {
-        let names = names(&elected);
+        let names = join(&elected, ", ");
         screen.line(format!(
             "Successfully completed leader election ({kind}) for partitions {names}"
         ));
     }
     if !unneeded.is_empty() {
-        let names = names(&unneeded);
+        let names = join(&unneeded, ", ");
         screen.line(format!("Valid replica already elected for partitions {names}"));
     }
     for (id, thrown) in &refused {

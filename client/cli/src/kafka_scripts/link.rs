@@ -83,7 +83,7 @@ impl Link {
     }
 
     /// Sets the time limit for reaching the cluster.
-    pub fn patient(mut self, api_timeout: Duration) -> Self {
+    pub fn with_timeout(mut self, api_timeout: Duration) -> Self {
         self.api_timeout = api_timeout;
         self
     }
@@ -91,8 +91,8 @@ impl Link {
     /// Returns all groups of all brokers.
     pub(super) async fn groups(&self, screen: &mut Screen) -> Result<Vec<ListedGroup>, Thrown> {
         let class = "org.apache.kafka.common.KafkaException";
-        let nobody = |_| Thrown::new(class, "Failed to find brokers to send ListGroups");
-        self.reach("findAllBrokers", screen).await.map_err(nobody)?;
+        let no_brokers = |_| Thrown::new(class, "Failed to find brokers to send ListGroups");
+        self.reach("findAllBrokers", screen).await.map_err(no_brokers)?;
         Ok(self.admin.list_groups().await?)
     }
 
@@ -101,16 +101,16 @@ impl Link {
     pub async fn reach(&self, call: &str, screen: &mut Screen) -> Result<(), Thrown> {
         let cluster = self.admin.cluster();
         let mut attempts = cluster.attempts(self.api_timeout);
-        let mut told = false;
+        let mut has_warned = false;
         loop {
-            let error = match self.learn().await {
+            let error = match self.probe().await {
                 Ok(()) => return Ok(()),
                 Err(error) if error.is_retriable() => error,
                 Err(error) => return Err(error.into()),
             };
-            if !told {
+            if !has_warned {
                 screen.complain(warning(&error, self.api_timeout));
-                told = true;
+                has_warned = true;
             }
             if !attempts.again().await {
                 return Err(unassigned(call));
@@ -118,8 +118,13 @@ impl Link {
         }
     }
 
-    /// Checks that a node answers, and that it is a broker or a controller as expected.
-    async fn learn(&self) -> Result<(), Error> {
+    /// Like [`Link::reach`], for tools that do not unwrap the `ExecutionException`.
+    pub async fn reach_wrapped(&self, call: &str, screen: &mut Screen) -> Result<(), Thrown> {
+        self.reach(call, screen).await.map_err(Thrown::in_execution)
+    }
+
+    /// Checks that a node responds, and that it is a broker or a controller as expected.
+    async fn probe(&self) -> Result<(), Error> {
         let cluster = self.admin.cluster();
         match cluster.view().brokers.is_empty() {
             true => cluster.refresh(Wanted::Brokers).await.map(drop),
@@ -135,8 +140,8 @@ pub(super) fn unassigned(call: &str) -> Thrown {
 }
 
 /// Formats the warning that Kafka's tools log repeatedly, and this one only once.
-fn warning(error: &Error, patience: Duration) -> String {
-    format!("WARN {error}; trying for {} s", patience.as_secs_f32())
+fn warning(error: &Error, timeout: Duration) -> String {
+    format!("WARN {error}; trying for {} s", timeout.as_secs_f32())
 }
 
 /// Validates bootstrap servers on the command line, with the messages of Kafka's tools.

@@ -1,7 +1,5 @@
 //! `kafka-log-dirs`: shows the replicas in the log directories of brokers, as JSON.
 
-use std::process::ExitCode;
-
 use client::admin::{Each, LogDir, LogDirPartition};
 use client::cluster::Wanted;
 use client::error::Error;
@@ -10,15 +8,15 @@ use serde_json::{Map, Value, json};
 
 use super::link::Link;
 use super::{
-    DEFAULT_CAPACITY, Opt, Parsed, Parser, Screen, Script, Stop, Thrown, broker_ids,
-    hash_map_order, hash_order, partition_hash,
+    Opt, Parsed, Parser, Screen, Script, Stop, Thrown, broker_ids, hash_map_order, hash_order,
+    partition_hash,
 };
 
 /// `kafka-log-dirs.sh`.
 pub(super) const SCRIPT: Script = Script {
     name: "kafka-log-dirs",
     classes: &["org.apache.kafka.tools.LogDirsCommand", "kafka.admin.LogDirsCommand"],
-    run,
+    run: |words| PARSER.run(&words, log_dirs),
 };
 
 const BOOTSTRAP_SERVER: Opt = Opt::value(
@@ -52,13 +50,6 @@ const PARSER: Parser = Parser::new(
     &[BOOTSTRAP_SERVER, COMMAND_CONFIG, DESCRIBE, TOPIC_LIST, BROKER_LIST],
 );
 
-fn run(words: Vec<String>) -> ExitCode {
-    super::start(async move |screen| match log_dirs(&words, screen).await {
-        Ok(()) => 0,
-        Err(stop) => stop.end(&PARSER, screen),
-    })
-}
-
 async fn log_dirs(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
     let parsed = PARSER.parse(words)?;
     parsed.help_or_version(
@@ -73,11 +64,10 @@ async fn log_dirs(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
         .collect::<Result<Vec<_>, _>>()?;
     let wanted = existing(&link, &brokers, screen).await?;
     screen.line("Querying brokers for log directories information");
-    let each =
-        link.admin.log_dirs_by_path().await.map_err(|error| Thrown::from(error).in_execution())?;
+    let each = link.admin.log_dirs_by_path().await.map_err(Thrown::wrapped)?;
     let mut described = Vec::new();
     for (id, dirs) in each.into_iter().filter(|(id, _)| wanted.contains(id)) {
-        let dirs = dirs.map_err(|error| Thrown::from(error).in_execution())?;
+        let dirs = dirs.map_err(Thrown::wrapped)?;
         described.push(of_broker(id, dirs, &topics));
     }
     screen.line(format!("Received log directory information from brokers {}", ids(&wanted)));
@@ -96,7 +86,7 @@ async fn existing(
     asked: &[NodeId],
     screen: &mut Screen,
 ) -> Result<Vec<NodeId>, Thrown> {
-    link.reach("listNodes", screen).await.map_err(Thrown::in_execution)?;
+    link.reach_wrapped("listNodes", screen).await?;
     let view = link.admin.cluster().refresh(Wanted::Brokers).await?;
     let all: Vec<NodeId> = view.brokers.keys().copied().collect();
     let missing: Vec<NodeId> = asked.iter().filter(|id| !all.contains(id)).copied().collect();
@@ -106,7 +96,7 @@ async fn existing(
             ids(&missing),
             ids(&all)
         );
-        return Err(Thrown::new("org.apache.kafka.tools.TerseException", message));
+        return Err(Thrown::terse(message));
     }
     Ok(if asked.is_empty() { all } else { asked.to_vec() })
 }
@@ -129,8 +119,7 @@ fn of_dir((path, dir): (String, Result<LogDir, Error>), topics: &[String]) -> Va
         topics.is_empty() || topics.iter().any(|topic| *topic == *found.partition.topic)
     };
     let partitions: Vec<LogDirPartition> = partitions.into_iter().filter(wanted).collect();
-    let partitions =
-        hash_order(partitions, DEFAULT_CAPACITY, |found| partition_hash(&found.partition));
+    let partitions = hash_order(partitions, |found| partition_hash(&found.partition));
     let partitions = partitions.iter().map(of_partition).collect();
     object([("logDir", json!(path)), ("error", error), ("partitions", Value::Array(partitions))])
 }
@@ -146,7 +135,7 @@ fn of_partition(found: &LogDirPartition) -> Value {
 
 /// Creates an object with its fields in the order of a `HashMap`.
 fn object<const N: usize>(fields: [(&str, Value); N]) -> Value {
-    let fields = hash_map_order(fields.into(), DEFAULT_CAPACITY, |(name, _)| (*name).to_owned());
+    let fields = hash_map_order(fields.into(), |(name, _)| (*name).to_owned());
     let fields = fields.into_iter().map(|(name, value)| (name.to_owned(), value));
     Value::Object(fields.collect::<Map<String, Value>>())
 }

@@ -4,11 +4,10 @@ use std::process::ExitCode;
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use client::admin::{Quorum, QuorumReplica, RaftVoter};
-use client::error::Error;
 
 use super::argparse::{Arg, Command, Group, Parsed, Parser, Refused, Type};
 use super::link::{Link, command_config};
-use super::{Screen, Script, Thrown, table, why_no_uuid};
+use super::{Screen, Script, Thrown, table, uuid_error};
 use crate::clock;
 use client::properties::Properties;
 use protocol::ids::{NodeId, Offset, TimestampMs};
@@ -101,7 +100,7 @@ fn run(words: Vec<String>) -> ExitCode {
         let parsed = match PARSER.parse(&words, screen) {
             Ok(parsed) => parsed,
             Err(Refused::Help) => return 0,
-            Err(Refused::Wrong) => return 1,
+            Err(Refused::Invalid) => return 1,
         };
         match quorum(&parsed, screen).await {
             Ok(()) => 0,
@@ -110,14 +109,10 @@ fn run(words: Vec<String>) -> ExitCode {
     })
 }
 
-fn terse(message: impl Into<String>) -> Thrown {
-    Thrown::new("org.apache.kafka.tools.TerseException", message)
-}
-
 async fn quorum(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {
     let path = parsed.text(&COMMAND_CONFIG);
     if let Some(path) = path.as_ref().filter(|path| !std::path::Path::new(path).exists()) {
-        return Err(terse(format!("Properties file {path} does not exist.")));
+        return Err(Thrown::terse(format!("Properties file {path} does not exist.")));
     }
     let config = command_config(path.as_deref())?;
     let servers = parsed.text(&BOOTSTRAP_SERVER);
@@ -126,7 +121,7 @@ async fn quorum(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {
     match parsed.command() {
         Some("describe") => describe(parsed, &link, screen).await,
         Some("remove-controller") => remove(parsed, &link, screen).await,
-        _ if path.is_none() => Err(terse(
+        _ if path.is_none() => Err(Thrown::terse(
             "You must supply the configuration file of the controller you are adding when using add-controller.",
         )),
         _ => add(parsed, &config, &link, screen).await,
@@ -145,22 +140,25 @@ impl NewVoter {
     fn read(config: &Properties) -> Result<Self, Thrown> {
         let value = |key: &str| config.get(key).map(str::trim).filter(|value| !value.is_empty());
         let needed = |key: &str, why: &str| {
-            value(key).ok_or_else(|| terse(format!("{key} {why} {NO_CONTROLLER}")))
+            value(key).ok_or_else(|| Thrown::terse(format!("{key} {why} {NO_CONTROLLER}")))
         };
         let node = needed("node.id", "not found in configuration file.")?;
-        let node: i32 = node.parse().map_err(|_| terse(format!("invalid node.id={node}")))?;
+        let node: i32 =
+            node.parse().map_err(|_| Thrown::terse(format!("invalid node.id={node}")))?;
         if node < 0 {
-            return Err(terse(format!(
+            return Err(Thrown::terse(format!(
                 "node.id was negative in configuration file. {NO_CONTROLLER}"
             )));
         }
         if !value("process.roles").is_some_and(|roles| roles.contains("controller")) {
             let why = "process.roles did not contain 'controller' in configuration file.";
-            return Err(terse(format!("{why} {NO_CONTROLLER}")));
+            return Err(Thrown::terse(format!("{why} {NO_CONTROLLER}")));
         }
         let dir = value("metadata.log.dir").or_else(|| value("log.dirs")?.split(',').next());
         let dir = dir.ok_or_else(|| {
-            terse(format!("Neither metadata.log.dir nor log.dirs were found. {NO_CONTROLLER}"))
+            Thrown::terse(format!(
+                "Neither metadata.log.dir nor log.dirs were found. {NO_CONTROLLER}"
+            ))
         })?;
         let directory = Self::directory(dir.trim())?;
         let names = needed("controller.listener.names", "was not found.")?;
@@ -169,7 +167,7 @@ impl NewVoter {
             let listed = |key| endpoint(value(key).unwrap_or_default(), name);
             listed("advertised.listeners").or_else(|| listed("listeners")).ok_or_else(|| {
                 let why = "Cannot find information about controller listener name";
-                terse(format!("{why}: {name}"))
+                Thrown::terse(format!("{why}: {name}"))
             })
         });
         let endpoints = endpoints.collect::<Result<_, _>>()?;
@@ -179,11 +177,11 @@ impl NewVoter {
     /// Returns the directory id of the controller's metadata log.
     fn directory(dir: &str) -> Result<[u8; 16], Thrown> {
         let path = std::path::Path::new(dir).join("meta.properties");
-        let unreadable = || terse(format!("Unable to read meta.properties from {dir}"));
+        let unreadable = || Thrown::terse(format!("Unable to read meta.properties from {dir}"));
         let text = std::fs::read(path).map_err(|_| unreadable())?;
         let identity = Properties::parse(&text).map_err(|_| unreadable())?;
         let id = identity.get("directory.id").and_then(directory_id);
-        id.ok_or_else(|| terse(format!("No directory id found in {dir}")))
+        id.ok_or_else(|| Thrown::terse(format!("No directory id found in {dir}")))
     }
 }
 
@@ -213,8 +211,8 @@ async fn add(
     let done = match parsed.has(&DRY_RUN) {
         true => "DRY RUN of adding",
         false => {
-            link.reach("addRaftVoter", screen).await.map_err(Thrown::in_execution)?;
-            link.admin.add_voter(&voter, &endpoints).await.map_err(executed)?;
+            link.reach_wrapped("addRaftVoter", screen).await?;
+            link.admin.add_voter(&voter, &endpoints).await.map_err(Thrown::wrapped)?;
             "Added"
         }
     };
@@ -234,19 +232,19 @@ async fn add(
 async fn remove(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), Thrown> {
     let id: i32 = parsed.number(&CONTROLLER_ID).unwrap_or(-1);
     if id < 0 {
-        return Err(terse(format!("Invalid negative --controller-id: {id}")));
+        return Err(Thrown::terse(format!("Invalid negative --controller-id: {id}")));
     }
     let directory = parsed.text(&DIRECTORY_ID).unwrap_or_default();
     let Some(its_directory) = directory_id(&directory) else {
-        let why = why_no_uuid(&directory);
-        return Err(terse(format!("Failed to parse --controller-directory-id: {why}")));
+        let why = uuid_error(&directory);
+        return Err(Thrown::terse(format!("Failed to parse --controller-directory-id: {why}")));
     };
     let done = match parsed.has(&DRY_RUN) {
         true => "DRY RUN of removing",
         false => {
             let voter = RaftVoter { node: NodeId(id), directory: its_directory };
-            link.reach("removeRaftVoter", screen).await.map_err(Thrown::in_execution)?;
-            link.admin.remove_voter(&voter).await.map_err(executed)?;
+            link.reach_wrapped("removeRaftVoter", screen).await?;
+            link.admin.remove_voter(&voter).await.map_err(Thrown::wrapped)?;
             "Removed"
         }
     };
@@ -258,32 +256,28 @@ async fn describe(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(
     let (status, replication) = (parsed.has(&STATUS), parsed.has(&REPLICATION));
     let human = parsed.has(&HUMAN_READABLE);
     match (status, replication) {
-        (true, true) => Err(terse(
+        (true, true) => Err(Thrown::terse(
             "Only one of --status or --replication should be specified with describe sub-command",
         )),
         (false, true) => print_replication(&asked(link, screen).await?, human, screen),
-        (true, false) if human => {
-            Err(terse("The option --human-readable is only supported along with --replication"))
-        }
+        (true, false) if human => Err(Thrown::terse(
+            "The option --human-readable is only supported along with --replication",
+        )),
         (true, false) => {
-            link.reach("listNodes", screen).await.map_err(Thrown::in_execution)?;
-            let cluster = link.admin.describe_cluster().await.map_err(executed)?;
+            link.reach_wrapped("listNodes", screen).await?;
+            let cluster = link.admin.describe_cluster().await.map_err(Thrown::wrapped)?;
             print_status(&cluster.id, &asked(link, screen).await?, screen);
             Ok(())
         }
-        (false, false) => Err(terse(
+        (false, false) => Err(Thrown::terse(
             "One of --status or --replication must be specified with describe sub-command",
         )),
     }
 }
 
-fn executed(error: Error) -> Thrown {
-    Thrown::from(error).in_execution()
-}
-
 async fn asked(link: &Link, screen: &mut Screen) -> Result<Quorum, Thrown> {
-    link.reach("describeMetadataQuorum", screen).await.map_err(Thrown::in_execution)?;
-    link.admin.quorum().await.map_err(executed)
+    link.reach_wrapped("describeMetadataQuorum", screen).await?;
+    link.admin.quorum().await.map_err(Thrown::wrapped)
 }
 
 /// Returns the leader if it is a voter.

@@ -7,7 +7,7 @@
 //!
 //! ```text
 //! kafka_scripts/
-//!   topics/ configs/ …   one folder or file per tool, with its options, checks and actions
+//!   topics/ configs/ …   one directory or file per tool, with its options, checks and actions
 //!   jopt/                joptsimple and Kafka's CommandLineUtils: command lines and help pages
 //!   java/                details of Java in the output: the order of a HashMap, exceptions
 //!   broker_ids.rs        lists of brokers, in Java's format
@@ -20,7 +20,7 @@
 //!   table.rs             the tables of newer tools
 //! ```
 //!
-//! A tool gives the same answers as Kafka's, even where Sapwood's own commands would say more. Additional messages go
+//! A tool prints the same output as Kafka's, even where Sapwood's own commands would say more. Additional messages go
 //! to standard error, like the log of Kafka's tools.
 
 mod acls;
@@ -55,9 +55,7 @@ mod transactions;
 
 use std::process::ExitCode;
 
-pub use java::{
-    DEFAULT_CAPACITY, Thrown, duplicates, hash_map_order, hash_order, partition_hash, why_no_uuid,
-};
+pub use java::{Thrown, duplicates, hash_map_order, hash_order, partition_hash, uuid_error};
 pub use jopt::{Kind, Opt, Parsed, Parser};
 pub use link::{Link, check_servers, command_config};
 pub use screen::Screen;

@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn removed_flags_are_answered_with_the_new_command_line() {
+    fn removed_flags_suggest_the_new_command_line() {
         let told =
             answer("--create --zookeeper zk:2181/kafka --topic a --config x=1").expect("told");
         let line =

@@ -12,7 +12,7 @@ use super::{Properties, Thrown};
 const CONFIG_EXCEPTION: &str = "org.apache.kafka.common.config.ConfigException";
 const ASSIGNORS: &str = "partition.assignment.strategy";
 /// Kafka's eager sticky assignor, and the one that replaces it.
-const STAND_IN: (&str, &str) = (
+const REPLACEMENT: (&str, &str) = (
     "org.apache.kafka.clients.consumer.StickyAssignor",
     "org.apache.kafka.clients.consumer.CooperativeStickyAssignor",
 );
@@ -36,7 +36,7 @@ pub fn producer_options(config: &Properties) -> Result<ProducerOptions, Thrown> 
 pub fn consumer_options(config: &Properties) -> Result<ConsumerOptions, Thrown> {
     let mut config = config.clone();
     if let Some(names) = config.get(ASSIGNORS) {
-        let names = names.replace(STAND_IN.0, STAND_IN.1);
+        let names = names.replace(REPLACEMENT.0, REPLACEMENT.1);
         config.set(ASSIGNORS, names);
     }
     let mut options = ConsumerOptions::default();
@@ -140,7 +140,7 @@ mod tests {
 
     #[test]
     fn the_eager_sticky_assignor_is_replaced_and_custom_ones_are_rejected() {
-        let both = format!("{}, {}", STAND_IN.0, STAND_IN.1);
+        let both = format!("{}, {}", REPLACEMENT.0, REPLACEMENT.1);
         let options = consumer_options(&properties(&[(ASSIGNORS, &both)])).expect("a consumer");
         assert_eq!(options.assignors, [Assignor::CooperativeSticky; 2]);
         assert!(consumer_options(&properties(&[(ASSIGNORS, "a.B")])).is_err());

@@ -27,7 +27,7 @@ impl Column {
         Self { key, is_number: true, is_wide: false }
     }
 
-    /// Shows the column to users only with `--output wide`.
+    /// Hides the column in tables, except with `--output wide`.
     pub const fn wide(self) -> Self {
         Self { is_wide: true, ..self }
     }
@@ -95,8 +95,8 @@ impl Listing {
         if headings {
             csv.write_record(self.csv_headings())?;
         }
-        for row in &self.rows {
-            csv.write_record(Self::csv_row(row))?;
+        for row in self.csv_rows() {
+            csv.write_record(row)?;
         }
         csv.flush()
     }
@@ -106,11 +106,7 @@ impl Listing {
     }
 
     pub(super) fn csv_rows(&self) -> impl Iterator<Item = Vec<String>> + '_ {
-        self.rows.iter().map(|row| Self::csv_row(row).collect())
-    }
-
-    fn csv_row(row: &[Cell]) -> impl Iterator<Item = String> + '_ {
-        row.iter().map(Cell::csv)
+        self.rows.iter().map(|row| row.iter().map(Cell::csv).collect())
     }
 
     pub(super) fn print_names(&self, out: &mut (dyn Write + Send)) -> io::Result<()> {

@@ -34,7 +34,7 @@ pub enum OutputFormat {
     Json,
     /// YAML document with stable field names
     Yaml,
-    /// Comma-separated values with a line of field names
+    /// Comma-separated values with a header row
     Csv,
     /// Only names, one per line
     Name,
@@ -46,7 +46,7 @@ pub struct OutputArgs {
     /// Output format
     #[arg(short = 'o', long = "output", visible_alias = "format", value_enum, default_value_t)]
     pub format: OutputFormat,
-    /// Omit the line of headings
+    /// Omit the header row
     #[arg(long)]
     pub no_headers: bool,
 }
@@ -106,12 +106,6 @@ pub fn yaml(out: &mut (dyn Write + Send), value: &impl Serialize) -> io::Result<
 /// Returns the heading for a key. Durations have their unit in the cell instead.
 fn plain(key: &'static str) -> &'static str {
     key.strip_suffix("_ms").unwrap_or(key)
-}
-
-/// Formats a list of numbers: `1,2,3`.
-pub fn numbers<T: ToString>(numbers: impl IntoIterator<Item = T>) -> String {
-    let texts: Vec<String> = numbers.into_iter().map(|number| number.to_string()).collect();
-    texts.join(",")
 }
 
 /// Formats a count: `1 partition`, `2 partitions`.

@@ -42,7 +42,7 @@ impl Columns {
         self.table.add_row(cells);
     }
 
-    /// Prints the table without trailing blanks, and without an empty line of headings.
+    /// Prints the table without trailing spaces, and without an empty header row.
     pub fn print(&self, out: &mut (dyn Write + Send)) -> io::Result<()> {
         let lines = self.table.lines().enumerate();
         for (_, line) in lines.filter(|(at, line)| *at > 0 || !line.trim().is_empty()) {

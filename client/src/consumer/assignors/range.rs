@@ -30,7 +30,7 @@ mod tests {
     use super::super::testing::{counts, member, shown};
 
     #[test]
-    fn the_first_members_get_the_odd_partitions_of_each_topic() {
+    fn the_first_members_get_the_leftover_partitions_of_each_topic() {
         let members = [member("b", &["t", "u"]), member("a", &["t", "u"])];
         let assignment = Assignor::Range.assign(&members, &counts(&[("t", 3), ("u", 3)]));
         assert_eq!(shown(&assignment), "a: t-0 t-1 u-0 u-1; b: t-2 u-2");

@@ -30,7 +30,7 @@ mod tests {
     use super::super::testing::{counts, member, shown};
 
     #[test]
-    fn partitions_are_dealt_in_turn_over_all_topics() {
+    fn partitions_are_assigned_in_turn_across_all_topics() {
         let members = [member("a", &["t", "u"]), member("b", &["t", "u"])];
         let assignment = Assignor::RoundRobin.assign(&members, &counts(&[("t", 3), ("u", 3)]));
         assert_eq!(shown(&assignment), "a: t-0 t-2 u-1; b: t-1 u-0 u-2");

@@ -4,7 +4,7 @@
 //! outcome of each batch to its queue. It never waits for one broker while it could send to another: connections,
 //! identities and responses are all events in one set.
 
-mod who;
+mod registration;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,7 +31,7 @@ use super::{Shared, State};
 use crate::cluster::{ClusterView, Lane};
 use crate::connection::Connection;
 use crate::error::Error;
-use who::Who;
+use registration::IdState;
 
 /// The interval at which the metadata is refreshed to find new partitions (`metadata.max.age.ms`).
 const VIEW_AGE_MAX: Duration = Duration::from_secs(300);
@@ -39,10 +39,10 @@ const VIEW_AGE_MAX: Duration = Duration::from_secs(300);
 pub(super) struct Sender {
     shared: Arc<Shared>,
     peers: BTreeMap<NodeId, Peer>,
-    who: Who,
+    id_state: IdState,
     refreshing: bool,
     /// True while partitions are being added to the transaction.
-    announcing: bool,
+    adding_partitions: bool,
     events: FuturesUnordered<BoxFuture<'static, Event>>,
 }
 
@@ -57,9 +57,9 @@ struct Peer {
 /// An event that the sender waits for.
 enum Event {
     Connected(NodeId, Result<Connection, Error>),
-    Answered(Sent, Result<ProduceResponse, Error>),
+    Response(Sent, Result<ProduceResponse, Error>),
     Identified(Result<Identity, Error>),
-    Announced(Identity, Vec<TopicPartition>, Result<(), Error>),
+    PartitionsAdded(Identity, Vec<TopicPartition>, Result<(), Error>),
     Refreshed,
 }
 
@@ -73,13 +73,13 @@ struct Sent {
 
 impl Sender {
     pub(super) fn new(shared: Arc<Shared>) -> Self {
-        let who = match &shared.options {
-            options if options.transactional_id.is_some() => Who::Transactional,
-            options if options.idempotent => Who::Unknown { before: None },
-            _ => Who::Anonymous,
+        let id_state = match &shared.options {
+            options if options.transactional_id.is_some() => IdState::Transactional,
+            options if options.idempotent => IdState::Unknown { before: None },
+            _ => IdState::Anonymous,
         };
         let (peers, events) = (BTreeMap::new(), FuturesUnordered::new());
-        Self { shared, peers, who, refreshing: false, announcing: false, events }
+        Self { shared, peers, id_state, refreshing: false, adding_partitions: false, events }
     }
 
     /// Sends batches until the producer is closed and all records are settled.
@@ -87,7 +87,7 @@ impl Sender {
         let shared = Arc::clone(&self.shared);
         let mut fresh_until = Instant::now() + VIEW_AGE_MAX;
         loop {
-            let look_again = self.send_what_is_due().await;
+            let wake_at = self.send_due().await;
             if self.is_done() {
                 return;
             }
@@ -95,12 +95,12 @@ impl Sender {
                 fresh_until = Instant::now() + VIEW_AGE_MAX;
                 self.refresh(Duration::ZERO, Vec::new());
             }
-            let look_again = look_again.map_or(fresh_until, |at| at.min(fresh_until));
+            let wake_at = wake_at.map_or(fresh_until, |at| at.min(fresh_until));
             tokio::select! {
                 biased;
                 Some(event) = self.events.next(), if !self.events.is_empty() => self.handle(event),
                 () = shared.wake.notified() => {}
-                () = tokio::time::sleep_until(look_again) => {}
+                () = tokio::time::sleep_until(wake_at) => {}
             }
         }
     }
@@ -110,25 +110,25 @@ impl Sender {
     }
 
     /// Sends all requests that are due and possible. Returns when to check again.
-    async fn send_what_is_due(&mut self) -> Option<Instant> {
+    async fn send_due(&mut self) -> Option<Instant> {
         loop {
             let view = self.shared.cluster.view();
             let plan = self.plan(&view);
-            let look_again = plan.look_again;
+            let wake_at = plan.wake_at;
             for (batch, error) in plan.expired {
                 self.shared.settle(batch, Err(error));
             }
             if plan.wants_identity {
                 self.identify();
             }
-            if !plan.unannounced.is_empty() {
-                self.announce(plan.unannounced);
+            if !plan.unregistered.is_empty() {
+                self.add_partitions(plan.unregistered);
             }
             if !plan.leaderless.is_empty() {
                 self.refresh(self.shared.cluster.options().backoff.initial, plan.leaderless);
             }
             if plan.sends.is_empty() {
-                return look_again;
+                return wake_at;
             }
             for (node, batches) in plan.sends {
                 self.send(Sent { node, batches, view: Arc::clone(&view) }).await;
@@ -158,29 +158,29 @@ impl Sender {
         let closed = self.shared.closed.load(Ordering::Acquire);
         let State { batches, transaction, .. } = &mut *state;
         let of_transaction = transaction.as_ref().and_then(Transaction::identity);
-        let is_announced = |of: &TopicPartition| {
+        let is_registered = |of: &TopicPartition| {
             transaction.as_ref().is_none_or(|transaction| transaction.has(of))
         };
         let context = SendContext {
             leader: &leader,
             is_free: &is_free,
-            identity: match self.who {
-                Who::Anonymous => Ok(None),
-                Who::Transactional => of_transaction.map(Some).ok_or(()),
-                Who::Known(identity) => Ok(Some(identity)),
-                Who::Unknown { .. } | Who::Asking => Err(()),
+            identity: match self.id_state {
+                IdState::Anonymous => Ok(None),
+                IdState::Transactional => of_transaction.map(Some).ok_or(()),
+                IdState::Known(identity) => Ok(Some(identity)),
+                IdState::Unknown { .. } | IdState::Requested => Err(()),
             },
-            is_announced: &is_announced,
+            is_registered: &is_registered,
             request_bytes: self.shared.options.request_bytes,
         };
         batches.flushes += usize::from(closed);
         let plan = batches.plan(Instant::now(), &context);
         batches.flushes -= usize::from(closed);
-        let is_told = !plan.sends.is_empty() || !plan.unannounced.is_empty();
-        if let Some(transaction) = transaction.as_mut().filter(|_| is_told) {
+        let is_sending = !plan.sends.is_empty() || !plan.unregistered.is_empty();
+        if let Some(transaction) = transaction.as_mut().filter(|_| is_sending) {
             transaction.note_sent();
         }
-        plan.expired.iter().for_each(|(_, error)| state.note_trouble(error));
+        plan.expired.iter().for_each(|(_, error)| state.note_failure(error));
         drop(state);
         for node in missing.into_inner() {
             self.connect(node);
@@ -202,24 +202,24 @@ impl Sender {
         let limit = limit.unwrap_or(i16::MAX);
         let version = match request::version(&connection, &sent.view, &sent.batches, limit) {
             Ok(version) => version,
-            Err(error) => return self.answered(sent, Err(error)),
+            Err(error) => return self.handle_response(sent, Err(error)),
         };
         // Each `await` here returns as soon as the request is queued, so batches are sent in order.
         if options.acks == Acks::None {
             match connection.send_unanswered(&request, version).await {
                 Ok(left) => self.events.push(Box::pin(async move {
                     let left = left.await;
-                    Event::Answered(sent, left.map(|()| ProduceResponse::default()))
+                    Event::Response(sent, left.map(|()| ProduceResponse::default()))
                 })),
-                Err(error) => self.answered(sent, Err(error)),
+                Err(error) => self.handle_response(sent, Err(error)),
             }
         } else {
             match connection.send(&request, version, options.ack_timeout).await {
-                Ok(answer) => self.events.push(Box::pin(async move {
-                    let answer = answer.await;
-                    Event::Answered(sent, answer)
+                Ok(response) => self.events.push(Box::pin(async move {
+                    let response = response.await;
+                    Event::Response(sent, response)
                 })),
-                Err(error) => self.answered(sent, Err(error)),
+                Err(error) => self.handle_response(sent, Err(error)),
             }
         }
     }
@@ -236,7 +236,7 @@ impl Sender {
             match batch.encode(options) {
                 Ok(()) => sent.batches.push(batch),
                 Err(error) => {
-                    self.shared.state.lock().gave_up(&batch, true, &error);
+                    self.shared.state.lock().fail_batch(&batch, true, &error);
                     self.shared.settle(batch, Err(error));
                 }
             }
@@ -245,21 +245,23 @@ impl Sender {
 
     fn handle(&mut self, event: Event) {
         match event {
-            Event::Answered(sent, answer) => self.answered(sent, answer),
+            Event::Response(sent, response) => self.handle_response(sent, response),
             Event::Connected(node, result) => self.connected(node, result),
             Event::Identified(result) => self.identified(result),
-            Event::Announced(by, partitions, result) => self.announced(by, partitions, result),
+            Event::PartitionsAdded(by, partitions, result) => {
+                self.partitions_added(by, partitions, result)
+            }
             Event::Refreshed => self.refreshing = false,
         }
     }
 
     /// Applies a response, or the failure of the request, to its batches.
-    fn answered(&mut self, sent: Sent, answer: Result<ProduceResponse, Error>) {
+    fn handle_response(&mut self, sent: Sent, response: Result<ProduceResponse, Error>) {
         let Sent { node, batches, view } = sent;
         if let Some(peer) = self.peers.get_mut(&node) {
             peer.in_flight = peer.in_flight.saturating_sub(1);
         }
-        let mut outcomes = answer.map(|answer| Outcomes::read(&answer, &view));
+        let mut outcomes = response.map(|response| Outcomes::read(&response, &view));
         for batch in batches {
             let outcome = match &mut outcomes {
                 Ok(_) if self.shared.options.acks == Acks::None => {
@@ -268,12 +270,12 @@ impl Sender {
                 Ok(outcomes) => outcomes.of(&batch.partition),
                 Err(error) => Err(error.clone()),
             };
-            self.landed(batch, outcome);
+            self.handle_outcome(batch, outcome);
         }
     }
 
     /// Handles the outcome of a batch: it is settled or will be retried.
-    fn landed(&mut self, batch: Batch, outcome: Outcome) {
+    fn handle_outcome(&mut self, batch: Batch, outcome: Outcome) {
         let shared = Arc::clone(&self.shared);
         let mut state = shared.state.lock();
         let State { batches, transaction, .. } = &mut *state;
@@ -284,9 +286,7 @@ impl Sender {
             Err(error) if error.code() == Some(ErrorCode::DuplicateSequenceNumber) => {
                 queue.acked(&batch);
                 drop(state);
-                return self
-                    .shared
-                    .settle(batch, Ok(Acked { base_offset: None, append_time: None }));
+                return shared.settle(batch, Ok(Acked { base_offset: None, append_time: None }));
             }
             Ok(acked) => {
                 queue.acked(&batch);
@@ -299,20 +299,20 @@ impl Sender {
             self.refresh(Duration::ZERO, Vec::new());
         }
         let now = Instant::now();
-        let sequence_trouble = batch.stamp.is_some() && is_sequence_trouble(&error);
-        let lost_track = sequence_trouble && queue.has_lost_track(&batch);
+        let sequence_error = batch.stamp.is_some() && is_sequence_error(&error);
+        let lost_track = sequence_error && queue.has_lost_track(&batch);
         // A new epoch is a new transaction, and batches of an aborted one need no retry.
         let is_over = transaction.as_ref().is_some_and(|transaction| {
             lost_track
                 || transaction.is_aborting()
                 || error.code() == Some(ErrorCode::InvalidProducerEpoch)
         });
-        if !is_over && (sequence_trouble || error.is_retriable()) {
+        if !is_over && (sequence_error || error.is_retriable()) {
             let sequence = batch.stamp.map(|stamp| stamp.sequence);
             tracing::debug!(partition = %batch.partition, ?sequence, %error, "retrying a batch");
-            queue.came_back(now, batch, error, lost_track, &limits);
+            queue.requeue(now, batch, error, lost_track, &limits);
         } else {
-            state.gave_up(&batch, matches!(error, Error::Refused { .. }), &error);
+            state.fail_batch(&batch, matches!(error, Error::Refused { .. }), &error);
             drop(state);
             self.shared.settle(batch, Err(error));
         }
@@ -346,7 +346,7 @@ impl Sender {
         let view = self.shared.cluster.view();
         let led = |of: &TopicPartition| view.partition(of).and_then(|p| p.leader) == Some(node);
         if error.is_retriable() {
-            self.shared.state.lock().batches.held_up(led, &error);
+            self.shared.state.lock().batches.note_blocked(led, &error);
             self.refresh(Duration::ZERO, Vec::new());
         } else {
             self.shared.abandon(led, &error);
@@ -369,7 +369,7 @@ impl Sender {
 }
 
 /// Returns whether the broker disagrees with the producer's sequence.
-fn is_sequence_trouble(error: &Error) -> bool {
+fn is_sequence_error(error: &Error) -> bool {
     use ErrorCode as E;
     matches!(
         error.code(),

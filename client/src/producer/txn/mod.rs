@@ -31,7 +31,7 @@ use crate::offsets::Committed;
 use protocol::ErrorCode;
 use protocol::ids::TopicPartition;
 use requests::Coordinator;
-use state::{Speaker, TransactionVersion};
+use state::{Session, TransactionVersion};
 
 pub(super) use state::Transaction;
 
@@ -65,13 +65,13 @@ impl Producer {
         offsets: &Committed,
         group: &GroupMetadata,
     ) -> Result<(), Error> {
-        let _under_way = self.shared.offsets.read().await;
-        let who = self.transaction(Transaction::touch)?;
-        let sent = self.coordinator()?.commit_offsets(who, offsets, group).await;
+        let _in_progress = self.shared.offsets.read().await;
+        let session = self.transaction(Transaction::touch)?;
+        let sent = self.coordinator()?.commit_offsets(session, offsets, group).await;
         if let Err(error) = &sent
             && !error.is_retriable()
         {
-            self.shared.state.lock().note_trouble(error);
+            self.shared.state.lock().note_failure(error);
         }
         sent
     }
@@ -82,9 +82,9 @@ impl Producer {
     /// that was not written, the transaction can only be aborted. After PRODUCER_FENCED, the producer is unusable.
     pub async fn commit_transaction(&self) -> Result<(), Error> {
         self.transaction(Transaction::close)?;
-        self.land().await;
-        let Some(who) = self.transaction(Transaction::commit)? else { return Ok(()) };
-        let ended = self.coordinator()?.end(who, true).await;
+        self.drain().await;
+        let Some(session) = self.transaction(Transaction::commit)? else { return Ok(()) };
+        let ended = self.coordinator()?.end(session, true).await;
         self.transaction(|transaction| transaction.ended(ended))
     }
 
@@ -92,23 +92,23 @@ impl Producer {
     ///
     /// Errors: like [`Producer::commit_transaction`]. It can be called again after a retriable one.
     pub async fn abort_transaction(&self) -> Result<(), Error> {
-        let (who, unsent) = self.shared.state.lock().abort()?;
+        let (session, unsent) = self.shared.state.lock().abort()?;
         self.shared.fail(unsent, &aborted());
         // Wait for the batches in flight, which would interfere with the next epoch.
-        self.land().await;
-        let Some(who) = who else { return Ok(()) };
+        self.drain().await;
+        let Some(session) = session else { return Ok(()) };
         let coordinator = self.coordinator()?;
-        let ended = match coordinator.end(who, false).await {
+        let ended = match coordinator.end(session, false).await {
             Ok(next) if next.version == TransactionVersion::Two => Ok(next),
             Err(error) if error.is_retriable() || is_fatal(&error) => Err(error),
             // The sequences of this epoch have gaps, so request a new one. That also ends a transaction in an unexpected state (KIP-360).
-            Ok(_) | Err(_) => coordinator.init(Some(who.identity)).await,
+            Ok(_) | Err(_) => coordinator.init(Some(session.identity)).await,
         };
         self.transaction(|transaction| transaction.ended(ended))
     }
 
     /// Waits until all records and offsets of the transaction have been written or have failed.
-    async fn land(&self) {
+    async fn drain(&self) {
         self.flush().await;
         drop(self.shared.offsets.write().await);
     }
@@ -136,9 +136,9 @@ impl Shared {
 impl State {
     /// Abandons a batch that was sent. `certain` means that no broker has it. Tells the transaction under the same lock, so
     /// that a concurrent commit cannot miss the loss.
-    pub(super) fn gave_up(&mut self, batch: &Batch, certain: bool, error: &Error) {
-        self.batches.queue(&batch.partition).gave_up(batch, certain);
-        self.note_trouble(error);
+    pub(super) fn fail_batch(&mut self, batch: &Batch, certain: bool, error: &Error) {
+        self.batches.queue(&batch.partition).fail_batch(batch, certain);
+        self.note_failure(error);
     }
 
     /// Removes the waiting batches of these partitions, which the caller must fail.
@@ -149,22 +149,22 @@ impl State {
     ) -> Vec<Batch> {
         let abandoned = self.batches.abandon(which);
         if !abandoned.is_empty() {
-            self.note_trouble(error);
+            self.note_failure(error);
         }
         abandoned
     }
 
     /// Marks the transaction, if there is one, as missing records.
-    pub(super) fn note_trouble(&mut self, error: &Error) {
+    pub(super) fn note_failure(&mut self, error: &Error) {
         if let Some(transaction) = &mut self.transaction {
-            transaction.note_trouble(error);
+            transaction.note_failure(error);
         }
     }
 
     /// Ends the transaction and removes its unsent batches under one lock, so that the sender cannot send them in the next one.
-    fn abort(&mut self) -> Result<(Option<Speaker>, Vec<Batch>), Error> {
-        let who = self.transaction()?.abort()?;
-        Ok((who, self.batches.abandon(|_| true)))
+    fn abort(&mut self) -> Result<(Option<Session>, Vec<Batch>), Error> {
+        let session = self.transaction()?.abort()?;
+        Ok((session, self.batches.abandon(|_| true)))
     }
 
     fn transaction(&mut self) -> Result<&mut Transaction, Error> {

@@ -1,10 +1,9 @@
-//! Requests of a transactional producer to its coordinator, and to that of a group.
+//! Requests of a transactional producer to its transaction coordinator and to group coordinators.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use protocol::StrBytes;
-use protocol::ids::{ProducerEpoch, ProducerId, TopicName, TopicPartition};
+use protocol::fields::text;
+use protocol::ids::{ProducerEpoch, ProducerId, TopicPartition};
 use protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use protocol::messages::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
@@ -14,13 +13,14 @@ use protocol::messages::{
     TransactionalId, TxnOffsetCommitRequest,
 };
 
-use super::state::{Speaker, TransactionVersion};
+use super::state::{Session, TransactionVersion};
 use crate::cluster::{Cluster, CoordinatorType};
 use crate::connection::{Call, Connection};
 use crate::consumer::GroupMetadata;
 use crate::error::Error;
 use crate::offsets::Committed;
 use crate::producer::{Identity, identity};
+use crate::wire::by_topic;
 
 /// The coordinator of a `transactional.id`.
 #[derive(Clone, Copy, Debug)]
@@ -32,18 +32,18 @@ pub(in crate::producer) struct Coordinator<'a> {
 }
 
 /// The last API versions for `transaction.version` 1. Later ones imply version 2 (KIP-890).
-const END_OF_FIRST: i16 = 4;
-const OFFSETS_OF_FIRST: i16 = 4;
+const END_TXN_V1_MAX: i16 = 4;
+const OFFSET_COMMIT_V1_MAX: i16 = 4;
 /// The last version of AddPartitionsToTxn for clients.
-const ADD_OF_CLIENTS: i16 = 3;
+const ADD_PARTITIONS_CLIENT_MAX: i16 = 3;
 
 impl Coordinator<'_> {
     /// Requests an identity for the id. After an error, requests the next epoch, unless another producer has taken over the id.
-    pub(super) async fn init(&self, before: Option<Identity>) -> Result<Speaker, Error> {
+    pub(super) async fn init(&self, before: Option<Identity>) -> Result<Session, Error> {
         let request = &identity::request(Some(self.id), self.timeout, before);
         self.ask(|connection| async move {
             let identity = identity::ask(&connection, request.clone()).await?;
-            Ok(Speaker { identity, version: version(&connection) })
+            Ok(Session { identity, version: version(&connection) })
         })
         .await
     }
@@ -54,23 +54,18 @@ impl Coordinator<'_> {
         identity: Identity,
         partitions: &[TopicPartition],
     ) -> Result<(), Error> {
-        let mut topics: BTreeMap<&TopicName, Vec<i32>> = BTreeMap::new();
-        for of in partitions {
-            topics.entry(&of.topic).or_default().push(of.partition.get());
-        }
-        let topics = topics.into_iter().map(|(name, partitions)| {
-            AddPartitionsToTxnTopic::default()
-                .with_name(text(name).into())
-                .with_partitions(partitions)
+        let indexes = partitions.iter().map(|of| (of, of.partition.get()));
+        let topics = by_topic(indexes, |name, partitions| {
+            AddPartitionsToTxnTopic::default().with_name(name).with_partitions(partitions)
         });
         let request = &AddPartitionsToTxnRequest::default()
             .with_v3_and_below_transactional_id(self.wire_id())
             .with_v3_and_below_producer_id(wire(identity.id))
             .with_v3_and_below_producer_epoch(identity.epoch.get())
-            .with_v3_and_below_topics(topics.collect());
+            .with_v3_and_below_topics(topics);
         self.ask(|connection| async move {
-            let answer = call(&connection, request, ADD_OF_CLIENTS).await?;
-            let topics = answer.results_by_topic_v3_and_below.iter();
+            let response = call(&connection, request, ADD_PARTITIONS_CLIENT_MAX).await?;
+            let topics = response.results_by_topic_v3_and_below.iter();
             for partition in topics.flat_map(|topic| &topic.results_by_partition) {
                 Error::check(partition.partition_error_code, None, || self.doing("write in"))?;
             }
@@ -82,21 +77,21 @@ impl Coordinator<'_> {
     /// Adds a group's offsets to the transaction.
     pub(super) async fn commit_offsets(
         &self,
-        who: Speaker,
+        session: Session,
         offsets: &Committed,
         group: &GroupMetadata,
     ) -> Result<(), Error> {
-        let Identity { id, epoch } = who.identity;
+        let Identity { id, epoch } = session.identity;
         let group_id = text(&group.group);
-        if who.version == TransactionVersion::One {
+        if session.version == TransactionVersion::One {
             let request = &AddOffsetsToTxnRequest::default()
                 .with_transactional_id(self.wire_id())
                 .with_producer_id(wire(id))
                 .with_producer_epoch(epoch.get())
                 .with_group_id(group_id.clone().into());
             self.ask(|connection| async move {
-                let answer = connection.call(request).await?;
-                Error::check(answer.error_code, None, || self.doing("commit offsets in"))
+                let response = connection.call(request).await?;
+                Error::check(response.error_code, None, || self.doing("commit offsets in"))
             })
             .await?;
         }
@@ -109,10 +104,10 @@ impl Coordinator<'_> {
             .with_member_id(text(&group.member))
             .with_group_instance_id(group.instance.as_deref().map(text))
             .with_topics(topics(offsets));
-        let limit = who.version.limit(OFFSETS_OF_FIRST);
+        let limit = session.version.limit(OFFSET_COMMIT_V1_MAX);
         let commit = |_, connection: Connection| async move {
-            let answer = call(&connection, request, limit).await?;
-            for partition in answer.topics.iter().flat_map(|topic| &topic.partitions) {
+            let response = call(&connection, request, limit).await?;
+            for partition in response.topics.iter().flat_map(|topic| &topic.partitions) {
                 Error::check(partition.error_code, None, || self.doing("commit offsets in"))?;
             }
             Ok(())
@@ -121,25 +116,25 @@ impl Coordinator<'_> {
     }
 
     /// Ends the transaction. Returns the identity for the next one.
-    pub(super) async fn end(&self, who: Speaker, commits: bool) -> Result<Speaker, Error> {
+    pub(super) async fn end(&self, session: Session, commits: bool) -> Result<Session, Error> {
         let request = &EndTxnRequest::default()
             .with_transactional_id(self.wire_id())
-            .with_producer_id(wire(who.identity.id))
-            .with_producer_epoch(who.identity.epoch.get())
+            .with_producer_id(wire(session.identity.id))
+            .with_producer_epoch(session.identity.epoch.get())
             .with_committed(commits);
-        let limit = who.version.limit(END_OF_FIRST);
+        let limit = session.version.limit(END_TXN_V1_MAX);
         self.ask(|connection| async move {
-            let answer = call(&connection, request, limit).await?;
+            let response = call(&connection, request, limit).await?;
             let verb = if commits { "commit" } else { "abort" };
-            Error::check(answer.error_code, None, || self.doing(verb))?;
-            let identity = match who.version {
-                TransactionVersion::One => who.identity,
+            Error::check(response.error_code, None, || self.doing(verb))?;
+            let identity = match session.version {
+                TransactionVersion::One => session.identity,
                 TransactionVersion::Two => Identity {
-                    id: ProducerId(answer.producer_id.0),
-                    epoch: ProducerEpoch(answer.producer_epoch),
+                    id: ProducerId(response.producer_id.0),
+                    epoch: ProducerEpoch(response.producer_epoch),
                 },
             };
-            Ok(Speaker { identity, version: who.version })
+            Ok(Session { identity, version: session.version })
         })
         .await
     }
@@ -179,27 +174,19 @@ async fn call<R: Call>(
 }
 
 fn topics(offsets: &Committed) -> Vec<TxnOffsetCommitRequestTopic> {
-    let mut topics: BTreeMap<&TopicName, Vec<TxnOffsetCommitRequestPartition>> = BTreeMap::new();
-    for (of, committed) in offsets {
+    let partitions = offsets.iter().map(|(of, committed)| {
         let partition = TxnOffsetCommitRequestPartition::default()
             .with_partition_index(of.partition.get())
             .with_committed_offset(committed.offset.get())
             .with_committed_leader_epoch(committed.leader_epoch.get())
             .with_committed_metadata(Some(text(&committed.metadata)));
-        topics.entry(&of.topic).or_default().push(partition);
-    }
-    let topic = |(name, partitions): (&TopicName, _)| {
-        TxnOffsetCommitRequestTopic::default()
-            .with_name(text(name).into())
-            .with_partitions(partitions)
-    };
-    topics.into_iter().map(topic).collect()
+        (of, partition)
+    });
+    by_topic(partitions, |name, partitions| {
+        TxnOffsetCommitRequestTopic::default().with_name(name).with_partitions(partitions)
+    })
 }
 
 fn wire(id: ProducerId) -> WireProducerId {
     WireProducerId(id.get())
-}
-
-fn text(text: &str) -> StrBytes {
-    StrBytes::from_string(text.to_owned())
 }

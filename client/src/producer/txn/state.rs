@@ -28,10 +28,10 @@ pub(super) enum TransactionVersion {
 }
 
 impl TransactionVersion {
-    /// Returns the highest version of a request, where versions up to `of_one` are for the first transaction version.
-    pub(super) const fn limit(self, of_one: i16) -> i16 {
+    /// Returns the highest version of a request, where versions up to `v1_max` are for the first transaction version.
+    pub(super) const fn limit(self, v1_max: i16) -> i16 {
         match self {
-            Self::One => of_one,
+            Self::One => v1_max,
             Self::Two => i16::MAX,
         }
     }
@@ -39,7 +39,7 @@ impl TransactionVersion {
 
 /// The identity in requests to the coordinator, with the transaction version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Speaker {
+pub(super) struct Session {
     pub(super) identity: Identity,
     pub(super) version: TransactionVersion,
 }
@@ -48,7 +48,7 @@ pub(super) struct Speaker {
 #[derive(Debug)]
 pub(in crate::producer) struct Transaction {
     phase: Phase,
-    speaker: Option<Speaker>,
+    session: Option<Session>,
     /// True if the coordinator may know of the transaction, so that it must be ended.
     is_touched: bool,
     /// The partitions that the coordinator knows, in the first version.
@@ -72,7 +72,7 @@ enum Phase {
 impl Transaction {
     /// Creates the state of a producer that has not requested an identity.
     pub(in crate::producer) const fn new() -> Self {
-        Self { phase: Phase::New, speaker: None, is_touched: false, partitions: BTreeSet::new() }
+        Self { phase: Phase::New, session: None, is_touched: false, partitions: BTreeSet::new() }
     }
 
     pub(super) fn may_init(&self) -> Result<(), Error> {
@@ -82,8 +82,8 @@ impl Transaction {
         }
     }
 
-    pub(super) fn initialized(&mut self, speaker: Speaker) {
-        self.speaker = Some(speaker);
+    pub(super) fn initialized(&mut self, session: Session) {
+        self.session = Some(session);
         self.phase = Phase::Ready;
     }
 
@@ -102,17 +102,17 @@ impl Transaction {
     pub(in crate::producer) fn takes_records(&self) -> Result<(), Error> {
         match &self.phase {
             Phase::Open(None) => Ok(()),
-            Phase::Open(Some(trouble)) | Phase::Closed(Some(trouble)) => Err(trouble.clone()),
+            Phase::Open(Some(failure)) | Phase::Closed(Some(failure)) => Err(failure.clone()),
             Phase::Closed(None) => Err(self.refusal("the transaction is being committed")),
             _ => Err(self.refusal("records can only be sent within a transaction")),
         }
     }
 
     /// Notes that the coordinator will know of the transaction. Returns the identity for the request.
-    pub(super) fn touch(&mut self) -> Result<Speaker, Error> {
+    pub(super) fn touch(&mut self) -> Result<Session, Error> {
         self.takes_records()?;
         self.is_touched = true;
-        Ok(self.speaker.expect("a transaction begins after init_transactions"))
+        Ok(self.session.expect("a transaction begins after init_transactions"))
     }
 
     /// Notes that records or partitions are being sent.
@@ -123,8 +123,8 @@ impl Transaction {
     /// Accepts no more records, before a commit. A later record would end up in the next transaction, or in one that never ends.
     pub(super) fn close(&mut self) -> Result<(), Error> {
         match &mut self.phase {
-            Phase::Open(trouble) => {
-                self.phase = Phase::Closed(trouble.take());
+            Phase::Open(failure) => {
+                self.phase = Phase::Closed(failure.take());
                 Ok(())
             }
             Phase::Closed(_) | Phase::Ending { commits: true } => Ok(()),
@@ -133,16 +133,16 @@ impl Transaction {
     }
 
     /// Starts a commit. Returns the identity for the request, or `None` if the transaction is empty.
-    pub(super) fn commit(&mut self) -> Result<Option<Speaker>, Error> {
+    pub(super) fn commit(&mut self) -> Result<Option<Session>, Error> {
         match &self.phase {
             Phase::Closed(None) | Phase::Ending { commits: true } => Ok(self.end(true)),
-            Phase::Closed(Some(trouble)) => Err(trouble.clone()),
+            Phase::Closed(Some(failure)) => Err(failure.clone()),
             _ => Err(self.refusal("there is no transaction to commit")),
         }
     }
 
     /// Starts an abort. Returns the identity for the request, or `None` if the transaction is empty.
-    pub(super) fn abort(&mut self) -> Result<Option<Speaker>, Error> {
+    pub(super) fn abort(&mut self) -> Result<Option<Session>, Error> {
         match self.phase {
             Phase::Open(_) | Phase::Closed(_) | Phase::Ending { commits: false } => {
                 Ok(self.end(false))
@@ -154,20 +154,20 @@ impl Transaction {
         }
     }
 
-    fn end(&mut self, commits: bool) -> Option<Speaker> {
+    fn end(&mut self, commits: bool) -> Option<Session> {
         if !self.is_touched {
             self.phase = Phase::Ready;
             return None;
         }
         self.phase = Phase::Ending { commits };
-        self.speaker
+        self.session
     }
 
-    /// Handles the coordinator's response to the end, with the identity for the next transaction.
-    pub(super) fn ended(&mut self, ended: Result<Speaker, Error>) -> Result<(), Error> {
+    /// Handles the EndTxn response, which has the identity for the next transaction.
+    pub(super) fn ended(&mut self, ended: Result<Session, Error>) -> Result<(), Error> {
         let error = match ended {
             Ok(next) => {
-                self.speaker = Some(next);
+                self.session = Some(next);
                 self.phase = Phase::Ready;
                 self.is_touched = false;
                 self.partitions.clear();
@@ -184,32 +184,32 @@ impl Transaction {
     }
 
     /// Notes that part of the transaction is lost, so that it cannot be committed. Only the first error is kept.
-    pub(super) fn note_trouble(&mut self, error: &Error) {
-        let (Phase::Open(trouble) | Phase::Closed(trouble)) = &mut self.phase else { return };
+    pub(super) fn note_failure(&mut self, error: &Error) {
+        let (Phase::Open(failure) | Phase::Closed(failure)) = &mut self.phase else { return };
         if is_fatal(error) && error.code() != Some(ErrorCode::InvalidProducerEpoch) {
             self.phase = Phase::Lost(error.clone());
         } else {
             // The epoch also changes if the transaction timed out. In that case the producer can abort and continue.
-            trouble.get_or_insert_with(|| for_good(error));
+            failure.get_or_insert_with(|| non_retriable(error));
         }
     }
 
     /// The producer's identity.
     pub(in crate::producer) fn identity(&self) -> Option<Identity> {
-        self.speaker.map(|speaker| speaker.identity)
+        self.session.map(|session| session.identity)
     }
 
     /// Returns the highest version of Produce for the transaction version.
     pub(in crate::producer) fn produce_version_max(&self) -> i16 {
-        /// Later versions add the partition to the transaction.
-        const OF_ONE: i16 = 11;
-        self.speaker.map_or(OF_ONE, |speaker| speaker.version.limit(OF_ONE))
+        /// The last version for `transaction.version` 1. Later ones add the partition to the transaction.
+        const PRODUCE_V1_MAX: i16 = 11;
+        self.session.map_or(PRODUCE_V1_MAX, |session| session.version.limit(PRODUCE_V1_MAX))
     }
 
     /// Returns whether records can be sent to a partition.
     pub(in crate::producer) fn has(&self, partition: &TopicPartition) -> bool {
-        let adds_itself = |speaker: Speaker| speaker.version == TransactionVersion::Two;
-        self.speaker.is_some_and(adds_itself) || self.partitions.contains(partition)
+        let adds_itself = |session: Session| session.version == TransactionVersion::Two;
+        self.session.is_some_and(adds_itself) || self.partitions.contains(partition)
     }
 
     /// Notes partitions that the coordinator has added to the transaction.
@@ -232,7 +232,7 @@ impl Transaction {
 
 /// Converts an error into one that is not retriable, since the transaction can only be aborted. A caller that got a
 /// retriable one, such as a timeout, would retry the commit forever.
-fn for_good(error: &Error) -> Error {
+fn non_retriable(error: &Error) -> Error {
     match error.is_retriable() {
         true => {
             let why = error.to_string();
@@ -253,13 +253,13 @@ mod tests {
     fn a_transaction_accepts_no_records_while_it_is_flushed() {
         let mut transaction = Transaction::new();
         let identity = Identity { id: ProducerId(1), epoch: ProducerEpoch(0) };
-        transaction.initialized(Speaker { identity, version: TransactionVersion::Two });
+        transaction.initialized(Session { identity, version: TransactionVersion::Two });
         transaction.begin().expect("the producer is initialized");
         transaction.note_sent();
         transaction.close().expect("it is open");
         assert!(transaction.takes_records().is_err());
         assert!(transaction.touch().is_err(), "nor offsets");
-        transaction.note_trouble(&Error::refused("write", ErrorCode::MessageTooLarge, None));
+        transaction.note_failure(&Error::refused("write", ErrorCode::MessageTooLarge, None));
         assert!(transaction.commit().is_err(), "a record was lost");
         assert!(transaction.abort().expect("it can be aborted").is_some());
     }
@@ -268,12 +268,12 @@ mod tests {
     fn a_commit_that_lost_a_record_to_a_timeout_is_not_retriable() {
         let mut transaction = Transaction::new();
         let identity = Identity { id: ProducerId(1), epoch: ProducerEpoch(0) };
-        transaction.initialized(Speaker { identity, version: TransactionVersion::Two });
+        transaction.initialized(Session { identity, version: TransactionVersion::Two });
         transaction.begin().expect("the producer is initialized");
         transaction.note_sent();
         let late = Error::refused("write", ErrorCode::RequestTimedOut, None);
         assert!(late.is_retriable());
-        transaction.note_trouble(&late);
+        transaction.note_failure(&late);
         transaction.close().expect("it is open");
         let refused = transaction.commit().expect_err("a record is lost");
         assert!(!refused.is_retriable(), "{refused}");

@@ -18,13 +18,13 @@ fn shared() -> Arc<Shared> {
     let transactional_id = Some("bank".into());
     let options = ProducerOptions { transactional_id, ..ProducerOptions::default() };
     let shared = Shared::new(cluster, options, None).expect("the options are valid");
-    shared.state.lock().begin(speaker(0));
+    shared.state.lock().begin(session(0));
     Arc::new(shared)
 }
 
-fn speaker(epoch: i16) -> Speaker {
+fn session(epoch: i16) -> Session {
     let identity = Identity { id: ProducerId(1), epoch: ProducerEpoch(epoch) };
-    Speaker { identity, version: TransactionVersion::One }
+    Session { identity, version: TransactionVersion::One }
 }
 
 fn coins() -> TopicPartition {
@@ -34,15 +34,15 @@ fn coins() -> TopicPartition {
 
 impl State {
     /// Begins a transaction and adds a record.
-    fn begin(&mut self, who: Speaker) {
+    fn begin(&mut self, current: Session) {
         let transaction = self.transaction().expect("it is transactional");
-        transaction.initialized(who);
+        transaction.initialized(current);
         transaction.begin().expect("the producer is initialized");
         let record = Record::new(coins().topic, "coin");
         self.batches.append(Instant::now(), TimestampMs(0), &coins(), &record, None);
     }
 
-    fn commit(&mut self) -> Result<Option<Speaker>, Error> {
+    fn commit(&mut self) -> Result<Option<Session>, Error> {
         let transaction = self.transaction()?;
         transaction.close()?;
         transaction.commit()
@@ -61,7 +61,7 @@ fn a_lost_record_fails_the_commit() {
     let sent = shared();
     let mut state = sent.state.lock();
     let batch = state.batches.queue(&coins()).take(None).expect("there is a record");
-    state.gave_up(&batch, true, &lost);
+    state.fail_batch(&batch, true, &lost);
     assert_eq!(state.commit(), Err(lost));
 }
 
@@ -70,8 +70,8 @@ fn a_lost_record_fails_the_commit() {
 fn an_aborted_transaction_leaves_no_records_for_the_next() {
     let shared = shared();
     let mut state = shared.state.lock();
-    let (who, unsent) = state.abort().expect("it is open");
-    assert_eq!((who, unsent.len()), (None, 1), "the coordinator does not know it");
+    let (current, unsent) = state.abort().expect("it is open");
+    assert_eq!((current, unsent.len()), (None, 1), "the coordinator does not know it");
     assert!(state.batches.is_idle());
 }
 
@@ -82,15 +82,15 @@ fn late_responses_for_an_aborted_transaction_do_not_affect_the_next() {
     let mut sender = Sender::new(Arc::clone(&shared));
     let mut state = shared.state.lock();
     state.abort().expect("it is open");
-    state.begin(speaker(1));
+    state.begin(session(1));
     drop(state);
     let has = || shared.state.lock().transaction().is_ok_and(|known| known.has(&coins()));
 
     let fenced = Error::refused("write", ErrorCode::ProducerFenced, None);
-    sender.announced(speaker(0).identity, vec![coins()], Err(fenced));
+    sender.partitions_added(session(0).identity, vec![coins()], Err(fenced));
     assert!(!shared.state.lock().batches.is_idle(), "the record is still queued");
-    sender.announced(speaker(0).identity, vec![coins()], Ok(()));
+    sender.partitions_added(session(0).identity, vec![coins()], Ok(()));
     assert!(!has());
-    sender.announced(speaker(1).identity, vec![coins()], Ok(()));
+    sender.partitions_added(session(1).identity, vec![coins()], Ok(()));
     assert!(has());
 }

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 
-use super::super::{ChunkWriter, Wire, read_by_crate, write_by_crate};
+use super::super::{ChunkWriter, Wire, crate_codec, read_by_crate, write_by_crate};
 use super::{read_fields, write_fields};
 use crate::ids::NodeId;
 use crate::messages::{ApiVersionsRequest, ApiVersionsResponse};
@@ -49,11 +49,5 @@ impl Wire for ApiVersionsRequest {
 }
 
 impl Wire for ApiVersionsResponse {
-    fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
-        read_by_crate(body, version.min(LAST_BY_CRATE))
-    }
-
-    fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
-        write_by_crate(self, out, version.min(LAST_BY_CRATE))
-    }
+    crate_codec!(up to LAST_BY_CRATE);
 }

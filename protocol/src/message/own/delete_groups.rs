@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::super::{ChunkWriter, Wire, read_by_crate, write_by_crate};
+use super::super::{ChunkWriter, Wire, crate_codec, read_by_crate, write_by_crate};
 use super::{read_fields, write_fields};
 use crate::messages::delete_groups_response::DeletableGroupResult;
 use crate::messages::{DeleteGroupsRequest, DeleteGroupsResponse, GroupId};
@@ -13,13 +13,7 @@ const LAST_BY_CRATE: i16 = 2;
 const FLEXIBLE: i16 = 2;
 
 impl Wire for DeleteGroupsRequest {
-    fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
-        read_by_crate(body, version.min(LAST_BY_CRATE))
-    }
-
-    fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
-        write_by_crate(self, out, version.min(LAST_BY_CRATE))
-    }
+    crate_codec!(up to LAST_BY_CRATE);
 }
 
 impl Wire for DeleteGroupsResponse {

@@ -4,7 +4,7 @@
 
 use bytes::Bytes;
 
-use super::super::{ChunkWriter, Wire, read_by_crate, write_by_crate};
+use super::super::{ChunkWriter, Wire, crate_codec, read_by_crate, write_by_crate};
 use super::{read_fields, write_fields};
 use crate::fields::{FieldError, Reader, Writer};
 use crate::messages::describe_log_dirs_response::{
@@ -17,13 +17,7 @@ use crate::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse, TopicName
 const LAST_BY_CRATE: i16 = 4;
 
 impl Wire for DescribeLogDirsRequest {
-    fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
-        read_by_crate(body, version.min(LAST_BY_CRATE))
-    }
-
-    fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
-        write_by_crate(self, out, version.min(LAST_BY_CRATE))
-    }
+    crate_codec!(up to LAST_BY_CRATE);
 }
 
 impl Wire for DescribeLogDirsResponse {

@@ -90,7 +90,7 @@ impl Wire for ListOffsetsResponse {
                 };
                 let partitions: Vec<_> = topic.partitions.chunk_by(of_one).collect();
                 out.array(&partitions, |out, partition| {
-                    let first = partition.first().expect("a chunk has one at least");
+                    let first = partition.first().expect("a chunk is never empty");
                     out.write(&first.partition_index);
                     out.write(&first.error_code);
                     let offsets = partition.iter().map(|found| found.offset);

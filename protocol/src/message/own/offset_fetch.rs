@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::super::{ChunkWriter, Wire, read_by_crate, write_by_crate};
+use super::super::{ChunkWriter, Wire, crate_codec, read_by_crate, write_by_crate};
 use super::{read_fields, write_fields};
 use crate::fields::{FieldError, Reader, Writer};
 use crate::messages::offset_fetch_request::{
@@ -70,11 +70,5 @@ fn put_topic(out: &mut Writer, topic: &Topic) {
 }
 
 impl Wire for OffsetFetchResponse {
-    fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {
-        read_by_crate(body, version)
-    }
-
-    fn write(&self, out: &mut ChunkWriter, version: i16) -> Result<(), String> {
-        write_by_crate(self, out, version)
-    }
+    crate_codec!();
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use protocol::ids::TimestampMs;
 
-use super::{Chance, FileInfo};
+use super::{FileInfo, SplitMix64};
 
 /// The unit that a device writes atomically.
 const SECTOR: usize = 512;
@@ -186,14 +186,14 @@ impl Content {
     }
 
     /// Loses the unsynced data except for a random part. Lengths that were set up to the change `journaled` survive.
-    pub(super) fn crash(&mut self, journaled: u64, chance: &mut Chance) {
+    pub(super) fn crash(&mut self, journaled: u64, random: &mut SplitMix64) {
         let set = self.set_lens.iter().rfind(|(change, _)| *change <= journaled);
         let least = set.map_or(self.durable_len, |(_, len)| *len);
         self.set_lens.clear();
-        let len = if chance.coin() { self.len } else { least };
+        let len = if random.coin() { self.len } else { least };
         let dirty = std::mem::take(&mut self.dirty);
         for page in &dirty {
-            self.tear(*page, chance);
+            self.tear(*page, random);
         }
         for page in dirty.into_iter().chain(std::mem::take(&mut self.lost)) {
             self.now.share(page, &self.durable);
@@ -204,12 +204,12 @@ impl Content {
     }
 
     /// Makes a random part of a dirty page durable.
-    fn tear(&mut self, page: usize, chance: &mut Chance) {
-        let fate = chance.below(8);
+    fn tear(&mut self, page: usize, random: &mut SplitMix64) {
+        let roll = random.below(8);
         let written = self.len.saturating_sub(page * PAGE).min(PAGE);
         for start in (0..PAGE).step_by(SECTOR) {
             // Three in eight pages are lost, three in eight kept, and two torn.
-            let kept = fate < 3 || (fate < 5 && chance.coin());
+            let kept = roll < 3 || (roll < 5 && random.coin());
             let end = (start + SECTOR).min(written);
             if kept && start < end {
                 let mut sector = [0; SECTOR];

@@ -7,9 +7,10 @@ use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 
-use super::tree::{Inode, lock};
+use super::tree::Inode;
 use super::{Fault, MemDisk, Work, World, eio};
 use crate::disk::{DiskFile, DiskMap};
+use crate::lock;
 
 /// An open file of a [`MemDisk`].
 #[derive(Debug)]
@@ -25,13 +26,13 @@ impl MemFile {
         Self { disk, inode, holds_lock: false.into() }
     }
 
-    /// Runs `what` on the file, unless the power was cut since it was opened.
+    /// Runs `operation` on the file, unless the power was cut since it was opened.
     fn with<T>(
         &self,
-        what: impl FnOnce(&mut World, &Mutex<Inode>) -> io::Result<T>,
+        operation: impl FnOnce(&mut World, &Mutex<Inode>) -> io::Result<T>,
     ) -> io::Result<T> {
         let mut world = self.disk.powered()?;
-        what(&mut world, &self.inode)
+        operation(&mut world, &self.inode)
     }
 
     pub(in crate::disk) fn open_map(&self, len: u64, readable: u64) -> io::Result<MemMap> {
@@ -258,5 +259,5 @@ impl DiskMap for MemMap {
 
     fn populate(&self, _range: Range<u64>) {}
 
-    fn let_go(&self, _range: Range<u64>) {}
+    fn release(&self, _range: Range<u64>) {}
 }

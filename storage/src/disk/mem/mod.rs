@@ -1,8 +1,8 @@
 //! A simulated disk: keeps synced and unsynced data apart, and fails on demand.
 //!
 //! It guarantees no more than the contract of [`super`] does. After a power cut ([`MemDisk::crash`]), any subset of the unsynced sectors
-//! survives, any prefix of the names created, renamed and removed in each folder, and the old or the new length of each file. Lengths that
-//! were set before a surviving name survive, too. All randomness comes from a seed, so every run can be repeated.
+//! survives, any prefix of the names created, renamed and removed in each directory, and the old or the new length of each file. Lengths
+//! that were set before a surviving name survive, too. All randomness comes from a seed, so every run can be repeated.
 //!
 //! Faults are not random: the test decides which operation fails and when ([`Fault`], [`MemDisk::inject`]), after how many changes the
 //! power is cut ([`MemDisk::cut_power_after`]), and how much space there is ([`MemDisk::set_capacity`]).
@@ -17,12 +17,12 @@
 //! # Memory and time
 //!
 //! Only written pages take memory, not allocated ones. The cost of a sync, a power cut or an eviction depends on what was written since the
-//! last one. A removed file's memory is freed once the file is closed and its folder has been synced: until then, a power cut may restore
-//! the file.
+//! last one. A removed file's memory is freed once the file is closed and its directory has been synced: until then, a power cut may
+//! restore the file.
 
-mod chance;
 mod content;
 mod file;
+mod random;
 #[cfg(test)]
 mod tests;
 mod tree;
@@ -35,11 +35,12 @@ use std::time::Duration;
 
 use protocol::ids::TimestampMs;
 
-use chance::Chance;
-use tree::{Tree, lock};
+use random::SplitMix64;
+use tree::Tree;
 use volume::Volume;
 
 use super::{DirEntry, Disk, FileInfo, OpenMode};
+use crate::lock;
 
 pub use content::Saved;
 pub use file::{MemFile, MemMap};
@@ -54,13 +55,13 @@ pub enum Fault {
     Read,
     /// A file's sync fails with EIO. The unsynced data is lost in the next power cut, even if later syncs succeed.
     Sync,
-    /// A folder's sync fails with EIO.
+    /// A directory's sync fails with EIO.
     SyncDir,
     /// An allocation of space fails with ENOSPC.
     Allocate,
-    /// Creating or renaming a file fails with ENOSPC, because the folder has no room for another name.
+    /// Creating or renaming a file fails with ENOSPC, because the directory has no room for another name.
     Name,
-    /// Opening a file or syncing a folder fails with EMFILE, because no descriptor is free.
+    /// Opening a file or syncing a directory fails with EMFILE, because no descriptor is free.
     Open,
     /// Mapping a file fails with ENOMEM, because there are too many maps.
     Map,
@@ -146,7 +147,7 @@ impl MemDisk {
     /// [`MemDisk::this_life`] become invalid, and pending faults and latencies are cleared.
     pub fn crash(&self, seed: u64) {
         let mut world = self.world();
-        world.tree.crash(&mut Chance(seed));
+        world.tree.crash(&mut SplitMix64(seed));
         world.life += 1;
         world.evictions += 1;
         world.changes_left = None;
@@ -180,7 +181,7 @@ impl MemDisk {
         self.world().tree.bytes(Path::new(""))
     }
 
-    /// Returns a folder's files and their content, as far as they are certain to survive a power cut. Any other data may survive, too.
+    /// Returns a directory's files and their content, as far as they are certain to survive a power cut. Any other data may survive, too.
     pub fn saved_files(&self, dir: &Path) -> Vec<(String, Saved)> {
         self.world().tree.saved_files(dir)
     }

@@ -27,7 +27,7 @@ fn write(file: &MemFile, text: &str, at: u64) -> io::Result<()> {
     file.write_at(&[IoSlice::new(text.as_bytes())], at)
 }
 
-/// Returns the saved content of the file in a folder, without the zeros at its end.
+/// Returns the saved content of the file in a directory, without the zeros at its end.
 fn saved(disk: &MemDisk, dir: &str) -> Option<String> {
     let (_, saved) = disk.saved_files(Path::new(dir)).pop()?;
     let text = String::from_utf8(saved.to_bytes()).expect("text");
@@ -74,7 +74,7 @@ fn devices_fill_up_and_fail_independently() {
 }
 
 #[test]
-fn a_folder_can_be_restored_from_a_copy() {
+fn a_directory_can_be_restored_from_a_copy() {
     let disk = disk();
     let log = file(&disk, FIRST);
     write(&log, "one", 0).expect("room");

@@ -1,17 +1,18 @@
 //! The names on a simulated disk: those that are visible, and those that a power cut would leave.
 //!
 //! Names and open handles keep their files alive. A file's memory is freed when its last handle is closed and no name is left, not even one
-//! that a power cut could restore. The latter requires a sync of the folder after the removal.
+//! that a power cut could restore. The latter requires a sync of the directory after the removal.
 
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Component, Path};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use protocol::ids::TimestampMs;
 
 use super::content::{Content, Saved};
-use super::{Chance, DirEntry};
+use super::{DirEntry, SplitMix64};
+use crate::lock;
 
 /// A file, independent of its names.
 #[derive(Debug)]
@@ -25,10 +26,10 @@ pub(super) struct Inode {
     pub(super) volume: Option<usize>,
 }
 
-/// A copy of a folder and everything in it, outside any tree.
+/// A copy of a directory and everything in it, outside any tree.
 pub(super) type Copied = Arc<Mutex<Folder>>;
 
-/// The file or folder that a name refers to.
+/// The file or directory that a name refers to.
 #[derive(Clone, Debug)]
 enum Node {
     File(Arc<Mutex<Inode>>),
@@ -47,7 +48,7 @@ pub(super) struct Folder {
     pending: Vec<(u64, Step)>,
 }
 
-/// All files and folders that have a name.
+/// All files and directories that have a name.
 #[derive(Debug, Default)]
 pub(super) struct Tree {
     root: Arc<Mutex<Folder>>,
@@ -70,12 +71,12 @@ impl Folder {
     }
 
     /// Keeps a random prefix of the unsynced steps: file systems journal names in order. Returns the last change that is kept.
-    fn crash(&mut self, chance: &mut Chance) -> u64 {
+    fn crash(&mut self, random: &mut SplitMix64) -> u64 {
         if self.pending.is_empty() {
             return 0;
         }
         let mut last = 0;
-        let kept = chance.below(self.pending.len() as u64 + 1) as usize;
+        let kept = random.below(self.pending.len() as u64 + 1) as usize;
         for (change, step) in self.pending.drain(..).take(kept) {
             apply(&mut self.durable, step);
             last = change;
@@ -160,7 +161,7 @@ impl Tree {
         Ok(())
     }
 
-    /// Returns the files whose names are certain to survive a power cut. There are none if the folder itself might not survive.
+    /// Returns the files whose names are certain to survive a power cut. There are none if the directory itself might not survive.
     pub(super) fn saved_files(&self, dir: &Path) -> Vec<(String, Saved)> {
         let mut folder = self.root.clone();
         for component in dir.components() {
@@ -177,12 +178,13 @@ impl Tree {
         files.collect()
     }
 
-    /// Returns a copy of a folder as it is visible, with everything saved.
+    /// Returns a copy of a directory as it is visible, with everything saved.
     pub(super) fn copy(&self, folder: &Path) -> Option<Copied> {
         self.folder(folder).ok().map(|folder| copy(&lock(&folder)))
     }
 
-    /// Replaces a folder with a copy of `content`, or removes it. This is durable, together with all earlier changes in the parent folder.
+    /// Replaces a directory with a copy of `content`, or removes it. This is durable, together with all earlier changes in the parent
+    /// directory.
     pub(super) fn restore(&self, folder: &Path, content: Option<&Copied>) {
         let Ok((above, name)) = self.parent(folder) else { return };
         let node = content.map(|content| Node::Folder(copy(&lock(content))));
@@ -191,7 +193,7 @@ impl Tree {
         above.sync();
     }
 
-    /// Returns the total size of all named files below a folder, including allocated space.
+    /// Returns the total size of all named files below a directory, including allocated space.
     pub(super) fn bytes(&self, folder: &Path) -> u64 {
         let mut bytes = 0;
         let Ok(folder) = self.folder(folder) else { return 0 };
@@ -205,13 +207,13 @@ impl Tree {
         bytes
     }
 
-    pub(super) fn crash(&mut self, chance: &mut Chance) {
+    pub(super) fn crash(&mut self, random: &mut SplitMix64) {
         let journaled = &mut self.journaled;
-        each_folder(&self.root, &mut |folder| *journaled = folder.crash(chance).max(*journaled));
+        each_folder(&self.root, &mut |folder| *journaled = folder.crash(random).max(*journaled));
         each_folder(&self.root, &mut |folder| {
             for node in folder.now.values() {
                 if let Node::File(inode) = node {
-                    lock(inode).content.crash(*journaled, chance);
+                    lock(inode).content.crash(*journaled, random);
                 }
             }
         });
@@ -264,17 +266,13 @@ fn copy(folder: &Folder) -> Copied {
     Arc::new(Mutex::new(Folder { durable: now.clone(), now, pending: Vec::new() }))
 }
 
-/// Calls `what` for a folder, and then for the folders that it contains afterwards, ordered by name.
-fn each_folder(folder: &Mutex<Folder>, what: &mut impl FnMut(&mut Folder)) {
+/// Calls `visit` for a directory, and then for the directories that it contains afterwards, ordered by name.
+fn each_folder(folder: &Mutex<Folder>, visit: &mut impl FnMut(&mut Folder)) {
     let mut folder = lock(folder);
-    what(&mut folder);
+    visit(&mut folder);
     for node in folder.now.values() {
         if let Node::Folder(inner) = node {
-            each_folder(inner, what);
+            each_folder(inner, visit);
         }
     }
-}
-
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -15,7 +15,7 @@ pub(super) struct Volume {
     is_broken: bool,
 }
 
-/// The content of a folder at some point, as in a backup or a snapshot of its device.
+/// The content of a directory at some point, as in a backup or a snapshot of its device.
 #[derive(Clone, Debug)]
 pub struct FolderCopy(Copied);
 
@@ -38,12 +38,12 @@ impl MemDisk {
         self.world().mounted(at).is_broken = is_broken;
     }
 
-    /// Copies a folder as it is visible now.
+    /// Copies a directory as it is visible now.
     pub fn copy(&self, folder: &Path) -> Option<FolderCopy> {
         self.world().tree.copy(folder).map(FolderCopy)
     }
 
-    /// Durably replaces a folder with a copy, or removes it. Call this only while no process runs.
+    /// Durably replaces a directory with a copy, or removes it. Call this only while no process runs.
     pub fn restore(&self, folder: &Path, copy: Option<&FolderCopy>) {
         self.world().tree.restore(folder, copy.map(|copy| &copy.0));
     }

@@ -1,4 +1,4 @@
-//! Memory: tells whether the page cache can still grow.
+//! Detects memory pressure: checks whether the page cache can still grow.
 //!
 //! While the machine has unused memory and the container is below its limit, a page that is read from a device displaces no other page.
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use broker::group::consumer::{Place, Places};
+use broker::group::consumer::{PartitionSet, TopicIdPartition};
 use broker::group::records::{Current, Fact, MemberState, Subscription};
 use broker::group::{ConsumerHeartbeat, ConsumerHeartbeatReply, InstanceId, Refused};
 use bytes::Bytes;
@@ -52,11 +52,11 @@ impl Story {
                 names.split(',').filter_map(|name| TopicName::new(name).ok()).collect()
             }),
             pattern: pattern.map(|text| (!text.is_empty()).then(|| text.into())),
-            found: pattern
+            matched: pattern
                 .filter(|text| !text.is_empty())
                 .map(|text| (text.into(), self.behind(text))),
             assignor: command.get("assignor").map(Into::into),
-            reads: said("reads", "").map(places),
+            owned: said("reads", "").map(places),
             session_timeout: self.config.consumer_session_timeout,
             image: Arc::clone(&self.image),
             classic: None,
@@ -79,7 +79,7 @@ impl Story {
 }
 
 /// Parses partitions: `logs-0,logs-1`.
-fn places(text: &str) -> Places {
+fn places(text: &str) -> PartitionSet {
     let named = text.split(',').filter_map(partition_name);
     named.map(|(topic, partition)| (topics::id(&topic), partition)).collect()
 }
@@ -156,8 +156,9 @@ fn shown_current(current: &Current) -> String {
     format!("epoch={} reads {}{gives}", current.epoch, shown(current.assigned.keys()))
 }
 
-fn shown<'a>(places: impl IntoIterator<Item = &'a Place>) -> String {
-    let name = |(topic, partition): &Place| format!("{}-{partition}", topics::name(*topic));
+fn shown<'a>(places: impl IntoIterator<Item = &'a TopicIdPartition>) -> String {
+    let name =
+        |(topic, partition): &TopicIdPartition| format!("{}-{partition}", topics::name(*topic));
     let names: Vec<_> = places.into_iter().map(name).collect();
     if names.is_empty() { "nothing".into() } else { names.join(",") }
 }

@@ -14,7 +14,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "the folder of a new file is not synced",
         by: By::Broker,
         file: "storage/src/log/flush.rs",
-        place: "«self.disk.sync_dir(&self.dir).map_err(opening_error(\"the sync of a folder\"))?;»",
+        place: "«self.disk.sync_dir(&self.dir).map_err(opening_error(\"the sync of a directory\"))?;»",
         wrong: "",
     },
     Planted {
@@ -91,7 +91,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a producer with an earlier epoch is not fenced (KIP-890)",
         by: By::Broker,
         file: "broker/src/txn/machine.rs",
-        place: "Some(known) if «known.is_of(producer)» => Ok(known),",
+        place: "Some(known) if «known.belongs_to(producer)» => Ok(known),",
         wrong: "known.producer.id == producer.id",
     },
     Planted {
@@ -104,7 +104,7 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "transactional records are written without verification by the coordinator (KIP-890)",
         by: By::Broker,
-        file: "broker/src/node/enlist.rs",
+        file: "broker/src/node/transaction_verification.rs",
         place: "let VerifyPartitions { id, producer, partitions } = asked;«»",
         wrong: "return Ok(());",
     },
@@ -140,15 +140,15 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a follower that lags behind joins the ISR",
         by: By::Replicas,
         file: "broker/src/partition/replicas.rs",
-        place: "let has_all = || self.in_sync.contains(id) || «follower.may_join(standing)»;",
+        place: "let has_all = || self.in_sync.contains(id) || «follower.may_join(position)»;",
         wrong: "true",
     },
     Planted {
         fault: "a replica joins the ISR without records that earlier leaders acknowledged",
         by: By::Replicas,
         file: "broker/src/partition/replicas.rs",
-        place: "«end >= standing.high_watermark.max(standing.epoch_start)\n            && synced >= standing.acknowledged.max(standing.epoch_start)»",
-        wrong: "end >= standing.high_watermark && synced >= standing.acknowledged",
+        place: "«end >= position.high_watermark.max(position.epoch_start)\n            && synced >= position.acknowledged.max(position.epoch_start)»",
+        wrong: "end >= position.high_watermark && synced >= position.acknowledged",
     },
     Planted {
         fault: "a follower keeps records that its leader never had (KIP-101)",

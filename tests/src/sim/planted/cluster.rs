@@ -77,7 +77,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a member is assigned a partition that another member still owns (KIP-848)",
         by: By::Cluster,
         file: "broker/src/group/consumer/reconcile.rs",
-        place: "missing.partition(|place| «is_taken(place)»);",
+        place: "missing.partition(|partition| «is_taken(partition)»);",
         wrong: "false",
     },
     Planted {
@@ -91,7 +91,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a recreated log uses the checkpoints of its predecessor",
         by: By::Cluster,
         file: "broker/src/node/logs/mod.rs",
-        place: "«self.forget(&self.turn(number), partition)?;»",
+        place: "«self.forget(&self.lock_checkpoints(number), partition)?;»",
         wrong: "",
     },
     Planted {
@@ -216,7 +216,7 @@ pub(super) const FAULTS: &[Planted] = &[
     Planted {
         fault: "a fetch session omits the second truncation of a follower (found by a seed)",
         by: By::Cluster,
-        file: "broker/src/api/records/fetch/answer.rs",
+        file: "broker/src/api/records/fetch/response.rs",
         place: "|| «diverges» ||",
         wrong: "false",
     },
@@ -238,7 +238,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a follower truncates its log for the leader of an earlier epoch",
         by: By::Replicas,
         file: "broker/src/partition/follower.rs",
-        place: "«self.check_following(epoch).map_err(CutError::NotFollowing)?;»",
+        place: "«self.check_following(epoch).map_err(TruncationError::NotFollowing)?;»",
         wrong: "",
     },
     Planted {

@@ -93,7 +93,8 @@ impl Node {
     pub(super) fn reconcile(&mut self, image: &Image, now: Instant) {
         let mut local = Local::default();
         if self.replica.is_some() {
-            let held = LocalPartition { topic_id: TOPIC_ID, role: self.role, origin: Origin::Made };
+            let held =
+                LocalPartition { topic_id: TOPIC_ID, role: self.role, origin: Origin::Assigned };
             let held = LocalTopic { partitions: [(PARTITION, held)].into(), ..Default::default() };
             local.topics.insert(topic(TOPIC), held);
         }
@@ -101,7 +102,7 @@ impl Node {
             match (action, &mut self.replica) {
                 (Action::Create { .. }, _) => self.open_replica(),
                 (Action::Delete { .. }, _) => (self.replica, self.disk) = (None, MemDisk::new()),
-                (Action::Rest { epoch, .. }, Some(replica)) => {
+                (Action::Suspend { epoch, .. }, Some(replica)) => {
                     replica.go_offline(ErrorCode::LeaderNotAvailable);
                     self.role = Role::Idle { epoch };
                 }
@@ -109,8 +110,8 @@ impl Node {
                     replica.follow(leader, epoch);
                     self.role = Role::Follower { leader, epoch };
                 }
-                (Action::Lead(leadership), Some(replica)) => {
-                    replica.become_leader(leadership.of(self.id), now);
+                (Action::Lead { leadership, .. }, Some(replica)) => {
+                    replica.become_leader(leadership.clone(), now);
                     let (epoch, partition_epoch) = (leadership.epoch, leadership.partition_epoch);
                     self.role = Role::Leader { epoch, partition_epoch };
                 }

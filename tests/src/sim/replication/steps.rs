@@ -7,7 +7,8 @@ use broker::controller::{
     RegisterBroker, ReplicasLost, UnregisterBroker,
 };
 use broker::partition::{
-    Cut, Fetch, IsrProposal, LeaderOffsets, Offsets, ProposalStatus, Reader, Wanted,
+    Fetch, IsrProposal, LeaderOffsets, Offsets, PartitionRequest, ProposalStatus, Reader,
+    Truncation,
 };
 use protocol::ErrorCode;
 use protocol::batch::{BatchBuilder, BatchOptions};
@@ -99,9 +100,9 @@ pub(super) struct Message {
 
 #[derive(Debug)]
 enum Content {
-    Fetch { leader: NodeId, broker_epoch: i64, wanted: Wanted },
+    Fetch { leader: NodeId, broker_epoch: i64, wanted: PartitionRequest },
     Records { epoch: LeaderEpoch, records: Vec<u8>, offsets: LeaderOffsets },
-    Diverging { epoch: LeaderEpoch, cut: Cut },
+    Diverging { epoch: LeaderEpoch, cut: Truncation },
     FetchFailed,
     Proposal(AlterPartition),
     Decision(Result<(), ErrorCode>),
@@ -269,16 +270,16 @@ impl World {
         &mut self,
         leader: NodeId,
         follower: (NodeId, i64),
-        wanted: Wanted,
+        wanted: PartitionRequest,
     ) -> Option<Content> {
         let (now, (id, broker_epoch)) = (self.control.now(), follower);
         let (_, replica) = self.node(leader).serving()?;
-        replica.heard_of(id, broker_epoch, &wanted, now).ok()?;
+        replica.update_follower(id, broker_epoch, &wanted, now).ok()?;
         let reader = Reader::Replica { id, broker_epoch };
         let fetch = Fetch { wanted, at_least_one: true, reader, followers_serve: false };
         let (fetched, epoch) = (replica.fetch(&fetch).ok()?, wanted.leader_epoch);
         if let Some((theirs, end)) = fetched.diverging {
-            return Some(Content::Diverging { epoch, cut: Cut::Part(theirs, end) });
+            return Some(Content::Diverging { epoch, cut: Truncation::Diverging(theirs, end) });
         }
         let records = fetched.plan.map(|plan| plan.load().expect("the disk works").concat());
         let Offsets { start, high_watermark, synced, .. } = fetched.offsets;
@@ -296,7 +297,7 @@ impl World {
             }
             Content::Diverging { epoch, cut } => {
                 node.forget_verified();
-                node.replica.as_mut()?.cut(epoch, cut, |_| Ok(())).ok()?;
+                node.replica.as_mut()?.truncate_to_leader(epoch, cut, |_| Ok(())).ok()?;
             }
             _ => {}
         }

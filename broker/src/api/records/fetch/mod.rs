@@ -1,17 +1,17 @@
 //! Fetch (key 1): reads record batches from partitions.
 //!
-//! The ordered part opens the session and tries once. If there is enough to answer (`min_bytes`, or anything
+//! The ordered part opens the session and tries once. If there is enough for a response (`min_bytes`, or anything
 //! that the client should know at once) and all of it is in the page cache, the response is ready. Otherwise
 //! the rest runs alongside later requests: cold segments are read on the blocking pool, and a fetch that
-//! found too little parks on its partitions until the high watermark advances or `max_wait_ms` is over.
+//! found too little parks on its partitions until the high watermark advances or `max_wait_ms` expires.
 //!
 //! Records are sent as slices of the log's memory map, without a copy in user space.
 
-mod answer;
 mod readable;
 mod reader;
 mod request;
-mod taken;
+mod response;
+mod results;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,26 +21,25 @@ use protocol::acl::CLUSTER_NAME;
 use protocol::ids::NodeId;
 use protocol::messages::{FetchRequest, FetchResponse};
 
-use self::answer::Responder;
 use self::readable::Readable;
-use self::reader::{near, reader};
-use self::request::{is_valid, limits, opening};
-use self::taken::{PartitionResult, Records, joined};
+use self::reader::{rack_peers, reader};
+use self::request::{is_valid, limits, session_request};
+use self::response::Responder;
+use self::results::{PartitionResult, Records, joined};
 use super::leader_hints;
 use crate::api::meter::Meter;
 use crate::api::prelude::*;
-use crate::api::shape::keep_first_parts;
 use crate::metadata::QuotaKey;
 use crate::node::Broker;
 use crate::node::hosted::{Hosted, Partition, Topics};
 use crate::node::signal::Signal;
-use crate::partition::{self, FetchLimits, Fetched, Look, Reader, WaiterId, Wanted};
+use crate::partition::{self, FetchLimits, FetchPass, Fetched, PartitionRequest, Reader, WaiterId};
 use crate::platform::Workers;
 use storage::disk::AnyDisk;
 use storage::log::ReadPlan;
 
 /// Fetches with at most this many partitions are not deduplicated: reading a partition twice is cheaper than the check.
-const REPEATS_MAX: usize = 1_000;
+const DEDUPLICATE_ABOVE: usize = 1_000;
 
 impl Api for FetchRequest {
     const VERSIONS: RangeInclusive<i16> = 4..=18;
@@ -52,13 +51,8 @@ impl Api for FetchRequest {
 
     fn deduplicate(&mut self) {
         let topics = &mut self.topics;
-        if topics.iter().map(|topic| topic.partitions.len()).sum::<usize>() > REPEATS_MAX {
-            keep_first_parts(
-                topics,
-                |topic| (topic.topic.clone(), topic.topic_id),
-                |topic| &mut topic.partitions,
-                |one| one.partition,
-            );
+        if topics.iter().map(|topic| topic.partitions.len()).sum::<usize>() > DEDUPLICATE_ABOVE {
+            unique_partitions!(topics, (topic, topic_id).partitions(partition));
         }
     }
 
@@ -76,22 +70,22 @@ impl Api for FetchRequest {
         let version = call.version();
         let reader = match reader(&call, &request) {
             Ok(reader) => reader,
-            Err(code) => return Stage::Ready(answer::failed(code)),
+            Err(code) => return Stage::Ready(response::failed(code)),
         };
         let limits = limits(&request, reader, version, call.broker);
-        let near = near(&request, reader, version, call.broker);
-        let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
+        let rack_peers = rack_peers(&request, reader, version, call.broker);
+        let wait = duration(request.max_wait_ms);
         let mut readable = Readable::new(&call.rights, reader);
-        let mut opening = opening(request, version, reader, call.peer.principal());
+        let mut session = session_request(request, version, reader, call.peer.principal());
         // A session takes memory and a slot, so it only accepts valid topics that the client may read.
-        opening.may_keep = opening
+        session.may_keep = session
             .wanted
             .iter()
             .all(|((topic, _), _)| is_valid(topic) && readable.check(topic).is_ok());
         let Broker { partitions, platform, .. } = &**call.broker;
-        let opened = match partitions.fetch_sessions.open(platform.clock.instant(), opening) {
+        let opened = match partitions.fetch_sessions.open(platform.clock.instant(), session) {
             Ok(opened) => opened,
-            Err(code) => return Stage::Ready(answer::failed(code)),
+            Err(code) => return Stage::Ready(response::failed(code)),
         };
         let meter = match reader {
             Reader::Consumer(_) => Meter::of(&call),
@@ -105,28 +99,28 @@ impl Api for FetchRequest {
         let broker = Arc::clone(call.broker);
         let redirects_clients =
             matches!(reader, Reader::Consumer(_)) && broker.peers.redirects_clients();
-        let fetching = Fetching {
+        let fetch = FetchContext {
             broker,
             readable,
             listener,
             version,
             limits,
-            near,
+            rack_peers,
             redirects_clients,
             wait,
             responder,
         };
-        let stage = fetching.first_attempt();
+        let stage = fetch.first_attempt();
         let Some(meter) = meter else { return stage };
         stage.map(move |response| {
-            meter.charge_topics(QuotaKey::Fetched, answer::sizes(&response));
+            meter.charge_topics(QuotaKey::Fetched, response::sizes(&response));
             response.with_throttle_time_ms(meter.throttle_time())
         })
     }
 }
 
 /// A fetch in progress.
-struct Fetching {
+struct FetchContext {
     broker: Arc<Broker>,
     readable: Readable,
     /// The listener that the client is connected to.
@@ -134,8 +128,8 @@ struct Fetching {
     version: i16,
     limits: FetchLimits,
     /// The other brokers in the client's rack.
-    near: Vec<NodeId>,
-    /// True if clients are referred to other in-sync replicas, because this broker is cut off.
+    rack_peers: Vec<NodeId>,
+    /// True if clients are redirected to other in-sync replicas, because this broker is cut off.
     redirects_clients: bool,
     /// The maximum time to wait for `min_bytes`.
     wait: Duration,
@@ -144,18 +138,18 @@ struct Fetching {
 
 /// The result of one pass over the partitions.
 struct Attempt {
-    taken: Vec<PartitionResult>,
+    results: Vec<PartitionResult>,
     /// The session's count of additions at the time of the pass.
     additions: u64,
-    /// True if there is enough to answer the fetch.
+    /// True if there is enough data for a response.
     is_enough: bool,
 }
 
-impl Fetching {
+impl FetchContext {
     fn first_attempt(mut self) -> Stage<FetchResponse> {
         let attempt = self.attempt();
-        if attempt.is_enough && attempt.taken.iter().all(PartitionResult::is_warm) {
-            return Stage::Ready(self.answer(attempt));
+        if attempt.is_enough && attempt.results.iter().all(PartitionResult::is_resident) {
+            return Stage::Ready(self.respond(attempt));
         }
         let metrics = Arc::clone(&self.broker.metrics);
         Stage::waiting(async move {
@@ -165,41 +159,42 @@ impl Fetching {
             while !attempt.is_enough && self.wait_for_more(&attempt, deadline).await {
                 attempt = self.attempt();
             }
-            attempt.warm_up(&self.broker.platform.workers).await;
-            self.answer(attempt)
+            attempt.load_cold(&self.broker.platform.workers).await;
+            self.respond(attempt)
         })
     }
 
     /// Plans a read of every requested partition, in the session's order.
     fn attempt(&mut self) -> Attempt {
         let topics = self.broker.partitions.registry.topics();
-        let mut look = Look::new(self.limits);
+        let mut pass = FetchPass::new(self.limits);
         let (wanted, additions) = self.responder.wanted();
-        let taken = wanted.into_iter().map(|(key, wanted)| {
+        let results = wanted.into_iter().map(|(key, wanted)| {
             let hosted = self
                 .readable
                 .check(&key.0)
                 .and_then(|()| self.broker.find(&topics, key.0.as_ref(), key.1));
-            let outcome = self.take(&topics, hosted, &wanted, &mut look);
+            let outcome = self.read(&topics, hosted, &wanted, &mut pass);
             PartitionResult { key, outcome }
         });
-        let taken = taken.collect();
-        Attempt { taken, additions, is_enough: self.wait.is_zero() || look.is_enough() }
+        let results = results.collect();
+        Attempt { results, additions, is_enough: self.wait.is_zero() || pass.is_enough() }
     }
 
-    fn take(
+    fn read(
         &self,
         topics: &Topics,
         hosted: Result<&Arc<Hosted>, ErrorCode>,
-        wanted: &Wanted,
-        look: &mut Look,
+        wanted: &PartitionRequest,
+        pass: &mut FetchPass,
     ) -> Result<Records, ErrorCode> {
-        let held_back = hosted.ok().and_then(|hosted| self.held_back(topics, hosted));
-        let fetched = look.at(wanted, |fetch| {
+        let throttled_follower =
+            hosted.ok().and_then(|hosted| self.throttled_follower(topics, hosted));
+        let fetched = pass.visit(wanted, |fetch| {
             let mut partition = hosted?.lock()?;
             if let Reader::Replica { id, broker_epoch } = fetch.reader
                 && partition.following().is_none()
-                && partition.heard_of(
+                && partition.update_follower(
                     id,
                     broker_epoch,
                     wanted,
@@ -211,17 +206,18 @@ impl Fetching {
             if self.redirects_clients && partition.has_others_in_sync() {
                 return Err(ErrorCode::NotLeaderOrFollower);
             }
-            if let Some(elsewhere) = partition.nearer(&self.near, wanted) {
+            if let Some(elsewhere) = partition.redirect(&self.rack_peers, wanted) {
                 return Ok(elsewhere);
             }
-            match held_back {
+            match throttled_follower {
                 Some(follower) if !partition.has_in_sync(follower) => {
-                    self.fetch_held_back(&partition, fetch)
+                    self.fetch_throttled(&partition, fetch)
                 }
                 _ => partition.fetch(fetch),
             }
         });
-        let Fetched { plan, offsets, diverging, is_sync_awaited, nearer, aborted } = fetched?;
+        let Fetched { plan, offsets, diverging, is_sync_awaited, preferred_replica, aborted } =
+            fetched?;
         let (bytes, cold) = match plan {
             None => (Bytes::new(), None),
             Some(plan) => match plan.try_resident() {
@@ -236,11 +232,20 @@ impl Fetching {
             },
         };
         let hosted = Arc::clone(hosted?);
-        Ok(Records { hosted, offsets, diverging, is_sync_awaited, nearer, bytes, aborted, cold })
+        Ok(Records {
+            hosted,
+            offsets,
+            diverging,
+            is_sync_awaited,
+            preferred_replica,
+            bytes,
+            aborted,
+            cold,
+        })
     }
 
-    /// Returns the follower that fetches, if an operator throttles its copy of this partition.
-    fn held_back(&self, topics: &Topics, hosted: &Hosted) -> Option<NodeId> {
+    /// Returns the fetching follower, if the replication of this partition to it is throttled.
+    fn throttled_follower(&self, topics: &Topics, hosted: &Hosted) -> Option<NodeId> {
         let Reader::Replica { id: follower, .. } = self.limits.reader else { return None };
         if self.broker.config().replication.leader_replication_throttled_rate == i64::MAX {
             return None;
@@ -251,7 +256,7 @@ impl Fetching {
     }
 
     /// Fetches for a throttled follower. It gets no records while it is above its rate.
-    fn fetch_held_back(
+    fn fetch_throttled(
         &self,
         partition: &Partition,
         fetch: &partition::Fetch,
@@ -260,7 +265,7 @@ impl Fetching {
             (&self.broker.replication.throttles.sent, self.broker.platform.clock.instant());
         let rate = self.broker.config().replication.leader_replication_throttled_rate as f64;
         if !sent.wait(rate, now).is_zero() {
-            let wanted = Wanted { bytes_max: 0, ..fetch.wanted };
+            let wanted = PartitionRequest { bytes_max: 0, ..fetch.wanted };
             return partition.fetch(&partition::Fetch { wanted, at_least_one: false, ..*fetch });
         }
         let fetched = partition.fetch(fetch)?;
@@ -275,7 +280,7 @@ impl Fetching {
         let mut parked = Parked::default();
         self.responder.park(attempt.additions, signal.waker());
         for Records { hosted, offsets, .. } in
-            attempt.taken.iter().filter_map(|taken| taken.outcome.as_ref().ok())
+            attempt.results.iter().filter_map(|result| result.outcome.as_ref().ok())
         {
             let (reader, waker) = (self.limits.reader, signal.waker());
             let place =
@@ -283,23 +288,23 @@ impl Fetching {
             match place {
                 Ok(Some(id)) => parked.0.push((Arc::clone(hosted), id)),
                 Ok(None) => break,
-                // It was taken out of service meanwhile. The next pass tells the client.
+                // The partition has gone offline in the meantime. The next pass tells the client.
                 Err(_) => signal.count_down(),
             }
         }
-        tokio::time::timeout_at(deadline, signal.given()).await.is_ok()
+        tokio::time::timeout_at(deadline, signal.fired()).await.is_ok()
     }
 
-    fn answer(&mut self, attempt: Attempt) -> FetchResponse {
+    fn respond(&mut self, attempt: Attempt) -> FetchResponse {
         self.count(&attempt);
-        let mut response = self.responder.answer(self.limits.reader, attempt.taken);
+        let mut response = self.responder.respond(self.limits.reader, attempt.results);
         leader_hints::in_fetch(&self.broker, &self.listener, self.version, &mut response);
         response
     }
 
-    /// Counts what is sent, not what is read: a waiting fetch reads its partitions again whenever one of them advances.
+    /// Counts the bytes sent, not the bytes read: a waiting fetch reads its partitions again whenever one of them advances.
     fn count(&self, attempt: &Attempt) {
-        for PartitionResult { key, outcome } in &attempt.taken {
+        for PartitionResult { key, outcome } in &attempt.results {
             match outcome {
                 Ok(records) => {
                     records.hosted.metrics.fetch_requests.increment();
@@ -332,12 +337,12 @@ impl Drop for Parked {
 }
 
 impl Attempt {
-    /// Reads what is not in the page cache on the blocking pool. A failed read is an error of that
-    /// partition alone. All of them share one line in the log, since consumers retry at once.
-    async fn warm_up(&mut self, workers: &Workers) {
+    /// Uses the blocking pool to read the records that are not in the page cache. A failed read affects only its
+    /// partition. All failures share one log line, since consumers retry at once.
+    async fn load_cold(&mut self, workers: &Workers) {
         let mut failed = Vec::new();
-        for taken in &mut self.taken {
-            let Ok(records) = &mut taken.outcome else { continue };
+        for result in &mut self.results {
+            let Ok(records) = &mut result.outcome else { continue };
             let Some(plan) = records.cold.take() else { continue };
             match workers.run(move || plan.load()).await {
                 Ok(Ok(pieces)) => records.bytes = joined(pieces),
@@ -345,9 +350,9 @@ impl Attempt {
                 Ok(Err(error)) if error.kind() == std::io::ErrorKind::NotFound => {}
                 Ok(Err(error)) => {
                     failed.push((records.hosted.id.clone(), error));
-                    taken.outcome = Err(ErrorCode::KafkaStorageError);
+                    result.outcome = Err(ErrorCode::KafkaStorageError);
                 }
-                Err(_) => taken.outcome = Err(ErrorCode::KafkaStorageError),
+                Err(_) => result.outcome = Err(ErrorCode::KafkaStorageError),
             }
         }
         if let Some((partition, error)) = failed.first() {

@@ -36,27 +36,28 @@ pub(super) fn reader(call: &Call<'_>, request: &FetchRequest) -> Result<Reader, 
     }
 }
 
-/// Returns whether the reader may be referred to followers: a consumer whose version knows of them,
+/// Returns whether the reader may be redirected to a follower: a consumer whose version supports that,
 /// if the operator has enabled it (KIP-392).
-pub(super) fn reads_anywhere(reader: Reader, version: i16, broker: &Broker) -> bool {
+pub(super) fn may_fetch_from_follower(reader: Reader, version: i16, broker: &Broker) -> bool {
     let is_wanted = || broker.config().replication.replica_selector_class.is_some();
     version >= 11 && matches!(reader, Reader::Consumer(_)) && is_wanted()
 }
 
 /// Returns the other brokers in the reader's rack, or none if this broker is in it too.
-pub(super) fn near(
+pub(super) fn rack_peers(
     request: &FetchRequest,
     reader: Reader,
     version: i16,
     broker: &Broker,
 ) -> Vec<NodeId> {
-    if request.rack_id.is_empty() || !reads_anywhere(reader, version, broker) {
+    if request.rack_id.is_empty() || !may_fetch_from_follower(reader, version, broker) {
         return Vec::new();
     }
     let image = broker.image();
     let is_near = |one: &&Arc<metadata::Broker>| {
         one.rack.as_deref() == Some(request.rack_id.as_str()) && !one.fenced
     };
-    let near: Vec<NodeId> = image.brokers().iter().filter(is_near).map(|one| one.id).collect();
-    if near.contains(&broker.node_id) { Vec::new() } else { near }
+    let rack_peers: Vec<NodeId> =
+        image.brokers().iter().filter(is_near).map(|one| one.id).collect();
+    if rack_peers.contains(&broker.node_id) { Vec::new() } else { rack_peers }
 }

@@ -7,10 +7,10 @@ use protocol::messages::FetchRequest;
 use protocol::replication;
 use uuid::Uuid;
 
-use super::reader::reads_anywhere;
+use super::reader::may_fetch_from_follower;
 use crate::node::Broker;
 use crate::node::fetch_sessions::{SessionRequest, TopicKey};
-use crate::partition::{FetchLimits, Reader, Wanted};
+use crate::partition::{FetchLimits, PartitionRequest, Reader};
 
 pub(super) fn limits(
     request: &FetchRequest,
@@ -18,9 +18,9 @@ pub(super) fn limits(
     version: i16,
     broker: &Broker,
 ) -> FetchLimits {
-    let bytes_max = bytes(request.max_bytes).min(broker.fetch_bytes_max());
+    let bytes_max = bytes(request.max_bytes).min(broker.config().network.fetch_max_bytes);
     let bytes_min = bytes(request.min_bytes).min(bytes_max);
-    let followers_serve = reads_anywhere(reader, version, broker);
+    let followers_serve = may_fetch_from_follower(reader, version, broker);
     FetchLimits { bytes_min, bytes_max, reader, followers_serve }
 }
 
@@ -37,7 +37,7 @@ fn topic_key(version: i16, name: &str, id: Uuid) -> TopicKey {
     if version >= 13 { TopicKey::Id(TopicId(id)) } else { TopicKey::Name(name.into()) }
 }
 
-pub(super) fn opening(
+pub(super) fn session_request(
     request: FetchRequest,
     version: i16,
     reader: Reader,
@@ -47,7 +47,7 @@ pub(super) fn opening(
     for topic in request.topics {
         let name = topic_key(version, &topic.topic, topic.topic_id);
         wanted.extend(topic.partitions.into_iter().map(|partition| {
-            let wants = Wanted {
+            let wants = PartitionRequest {
                 from: Offset(partition.fetch_offset),
                 bytes_max: bytes(partition.partition_max_bytes),
                 leader_epoch: LeaderEpoch(partition.current_leader_epoch),
@@ -66,7 +66,7 @@ pub(super) fn opening(
             topic.partitions.into_iter().map(|partition| (name.clone(), PartitionIndex(partition))),
         );
     }
-    // Fetch sessions exist since version 7. Before it the fields have their defaults, which mean a fetch without a session.
+    // Fetch sessions exist since version 7. In earlier versions the fields have their defaults, which mean a fetch without a session.
     SessionRequest {
         id: request.session_id,
         epoch: request.session_epoch,

@@ -25,25 +25,24 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use self::pending_acks::PendingAcks;
-use self::records::{Records, Refused, UNPACKED_HERE_MAX};
-use self::response::{refusal, without_response};
+use self::records::{INLINE_UNPACKED_MAX, Records, Refused};
+use self::response::{close_with, refusal, without_response};
 use super::leader_hints;
 use crate::api::meter::Meter;
 use crate::api::prelude::*;
 use crate::machine::MarkerCursor;
-use crate::metadata::QuotaKey;
+use crate::metadata::{QuotaKey, TopicRef};
 use crate::node::Broker;
 use crate::node::hosted::{Hosted, HostedTopic, Partition};
-use crate::node::lookup::By;
 use crate::node::rights::Rights;
 use crate::node::topic::produce_rules;
 use crate::partition::{AllReplicas, ProduceError, Produced, Silence};
 use crate::txn::{TransactionalId, VerifyPartitions};
 
-/// The first version whose clients know TRANSACTION_ABORTABLE (KIP-890).
-const ABORTABLE: i16 = 11;
-/// The first version whose producers do not announce the partitions that they write to (KIP-890).
-const ADDING: i16 = 12;
+/// The first version whose clients understand TRANSACTION_ABORTABLE (KIP-890).
+const ABORTABLE_SINCE: i16 = 11;
+/// The first version whose producers add partitions to a transaction implicitly (KIP-890).
+const TXN_V2_SINCE: i16 = 12;
 
 impl Api for ProduceRequest {
     const VERSIONS: RangeInclusive<i16> = 3..=13;
@@ -55,10 +54,7 @@ impl Api for ProduceRequest {
 
     fn refuse(self, rejection: &Rejection) -> Stage<ProduceResponse> {
         if self.acks == 0 {
-            return Stage::Close(format!(
-                "a produce request with acks=0 failed: {}",
-                rejection.code
-            ));
+            return close_with(rejection.code);
         }
         let mut response = ProduceResponse::default();
         self.refuse_items(rejection, &mut response);
@@ -104,53 +100,50 @@ fn produce(
         meter.charge_topics(QuotaKey::Produced, topics);
     }
     let acks = Acks::from_code(request.acks);
-    let producing = Producing {
+    let context = ProduceContext {
         broker: Arc::clone(call.broker),
         listener: Arc::clone(&call.peer.listener),
         version: call.version(),
         acks,
         silence: (acks == Some(Acks::All)).then(|| call.broker.peers.silence()),
-        timeout: Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0)),
+        timeout: duration(request.timeout_ms),
         transaction: request.transactional_id.as_ref().map(|id| TransactionalId::new(id)),
     };
-    let mut unpacked_left = UNPACKED_HERE_MAX;
+    let mut unpacked_left = INLINE_UNPACKED_MAX;
     let topics = request.topic_data.into_iter();
     let mut topics: Vec<_> =
-        topics.map(|topic| producing.accept_topic(topic, &mut unpacked_left)).collect();
-    let unverified = producing.unverified(&mut topics);
-    if unverified.is_none() && topics.iter().all(AcceptedTopic::is_read) {
-        return producing.append(topics);
+        topics.map(|topic| context.accept_topic(topic, &mut unpacked_left)).collect();
+    let unverified = context.unverified(&mut topics);
+    if unverified.is_none() && topics.iter().all(AcceptedTopic::is_validated) {
+        return context.append(topics);
     }
     Stage::Running(Box::pin(async move {
-        let broker = Arc::clone(&producing.broker);
+        let broker = Arc::clone(&context.broker);
         if let Some(asked) = unverified
-            && let Err(code) = broker.enlist(asked, producing.version >= ADDING).await
+            && let Err(code) =
+                broker.add_or_verify_transaction(asked, context.version >= TXN_V2_SINCE).await
         {
             // The client aborts the transaction and continues. An older one has to give up.
             let code = match code {
-                ErrorCode::InvalidTxnState if producing.version >= ABORTABLE => {
+                ErrorCode::InvalidTxnState if context.version >= ABORTABLE_SINCE => {
                     ErrorCode::TransactionAbortable
                 }
                 other => other,
             };
             topics.iter_mut().for_each(|topic| topic.refuse_unverified(code));
         }
-        if topics.iter().all(AcceptedTopic::is_read) {
-            return producing.append(topics);
+        if topics.iter().all(AcceptedTopic::is_validated) {
+            return context.append(topics);
         }
-        let _permit = broker
-            .partitions
-            .decompressions
-            .acquire()
-            .await
-            .expect("the semaphore is never closed");
-        let appended = broker.blocking(move |_| producing.append(topics)).await;
+        let permit = broker.partitions.decompressions.acquire().await;
+        let _permit = permit.expect("the semaphore is never closed");
+        let appended = broker.blocking(move |_| context.append(topics)).await;
         appended.expect("an append does not panic")
     }))
 }
 
 /// A produce request in progress.
-struct Producing {
+struct ProduceContext {
     broker: Arc<Broker>,
     /// The listener that the client is connected to.
     listener: Arc<str>,
@@ -184,10 +177,10 @@ struct Accepted {
 }
 
 impl AcceptedTopic {
-    fn is_read(&self) -> bool {
+    fn is_validated(&self) -> bool {
         let mut accepted =
             self.partitions.iter().filter_map(|(_, accepted)| accepted.as_ref().ok());
-        accepted.all(|accepted| accepted.records.is_read())
+        accepted.all(|accepted| accepted.records.is_validated())
     }
 
     /// Refuses the partitions that the transaction has not written to yet.
@@ -200,10 +193,14 @@ impl AcceptedTopic {
     }
 }
 
-impl Producing {
+impl ProduceContext {
     fn accept_topic(&self, topic: TopicProduceData, unpacked_left: &mut usize) -> AcceptedTopic {
         let TopicProduceData { name, topic_id: id, partition_data, .. } = topic;
-        let reference = if self.version >= 13 { By::Id(TopicId(id)) } else { By::Name(&name) };
+        let reference = if self.version >= 13 {
+            TopicRef::Id(TopicId(id))
+        } else {
+            TopicRef::Name(name.as_str())
+        };
         let hosted = self.broker.partitions.registry.topics().topic(reference).cloned();
         let partitions = partition_data.into_iter().map(|data| {
             if let Some(topic) = &hosted {
@@ -213,13 +210,13 @@ impl Producing {
         });
         let partitions = partitions.collect();
         // A copy: the response may wait, and the name would keep the whole request in memory.
-        let name = WireTopicName(StrBytes::from_string(name.to_string()));
+        let name = WireTopicName(wire(&name));
         AcceptedTopic { name, id, hosted, partitions }
     }
 
     fn accept(
         &self,
-        reference: By<'_>,
+        reference: TopicRef<&str>,
         topic: Option<&HostedTopic>,
         data: PartitionProduceData,
         unpacked_left: &mut usize,
@@ -235,7 +232,8 @@ impl Producing {
         }
         let hosted = Arc::clone(topic.partition(index).ok_or_else(missing)?);
         let rules = produce_rules(&topic.config, self.version, self.broker.date());
-        let records = Records::read_here(data.records.unwrap_or_default(), rules, unpacked_left)?;
+        let bytes = data.records.unwrap_or_default();
+        let records = Records::validate_inline(bytes, rules, unpacked_left)?;
         if self.transaction.is_none() && records.transaction().is_some() {
             // The producer was not authorized for that transaction, which may belong to another client (CVE-2018-17196).
             return Err(ErrorCode::TransactionalIdAuthorizationFailed.into());
@@ -244,30 +242,32 @@ impl Producing {
     }
 
     /// Returns the partitions that the transaction has not written to yet, with its producer. Its coordinator must
-    /// know of them, or it would end the transaction without them, and their readers would wait forever (KIP-890).
+    /// know about them, or it would end the transaction without them, and their readers would wait forever (KIP-890).
     fn unverified(&self, topics: &mut [AcceptedTopic]) -> Option<VerifyPartitions> {
         let id = self.transaction.clone()?;
         let (mut partitions, mut producer) = (BTreeSet::new(), None);
         for (_, accepted) in topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
             let Ok(accepted) = accepted else { continue };
-            let Some(by) = accepted.records.transaction() else { continue };
+            let Some(writer) = accepted.records.transaction() else { continue };
             let Ok(partition) = accepted.hosted.lock() else { continue };
-            if partition.has_open(by) {
+            if partition.has_open(writer) {
                 continue;
             }
-            let moment = partition.marker_cursor();
-            if moment.is_ok() {
+            let cursor = partition.marker_cursor();
+            if cursor.is_ok() {
                 partitions.insert(accepted.hosted.id.clone());
-                producer = Some(by);
+                producer = Some(writer);
             }
-            accepted.verified_at = Some(moment);
+            accepted.verified_at = Some(cursor);
         }
         Some(VerifyPartitions { id, producer: producer?, partitions })
     }
 
-    fn why_missing(&self, topic: By<'_>, index: PartitionIndex) -> ErrorCode {
+    fn why_missing(&self, topic: TopicRef<&str>, index: PartitionIndex) -> ErrorCode {
         match topic {
-            By::Name(name) if TopicName::new(name).is_err() => ErrorCode::InvalidTopicException,
+            TopicRef::Name(name) if TopicName::new(name).is_err() => {
+                ErrorCode::InvalidTopicException
+            }
             _ => self.broker.why_not_hosted(topic, index),
         }
     }
@@ -275,7 +275,7 @@ impl Producing {
     /// Appends the accepted records, and returns the response for all partitions.
     fn append(self, topics: Vec<AcceptedTopic>) -> Stage<ProduceResponse> {
         let partitions = topics.iter().map(|topic| topic.partitions.len()).sum();
-        let mut pending = PendingAcks::by(partitions);
+        let mut pending = PendingAcks::with_capacity(partitions);
         let topics = topics.into_iter().enumerate();
         let responses = topics.map(|(place, topic)| self.append_topic(place, topic, &mut pending));
         let mut response = ProduceResponse::default().with_responses(responses.collect());
@@ -339,7 +339,7 @@ impl Producing {
         place: (usize, usize),
     ) -> Result<Appended, Refused> {
         let broker = &self.broker;
-        let batch = records.read()?;
+        let batch = records.into_batch()?;
         let bytes = batch.size_in_bytes() as u64;
         let records = u64::from(batch.header().record_count.unsigned_abs());
         let (silence, waiter) = (self.silence.clone(), pending.waker());
@@ -390,7 +390,7 @@ impl Producing {
         producer: ProducerId,
     ) -> Result<(), ErrorCode> {
         // Producers that add partitions implicitly have a new epoch for each transaction, which fences late records.
-        let is_checked = self.version < ADDING;
+        let is_checked = self.version < TXN_V2_SINCE;
         match is_checked && partition.may_have_ended_since(since, producer) {
             // The client retries, and the coordinator is asked again.
             true => Err(ErrorCode::NotEnoughReplicas),

@@ -15,12 +15,12 @@ use crate::node::signal::Signal;
 use crate::partition::Awaited;
 
 /// The interval at which the broker checks whether it is cut off. In-sync replicas take milliseconds.
-const LOOK: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The partitions that have not acknowledged yet, and the signal that they share.
 pub(in crate::api) struct PendingAcks {
     signal: Arc<Signal>,
-    /// The number of wakes that the signal waits for.
+    /// The number of wake-ups that the signal waits for.
     expected: usize,
     acks: Vec<PendingAck>,
 }
@@ -44,7 +44,7 @@ impl PendingAck {
 
 impl PendingAcks {
     /// Creates an empty list for at most this many partitions.
-    pub(in crate::api) fn by(partitions: usize) -> Self {
+    pub(in crate::api) fn with_capacity(partitions: usize) -> Self {
         Self { signal: Signal::after(partitions), expected: partitions, acks: Vec::new() }
     }
 
@@ -71,7 +71,7 @@ impl PendingAcks {
     /// slow fail `timeout` after `since`, or sooner if this broker is cut off. The others only wait for this
     /// broker's disk, and must not fail: the client would send stored records again.
     ///
-    /// The future is first polled when all earlier responses have been sent, but the time runs from `since`.
+    /// The future is first polled when all earlier responses have been sent, but the timeout counts from `since`.
     pub(in crate::api) async fn settle(
         mut self,
         broker: &Broker,
@@ -83,16 +83,16 @@ impl PendingAcks {
         for _ in self.acks.len()..self.expected {
             self.signal.count_down();
         }
-        let (deadline, mut look) = (since + timeout, since + LOOK);
+        let (deadline, mut check_at) = (since + timeout, since + CHECK_INTERVAL);
         let mut late = None;
         loop {
             if late.is_some() {
-                self.signal.given().await;
+                self.signal.fired().await;
             } else {
-                let given = tokio::time::timeout_at(look.min(deadline), self.signal.given());
+                let given = tokio::time::timeout_at(check_at.min(deadline), self.signal.fired());
                 if given.await.is_err() {
-                    late = why_late(broker, deadline);
-                    look = Instant::now() + LOOK;
+                    late = timeout_error(broker, deadline);
+                    check_at = Instant::now() + CHECK_INTERVAL;
                     if late.is_none() {
                         continue;
                     }
@@ -101,7 +101,7 @@ impl PendingAcks {
             let now = broker.platform.clock.wall();
             self.acks.retain(|ack| match ack.outcome(late, now) {
                 Some(outcome) => {
-                    note(&mut response, ack, outcome);
+                    record_outcome(&mut response, ack, outcome);
                     false
                 }
                 None => true,
@@ -113,7 +113,7 @@ impl PendingAcks {
         }
     }
 
-    /// Parks again at the remaining partitions: their time is over, or an acknowledgement is no
+    /// Parks again at the remaining partitions: their timeout has expired, or an acknowledgement is no
     /// longer valid (the topic's `write.caching` has changed).
     fn park_again(&mut self) {
         self.signal = Signal::after(self.acks.len());
@@ -127,17 +127,21 @@ impl PendingAcks {
 }
 
 /// Returns the error for slow replicas, once it is time to stop waiting for them.
-fn why_late(broker: &Broker, deadline: Instant) -> Option<ErrorCode> {
+fn timeout_error(broker: &Broker, deadline: Instant) -> Option<ErrorCode> {
     let is_over = (Instant::now() >= deadline).then_some(ErrorCode::RequestTimedOut);
     if broker.peers.is_cut_off() { Some(ErrorCode::NotLeaderOrFollower) } else { is_over }
 }
 
-fn note(response: &mut ProduceResponse, ack: &PendingAck, outcome: Result<(), ErrorCode>) {
+fn record_outcome(
+    response: &mut ProduceResponse,
+    ack: &PendingAck,
+    outcome: Result<(), ErrorCode>,
+) {
     if let Err(code) = outcome {
         ack.hosted.metrics.failed_produce_requests.increment();
         let (topic, partition) = ack.place;
-        let answer = &mut response.responses[topic].partition_responses[partition];
-        answer.error_code = code.code();
-        answer.base_offset = -1;
+        let result = &mut response.responses[topic].partition_responses[partition];
+        result.error_code = code.code();
+        result.base_offset = -1;
     }
 }

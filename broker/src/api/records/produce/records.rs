@@ -11,14 +11,14 @@ use protocol::batch::{RecordBatch, batches};
 use crate::machine::Producer;
 
 /// The maximum decompressed size of a request's records on the connection's own thread, in bytes: about 20 ms of work.
-pub(super) const UNPACKED_HERE_MAX: usize = 16 << 20;
+pub(super) const INLINE_UNPACKED_MAX: usize = 16 << 20;
 
 /// The records that a client has sent to a partition.
 pub(super) enum Records {
     /// Valid records, which can be appended.
     Valid(RecordBatch),
     /// Records that are too large to decompress on the connection's own thread.
-    Unread(Bytes, Rules),
+    Deferred(Bytes, Rules),
 }
 
 /// The reason why records are refused.
@@ -45,7 +45,11 @@ impl From<Rejected> for Refused {
 
 impl Records {
     /// Validates records if they decompress to at most `left` bytes, the remaining budget of the request on this thread.
-    pub(super) fn read_here(bytes: Bytes, rules: Rules, left: &mut usize) -> Result<Self, Refused> {
+    pub(super) fn validate_inline(
+        bytes: Bytes,
+        rules: Rules,
+        left: &mut usize,
+    ) -> Result<Self, Refused> {
         let here = Rules { unpacked_len_max: rules.unpacked_len_max.min(*left), ..rules };
         match produced(bytes.clone(), &here) {
             Ok(Valid { batch, unpacked_len }) => {
@@ -55,7 +59,7 @@ impl Records {
             Err(rejected) if rejected.unpacks_to_more && *left < rules.unpacked_len_max => {
                 // The budget is spent. The remaining records of the request are deferred too.
                 *left = 0;
-                Ok(Self::Unread(bytes, rules))
+                Ok(Self::Deferred(bytes, rules))
             }
             Err(rejected) => Err(rejected.into()),
         }
@@ -65,22 +69,22 @@ impl Records {
     pub(super) fn transaction(&self) -> Option<Producer> {
         let header = match self {
             Self::Valid(batch) => *batch.header(),
-            Self::Unread(bytes, _) => *batches(bytes.clone()).next()?.ok()?.header(),
+            Self::Deferred(bytes, _) => *batches(bytes.clone()).next()?.ok()?.header(),
         };
         let producer = Producer { id: header.producer_id, epoch: header.producer_epoch };
         header.is_transactional().then_some(producer)
     }
 
-    /// Returns whether the records are validated, so that no long work is left.
-    pub(super) fn is_read(&self) -> bool {
+    /// Returns whether the records are validated, so that no expensive work remains.
+    pub(super) fn is_validated(&self) -> bool {
         matches!(self, Self::Valid(_))
     }
 
     /// Returns the batch, and validates it now if that was deferred.
-    pub(super) fn read(self) -> Result<RecordBatch, Refused> {
+    pub(super) fn into_batch(self) -> Result<RecordBatch, Refused> {
         match self {
             Self::Valid(batch) => Ok(batch),
-            Self::Unread(bytes, rules) => Ok(produced(bytes, &rules)?.batch),
+            Self::Deferred(bytes, rules) => Ok(produced(bytes, &rules)?.batch),
         }
     }
 }
@@ -103,18 +107,19 @@ mod tests {
     fn decompression_is_deferred_once_the_request_has_used_up_its_budget() {
         let rules = Rules::at(TimestampMs(0));
         let mut left = 1 << 20;
-        let mut read = |len| Records::read_here(packed(len), rules, &mut left).expect("valid");
-        assert!(read(700_000).is_read());
+        let mut read =
+            |len| Records::validate_inline(packed(len), rules, &mut left).expect("valid");
+        assert!(read(700_000).is_validated());
         let second = read(700_000);
-        assert!(!second.is_read(), "together they are more than a megabyte");
-        assert!(!read(1000).is_read());
-        assert!(second.read().is_ok());
+        assert!(!second.is_validated(), "together they are more than a megabyte");
+        assert!(!read(1000).is_validated());
+        assert!(second.into_batch().is_ok());
     }
 
     #[test]
     fn a_batch_that_is_too_large_is_refused_at_once() {
         let rules = Rules { unpacked_len_max: 1000, ..Rules::at(TimestampMs(0)) };
-        let refused = Records::read_here(packed(2000), rules, &mut (1 << 20)).err();
+        let refused = Records::validate_inline(packed(2000), rules, &mut (1 << 20)).err();
         assert_eq!(refused.map(|refused| refused.code), Some(ErrorCode::MessageTooLarge));
     }
 }

@@ -27,15 +27,18 @@ pub(super) fn refusal(version: i16, index: i32, refused: Refused) -> PartitionPr
         .with_error_message(refused.message.map(StrBytes::from_string))
 }
 
-/// Closes the connection if an append failed: the client expects no response, but then looks for the leader again.
+/// Closes the connection if an append failed. The client expects no response, but a disconnect makes it refresh its metadata.
 pub(super) fn without_response(response: &ProduceResponse) -> Stage<ProduceResponse> {
     let codes = response
         .responses
         .iter()
         .flat_map(|topic| &topic.partition_responses)
         .map(|one| one.error_code);
-    match codes.filter_map(ErrorCode::from_code).find(|code| !code.is_none()) {
-        Some(code) => Stage::Close(format!("a produce request with acks=0 failed: {code}")),
-        None => Stage::Nothing,
-    }
+    let error = codes.filter_map(ErrorCode::from_code).find(|code| !code.is_none());
+    error.map_or(Stage::Nothing, close_with)
+}
+
+/// Reports an error to a client that expects no response.
+pub(super) fn close_with(code: ErrorCode) -> Stage<ProduceResponse> {
+    Stage::Close(format!("a produce request with acks=0 failed: {code}"))
 }

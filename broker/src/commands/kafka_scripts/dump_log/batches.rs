@@ -26,7 +26,7 @@ pub(super) struct Batches {
 
 /// A batch.
 pub(super) enum Framed {
-    /// Parsed as format 2, whatever the magic byte is, as in Kafka.
+    /// A batch parsed as format 2. As in Kafka, any magic byte other than 0 and 1 counts as this format.
     Present { batch: RecordBatch, magic: i8 },
     /// The bytes of a batch in a format before Kafka 0.11.
     Old(Vec<u8>),
@@ -65,16 +65,16 @@ impl Batches {
             return Ok(None);
         }
         let head = self.read(UP_TO_MAGIC as usize)?;
-        let announced = head.get(8..).and_then(<[u8]>::first_chunk).copied();
-        let announced = i32::from_be_bytes(announced.unwrap_or_default());
-        if announced < OVERHEAD_MIN {
+        let declared = head.get(8..).and_then(<[u8]>::first_chunk).copied();
+        let declared = i32::from_be_bytes(declared.unwrap_or_default());
+        if declared < OVERHEAD_MIN {
             if self.is_zeros()? {
                 self.end = self.position;
                 return Ok(None);
             }
-            return Err(self.corrupt(announced));
+            return Err(self.corrupt(declared));
         }
-        let size = announced as u64 + LOG_OVERHEAD as u64;
+        let size = declared as u64 + LOG_OVERHEAD as u64;
         if size > left {
             return Ok(None);
         }
@@ -90,10 +90,10 @@ impl Batches {
             .map_err(|error| Thrown::kafka("CorruptRecordException", error.to_string()))
     }
 
-    fn corrupt(&self, announced: i32) -> Thrown {
+    fn corrupt(&self, declared: i32) -> Thrown {
         let path = self.path.display();
         let message = format!(
-            "Found record size {announced} smaller than minimum record overhead ({OVERHEAD_MIN}) in file {path}."
+            "Found record size {declared} smaller than minimum record overhead ({OVERHEAD_MIN}) in file {path}."
         );
         Thrown::kafka("CorruptRecordException", message)
     }

@@ -10,7 +10,7 @@ use super::options;
 
 const PACKAGE: &str = "org.apache.kafka.tools.api.";
 
-/// The way in which records are decoded.
+/// The decoder for records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Decoder {
     Coordinator(CoordinatorTopic),

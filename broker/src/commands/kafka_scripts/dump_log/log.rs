@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use cli::kafka_scripts::{Parsed, Screen, Thrown};
-use protocol::batch::{BatchError, BatchHeader, Compression, Record, RecordBatch, TimestampType};
+use protocol::batch::{BatchError, BatchHeader, Compression, Record, RecordBatch};
 use protocol::control::ControlKind;
 
 use super::batches::{Batches, Framed};
@@ -11,6 +11,7 @@ use super::decoder::Decoder;
 use super::mismatches::Mismatches;
 use super::options;
 use super::paths::{absolute, base_offset};
+use crate::commands::log::time::timestamp_type;
 
 pub(super) fn dump(
     path: &Path,
@@ -120,13 +121,6 @@ fn old_line(bytes: &[u8], position: u64) -> String {
         "offset: {offset} position: {position} {kind}: {timestamp} size: {size} magic: {magic} compresscodec: {codec} \
          crc: {crc} isvalid: {valid}"
     )
-}
-
-fn timestamp_type(header: &BatchHeader) -> &'static str {
-    match header.timestamp_type() {
-        TimestampType::CreateTime => "CreateTime",
-        TimestampType::LogAppendTime => "LogAppendTime",
-    }
 }
 
 /// The parts of the records that are printed.

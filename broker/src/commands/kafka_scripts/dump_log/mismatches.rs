@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cli::kafka_scripts::{DEFAULT_CAPACITY, Screen, hash_map_order};
+use cli::kafka_scripts::{Screen, hash_map_order};
 
 type Pairs = Vec<(i64, i64)>;
 
@@ -105,7 +105,7 @@ fn print_section(
 ) {
     // Java's computeIfAbsent inserts a new entry before the others in its bucket.
     files.reverse();
-    for (file, found) in hash_map_order(files, DEFAULT_CAPACITY, |(file, _)| file.clone()) {
+    for (file, found) in hash_map_order(files, |(file, _)| file.clone()) {
         screen.complain(format!("{heading}{file}"));
         found.iter().for_each(|(one, other)| screen.complain(line(*one, *other)));
     }

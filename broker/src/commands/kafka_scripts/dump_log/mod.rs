@@ -16,7 +16,7 @@ mod time_index;
 use std::path::Path;
 use std::process::ExitCode;
 
-use cli::kafka_scripts::{Parsed, Screen, Script, Stop, Thrown, start};
+use cli::kafka_scripts::{Parsed, Screen, Script, Thrown, start};
 use mismatches::Mismatches;
 
 /// `kafka-dump-log.sh`.
@@ -33,15 +33,8 @@ fn run(words: Vec<String>) -> ExitCode {
 
 fn dump(words: &[String], screen: &mut Screen) -> u8 {
     let done = options::parse(words).and_then(|parsed| Ok(files(&parsed, screen)?));
-    let thrown = match done {
-        Ok(()) => return 0,
-        Err(stop) => match Stop::settle(stop, &options::PARSER, screen) {
-            Ok(code) => return code,
-            Err(thrown) => thrown,
-        },
-    };
-    screen.complain(format!("Exception in thread \"main\" {thrown}"));
-    1
+    let Err(stop) = done else { return 0 };
+    stop.settle(&options::PARSER, screen).unwrap_or_else(|thrown| screen.uncaught(&thrown))
 }
 
 fn files(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {

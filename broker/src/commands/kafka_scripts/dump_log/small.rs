@@ -13,13 +13,13 @@ pub(super) fn snapshot(path: &Path, screen: &mut Screen) -> Result<(), Thrown> {
     let bytes = std::fs::read(path).map_err(|error| cannot_read(path, &error))?;
     match Row::read_all(&bytes) {
         Ok(rows) => rows.iter().for_each(|row| screen.line(row_line(row))),
-        Err(error) => screen.complain(wrong(&error)),
+        Err(error) => screen.complain(error_message(&error)),
     }
     Ok(())
 }
 
-/// Returns the message that Kafka has for the error, if there is a corresponding one.
-fn wrong(error: &CorruptSnapshot) -> String {
+/// Formats the error with Kafka's message, where it has one.
+fn error_message(error: &CorruptSnapshot) -> String {
     match error {
         CorruptSnapshot::Version(version) => format!(
             "Snapshot failed schema validation: Snapshot contained an unknown file version {version}"

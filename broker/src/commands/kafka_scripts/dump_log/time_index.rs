@@ -83,12 +83,12 @@ fn compare(
         mismatches.missing(&file, offset, last);
         return Ok(());
     }
-    let youngest = match &batch {
+    let max_timestamp = match &batch {
         Some(Framed::Present { batch, .. }) => batch.header().max_timestamp.get(),
         _ => timestamp,
     };
-    if youngest != timestamp {
-        mismatches.timestamp(&file, timestamp, youngest);
+    if max_timestamp != timestamp {
+        mismatches.timestamp(&file, timestamp, max_timestamp);
     }
     if before >= timestamp {
         mismatches.disorder(&file, timestamp, before);

@@ -24,12 +24,12 @@ pub(super) struct Report {
 }
 
 /// The parameters of `format`.
-pub(super) struct Wanted {
+pub(super) struct FormatOptions {
     pub(super) cluster_id: String,
     pub(super) skips_formatted: bool,
-    /// The first controllers, if they are to be set here.
+    /// The initial controllers, if the command line sets them.
     pub(super) initial: Option<InitialControllers>,
-    /// The users and feature levels that the cluster begins with.
+    /// The initial users and feature levels of the cluster.
     pub(super) bootstrap: BootstrapMetadata,
     pub(super) release: Release,
 }
@@ -59,7 +59,7 @@ fn identity(dir: &Path) -> Result<Option<Identity>, Thrown> {
 }
 
 /// Inspects every dir.
-pub(super) fn look(config: &BrokerConfig) -> Result<Report, Thrown> {
+pub(super) fn inspect(config: &BrokerConfig) -> Result<Report, Thrown> {
     let mut report = Report::default();
     let mut first: Option<Identity> = None;
     for dir in all(config) {
@@ -90,7 +90,7 @@ pub(super) fn look(config: &BrokerConfig) -> Result<Report, Thrown> {
 }
 
 fn check_node(dir: &Path, found: &Identity, config: &BrokerConfig) -> Result<(), Thrown> {
-    let (stored, wanted) = (found.node_id, node_id(config));
+    let (stored, wanted) = (found.node_id, config.cluster.node_id);
     if stored == wanted {
         return Ok(());
     }
@@ -99,10 +99,6 @@ fn check_node(dir: &Path, found: &Identity, config: &BrokerConfig) -> Result<(),
         "Stored node id {stored} doesn't match previous node id {wanted} in {}. If you moved your data, make sure your configured node id matches. If you intend to create a new node, you should remove all data in your data directories.",
         path.display()
     )))
-}
-
-fn node_id(config: &BrokerConfig) -> NodeId {
-    config.cluster.node_id
 }
 
 fn shown(identity: &Identity) -> String {
@@ -119,7 +115,7 @@ fn shown(identity: &Identity) -> String {
 /// Formats every dir that does not belong to a cluster yet.
 pub(super) fn format(
     config: &BrokerConfig,
-    wanted: &Wanted,
+    wanted: &FormatOptions,
     screen: &mut Screen,
 ) -> Result<(), Thrown> {
     let cluster_id = ClusterId::new(&wanted.cluster_id)
@@ -163,7 +159,7 @@ pub(super) fn format(
             "Formatting {kind} directory {} with metadata.version {version}.",
             dir.display()
         ));
-        let (is_metadata, node_id) = (dir == metadata, node_id(config));
+        let (is_metadata, node_id) = (dir == metadata, config.cluster.node_id);
         let initial = wanted.initial.as_ref().filter(|_| is_metadata);
         make(dir, node_id, &cluster_id, initial)?;
         if is_metadata {
@@ -211,8 +207,8 @@ fn make(
     }
 }
 
-/// Returns the line about the first records of Kafka's metadata log, which scripts may expect. Our log begins with its own records.
-fn bootstrap(wanted: &Wanted) -> String {
+/// Describes the first records of Kafka's metadata log, which scripts may expect. Our log begins with its own records.
+fn bootstrap(wanted: &FormatOptions) -> String {
     let (_, level, features) = wanted.release;
     let record = |name: &str, level: i16| {
         format!(

@@ -33,7 +33,7 @@ fn storage(words: &[String], screen: &mut Screen) -> u8 {
     let parsed = match PARSER.parse(words, screen) {
         Ok(parsed) => parsed,
         Err(Refused::Help) => return 0,
-        Err(Refused::Wrong) => return 1,
+        Err(Refused::Invalid) => return 1,
     };
     let done = match parsed.command() {
         Some(options::INFO) => info(&parsed, screen),
@@ -71,7 +71,7 @@ fn configuration(parsed: &Parsed) -> Result<std::sync::Arc<BrokerConfig>, Thrown
 
 fn info(parsed: &Parsed, screen: &mut Screen) -> Result<u8, Thrown> {
     let config = configuration(parsed)?;
-    let report = dirs::look(&config)?;
+    let report = dirs::inspect(&config)?;
     let list = |screen: &mut Screen, one: &str, many: &str, lines: &[String]| {
         if !lines.is_empty() {
             screen.line(if lines.len() == 1 { one } else { many });
@@ -110,7 +110,7 @@ fn format(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {
             "Failed to parse scram argument {text:?}: use SCRAM-SHA-256=[name=ada,password=hers] or SCRAM-SHA-512, optionally with iterations=4096, or with salt and saltedpassword in base64 instead of the password"
         ))
     })?;
-    let wanted = dirs::Wanted {
+    let wanted = dirs::FormatOptions {
         cluster_id: parsed.text(&options::CLUSTER_ID).unwrap_or_default(),
         skips_formatted: parsed.has(&options::IGNORE_FORMATTED),
         initial,

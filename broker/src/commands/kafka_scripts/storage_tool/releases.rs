@@ -54,7 +54,8 @@ const RELEASES: &[Release] = &[
 /// The highest level of each of [`FEATURES`].
 const HIGHEST: [i16; 6] = [1, 2, 1, 1, 2, 1];
 
-/// Returns the release with this name: `4.0`, `4.0.1` and `4.0-IV3` are equivalent. A log dir cannot be formatted with a release after [`LATEST`].
+/// Returns the release with this name: `4.0`, `4.0.1` and `4.0-IV3` are equivalent. A log dir cannot be formatted with a release
+/// after [`LATEST`].
 pub(super) fn release(name: &str, for_format: bool) -> Result<Release, Thrown> {
     let known = || {
         let latest = RELEASES.iter().position(|(name, ..)| *name == LATEST);

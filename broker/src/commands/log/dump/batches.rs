@@ -10,10 +10,10 @@ use storage::segment::Piece;
 use super::printer::Printer;
 use crate::commands::log::decode::Decoder;
 use crate::commands::log::files::segment_file;
-use crate::commands::log::time::utc;
+use crate::commands::log::time::{timestamp_type, utc};
 
 /// The parts of a segment that are printed.
-pub(super) struct Wanted {
+pub(super) struct Options {
     pub(super) records: bool,
     /// The decoder for keys and values, if they are printed.
     pub(super) data: Option<Decoder>,
@@ -22,18 +22,18 @@ pub(super) struct Wanted {
     pub(super) bytes_max: u64,
 }
 
-pub(super) fn dump(path: &Path, wanted: &Wanted, printer: &mut Printer<'_>) -> io::Result<()> {
-    let mut file = segment_file(path, wanted.bytes_max)?;
+pub(super) fn dump(path: &Path, options: &Options, printer: &mut Printer<'_>) -> io::Result<()> {
+    let mut file = segment_file(path, options.bytes_max)?;
     while let Some(piece) = file.next()? {
         match piece {
-            Piece::Batch { position, batch } => print(position, &batch, wanted, printer)?,
+            Piece::Batch { position, batch } => print(position, &batch, options, printer)?,
             Piece::Zeros { length } => printer.item(
                 "free",
                 || format!("{length} bytes preallocated"),
                 || json!({"position": file.end() - length, "length": length}),
             )?,
             // The last batch is incomplete because of the byte limit, not because of a torn write.
-            Piece::Damage { .. } if wanted.bytes_max == file.end() => {}
+            Piece::Damage { .. } if options.bytes_max == file.end() => {}
             Piece::Damage { position, left, problem } => {
                 let what = format!("{problem}; {left} bytes cannot be read");
                 printer.damage(Some(position), &what)?;
@@ -46,16 +46,16 @@ pub(super) fn dump(path: &Path, wanted: &Wanted, printer: &mut Printer<'_>) -> i
 fn print(
     position: u64,
     batch: &RecordBatch,
-    wanted: &Wanted,
+    options: &Options,
     printer: &mut Printer<'_>,
 ) -> io::Result<()> {
     let (header, crc) = (batch.header(), batch.verify_crc());
     let intact = crc.is_ok();
-    printer.item("batch", || words(position, header), || fields(position, header, intact))?;
+    printer.item("batch", || text(position, header), || fields(position, header, intact))?;
     if let Err(error) = crc {
         printer.damage(Some(position), &error.to_string())?;
     }
-    if !wanted.records {
+    if !options.records {
         return Ok(());
     }
     let records = match batch.records() {
@@ -64,15 +64,15 @@ fn print(
     };
     for record in records {
         match record {
-            Ok(record) => print_record(header, &record, wanted, printer)?,
+            Ok(record) => print_record(header, &record, options, printer)?,
             Err(error) => return printer.damage(Some(position), &error.to_string()),
         }
     }
     Ok(())
 }
 
-fn words(position: u64, header: &BatchHeader) -> String {
-    let mut words = format!(
+fn text(position: u64, header: &BatchHeader) -> String {
+    let mut text = format!(
         "batch {}..{}  {} records  epoch {}  {}  {} bytes at {position}",
         header.base_offset,
         header.last_offset(),
@@ -83,11 +83,11 @@ fn words(position: u64, header: &BatchHeader) -> String {
     );
     let compression = header.compression();
     if compression.bits() != 0 {
-        words.push_str(&format!("  {}", compression.name()));
+        text.push_str(&format!("  {}", compression.name()));
     }
     if header.has_producer_id() {
         let (id, epoch) = (header.producer_id, header.producer_epoch);
-        words.push_str(&format!("  producer {id} epoch {epoch} seq {}", header.base_sequence));
+        text.push_str(&format!("  producer {id} epoch {epoch} seq {}", header.base_sequence));
     }
     for (word, holds) in [
         ("transactional", header.is_transactional()),
@@ -95,11 +95,11 @@ fn words(position: u64, header: &BatchHeader) -> String {
         ("append time", header.timestamp_type() == TimestampType::LogAppendTime),
     ] {
         if holds {
-            words.push_str("  ");
-            words.push_str(word);
+            text.push_str("  ");
+            text.push_str(word);
         }
     }
-    words
+    text
 }
 
 fn fields(position: u64, header: &BatchHeader, intact: bool) -> Value {
@@ -124,32 +124,24 @@ fn fields(position: u64, header: &BatchHeader, intact: bool) -> Value {
     })
 }
 
-/// Returns Kafka's name for the type of the timestamps.
-fn timestamp_type(header: &BatchHeader) -> &'static str {
-    match header.timestamp_type() {
-        TimestampType::CreateTime => "CreateTime",
-        TimestampType::LogAppendTime => "LogAppendTime",
-    }
-}
-
 fn print_record(
     header: &BatchHeader,
     record: &Record,
-    wanted: &Wanted,
+    options: &Options,
     printer: &mut Printer<'_>,
 ) -> io::Result<()> {
     // The content of a marker is internal, and the line for its batch already describes it.
-    let data = wanted.data.filter(|_| !header.is_control()).map(|decoder| decoder.json(record));
-    if data.is_none() && !wanted.metadata {
+    let data = options.data.filter(|_| !header.is_control()).map(|decoder| decoder.json(record));
+    if data.is_none() && !options.metadata {
         return Ok(());
     }
-    let words = || record_words(record, wanted, data.as_ref());
-    printer.item("record", words, || record_fields(record, wanted, data.as_ref()))
+    let text = || record_text(record, options, data.as_ref());
+    printer.item("record", text, || record_fields(record, options, data.as_ref()))
 }
 
-fn record_words(record: &Record, wanted: &Wanted, data: Option<&(Value, Value)>) -> String {
+fn record_text(record: &Record, options: &Options, data: Option<&(Value, Value)>) -> String {
     let mut parts = Vec::new();
-    if wanted.metadata {
+    if options.metadata {
         parts.push(format!("  {}", record.offset));
         parts.push(utc(record.timestamp));
     }
@@ -163,7 +155,7 @@ fn record_words(record: &Record, wanted: &Wanted, data: Option<&(Value, Value)>)
             parts.push(format!("value {}", length(record.value.as_ref())));
         }
     }
-    if wanted.metadata && !record.headers.is_empty() {
+    if options.metadata && !record.headers.is_empty() {
         let keys: Vec<_> =
             record.headers.iter().map(|header| String::from_utf8_lossy(&header.key)).collect();
         parts.push(format!("headers {}", keys.join(",")));
@@ -171,9 +163,9 @@ fn record_words(record: &Record, wanted: &Wanted, data: Option<&(Value, Value)>)
     parts.join("  ")
 }
 
-fn record_fields(record: &Record, wanted: &Wanted, data: Option<&(Value, Value)>) -> Value {
+fn record_fields(record: &Record, options: &Options, data: Option<&(Value, Value)>) -> Value {
     let mut fields = json!({"offset": record.offset.get()});
-    if wanted.metadata {
+    if options.metadata {
         let keys: Vec<_> =
             record.headers.iter().map(|header| String::from_utf8_lossy(&header.key)).collect();
         fields["timestamp"] = json!(record.timestamp.get());

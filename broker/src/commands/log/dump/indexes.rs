@@ -15,15 +15,15 @@ use crate::commands::log::time::utc;
 
 pub(super) fn offsets(path: &Path, base: Offset, printer: &mut Printer<'_>) -> io::Result<()> {
     dump(path, base, printer, |entry: &OffsetEntry| {
-        let words = format!("offset {}  position {}", entry.last_offset, entry.position);
-        (words, json!({"offset": entry.last_offset.get(), "position": entry.position}))
+        let text = format!("offset {}  position {}", entry.last_offset, entry.position);
+        (text, json!({"offset": entry.last_offset.get(), "position": entry.position}))
     })
 }
 
 pub(super) fn times(path: &Path, base: Offset, printer: &mut Printer<'_>) -> io::Result<()> {
     dump(path, base, printer, |entry: &TimeEntry| {
-        let words = format!("{}  offset {}", utc(entry.timestamp), entry.offset);
-        (words, json!({"timestamp": entry.timestamp.get(), "offset": entry.offset.get()}))
+        let text = format!("{}  offset {}", utc(entry.timestamp), entry.offset);
+        (text, json!({"timestamp": entry.timestamp.get(), "offset": entry.offset.get()}))
     })
 }
 
@@ -35,10 +35,10 @@ fn dump<E: Entry>(
 ) -> io::Result<()> {
     let read = Entries::<E>::read(path, base)?;
     for entry in &read.entries {
-        let (words, fields) = show(entry);
-        printer.item("entry", || words, || fields)?;
+        let (text, fields) = show(entry);
+        printer.item("entry", || text, || fields)?;
     }
-    if let Some(number) = read.nonsense {
+    if let Some(number) = read.first_invalid {
         let position = number * E::LEN;
         printer.damage(Some(position as u64), &format!("entry {number} is invalid"))?;
     }

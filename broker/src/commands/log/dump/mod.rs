@@ -18,7 +18,7 @@ use cli::output::{OutputArgs, OutputFormat};
 use storage::segment::name::FileKind;
 
 use super::decode::Decoder;
-use super::files::{Content, FolderKind, cannot_read, list, partition_name};
+use super::files::{Content, DirKind, cannot_read, list, partition_name};
 use printer::{Printer, Style};
 
 /// The arguments of `sapwood log dump`.
@@ -72,7 +72,7 @@ impl Dump {
     fn style(&self) -> Result<Style, Failure> {
         match self.output.format {
             OutputFormat::Table | OutputFormat::Wide => {
-                Ok(Style::Words { headings: !self.output.no_headers })
+                Ok(Style::Text { headings: !self.output.no_headers })
             }
             OutputFormat::Json => Ok(Style::Json),
             OutputFormat::Yaml => Ok(Style::Yaml),
@@ -94,11 +94,11 @@ impl Dump {
             })?;
             return self.file(path, content, printer);
         }
-        let kind = FolderKind::of(path)?;
+        let kind = DirKind::of(path)?;
         for inside in list(path)? {
             match Content::of(&inside) {
                 Some(content) if inside.is_file() => self.file(&inside, content, printer)?,
-                _ if kind == FolderKind::LogDir && partition_name(&inside).is_some() => {
+                _ if kind == DirKind::LogDir && partition_name(&inside).is_some() => {
                     self.path(&inside, printer)?;
                 }
                 _ => {}
@@ -116,7 +116,7 @@ impl Dump {
         printer.begin(path)?;
         let done = match content {
             Content::Segment(name) => match name.kind {
-                FileKind::Log => batches::dump(path, &self.wanted(), printer),
+                FileKind::Log => batches::dump(path, &self.options(), printer),
                 FileKind::OffsetIndex => indexes::offsets(path, name.base, printer),
                 FileKind::TimeIndex => indexes::times(path, name.base, printer),
                 FileKind::TransactionIndex => small::transactions(path, name.base, printer),
@@ -130,14 +130,14 @@ impl Dump {
         done.map_err(|error| cannot_read(path, &error))
     }
 
-    fn wanted(&self) -> batches::Wanted {
+    fn options(&self) -> batches::Options {
         let decoder = match (self.offsets_decoder, self.transaction_log_decoder) {
             (true, _) => Decoder::Coordinator(CoordinatorTopic::Offsets),
             (_, true) => Decoder::Coordinator(CoordinatorTopic::Transactions),
             _ => Decoder::Text,
         };
         let data = self.print_data_log || decoder != Decoder::Text || self.skip_record_metadata;
-        batches::Wanted {
+        batches::Options {
             records: data || self.deep_iteration,
             data: data.then_some(decoder),
             metadata: !self.skip_record_metadata,

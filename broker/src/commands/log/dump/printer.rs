@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 /// The format of the output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Style {
-    /// Text for humans, with the name of each file before its items.
-    Words {
+    /// Human-readable text, with the name of each file before its items.
+    Text {
         /// True if the names are printed.
         headings: bool,
     },
@@ -20,7 +20,7 @@ pub(super) enum Style {
     Yaml,
 }
 
-/// Prints the items of one file after the other.
+/// Prints the items of each file in turn.
 pub(super) struct Printer<'a> {
     out: &'a mut (dyn Write + Send),
     style: Style,
@@ -43,22 +43,22 @@ impl<'a> Printer<'a> {
     pub(super) fn begin(&mut self, file: &Path) -> io::Result<()> {
         let first = self.file.as_os_str().is_empty();
         (self.file, self.damaged_here) = (file.to_owned(), false);
-        if self.style != (Style::Words { headings: true }) {
+        if self.style != (Style::Text { headings: true }) {
             return Ok(());
         }
         let gap = if first { "" } else { "\n" };
         writeln!(self.out, "{gap}{}", file.display())
     }
 
-    /// Prints an item: `words` with an indent, or `fields` after the file and the kind.
+    /// Prints an item: `text` with an indent, or `fields` after the file and the kind.
     pub(super) fn item(
         &mut self,
         kind: &str,
-        words: impl FnOnce() -> String,
+        text: impl FnOnce() -> String,
         fields: impl FnOnce() -> Value,
     ) -> io::Result<()> {
-        if let Style::Words { .. } = self.style {
-            return writeln!(self.out, "  {}", words());
+        if let Style::Text { .. } = self.style {
+            return writeln!(self.out, "  {}", text());
         }
         let mut line = json!({"file": self.file.display().to_string(), "kind": kind});
         if let (Some(line), Value::Object(fields)) = (line.as_object_mut(), fields()) {
@@ -78,7 +78,7 @@ impl<'a> Printer<'a> {
             self.damaged += 1;
         }
         let at = position.map(|position| format!(" at byte {position}")).unwrap_or_default();
-        let words = || format!("DAMAGED{at}: {what}");
-        self.item("damage", words, || json!({"position": position, "what": what}))
+        let text = || format!("DAMAGED{at}: {what}");
+        self.item("damage", text, || json!({"position": position, "what": what}))
     }
 }

@@ -20,7 +20,7 @@ pub(super) fn snapshot(path: &Path, printer: &mut Printer<'_>) -> io::Result<()>
         Err(error) => return printer.damage(None, &error.to_string()),
     };
     for row in &rows {
-        let words = || {
+        let text = || {
             format!(
                 "producer {} epoch {}  seq {}  offset {}  {}",
                 row.producer_id,
@@ -42,7 +42,7 @@ pub(super) fn snapshot(path: &Path, printer: &mut Printer<'_>) -> io::Result<()>
                 "current_txn_first_offset": row.open_since.get(),
             })
         };
-        printer.item("producer", words, fields)?;
+        printer.item("producer", text, fields)?;
     }
     Ok(())
 }
@@ -53,7 +53,7 @@ pub(super) fn transactions(path: &Path, base: Offset, printer: &mut Printer<'_>)
         Err(error) => return printer.damage(None, &error.to_string()),
     };
     for aborted in index.entries() {
-        let words = || {
+        let text = || {
             let (first, marker) = (aborted.first_offset, aborted.marker_offset);
             format!("producer {} aborted {first}..{marker}", aborted.producer_id)
         };
@@ -65,7 +65,7 @@ pub(super) fn transactions(path: &Path, base: Offset, printer: &mut Printer<'_>)
                 "last_stable_offset": aborted.last_stable_offset.get(),
             })
         };
-        printer.item("aborted", words, fields)?;
+        printer.item("aborted", text, fields)?;
     }
     Ok(())
 }
@@ -77,9 +77,9 @@ pub(super) fn epochs(path: &Path, printer: &mut Printer<'_>) -> io::Result<()> {
     };
     for start in epochs.starts() {
         let (epoch, offset) = (start.epoch, start.start_offset);
-        let words = || format!("epoch {epoch} from offset {offset}");
+        let text = || format!("epoch {epoch} from offset {offset}");
         let fields = || json!({"epoch": epoch.get(), "start_offset": offset.get()});
-        printer.item("epoch", words, fields)?;
+        printer.item("epoch", text, fields)?;
     }
     Ok(())
 }
@@ -101,7 +101,7 @@ pub(super) fn identity(path: &Path, printer: &mut Printer<'_>) -> io::Result<()>
     };
     let cluster = identity.cluster_id.map(|id| id.to_string());
     let directory = identity.directory_id.map(|id| id.to_string());
-    let words = || {
+    let text = || {
         let (cluster, node) = (cluster.as_deref().unwrap_or("none"), identity.node_id);
         let directory = directory.as_deref().unwrap_or("none");
         format!("cluster {cluster}  node {node}  directory {directory}")
@@ -113,7 +113,7 @@ pub(super) fn identity(path: &Path, printer: &mut Printer<'_>) -> io::Result<()>
             "directory_id": directory,
         })
     };
-    printer.item("identity", words, fields)
+    printer.item("identity", text, fields)
 }
 
 pub(super) fn checkpoint(

@@ -17,28 +17,24 @@ pub(super) struct FirstOffset {
 
 /// Returns what is wrong with the checkpoint, if anything. It is read after the log: a new epoch is
 /// written to it before its records become visible, but not before they are in the log.
-pub(super) fn verify(folder: &Path, first_offsets: &[FirstOffset]) -> io::Result<Option<Problem>> {
-    let path = folder.join(FILE_NAME);
+pub(super) fn verify(dir: &Path, first_offsets: &[FirstOffset]) -> io::Result<Option<Problem>> {
+    let path = dir.join(FILE_NAME);
     let bytes = match std::fs::read(&path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-        read => Some(read?),
-    };
-    let Some(bytes) = bytes else {
-        let needed =
-            first_offsets.iter().any(|first_offsets| first_offsets.epoch >= LeaderEpoch(0));
-        let what = "the file is missing, so the start offsets of the leader epochs are unknown";
-        return Ok(needed.then(|| Problem::of(&path, what)));
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            let needed = first_offsets.iter().any(|first| first.epoch >= LeaderEpoch(0));
+            let what = "the file is missing, so the start offsets of the leader epochs are unknown";
+            return Ok(needed.then(|| Problem::of(&path, what)));
+        }
+        read => read?,
     };
     Ok(match EpochCache::parse(&bytes) {
         Err(error) => Some(Problem::of(&path, error.to_string())),
-        Ok(known) => {
-            first_offsets.iter().find_map(|first_offsets| wrong(&known, *first_offsets, &path))
-        }
+        Ok(known) => first_offsets.iter().find_map(|first| mismatch(&known, *first, &path)),
     })
 }
 
-fn wrong(known: &EpochCache, first_offsets: FirstOffset, path: &Path) -> Option<Problem> {
-    let FirstOffset { epoch, offset } = first_offsets;
+fn mismatch(known: &EpochCache, first: FirstOffset, path: &Path) -> Option<Problem> {
+    let FirstOffset { epoch, offset } = first;
     let cached = known.epoch_at(offset);
     // Records from before leader epochs existed have none.
     if epoch < LeaderEpoch(0) || cached == Some(epoch) {

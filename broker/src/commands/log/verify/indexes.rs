@@ -32,13 +32,14 @@ impl Indexes {
     pub(super) fn verify(&self, offsets: &Path, times: &Path, scan: &Scan) -> Vec<Problem> {
         let mut problems = Vec::new();
         if let Some(index) = &self.offsets {
-            problems.extend(form(index, offsets));
+            problems.extend(structure(index, offsets));
             problems.extend(entries(index, offsets, |entry| offset_entry(entry, scan)));
         }
         if let Some(index) = &self.times {
-            problems.extend(form(index, times));
-            let youngest = running_maximum(&scan.batches);
-            problems.extend(entries(index, times, |entry| time_entry(entry, scan, &youngest)));
+            problems.extend(structure(index, times));
+            let max_timestamps = running_maximum(&scan.batches);
+            problems
+                .extend(entries(index, times, |entry| time_entry(entry, scan, &max_timestamps)));
         }
         problems
     }
@@ -53,9 +54,9 @@ fn optional<T>(read: io::Result<T>) -> io::Result<Option<T>> {
 }
 
 /// Returns what is wrong with the file itself, regardless of its segment.
-fn form<E: Entry>(index: &Entries<E>, path: &Path) -> Vec<Problem> {
+fn structure<E: Entry>(index: &Entries<E>, path: &Path) -> Vec<Problem> {
     let mut problems = Vec::new();
-    if let Some(number) = index.nonsense {
+    if let Some(number) = index.first_invalid {
         let what = format!("entry {number} is invalid");
         problems.push(Problem::of(path, what).at((number * E::LEN) as u64));
     }
@@ -63,11 +64,11 @@ fn form<E: Entry>(index: &Entries<E>, path: &Path) -> Vec<Problem> {
         let what = format!("the last entry is truncated after {} bytes", index.rest);
         problems.push(Problem::of(path, what));
     }
-    let falls = index.entries.windows(2).position(|two| match two {
+    let out_of_order = index.entries.windows(2).position(|two| match two {
         [earlier, later] => !later.follows(*earlier),
         _ => false,
     });
-    if let Some(number) = falls {
+    if let Some(number) = out_of_order {
         let what = format!("entry {} is out of order", number + 1);
         problems.push(Problem::of(path, what).at(((number + 1) * E::LEN) as u64));
     }
@@ -117,7 +118,7 @@ fn running_maximum(batches: &[BatchSummary]) -> Vec<TimestampMs> {
     batches.iter().scan(TimestampMs::NONE, maximum).collect()
 }
 
-fn time_entry(entry: &TimeEntry, scan: &Scan, youngest: &[TimestampMs]) -> Option<String> {
+fn time_entry(entry: &TimeEntry, scan: &Scan, max_timestamps: &[TimestampMs]) -> Option<String> {
     let (offset, indexed) = (entry.offset, entry.timestamp);
     let last = scan.batches.last().map(|seen| seen.last_offset);
     if last.is_none_or(|last| offset > last) {
@@ -125,7 +126,7 @@ fn time_entry(entry: &TimeEntry, scan: &Scan, youngest: &[TimestampMs]) -> Optio
         return readable.then(|| format!("offset {offset} is after the segment's last record"));
     }
     let until = scan.batches.partition_point(|seen| seen.base_offset <= offset);
-    let found = until.checked_sub(1).and_then(|at| youngest.get(at)).copied();
+    let found = until.checked_sub(1).and_then(|at| max_timestamps.get(at)).copied();
     match found {
         Some(found) if found == indexed => None,
         Some(found) => {

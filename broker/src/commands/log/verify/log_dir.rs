@@ -7,7 +7,7 @@ use storage::checkpoint::offsets;
 use storage::dir::Identity;
 
 use super::report::Problem;
-use super::segment::small;
+use super::segment::check_file;
 use crate::commands::log::files::Content;
 
 /// Returns the problems of these files.
@@ -15,12 +15,8 @@ pub(super) fn verify(inside: &[PathBuf]) -> io::Result<Vec<Problem>> {
     let mut problems = Vec::new();
     for path in inside {
         let problem = match Content::of(path) {
-            Some(Content::Identity) => {
-                small(path, |bytes| Identity::parse(bytes).err().map(|error| error.to_string()))?
-            }
-            Some(Content::Checkpoint(_)) => {
-                small(path, |bytes| offsets::parse(bytes).err().map(|error| error.to_string()))?
-            }
+            Some(Content::Identity) => check_file(path, Identity::parse)?,
+            Some(Content::Checkpoint(_)) => check_file(path, offsets::parse)?,
             _ => None,
         };
         problems.extend(problem);

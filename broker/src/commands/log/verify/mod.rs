@@ -20,7 +20,7 @@ use clap::Args;
 use cli::Failure;
 use cli::output::OutputArgs;
 
-use super::files::{FolderKind, cannot_read, list, partition_name};
+use super::files::{DirKind, cannot_read, list, partition_name};
 use progress::Progress;
 use report::Report;
 
@@ -41,20 +41,20 @@ pub struct Verify {
 impl Verify {
     /// Checks everything, and prints the results.
     pub(super) fn run(&self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let mut folders = Vec::new();
+        let mut dirs = Vec::new();
         let mut report = Report::default();
         for path in &self.paths {
-            folders.extend(partitions(path, &mut report)?);
+            dirs.extend(partitions(path, &mut report)?);
         }
-        let mut progress = Progress::over(&folders);
+        let mut progress = Progress::over(&dirs);
         let mut unread = Ok(());
-        for folder in &folders {
-            match partition::verify(folder, &mut progress) {
+        for dir in &dirs {
+            match partition::verify(dir, &mut progress) {
                 Ok(Some(partition)) => report.partitions.push(partition),
                 // It was deleted meanwhile.
                 Ok(None) => {}
-                // On a failing disk, the results for the other folders are all the more valuable.
-                Err(error) => unread = unread.and(Err(cannot_read(folder, &error))),
+                // On a failing disk, the results for the other directories are all the more valuable.
+                Err(error) => unread = unread.and(Err(cannot_read(dir, &error))),
             }
         }
         drop(progress);
@@ -71,9 +71,11 @@ impl Verify {
 fn partitions(path: &Path, report: &mut Report) -> Result<Vec<PathBuf>, Failure> {
     if !std::fs::metadata(path).map_err(|error| cannot_read(path, &error))?.is_dir() {
         let what = format!("{} is a file", path.display());
-        return Err(Failure::usage(what).advise("name its folder; `sapwood log dump` reads files"));
+        return Err(
+            Failure::usage(what).advise("pass its directory; `sapwood log dump` reads files")
+        );
     }
-    if FolderKind::of(path)? == FolderKind::Partition {
+    if DirKind::of(path)? == DirKind::Partition {
         return Ok(vec![path.to_owned()]);
     }
     let inside = list(path)?;

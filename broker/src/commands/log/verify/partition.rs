@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use protocol::ids::Offset;
 use storage::checkpoint::partition_metadata;
-use storage::segment::name::{Fate, FileKind, FileName};
+use storage::segment::name::{FileKind, FileName, FileState};
 
 use super::epochs::{self, FirstOffset};
 use super::progress::Progress;
@@ -17,37 +17,32 @@ use super::segment;
 /// The time after which the epoch checkpoint is read again, if it does not match the log.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// Checks the partition in `folder`; `None` if it is gone.
-pub(super) fn verify(
-    folder: &Path,
-    progress: &mut Progress,
-) -> io::Result<Option<PartitionReport>> {
-    let files = match files(folder) {
+/// Checks the partition in `dir`; `None` if it is gone.
+pub(super) fn verify(dir: &Path, progress: &mut Progress) -> io::Result<Option<PartitionReport>> {
+    let files = match files(dir) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         files => files?,
     };
-    let mut report = PartitionReport { folder: folder.to_owned(), ..PartitionReport::default() };
+    let mut report = PartitionReport { dir: dir.to_owned(), ..PartitionReport::default() };
     let bases: Vec<Offset> = of_kind(&files, FileKind::Log).map(|(base, _)| base).collect();
     let (mut state, mut first_offsets) = (ScanState::default(), Vec::new());
     for base in &bases {
         let newest = bases.last() == Some(base);
-        if let Some(scan) = segment::verify(folder, *base, state, newest, progress)? {
+        if let Some(scan) = segment::verify(dir, *base, state, newest, progress)? {
             state = scan.state;
-            let epochs = scan.epochs.iter();
-            first_offsets.extend(
-                epochs.map(|(epoch, offset, _)| FirstOffset { epoch: *epoch, offset: *offset }),
-            );
+            first_offsets.extend_from_slice(&scan.epochs);
             report.add(scan);
         }
     }
     if bases.is_empty() {
-        report.problems.push(Problem::of(folder, "it has no segments"));
+        report.problems.push(Problem::of(dir, "it has no segments"));
     }
     for (end, path) in of_kind(&files, FileKind::ProducerSnapshot) {
         report.problems.extend(segment::snapshot(path, end)?);
     }
-    report.problems.extend(checked_epochs(folder, &first_offsets)?);
-    report.problems.extend(metadata(folder)?);
+    report.problems.extend(checked_epochs(dir, &first_offsets)?);
+    let metadata = dir.join(partition_metadata::FILE_NAME);
+    report.problems.extend(segment::check_file(&metadata, partition_metadata::parse)?);
     Ok(Some(report))
 }
 
@@ -65,12 +60,12 @@ impl PartitionReport {
 }
 
 /// Returns the files of segments, in order.
-fn files(folder: &Path) -> io::Result<Vec<(FileName, PathBuf)>> {
+fn files(dir: &Path) -> io::Result<Vec<(FileName, PathBuf)>> {
     let mut files = Vec::new();
-    for entry in std::fs::read_dir(folder)? {
+    for entry in std::fs::read_dir(dir)? {
         let path = entry?.path();
         let name = path.file_name().and_then(|name| name.to_str()).and_then(FileName::parse);
-        files.extend(name.filter(|name| name.fate == Fate::Live).map(|name| (name, path)));
+        files.extend(name.filter(|name| name.state == FileState::Live).map(|name| (name, path)));
     }
     files.sort_by_key(|(name, _)| name.base);
     Ok(files)
@@ -82,17 +77,10 @@ fn of_kind(files: &[(FileName, PathBuf)], kind: FileKind) -> impl Iterator<Item 
 }
 
 /// Checks the epochs, if necessary twice: a running broker writes the checkpoint a moment after the batch.
-fn checked_epochs(folder: &Path, first_offsets: &[FirstOffset]) -> io::Result<Option<Problem>> {
-    if epochs::verify(folder, first_offsets)?.is_none() {
+fn checked_epochs(dir: &Path, first_offsets: &[FirstOffset]) -> io::Result<Option<Problem>> {
+    if epochs::verify(dir, first_offsets)?.is_none() {
         return Ok(None);
     }
     pause(PAUSE);
-    epochs::verify(folder, first_offsets)
-}
-
-fn metadata(folder: &Path) -> io::Result<Option<Problem>> {
-    let path = folder.join(partition_metadata::FILE_NAME);
-    segment::small(&path, |bytes| {
-        partition_metadata::parse(bytes).err().map(|error| error.to_string())
-    })
+    epochs::verify(dir, first_offsets)
 }

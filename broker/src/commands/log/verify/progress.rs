@@ -19,22 +19,22 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// Returns the progress for all files in these folders.
-    pub(super) fn over(folders: &[PathBuf]) -> Self {
+    /// Returns the progress for all files in these directories.
+    pub(super) fn over(dirs: &[PathBuf]) -> Self {
         let visible = shows_progress();
-        let total = if visible { folders.iter().map(|folder| size(folder)).sum() } else { 0 };
+        let total = if visible { dirs.iter().map(|dir| size(dir)).sum() } else { 0 };
         Self { shown: visible.then(now), total, done: 0, wrote: false }
     }
 
-    /// Adds bytes that have been read from a folder.
-    pub(super) fn add(&mut self, bytes: u64, folder: &Path) {
+    /// Adds bytes that have been read from a directory.
+    pub(super) fn add(&mut self, bytes: u64, dir: &Path) {
         self.done += bytes;
         if self.shown.is_none_or(|shown| now().duration_since(shown) < STEP) {
             return;
         }
         (self.shown, self.wrote) = (Some(now()), true);
         let percent = self.done.saturating_mul(100) / self.total.max(1);
-        let name = folder.file_name().unwrap_or_default().to_string_lossy();
+        let name = dir.file_name().unwrap_or_default().to_string_lossy();
         // Keep going even if the terminal is gone.
         let _ = write!(io::stderr(), "\r\x1b[K{:3} %  {name}", percent.min(100));
     }
@@ -53,7 +53,7 @@ fn now() -> Instant {
     Instant::now()
 }
 
-fn size(folder: &Path) -> u64 {
-    let inside = std::fs::read_dir(folder).into_iter().flatten().flatten();
+fn size(dir: &Path) -> u64 {
+    let inside = std::fs::read_dir(dir).into_iter().flatten().flatten();
     inside.filter_map(|entry| entry.metadata().ok()).map(|info| info.len()).sum()
 }

@@ -34,7 +34,7 @@ pub(super) struct Problem {
 /// A partition, as far as it could be read.
 #[derive(Debug, Default)]
 pub(super) struct PartitionReport {
-    pub(super) folder: PathBuf,
+    pub(super) dir: PathBuf,
     pub(super) segments: u64,
     pub(super) batches: u64,
     pub(super) records: u64,
@@ -106,7 +106,7 @@ impl PartitionReport {
         writeln!(
             out,
             "{}: {offsets}, {}, {}, {}, {} bytes{holes}: {state}",
-            self.folder.display(),
+            self.dir.display(),
             counted(self.segments, "segment"),
             counted_as(self.batches, "batch", "batches"),
             counted(self.records, "record"),
@@ -117,7 +117,7 @@ impl PartitionReport {
 
     fn json(&self) -> Value {
         json!({
-            "folder": self.folder.display().to_string(),
+            "folder": self.dir.display().to_string(),
             "segments": self.segments,
             "batches": self.batches,
             "records": self.records,
@@ -140,7 +140,7 @@ impl Report {
     /// Prints the report. Problems are sentences, so the text format uses lines instead of columns.
     pub(super) fn print(&self, out: &mut (dyn Write + Send), output: OutputArgs) -> io::Result<()> {
         match output.format {
-            OutputFormat::Table | OutputFormat::Wide => self.print_words(out),
+            OutputFormat::Table | OutputFormat::Wide => self.print_text(out),
             OutputFormat::Json => json(out, &self.document()),
             OutputFormat::Yaml => yaml(out, &self.document()),
             OutputFormat::Csv | OutputFormat::Name => output.print(out, &self.listing()),
@@ -148,11 +148,11 @@ impl Report {
     }
 
     /// Prints a line for each partition, and one for each problem.
-    fn print_words(&self, out: &mut (dyn Write + Send)) -> io::Result<()> {
+    fn print_text(&self, out: &mut (dyn Write + Send)) -> io::Result<()> {
         self.partitions.iter().try_for_each(|partition| partition.print(out))?;
         self.problems.iter().try_for_each(|problem| {
-            let folder = problem.file.parent().unwrap_or(Path::new(""));
-            writeln!(out, "{}:", folder.display())?;
+            let dir = problem.file.parent().unwrap_or(Path::new(""));
+            writeln!(out, "{}:", dir.display())?;
             problem.print(out)
         })
     }
@@ -171,7 +171,7 @@ impl Report {
         let mut listing = Listing::new(COLUMNS);
         for partition in &self.partitions {
             listing.row([
-                partition.folder.display().to_string().into(),
+                partition.dir.display().to_string().into(),
                 partition.segments.into(),
                 partition.batches.into(),
                 partition.records.into(),

@@ -8,6 +8,7 @@ use protocol::batch::{BatchHeader, RecordBatch};
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
 use storage::segment::Piece;
 
+use super::epochs::FirstOffset;
 use super::progress::Progress;
 use super::report::Problem;
 use crate::commands::log::files::segment_file;
@@ -36,8 +37,8 @@ pub(super) struct Scan {
     pub(super) records: u64,
     pub(super) bytes: u64,
     pub(super) holes: u64,
-    /// The first appearance of each epoch: the epoch, the offset, and the position in bytes.
-    pub(super) epochs: Vec<(LeaderEpoch, Offset, u64)>,
+    /// The first offset of each leader epoch.
+    pub(super) epochs: Vec<FirstOffset>,
     pub(super) state: ScanState,
     /// The position up to which batches could be read.
     pub(super) readable: u64,
@@ -45,7 +46,7 @@ pub(super) struct Scan {
 }
 
 /// The number of retries at the end of the newest segment, and the pause between them: a running broker may be writing there.
-const LOOKS: u32 = 25;
+const RETRIES: u32 = 25;
 const PAUSE: Duration = Duration::from_millis(40);
 
 /// Reads the segment at `path` with this base offset, which follows the batches in `state`.
@@ -58,24 +59,24 @@ pub(super) fn scan(
 ) -> io::Result<Scan> {
     let mut file = segment_file(path, u64::MAX)?;
     let mut scan = Scan { state, ..Scan::default() };
-    let folder = path.parent().unwrap_or(path);
-    let mut looks = if newest { LOOKS } else { 0 };
+    let dir = path.parent().unwrap_or(path);
+    let mut retries = if newest { RETRIES } else { 0 };
     while let Some(piece) = file.next()? {
         let place = match &piece {
             Piece::Batch { position, batch } => batch.verify_crc().err().map(|_| *position),
             Piece::Damage { position, .. } => Some(*position),
             Piece::Zeros { .. } => None,
         };
-        if let Some(position) = place.filter(|_| looks > 0) {
-            looks -= 1;
+        if let Some(position) = place.filter(|_| retries > 0) {
+            retries -= 1;
             pause(PAUSE);
-            file.look_again(position);
+            file.rewind(position);
             continue;
         }
         match piece {
             Piece::Batch { position, batch } => {
                 scan.batch(path, base, position, &batch);
-                progress.add(batch.size_in_bytes() as u64, folder);
+                progress.add(batch.size_in_bytes() as u64, dir);
                 scan.readable = file.position();
             }
             Piece::Zeros { .. } => {}
@@ -101,7 +102,8 @@ impl Scan {
         let placed = |what| Problem::of(path, what).at(position).offset(header.base_offset);
         self.problems.extend(problems.into_iter().flatten().map(placed));
         if self.state.epoch != Some(header.partition_leader_epoch) {
-            self.epochs.push((header.partition_leader_epoch, header.base_offset, position));
+            let (epoch, offset) = (header.partition_leader_epoch, header.base_offset);
+            self.epochs.push(FirstOffset { epoch, offset });
         }
         let follows = self.state.last_offset.map(|last| last.get() + 1);
         if follows.is_some_and(|next| header.base_offset.get() > next) {
@@ -161,7 +163,7 @@ fn content(batch: &RecordBatch, counted: &mut u64) -> Option<String> {
         (count, previous) = (count + 1, Some(offset));
     }
     *counted += count;
-    let announced = batch.header().record_count;
-    (i64::from(announced) != count as i64)
-        .then(|| format!("the batch header says {announced} records, not {count}"))
+    let declared = batch.header().record_count;
+    (i64::from(declared) != count as i64)
+        .then(|| format!("the batch header says {declared} records, not {count}"))
 }

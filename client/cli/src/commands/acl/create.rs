@@ -51,24 +51,24 @@ impl Create {
                 .advise("sapwood acl create --allow ada --topic logs --operation read"));
         }
         let mut outcome = Outcome::default();
-        let mut made = Vec::new();
+        let mut succeeded = Vec::new();
         for (acl, created) in acls.iter().zip(self.brokers.admin()?.create_acls(&acls).await?) {
             match created {
-                Ok(()) => made.push(acl.clone()),
+                Ok(()) => succeeded.push(acl.clone()),
                 Err(error) => outcome.failed(error.into()),
             }
         }
-        if !made.is_empty() {
-            self.output.print(out, &table(&made))?;
+        if !succeeded.is_empty() {
+            self.output.print(out, &table(&succeeded))?;
         }
         outcome.done()
     }
 
     fn entries(&self) -> Vec<Acl> {
-        let allowed = self.allow.iter().map(|who| (who, Permission::Allow));
-        let people = allowed.chain(self.deny.iter().map(|who| (who, Permission::Deny)));
+        let allowed = self.allow.iter().map(|user| (user, Permission::Allow));
+        let grantees = allowed.chain(self.deny.iter().map(|user| (user, Permission::Deny)));
         let mut acls = Vec::new();
-        for (principal, permission) in people {
+        for (principal, permission) in grantees {
             for (resource, name) in self.resources.named() {
                 acls.extend(self.operations(resource).into_iter().map(|operation| Acl {
                     resource,

@@ -40,20 +40,12 @@ impl Delete {
             operation: self.operation,
             ..AclFilter::default()
         };
-        let named = self.resources.named().into_iter().map(|(resource, name)| AclFilter {
-            resource: Some(resource),
-            name: Some(name),
-            pattern: PatternFilter::Of(self.resources.pattern(resource)),
-            ..all.clone()
-        });
-        let mut filters: Vec<AclFilter> = named.collect();
-        if filters.is_empty() {
-            if self.user.is_none() {
-                return Err(Failure::usage("no filter is given")
-                    .advise("select a user (--user) or a resource (--topic, --group, --cluster)"));
-            }
-            filters.push(all);
+        if self.user.is_none() && self.resources.named().is_empty() {
+            return Err(Failure::usage("no filter was given")
+                .advise("select a user (--user) or a resource (--topic, --group, --cluster)"));
         }
+        let pattern = |resource| PatternFilter::Of(self.resources.pattern(resource));
+        let filters = self.resources.filters(all, pattern);
         let mut found = Vec::new();
         for filter in &filters {
             found.extend(admin.describe_acls(filter).await?);

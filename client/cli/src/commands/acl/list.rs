@@ -30,16 +30,7 @@ impl List {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
         let all = AclFilter { principal: self.user.clone(), ..AclFilter::default() };
-        let named = self.resources.named().into_iter().map(|(resource, name)| AclFilter {
-            resource: Some(resource),
-            name: Some(name),
-            pattern: PatternFilter::Match,
-            ..all.clone()
-        });
-        let mut filters: Vec<AclFilter> = named.collect();
-        if filters.is_empty() {
-            filters.push(all);
-        }
+        let filters = self.resources.filters(all, |_| PatternFilter::Match);
         let mut found = Vec::new();
         for filter in &filters {
             found.extend(admin.describe_acls(filter).await?);

@@ -1,6 +1,7 @@
 //! The resources that an entry applies to.
 
 use clap::Args;
+use client::admin::{AclFilter, PatternFilter};
 use protocol::acl::{CLUSTER_NAME, PatternType, ResourceType};
 
 /// The arguments.
@@ -34,6 +35,22 @@ impl ResourceArgs {
         all.extend(of(ResourceType::TransactionalId, &self.transactional_id));
         all.extend(self.cluster.then(|| (ResourceType::Cluster, CLUSTER_NAME.to_owned())));
         all
+    }
+
+    /// Narrows the filter `all` to each resource. Returns only `all` if there are no resources.
+    pub(super) fn filters(
+        &self,
+        all: AclFilter,
+        pattern: impl Fn(ResourceType) -> PatternFilter,
+    ) -> Vec<AclFilter> {
+        let filters = self.named().into_iter().map(|(resource, name)| AclFilter {
+            resource: Some(resource),
+            name: Some(name),
+            pattern: pattern(resource),
+            ..all.clone()
+        });
+        let filters: Vec<AclFilter> = filters.collect();
+        if filters.is_empty() { vec![all] } else { filters }
     }
 
     /// Returns the pattern type for a kind of resource. The cluster has only one name.

@@ -8,6 +8,7 @@ use client::connection::{Versions, supported_versions};
 use protocol::ids::NodeId;
 use protocol::messages::ApiKey;
 
+use super::config::missing;
 use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Column, Listing, OutputArgs};
@@ -39,18 +40,14 @@ impl ApiVersions {
         let view = admin.cluster().refresh(Wanted::Brokers).await?;
         let mut outcome = Outcome::default();
         let mut listing = Listing::new(COLUMNS);
-        let is_meant = |id: &&NodeId| self.ids.is_empty() || self.ids.contains(&id.get());
-        for id in view.brokers.keys().filter(is_meant) {
-            let versions = admin.api_versions(*id).await.map_err(Failure::from);
-            if let Some(versions) = outcome.note(versions) {
+        let is_selected = |id: &&NodeId| self.ids.is_empty() || self.ids.contains(&id.get());
+        for id in view.brokers.keys().filter(is_selected) {
+            if let Some(versions) = outcome.note(admin.api_versions(*id).await) {
                 list(*id, &versions, &mut listing);
             }
         }
         if let Some(id) = self.ids.iter().find(|id| !view.brokers.contains_key(&NodeId(**id))) {
-            outcome.failed(
-                Failure::missing(format!("there is no live broker {id}"))
-                    .advise("`sapwood cluster brokers` lists the brokers"),
-            );
+            outcome.failed(missing(Some(*id)));
         }
         self.output.print(out, &listing)?;
         outcome.done()

@@ -10,19 +10,19 @@ use futures::future::join_all;
 use protocol::ids::{NodeId, TopicName};
 use tokio::time::timeout;
 
-use crate::commands::topic::facts::{Facts, is_under_replicated};
+use crate::commands::topic::facts::{TopicConfigs, is_under_replicated};
 
 /// The maximum number of partitions to name. The others are only counted.
 const NAMED_MAX: usize = 3;
 /// A file system is nearly full if less than this fraction is free (1/20),
-const FREE_PART_MIN: i64 = 20;
+const FREE_FRACTION_MIN: i64 = 20;
 /// unless at least this many bytes are free: 5 % of a large disk lasts for days.
 const FREE_ENOUGH: i64 = 10 << 30;
 
 /// The time after which a silent voter counts as down. Voters fetch several times per second.
 const VOTER_SILENT_MS: i64 = 3_000;
 /// The time after which a broker that does not respond counts as down. A health check must not wait for it.
-const GREETING_WAIT: Duration = Duration::from_secs(3);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The result of a check.
 #[derive(Debug)]
@@ -41,21 +41,21 @@ impl Check {
 
 /// Runs all checks.
 pub(crate) async fn all(admin: &Admin) -> Result<Vec<Check>, Error> {
-    let (mut checks, answering) = look(admin).await?;
-    checks.push(disks(admin, &answering).await);
+    let (mut checks, responding) = check_cluster(admin).await?;
+    checks.push(disks(admin, &responding).await);
     Ok(checks)
 }
 
 /// Runs all checks except for the disks, for callers that examine those in more detail.
-pub(crate) async fn beside_disks(admin: &Admin) -> Result<Vec<Check>, Error> {
-    Ok(look(admin).await?.0)
+pub(crate) async fn without_disks(admin: &Admin) -> Result<Vec<Check>, Error> {
+    Ok(check_cluster(admin).await?.0)
 }
 
 /// Runs all checks except for the disks. Also returns the brokers that respond.
-async fn look(admin: &Admin) -> Result<(Vec<Check>, Vec<NodeId>), Error> {
+async fn check_cluster(admin: &Admin) -> Result<(Vec<Check>, Vec<NodeId>), Error> {
     let view = admin.cluster().refresh(Wanted::All).await?;
     let small = too_few_in_sync(admin, &view).await?;
-    let (controller, (brokers, answering), fenced) =
+    let (controller, (brokers, responding), fenced) =
         tokio::join!(controller(admin), brokers(admin, &view), fenced(admin));
     let checks = vec![
         controller,
@@ -68,14 +68,14 @@ async fn look(admin: &Admin) -> Result<(Vec<Check>, Vec<NodeId>), Error> {
         Check { name: "replicas are in sync", problems: partitions(&view, is_under_replicated) },
         Check { name: "acks=all writes are possible", problems: small },
     ];
-    Ok((checks, answering))
+    Ok((checks, responding))
 }
 
 async fn controller(admin: &Admin) -> Check {
     let problem = match admin.active_controller().await {
         Ok(Some(_)) => None,
         Ok(None) => Some(
-            "no majority of the controllers answers: existing leaders continue to serve, but \
+            "no majority of the controllers responds: existing leaders continue to serve, but \
              topics cannot change and no leader can be elected"
                 .to_owned(),
         ),
@@ -86,22 +86,22 @@ async fn controller(admin: &Admin) -> Check {
 
 /// Checks that each live broker responds at its advertised address. Also returns the brokers that respond.
 async fn brokers(admin: &Admin, view: &ClusterView) -> (Check, Vec<NodeId>) {
-    let greet = async |(id, broker): (&NodeId, &Broker)| {
-        let greeting = admin.cluster().node(*id, Lane::Ordinary);
-        match timeout(GREETING_WAIT, greeting).await {
+    let probe = async |(id, broker): (&NodeId, &Broker)| {
+        let connecting = admin.cluster().node(*id, Lane::Ordinary);
+        match timeout(CONNECT_TIMEOUT, connecting).await {
             Ok(Ok(_)) => Ok(*id),
             Ok(Err(error)) => Err(error.to_string()),
-            Err(_) => Err(format!("broker {id} does not answer at {}", broker.address)),
+            Err(_) => Err(format!("broker {id} does not respond at {}", broker.address)),
         }
     };
-    let (mut answering, mut problems) = (Vec::new(), Vec::new());
-    for greeted in join_all(view.brokers.iter().map(greet)).await {
-        match greeted {
-            Ok(id) => answering.push(id),
+    let (mut responding, mut problems) = (Vec::new(), Vec::new());
+    for probed in join_all(view.brokers.iter().map(probe)).await {
+        match probed {
+            Ok(id) => responding.push(id),
             Err(problem) => problems.push(problem),
         }
     }
-    (Check { name: "brokers answer", problems }, answering)
+    (Check { name: "brokers answer", problems }, responding)
 }
 
 async fn fenced(admin: &Admin) -> Check {
@@ -116,10 +116,10 @@ async fn fenced(admin: &Admin) -> Check {
 }
 
 /// Lists the partitions with a problem: the first ones by name, the others as a count.
-fn partitions(view: &ClusterView, is_wrong: fn(&Partition) -> bool) -> Vec<String> {
+fn partitions(view: &ClusterView, is_affected: fn(&Partition) -> bool) -> Vec<String> {
     let named = view.topics.values().flat_map(|topic| {
-        let wrong = topic.partitions.iter().filter(|partition| is_wrong(partition));
-        wrong.map(|partition| format!("{}-{}", topic.name, partition.index))
+        let affected = topic.partitions.iter().filter(|partition| is_affected(partition));
+        affected.map(|partition| format!("{}-{}", topic.name, partition.index))
     });
     shortened(named.collect())
 }
@@ -133,12 +133,12 @@ async fn too_few_in_sync(admin: &Admin, view: &ClusterView) -> Result<Vec<String
         .filter(|topic| topic.partitions.iter().any(is_under_replicated))
         .map(|topic| &topic.name)
         .collect();
-    let facts = Facts::of(admin, suspects.iter().copied()).await?;
+    let configs = TopicConfigs::of(admin, suspects.iter().copied()).await?;
     let mut named = Vec::new();
     for topic in suspects.iter().filter_map(|name| view.topics.get(*name)) {
-        let wanted = facts.min_in_sync(&topic.name).unwrap_or(1);
-        let wrong = topic.partitions.iter().filter(|partition| partition.in_sync.len() < wanted);
-        named.extend(wrong.map(|partition| format!("{}-{}", topic.name, partition.index)));
+        let wanted = configs.min_in_sync(&topic.name).unwrap_or(1);
+        let affected = topic.partitions.iter().filter(|partition| partition.in_sync.len() < wanted);
+        named.extend(affected.map(|partition| format!("{}-{}", topic.name, partition.index)));
     }
     Ok(shortened(named))
 }
@@ -146,14 +146,14 @@ async fn too_few_in_sync(admin: &Admin, view: &ClusterView) -> Result<Vec<String
 /// Checks that this broker can stop without affecting clients, for scripts that restart brokers one at a time.
 pub(crate) async fn can_stop(admin: &Admin, id: NodeId) -> Result<Vec<Check>, Error> {
     let view = admin.cluster().refresh(Wanted::All).await?;
-    let facts = Facts::of(admin, view.topics.keys()).await?;
+    let configs = TopicConfigs::of(admin, view.topics.keys()).await?;
     // A broker that has just failed may still be in the ISR.
-    let (_, answering) = brokers(admin, &view).await;
-    let stays = |other: &&NodeId| **other != id && answering.contains(other);
+    let (_, responding) = brokers(admin, &view).await;
+    let stays = |other: &&NodeId| **other != id && responding.contains(other);
     let mut alone = Vec::new();
     let mut too_few = Vec::new();
     for topic in view.topics.values() {
-        let wanted = facts.min_in_sync(&topic.name).unwrap_or(1);
+        let wanted = configs.min_in_sync(&topic.name).unwrap_or(1);
         for partition in topic.partitions.iter().filter(|one| one.in_sync.contains(&id)) {
             let left = partition.in_sync.iter().filter(stays).count();
             let name = format!("{}-{}", topic.name, partition.index);
@@ -206,8 +206,8 @@ pub(crate) fn shortened(mut named: Vec<String>) -> Vec<String> {
 
 /// Checks that every log directory of these brokers works and has free space.
 async fn disks(admin: &Admin, brokers: &[NodeId]) -> Check {
-    let asking = brokers.iter().map(|broker| admin.log_dirs_with(*broker, &[]));
-    let problems = join_all(asking).await.into_iter().flat_map(|dirs| {
+    let requests = brokers.iter().map(|broker| admin.log_dirs_with(*broker, &[]));
+    let problems = join_all(requests).await.into_iter().flat_map(|dirs| {
         let dirs = dirs.unwrap_or_else(|error| vec![(String::new(), Err(error))]);
         dirs.into_iter().filter_map(|(_, dir)| match dir {
             Ok(dir) => nearly_full(&dir),
@@ -219,7 +219,7 @@ async fn disks(admin: &Admin, brokers: &[NodeId]) -> Check {
 
 fn nearly_full(dir: &LogDir) -> Option<String> {
     let (usable, total) = (dir.usable_bytes?, dir.total_bytes?);
-    (usable < FREE_ENOUGH && usable < total / FREE_PART_MIN).then(|| {
+    (usable < FREE_ENOUGH && usable < total / FREE_FRACTION_MIN).then(|| {
         let free = u64::try_from(usable).map(crate::output::size).unwrap_or_default();
         format!("{} has only {free} left", dir.path)
     })

@@ -35,7 +35,7 @@ pub struct Upgrade {
 }
 
 /// A feature, as supported by all brokers together.
-struct Agreed {
+struct CommonFeature {
     level: i16,
     /// The levels that every broker supports.
     common: RangeInclusive<i16>,
@@ -51,7 +51,9 @@ const COLUMNS: &[Column] = &[
 impl Features {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let mut listing = Listing::new(COLUMNS);
-        for (name, Agreed { level, common }) in agreed(&self.brokers.admin()?).await? {
+        for (name, CommonFeature { level, common }) in
+            common_features(&self.brokers.admin()?).await?
+        {
             let (first, last) = common.into_inner();
             listing.row([name.into(), level.into(), first.into(), last.into()]);
         }
@@ -62,8 +64,8 @@ impl Features {
 impl Upgrade {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
-        let agreed = agreed(&admin).await?;
-        let raised = agreed.iter().filter(|(_, feature)| *feature.common.end() > feature.level);
+        let features = common_features(&admin).await?;
+        let raised = features.iter().filter(|(_, feature)| *feature.common.end() > feature.level);
         let changes: Vec<FeatureChange> = raised
             .map(|(name, feature)| FeatureChange {
                 name: name.clone(),
@@ -74,7 +76,7 @@ impl Upgrade {
             return Ok(writeln!(out, "all features are at the highest common level")?);
         }
         for FeatureChange { name, level } in &changes {
-            writeln!(out, "{name}: {} -> {level}", agreed[name].level)?;
+            writeln!(out, "{name}: {} -> {level}", features[name].level)?;
         }
         if self.confirm.dry_run {
             admin.update_features(&changes, UpgradeType::Upgrade, true).await?;
@@ -88,29 +90,29 @@ impl Upgrade {
     }
 }
 
-async fn agreed(admin: &Admin) -> Result<BTreeMap<String, Agreed>, Failure> {
+async fn common_features(admin: &Admin) -> Result<BTreeMap<String, CommonFeature>, Failure> {
     let view = admin.cluster().refresh(Wanted::Brokers).await?;
-    let mut agreed: BTreeMap<String, Agreed> = BTreeMap::new();
+    let mut features: BTreeMap<String, CommonFeature> = BTreeMap::new();
     let mut is_first = true;
     for broker in view.brokers.keys() {
         let known = admin.features(Some(*broker)).await?.known;
         // The cluster cannot use a feature that one broker does not support.
-        agreed.retain(|name, _| known.iter().any(|feature| feature.name == *name));
+        features.retain(|name, _| known.iter().any(|feature| feature.name == *name));
         for feature in known {
             let (first, last) = feature.supported.into_inner();
-            match agreed.get_mut(&feature.name) {
-                Some(Agreed { level, common }) => {
+            match features.get_mut(&feature.name) {
+                Some(CommonFeature { level, common }) => {
                     *level = feature.level.max(*level);
                     *common = first.max(*common.start())..=last.min(*common.end());
                 }
                 None if is_first => {
-                    let of_one = Agreed { level: feature.level, common: first..=last };
-                    agreed.insert(feature.name, of_one);
+                    let of_one = CommonFeature { level: feature.level, common: first..=last };
+                    features.insert(feature.name, of_one);
                 }
                 None => {}
             }
         }
         is_first = false;
     }
-    Ok(agreed)
+    Ok(features)
 }

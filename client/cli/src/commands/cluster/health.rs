@@ -39,19 +39,19 @@ impl Health {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
         if self.watch.is_on() {
-            let look = async |out: &mut (dyn Write + Send)| {
-                let (_, wrong) = self.look(&admin, out).await?;
-                let is_enough = self.exit_when_healthy && wrong == 0;
+            let check = async |out: &mut (dyn Write + Send)| {
+                let (_, failed) = self.check(&admin, out).await?;
+                let is_enough = self.exit_when_healthy && failed == 0;
                 Ok(if is_enough { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
             };
-            return self.watch.looking(out, look).await;
+            return self.watch.repeat(out, check).await;
         }
-        match self.look(&admin, out).await? {
+        match self.check(&admin, out).await? {
             (_, 0) => Ok(()),
-            (of, wrong) => {
+            (of, failed) => {
                 let what = match self.can_stop {
                     Some(id) => format!("broker {id} cannot be stopped safely"),
-                    None => format!("the cluster is not healthy: {wrong} of {of} checks failed"),
+                    None => format!("the cluster is not healthy: {failed} of {of} checks failed"),
                 };
                 Err(Failure::unhealthy(what))
             }
@@ -59,7 +59,7 @@ impl Health {
     }
 
     /// Runs the checks once and prints them. Returns the number of checks and of failures.
-    async fn look(
+    async fn check(
         &self,
         admin: &Admin,
         out: &mut (dyn Write + Send),

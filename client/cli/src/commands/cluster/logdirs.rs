@@ -37,8 +37,8 @@ impl Logdirs {
             if !self.ids.is_empty() && !self.ids.contains(&broker.get()) {
                 continue;
             }
-            for dir in outcome.note(dirs.map_err(Failure::from)).unwrap_or_default() {
-                let Some(dir) = outcome.note(dir.map_err(Failure::from)) else { continue };
+            for dir in outcome.note(dirs).unwrap_or_default() {
+                let Some(dir) = outcome.note(dir) else { continue };
                 let size = dir.partitions.iter().map(|partition| partition.size_bytes).sum();
                 listing.row([
                     broker.into(),

@@ -15,7 +15,7 @@ use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs, counted};
 
-/// The interval at which --wait checks the progress.
+/// The interval at which `--wait` checks the progress.
 const LOOK: Duration = Duration::from_millis(500);
 
 /// The arguments of `drain`.

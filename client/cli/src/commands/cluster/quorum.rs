@@ -14,7 +14,7 @@ use crate::output::{Cell, Column, Listing, OutputArgs, Page};
 /// The arguments.
 #[derive(Debug, Args)]
 pub struct Quorum {
-    /// Controllers to ask instead of brokers, by the address of their controller listener
+    /// Controllers to query instead of brokers, by the address of their controller listener
     #[arg(long, value_name = "HOST:PORT,…", conflicts_with = "brokers")]
     bootstrap_controller: Option<String>,
     #[command(flatten)]

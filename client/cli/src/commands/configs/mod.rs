@@ -6,7 +6,6 @@ use std::io::Write;
 
 use client::admin::{Admin, ConfigChange, ConfigEntry, Resource};
 use client::settings::Settings;
-use protocol::ids::TopicName;
 
 use crate::failure::Failure;
 use crate::output::{Cell, Column, Listing};
@@ -21,14 +20,6 @@ const COLUMNS: &[Column] = &[
     Column::text("read_only").wide(),
     Column::text("sensitive").wide(),
 ];
-
-/// Returns the settings of a topic, sorted by name.
-pub(super) async fn of_topic(
-    admin: &Admin,
-    topic: &TopicName,
-) -> Result<Vec<ConfigEntry>, Failure> {
-    of(admin, Resource::Topic(topic.to_string())).await
-}
 
 /// Returns the settings of a resource, sorted by name.
 pub(super) async fn of(admin: &Admin, resource: Resource) -> Result<Vec<ConfigEntry>, Failure> {

@@ -8,11 +8,11 @@ use protocol::ids::NodeId;
 use super::finding::Finding;
 
 /// Returns a finding for each broker whose clock is wrong, or a single one if all clocks are right. The check of the log dirs reports
-/// brokers that do not answer.
+/// brokers that do not respond.
 pub(super) async fn all(admin: &Admin) -> Vec<Finding> {
     let Ok(clocks) = admin.wrong_clocks().await else { return Vec::new() };
     if clocks.iter().all(|(_, skew)| matches!(skew, Ok(None))) {
-        return vec![Finding::fine("clocks", "the clocks of all brokers agree")];
+        return vec![Finding::ok("clocks", "the clocks of all brokers agree")];
     }
     let wrong = clocks.into_iter().filter_map(|(broker, skew)| Some(wrong(broker, skew.ok()??)));
     wrong.collect()
@@ -25,5 +25,5 @@ fn wrong(broker: NodeId, ClockSkew { ahead_ms }: ClockSkew) -> Finding {
         "{apart:#} {side} the clocks of the other nodes: no records or offsets expire on this broker"
     );
     let advice = "correct the clock, and keep all clocks synchronized (NTP)".to_owned();
-    Finding::wrong(format!("clock of broker {broker}"), detail, Some(advice))
+    Finding::error(format!("clock of broker {broker}"), detail, Some(advice))
 }

@@ -2,7 +2,7 @@
 
 use client::admin::Admin;
 use client::cluster::{Broker, Cluster, Lane, Wanted};
-use client::error::{Error, Kind};
+use client::error::Kind;
 use client::platform::is_loopback;
 use protocol::messages::ApiKey;
 
@@ -25,7 +25,7 @@ const NEEDED: &[ApiKey] = &[
 pub(super) async fn all(cluster: Cluster) -> Vec<Finding> {
     let view = match cluster.refresh(Wanted::Brokers).await {
         Ok(view) => view,
-        Err(error) => return vec![failed("cluster", &error)],
+        Err(error) => return vec![Finding::failed("cluster", &error)],
     };
     let mut findings = Vec::new();
     for broker in view.brokers.values() {
@@ -36,17 +36,17 @@ pub(super) async fn all(cluster: Cluster) -> Vec<Finding> {
     if let Err(error) = admin.quorum().await
         && error.kind() == Kind::Denied
     {
-        findings.push(failed("rights", &error));
+        findings.push(Finding::failed("rights", &error));
         return findings;
     }
-    match checks::beside_disks(&admin).await {
+    match checks::without_disks(&admin).await {
         Ok(checks) => findings.extend(checks.into_iter().map(|check| match check.is_ok() {
-            true => Finding::fine(check.name, "yes"),
-            false => Finding::wrong(check.name, check.problems.join("; "), None),
+            true => Finding::ok(check.name, "yes"),
+            false => Finding::error(check.name, check.problems.join("; "), None),
         })),
-        Err(error) => findings.push(failed("health", &error)),
+        Err(error) => findings.push(Finding::failed("health", &error)),
     }
-    // The checks above report why metadata is unavailable, and a user may lack the right to read the settings of topics.
+    // The checks above report why metadata is unavailable, and a user may not be authorized to read the settings of topics.
     findings.extend(replication::all(&admin).await.unwrap_or_default());
     findings.extend(disks::all(&admin).await);
     findings.extend(clocks::all(&admin).await);
@@ -54,32 +54,28 @@ pub(super) async fn all(cluster: Cluster) -> Vec<Finding> {
     findings
 }
 
-fn failed(check: &str, error: &Error) -> Finding {
-    Finding::wrong(check, error.to_string(), error.advice())
-}
-
 /// Checks that a broker is reachable at its advertised address, and supports the APIs that are needed.
 async fn advertised(cluster: &Cluster, broker: &Broker) -> Finding {
     let check = format!("broker {} at {}", broker.id, broker.address);
     let connection = match cluster.node(broker.id, Lane::Ordinary).await {
         Ok(connection) => connection,
-        Err(error) => return failed(&check, &error),
+        Err(error) => return Finding::failed(&check, &error),
     };
     let refused = |api: &&ApiKey| connection.versions().pick(**api, connection.address()).is_err();
     let missing: Vec<String> =
         NEEDED.iter().filter(refused).map(|api| format!("{api:?}")).collect();
     if !missing.is_empty() {
         let detail = format!("no common version of {}", missing.join(", "));
-        return Finding::wrong(check, detail, Some("use a broker of Kafka 2.1 or newer".into()));
+        return Finding::error(check, detail, Some("use Kafka 2.1 or newer".into()));
     }
     let bootstrap = cluster.options().bootstrap.iter();
     if is_loopback(&broker.address.host) && bootstrap.clone().all(|given| !is_loopback(&given.host))
     {
-        return Finding::doubtful(
+        return Finding::warning(
             check,
             "it advertises a loopback address, which clients on other machines cannot reach",
             format!("set advertised.listeners on broker {}", broker.id),
         );
     }
-    Finding::fine(check, "answers at its advertised address")
+    Finding::ok(check, "responds at its advertised address")
 }

@@ -16,20 +16,17 @@ const FREE_PERCENT_MIN: i64 = 2;
 pub(super) async fn all(admin: &Admin) -> Vec<Finding> {
     let brokers = match admin.log_dirs_by_path().await {
         Ok(brokers) => brokers,
-        Err(error) => {
-            return vec![Finding::wrong("log dirs", error.to_string(), error.advice())];
-        }
+        Err(error) => return vec![Finding::failed("log dirs", &error)],
     };
     let mut findings = Vec::new();
     for (broker, dirs) in brokers {
         match dirs {
             Ok(dirs) => findings.extend(dirs.into_iter().flat_map(|(path, dir)| match dir {
-                Ok(dir) => [vec![room(broker, &dir)], lost(broker, &dir)].concat(),
-                Err(error) => vec![Finding::wrong(named(broker, &path), error.to_string(), None)],
+                Ok(dir) => [vec![free_space(broker, &dir)], lost(broker, &dir)].concat(),
+                Err(error) => vec![Finding::error(named(broker, &path), error.to_string(), None)],
             })),
             Err(error) => {
-                let check = format!("log dirs of broker {broker}");
-                findings.push(Finding::wrong(check, error.to_string(), error.advice()));
+                findings.push(Finding::failed(&format!("log dirs of broker {broker}"), &error));
             }
         }
     }
@@ -41,11 +38,11 @@ fn named(broker: NodeId, path: &str) -> String {
 }
 
 /// Checks the free space of a working directory.
-fn room(broker: NodeId, dir: &LogDir) -> Finding {
+fn free_space(broker: NodeId, dir: &LogDir) -> Finding {
     let check = named(broker, &dir.path);
     let (Some(usable), Some(total)) = (dir.usable_bytes, dir.total_bytes.filter(|all| *all > 0))
     else {
-        return Finding::fine(check, "works (brokers before Kafka 3.3 do not report free space)");
+        return Finding::ok(check, "works (brokers before Kafka 3.3 do not report free space)");
     };
     let bytes = |bytes: i64| size(u64::try_from(bytes).unwrap_or(0));
     let percent = i128::from(usable) * 100 / i128::from(total);
@@ -54,11 +51,11 @@ fn room(broker: NodeId, dir: &LogDir) -> Finding {
         "`sapwood topic usage` shows the largest topics: reduce retention.ms, trim topics, or give broker {broker} a larger disk"
     );
     if percent < FREE_PERCENT_MIN.into() {
-        Finding::wrong(check, detail, Some(advice))
+        Finding::error(check, detail, Some(advice))
     } else if percent < FREE_PERCENT_LOW.into() {
-        Finding::doubtful(check, detail, advice)
+        Finding::warning(check, detail, advice)
     } else {
-        Finding::fine(check, detail)
+        Finding::ok(check, detail)
     }
 }
 
@@ -74,7 +71,7 @@ fn lost(broker: NodeId, dir: &LogDir) -> Vec<Finding> {
             "stop broker {broker} and restore {}/{id} before more records are written; to continue without them, restart it",
             dir.path
         );
-        Some(Finding::wrong(format!("records of {id} on broker {broker}"), detail, Some(advice)))
+        Some(Finding::error(format!("records of {id} on broker {broker}"), detail, Some(advice)))
     };
     dir.partitions.iter().filter_map(finding).collect()
 }
@@ -87,16 +84,17 @@ mod tests {
     fn verdict(usable_bytes: Option<i64>) -> Verdict {
         let path = "/data".into();
         let total_bytes = usable_bytes.map(|_| 1000 << 30);
-        room(NodeId(1), &LogDir { path, total_bytes, usable_bytes, partitions: Vec::new() }).verdict
+        free_space(NodeId(1), &LogDir { path, total_bytes, usable_bytes, partitions: Vec::new() })
+            .verdict
     }
 
     #[test]
     fn a_disk_is_reported_before_it_is_full() {
-        assert_eq!(verdict(Some(100 << 30)), Verdict::Fine);
-        assert_eq!(verdict(Some((100 << 30) - 1)), Verdict::Doubtful);
-        assert_eq!(verdict(Some(20 << 30)), Verdict::Doubtful);
-        assert_eq!(verdict(Some((20 << 30) - 1)), Verdict::Wrong);
-        assert_eq!(verdict(Some(0)), Verdict::Wrong);
-        assert_eq!(verdict(None), Verdict::Fine);
+        assert_eq!(verdict(Some(100 << 30)), Verdict::Ok);
+        assert_eq!(verdict(Some((100 << 30) - 1)), Verdict::Warning);
+        assert_eq!(verdict(Some(20 << 30)), Verdict::Warning);
+        assert_eq!(verdict(Some((20 << 30) - 1)), Verdict::Error);
+        assert_eq!(verdict(Some(0)), Verdict::Error);
+        assert_eq!(verdict(None), Verdict::Ok);
     }
 }

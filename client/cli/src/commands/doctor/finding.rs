@@ -4,19 +4,19 @@
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     /// There is no problem.
-    Fine,
+    Ok,
     /// It works, but may cause problems later.
-    Doubtful,
+    Warning,
     /// It does not work.
-    Wrong,
+    Error,
 }
 
 impl Verdict {
     pub(super) fn word(self) -> &'static str {
         match self {
-            Self::Fine => "ok",
-            Self::Doubtful => "warning",
-            Self::Wrong => "wrong",
+            Self::Ok => "ok",
+            Self::Warning => "warning",
+            Self::Error => "wrong",
         }
     }
 }
@@ -34,25 +34,30 @@ pub(super) struct Finding {
 }
 
 impl Finding {
-    pub(super) fn fine(check: impl Into<String>, detail: impl Into<String>) -> Self {
+    pub(super) fn ok(check: impl Into<String>, detail: impl Into<String>) -> Self {
         let (check, detail) = (check.into(), detail.into());
-        Self { check, verdict: Verdict::Fine, detail, advice: None }
+        Self { check, verdict: Verdict::Ok, detail, advice: None }
     }
 
-    pub(super) fn doubtful(
+    pub(super) fn warning(
         check: impl Into<String>,
         detail: impl Into<String>,
         advice: impl Into<String>,
     ) -> Self {
         let advice = Some(advice.into());
-        Self { verdict: Verdict::Doubtful, advice, ..Self::fine(check, detail) }
+        Self { verdict: Verdict::Warning, advice, ..Self::ok(check, detail) }
     }
 
-    pub(super) fn wrong(
+    /// Creates the finding of a check whose request failed.
+    pub(super) fn failed(check: &str, error: &client::error::Error) -> Self {
+        Self::error(check, error.to_string(), error.advice())
+    }
+
+    pub(super) fn error(
         check: impl Into<String>,
         detail: impl Into<String>,
         advice: Option<String>,
     ) -> Self {
-        Self { verdict: Verdict::Wrong, advice, ..Self::fine(check, detail) }
+        Self { verdict: Verdict::Error, advice, ..Self::ok(check, detail) }
     }
 }

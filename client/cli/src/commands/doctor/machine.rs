@@ -22,19 +22,19 @@ pub(super) fn limits() -> Vec<Finding> {
     if let Some(files) = open_files() {
         let detail = format!("up to {files} at once");
         findings.push(match files < OPEN_FILES_MIN {
-            true => Finding::doubtful(
+            true => Finding::warning(
                 "open files",
                 detail,
                 "ulimit -n 100000, or LimitNOFILE= in the unit",
             ),
-            false => Finding::fine("open files", detail),
+            false => Finding::ok("open files", detail),
         });
     }
     if let Some(maps) = max_maps() {
         let detail = format!("vm.max_map_count is {maps}");
         findings.push(match maps < MAPS_MIN {
-            true => Finding::doubtful("memory maps", detail, "sysctl vm.max_map_count=262144"),
-            false => Finding::fine("memory maps", detail),
+            true => Finding::warning("memory maps", detail, "sysctl vm.max_map_count=262144"),
+            false => Finding::ok("memory maps", detail),
         });
     }
     findings
@@ -57,15 +57,15 @@ pub(super) fn disk(dir: &Path) -> Vec<Finding> {
     match sync_time(dir) {
         Err(error) => {
             let advice = Some("use a directory that this user can write to".to_owned());
-            vec![Finding::wrong(check, format!("cannot write there: {error}"), advice)]
+            vec![Finding::error(check, format!("cannot write there: {error}"), advice)]
         }
         Ok(median) => {
             let detail =
                 format!("a sync of 4 KiB takes {} µs (median of {SYNCS})", median.as_micros());
             let advice = "acks=all waits for each sync: use a faster disk, or set write.caching=true on topics that may lose their last records in a power failure";
             vec![match median > SYNC_MAX {
-                true => Finding::doubtful(check, detail, advice),
-                false => Finding::fine(check, detail),
+                true => Finding::warning(check, detail, advice),
+                false => Finding::ok(check, detail),
             }]
         }
     }

@@ -56,7 +56,7 @@ impl Doctor {
             ]);
         }
         self.output.print(out, &listing)?;
-        match findings.iter().filter(|finding| finding.verdict == Verdict::Wrong).count() {
+        match findings.iter().filter(|finding| finding.verdict == Verdict::Error).count() {
             0 => Ok(()),
             wrong => Err(Failure::unhealthy(format!("{} found", counted(wrong, "problem")))),
         }

@@ -10,14 +10,14 @@ use crate::clock::now;
 /// The number of seconds in a day.
 const DAY: i64 = 24 * 60 * 60;
 
-/// The number of days before expiry at which to warn of a certificate, as in the broker's log.
+/// The number of days before expiry at which to warn about a certificate, as in the broker's log.
 const SOON: i64 = 29;
 
 /// Checks each bootstrap address.
 pub(super) async fn bootstrap(options: &ClusterOptions) -> Vec<Finding> {
     let mut findings = Vec::new();
     for address in &options.bootstrap {
-        findings.push(match misnamed(address).await {
+        findings.push(match unresolved(address).await {
             Some(finding) => finding,
             None => protocol(address, options).await,
         });
@@ -26,7 +26,7 @@ pub(super) async fn bootstrap(options: &ClusterOptions) -> Vec<Finding> {
 }
 
 /// Returns a finding if the host name does not resolve.
-async fn misnamed(address: &Address) -> Option<Finding> {
+async fn unresolved(address: &Address) -> Option<Finding> {
     let cause = match tokio::net::lookup_host((address.host.as_str(), address.port)).await {
         Ok(mut found) => match found.next() {
             Some(_) => return None,
@@ -35,7 +35,7 @@ async fn misnamed(address: &Address) -> Option<Finding> {
         Err(error) => error.to_string(),
     };
     let advice = Some("check the name, /etc/hosts and DNS".to_owned());
-    Some(Finding::wrong(format!("name of {address}"), cause, advice))
+    Some(Finding::error(format!("name of {address}"), cause, advice))
 }
 
 /// Checks that a Kafka broker responds at this address.
@@ -47,17 +47,17 @@ async fn protocol(address: &Address, options: &ClusterOptions) -> Finding {
             let ends = options.platform.connector.certificate_ends(address).await;
             let left = ends.map(|ends| (ends.as_secs() as i64 - now().get() / 1000) / DAY);
             match left.filter(|left| *left < SOON) {
-                Some(left) => Finding::doubtful(
+                Some(left) => Finding::warning(
                     check,
                     format!("its certificate expires in {left} days"),
                     "replace the certificate file: the broker loads it without a restart",
                 ),
-                None => Finding::fine(check, format!("supports {apis} APIs of Kafka's protocol")),
+                None => Finding::ok(check, format!("supports {apis} Kafka APIs")),
             }
         }
         Err(error) => {
             let detail = error.why().unwrap_or_else(|| error.what());
-            Finding::wrong(check, detail, error.advice())
+            Finding::error(check, detail, error.advice())
         }
     }
 }

@@ -6,7 +6,7 @@ use client::error::Error;
 
 use super::finding::Finding;
 use crate::commands::cluster::checks::shortened;
-use crate::commands::topic::facts::Facts;
+use crate::commands::topic::facts::TopicConfigs;
 
 const CHECK: &str = "replication";
 
@@ -16,10 +16,10 @@ pub(super) async fn all(admin: &Admin) -> Result<Vec<Finding>, Error> {
     if view.brokers.len() < 2 {
         return Ok(Vec::new());
     }
-    let facts = Facts::of(admin, view.topics.keys()).await?;
+    let configs = TopicConfigs::of(admin, view.topics.keys()).await?;
     let (mut single, mut strict) = (Vec::new(), Vec::new());
     for topic in view.topics.values() {
-        let in_sync_min = facts.min_in_sync(&topic.name).unwrap_or(1);
+        let in_sync_min = configs.min_in_sync(&topic.name).unwrap_or(1);
         match topic.partitions.iter().map(|partition| partition.replicas.len()).min() {
             Some(1) => single.push(topic.name.to_string()),
             Some(replicas) if replicas <= in_sync_min => strict.push(topic.name.to_string()),
@@ -28,7 +28,7 @@ pub(super) async fn all(admin: &Admin) -> Result<Vec<Finding>, Error> {
     }
     let warning = |topics: Vec<String>, problem: &str, advice: &str| {
         let names = shortened(topics).join(", ");
-        (!names.is_empty()).then(|| Finding::doubtful(CHECK, format!("{problem}: {names}"), advice))
+        (!names.is_empty()).then(|| Finding::warning(CHECK, format!("{problem}: {names}"), advice))
     };
     let warnings = [
         warning(
@@ -44,7 +44,7 @@ pub(super) async fn all(admin: &Admin) -> Result<Vec<Finding>, Error> {
     ];
     let mut findings: Vec<Finding> = warnings.into_iter().flatten().collect();
     if findings.is_empty() {
-        findings.push(Finding::fine(CHECK, "every topic tolerates the loss of a broker"));
+        findings.push(Finding::ok(CHECK, "every topic tolerates the loss of a broker"));
     }
     Ok(findings)
 }

@@ -16,17 +16,18 @@ const IDLE_MS: i64 = 20 * 60 * 1000;
 /// Checks every partition.
 pub(super) async fn hanging(admin: &Admin) -> Finding {
     match count(admin).await {
-        Ok(0) => Finding::fine(CHECK, "none"),
+        Ok(0) => Finding::ok(CHECK, "none"),
         Ok(count) => {
-            let detail =
-                format!("{count}: consumers with isolation.level=read_committed are blocked there");
-            Finding::wrong(
+            let detail = format!(
+                "{count}: consumers with isolation.level=read_committed are blocked on these partitions"
+            );
+            Finding::error(
                 CHECK,
                 detail,
                 Some("`sapwood txn find-hanging` shows how to abort them".into()),
             )
         }
-        Err(error) => Finding::doubtful(
+        Err(error) => Finding::warning(
             CHECK,
             format!("cannot check: {error}"),
             error.advice().unwrap_or_else(|| "`sapwood txn find-hanging` checks again".into()),

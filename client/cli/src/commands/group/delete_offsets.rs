@@ -38,18 +38,18 @@ pub struct DeleteOffsets {
 impl DeleteOffsets {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
-        let meant = self.meant(&admin).await?;
+        let selected = self.selected(&admin).await?;
         if self.confirm.dry_run {
-            for of in &meant {
+            for of in &selected {
                 writeln!(out, "would delete the offset of {of}")?;
             }
             return Ok(());
         }
-        let partitions = counted(meant.len(), "partition");
+        let partitions = counted(selected.len(), "partition");
         self.confirm.ask(&format!("delete the offsets of {partitions}?"))?;
         let mut outcome = Outcome::default();
-        for (of, deleted) in admin.delete_offsets(&self.group, &meant).await? {
-            if outcome.note(deleted.map_err(Failure::from)).is_some() {
+        for (of, deleted) in admin.delete_offsets(&self.group, &selected).await? {
+            if outcome.note(deleted).is_some() {
                 writeln!(out, "deleted the offset of {of}")?;
             }
         }
@@ -57,22 +57,22 @@ impl DeleteOffsets {
     }
 
     /// Returns the selected partitions. Fails if the group has no offsets for one of the arguments.
-    async fn meant(&self, admin: &Admin) -> Result<Vec<TopicPartition>, Failure> {
+    async fn selected(&self, admin: &Admin) -> Result<Vec<TopicPartition>, Failure> {
         for (name, described) in admin.describe_groups(&[self.group.as_str()]).await? {
             if let Err(error) = described {
                 return Err(with_nearest(admin, &name, error).await);
             }
         }
         let committed = admin.committed_offsets(&self.group).await?;
-        for place in &self.topics {
-            if !committed.keys().any(|of| place.covers(of)) {
+        for argument in &self.topics {
+            if !committed.keys().any(|of| argument.covers(of)) {
                 let what =
-                    format!("group \"{}\" has no offsets for \"{}\"", self.group, place.topic());
+                    format!("group \"{}\" has no offsets for \"{}\"", self.group, argument.topic());
                 return Err(Failure::missing(what)
                     .advise(format!("`sapwood group describe {}` shows its offsets", self.group)));
             }
         }
-        let covered = |of: &&TopicPartition| self.topics.iter().any(|place| place.covers(of));
+        let covered = |of: &&TopicPartition| self.topics.iter().any(|argument| argument.covers(of));
         Ok(committed.keys().filter(covered).cloned().collect())
     }
 }

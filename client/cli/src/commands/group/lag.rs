@@ -101,17 +101,20 @@ impl Lag {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.brokers.admin()?;
         if !self.watch.is_on() {
-            return self.look(&admin, out).await;
+            return self.check(&admin, out).await;
         }
-        let look = async |out: &mut (dyn Write + Send)| {
-            self.look(&admin, out).await.map(ControlFlow::Continue)
+        let check = async |out: &mut (dyn Write + Send)| {
+            self.check(&admin, out).await.map(ControlFlow::Continue)
         };
-        self.watch.looking(out, look).await
+        self.watch.repeat(out, check).await
     }
 
     /// Checks the lag once, and prints it.
-    async fn look(&self, admin: &Admin, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let names = self.names(admin).await?;
+    async fn check(&self, admin: &Admin, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let names = match self.groups.is_empty() {
+            true => complete::group_names(admin.clone()).await?,
+            false => self.groups.clone(),
+        };
         let names: Vec<&str> = names.iter().map(String::as_str).collect();
         let mut outcome = Outcome::default();
         let mut listing = Listing::new(if self.topics { TOPICS } else { GROUPS });
@@ -155,13 +158,6 @@ impl Lag {
         }
         self.output.print(out, &listing)?;
         outcome.done()
-    }
-
-    async fn names(&self, admin: &Admin) -> Result<Vec<String>, Failure> {
-        if !self.groups.is_empty() {
-            return Ok(self.groups.clone());
-        }
-        Ok(admin.list_groups().await?.into_iter().map(|group| group.group).collect())
     }
 }
 

@@ -15,6 +15,7 @@ use clap::Subcommand;
 use client::admin::Admin;
 use client::error::Error;
 
+use crate::complete;
 use crate::failure::Failure;
 
 /// Manage consumer groups.
@@ -52,9 +53,5 @@ impl Group {
 
 /// Converts an error to a failure. If the group does not exist, adds the most similar ids.
 async fn with_nearest(admin: &Admin, typed: &str, error: Error) -> Failure {
-    let known = async {
-        let groups = admin.list_groups().await?;
-        Ok(groups.into_iter().map(|group| group.group).collect())
-    };
-    Failure::with_nearest(error, typed, known).await
+    Failure::with_nearest(error, typed, complete::group_names(admin.clone())).await
 }

@@ -58,7 +58,7 @@ pub(super) async fn plan(
         };
         let from = prior.get(of).and_then(Option::as_ref).map(|committed| committed.offset);
         let asked = match target {
-            // No record has this timestamp or a later one, so everything counts as read.
+            // No record has this timestamp or a later one, so move to the end.
             Target::To(OffsetArg::Time(_)) => match times.get(of) {
                 Some(listed) => Some(listed.clone()?.offset.unwrap_or(end)),
                 None => None,

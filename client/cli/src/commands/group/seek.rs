@@ -138,12 +138,13 @@ impl Seek {
         }
         let view = admin.cluster().refresh(Wanted::All).await?;
         let mut wanted = Vec::new();
-        for place in &self.topics {
-            let partitions = view.topics.get(place.topic()).map(|topic| topic.topic_partitions());
+        for argument in &self.topics {
+            let partitions =
+                view.topics.get(argument.topic()).map(|topic| topic.topic_partitions());
             let before = wanted.len();
-            wanted.extend(partitions.into_iter().flatten().filter(|of| place.covers(of)));
+            wanted.extend(partitions.into_iter().flatten().filter(|of| argument.covers(of)));
             if wanted.len() == before {
-                let what = format!("the cluster has no \"{}\"", place.shown());
+                let what = format!("the cluster has no \"{}\"", argument.shown());
                 return Err(Failure::missing(what).advise("`sapwood topic list` lists the topics"));
             }
         }

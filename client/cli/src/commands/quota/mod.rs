@@ -1,9 +1,9 @@
 //! `sapwood quota …`
 
+mod entity;
 mod list;
 mod set;
 mod unset;
-mod whose;
 
 use std::io::Write;
 

@@ -4,7 +4,7 @@ use std::io::Write;
 
 use clap::Args;
 
-use super::whose::WhoseArgs;
+use super::entity::EntityArgs;
 use super::{CONNECTIONS, FETCHED, MUTATIONS, PRODUCED, REQUEST_TIME};
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
@@ -14,14 +14,14 @@ use crate::quantity::scaled;
 #[derive(Debug, Args)]
 pub struct Set {
     #[command(flatten)]
-    whose: WhoseArgs,
+    entity: EntityArgs,
     /// Bytes per second that may be written, such as 10MiB
     #[arg(long, value_name = "BYTES", value_parser = bytes)]
     produce: Option<u64>,
     /// Bytes per second that may be read
     #[arg(long, value_name = "BYTES", value_parser = bytes)]
     fetch: Option<u64>,
-    /// Processor time for requests, in percent of one processor
+    /// CPU time for requests, as a percentage of one core
     #[arg(long, value_name = "PERCENT", value_parser = number)]
     request_time: Option<f64>,
     /// Partitions per second that may be created or deleted
@@ -48,10 +48,10 @@ impl Set {
             .filter_map(|(key, limit)| Some((key.to_owned(), Some(limit?))))
             .collect();
         if changes.is_empty() {
-            return Err(Failure::usage("no limit is given")
+            return Err(Failure::usage("no limit was given")
                 .advise("use --produce, --fetch, --request-time, --mutations or --connections"));
         }
-        self.brokers.admin()?.alter_quotas(&self.whose.entity()?, &changes).await?;
+        self.brokers.admin()?.alter_quotas(&self.entity.entity()?, &changes).await?;
         Ok(writeln!(out, "set")?)
     }
 }

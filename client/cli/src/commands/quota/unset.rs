@@ -4,7 +4,7 @@ use std::io::Write;
 
 use clap::Args;
 
-use super::whose::WhoseArgs;
+use super::entity::EntityArgs;
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 
@@ -12,14 +12,14 @@ use crate::failure::Failure;
 #[derive(Debug, Args)]
 pub struct Unset {
     #[command(flatten)]
-    whose: WhoseArgs,
+    entity: EntityArgs,
     #[command(flatten)]
     brokers: BrokerArgs,
 }
 
 impl Unset {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let (admin, entity) = (self.brokers.admin()?, self.whose.entity()?);
+        let (admin, entity) = (self.brokers.admin()?, self.entity.entity()?);
         let filter: Vec<_> =
             entity.iter().map(|(kind, name)| (kind.clone(), Some(name.clone()))).collect();
         let held = admin.describe_quotas(&filter).await?;

@@ -27,7 +27,7 @@ pub struct Alter {
     /// Total number of partitions of each topic, which can only grow
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
     partitions: Option<i32>,
-    /// Number of replicas of each partition; the topic stays available while new ones copy it
+    /// Number of replicas of each partition; the topic stays available while new replicas catch up
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     replicas: Option<u16>,
     /// Only show what would happen
@@ -41,7 +41,7 @@ impl Alter {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let changes = configs::changes(&self.configs, &self.unset);
         if changes.is_empty() && self.partitions.is_none() && self.replicas.is_none() {
-            return Err(Failure::usage("no change is given")
+            return Err(Failure::usage("no change was given")
                 .advise("use -c KEY=VALUE, --unset KEY, -p N or --replicas N"));
         }
         let admin = self.brokers.admin()?;

@@ -31,7 +31,7 @@ pub(super) async fn list(
         if kept.is_empty() {
             continue;
         }
-        // The state column shows which brokers did not answer.
+        // The state column shows which brokers did not respond.
         let dirs = admin.log_dirs_with(*broker, &kept).await.unwrap_or_default();
         for held in dirs.into_iter().filter_map(|(_, dir)| dir.ok()).flat_map(|dir| dir.partitions)
         {

@@ -6,10 +6,10 @@ use std::pin::pin;
 use std::time::Duration;
 
 use clap::Args;
-use client::admin::{Admin, Extent};
+use client::admin::Extent;
 use client::consumer::{Consumer, ConsumerOptions, Isolation, Record};
 use client::offsets::OffsetAt;
-use protocol::ids::{Offset, TopicName, TopicPartition};
+use protocol::ids::{Offset, TopicPartition};
 
 use super::remaining::{Ends, Group, Remaining, ends};
 use super::selection::chosen;
@@ -17,11 +17,11 @@ use super::{names, require};
 use crate::Signals;
 use crate::args::{OffsetArg, OffsetRange, RangeEnd};
 use crate::brokers::BrokerArgs;
+use crate::closed_pipe;
 use crate::complete;
 use crate::failure::Failure;
 use crate::filter::FilterArgs;
 use crate::format::Format;
-use crate::reader;
 use crate::record_json;
 use crate::terminal::note;
 use crate::unprinted::put_back;
@@ -76,7 +76,8 @@ impl Consume {
         let options = self.options()?;
         let topics = names(&self.topics)?;
         let admin = self.brokers.admin()?;
-        let wanted = self.wanted(&admin, &topics).await?;
+        let view = require(admin.cluster(), &topics).await?;
+        let wanted = BTreeSet::from_iter(chosen(&view, &topics, &self.partitions)?);
         let extents = match self.stop().is_some() || self.is_relative() {
             true => admin.extents(&wanted).await?,
             false => BTreeMap::new(),
@@ -99,7 +100,7 @@ impl Consume {
             consumer.subscribe(topics)?;
         } else {
             consumer.assign(wanted.iter().cloned());
-            self.place(&mut consumer, &wanted, &extents);
+            self.seek(&mut consumer, &wanted, &extents);
         }
         let read = self.read(&mut consumer, &format, remaining, out).await;
         let closed = consumer.close().await;
@@ -115,16 +116,16 @@ impl Consume {
         out: &mut (dyn Write + Send),
     ) -> Result<(), Failure> {
         let mut signals = Signals::new();
-        let mut gone = pin!(reader::gone());
+        let mut pipe_closed = pin!(closed_pipe::wait());
         while remaining.count > 0 && !remaining.is_at_end(consumer).await? {
             let records = tokio::select! {
                 records = consumer.poll(POLL) => records?,
                 // After a signal, leave the group properly and commit what was printed.
                 _ = signals.next() => return Ok(()),
-                () = &mut gone => return Ok(()),
+                () = &mut pipe_closed => return Ok(()),
             };
             match self.print_all(&records, format, &mut remaining, out) {
-                Ok(passed_over) => put_back(consumer, passed_over),
+                Ok(skipped) => put_back(consumer, skipped),
                 Err(error) => {
                     // It is unknown how much of the output was written.
                     put_back(consumer, &records);
@@ -143,18 +144,18 @@ impl Consume {
         remaining: &mut Remaining,
         out: &mut (dyn Write + Send),
     ) -> io::Result<Vec<&'a Record>> {
-        let mut passed_over = Vec::new();
+        let mut skipped = Vec::new();
         for record in records {
             if remaining.count == 0 || remaining.is_beyond_end(record) {
-                passed_over.push(record);
-            } else if self.filter.takes(record) {
+                skipped.push(record);
+            } else if self.filter.accepts(record) {
                 let printed = self.num.unwrap_or(u64::MAX) - remaining.count;
                 self.print(record, printed, format, out)?;
                 remaining.count -= 1;
             }
         }
         out.flush()?;
-        Ok(passed_over)
+        Ok(skipped)
     }
 
     fn print(
@@ -202,20 +203,6 @@ impl Consume {
         }
     }
 
-    /// Returns the selected partitions. Fails if one does not exist.
-    async fn wanted(
-        &self,
-        admin: &Admin,
-        topics: &[TopicName],
-    ) -> Result<BTreeSet<TopicPartition>, Failure> {
-        let view = require(admin.cluster(), topics).await?;
-        let mut wanted = BTreeSet::new();
-        for topic in topics {
-            wanted.extend(chosen(&view, topic, &self.partitions)?);
-        }
-        Ok(wanted)
-    }
-
     fn begin(&self) -> Option<OffsetArg> {
         self.offset?.begin
     }
@@ -233,7 +220,7 @@ impl Consume {
     }
 
     /// Seeks to the requested start.
-    fn place(
+    fn seek(
         &self,
         consumer: &mut Consumer,
         wanted: &BTreeSet<TopicPartition>,

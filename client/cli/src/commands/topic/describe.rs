@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use clap::Args;
-use client::admin::{Admin, ConfigEntry, ConfigSource, Extent, Isolation, OffsetAt};
+use client::admin::{Admin, ConfigEntry, ConfigSource, Extent, Isolation, OffsetAt, Resource};
 use client::cluster::Topic;
 use protocol::ids::TopicPartition;
 
@@ -31,17 +31,8 @@ pub struct Describe {
     brokers: BrokerArgs,
 }
 
-const PARTITIONS: &[Column] = &[
-    Column::number("partition"),
-    Column::number("leader"),
-    Column::number("leader_epoch"),
-    Column::text("replicas"),
-    Column::text("in_sync_replicas"),
-    Column::text("offline_replicas").wide(),
-    Column::number("start_offset"),
-    Column::number("last_stable_offset").wide(),
-    Column::number("end_offset"),
-];
+/// All columns except for the size.
+const PARTITIONS: &[Column] = WITH_SIZES.split_at(WITH_SIZES.len() - 1).0;
 /// Sizes are only fetched with `--partitions`, since a broker has to check each segment of a partition.
 const WITH_SIZES: &[Column] = &[
     Column::number("partition"),
@@ -89,7 +80,7 @@ impl Describe {
             page = page.part("partitions", self.partitions(admin, topic).await?);
         }
         if !self.partitions {
-            let all = configs::of_topic(admin, &topic.name).await?;
+            let all = configs::of(admin, Resource::Topic(topic.name.to_string())).await?;
             page = page.part("configs", configs::listing(self.shown(&all)));
         }
         Ok(page)
@@ -97,8 +88,8 @@ impl Describe {
 
     /// Returns the settings to print. Tables omit defaults unless the user asks for them; formats for programs include all.
     fn shown<'a>(&self, all: &'a [ConfigEntry]) -> impl Iterator<Item = &'a ConfigEntry> {
-        let people = [OutputFormat::Table, OutputFormat::Wide].contains(&self.output.format);
-        let everything = self.configs || !people;
+        let is_table = [OutputFormat::Table, OutputFormat::Wide].contains(&self.output.format);
+        let everything = self.configs || !is_table;
         all.iter().filter(move |config| everything || config.source != ConfigSource::Default)
     }
 

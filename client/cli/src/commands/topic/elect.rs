@@ -5,7 +5,6 @@ use std::io::Write;
 use clap::Args;
 use client::admin::Election;
 use protocol::ErrorCode;
-use protocol::ids::TopicPartition;
 
 use super::candidates::list;
 use super::selection::chosen;
@@ -37,10 +36,7 @@ impl Elect {
         let admin = self.brokers.admin()?;
         let topics = self.topics.names(admin.cluster()).await?;
         let view = require(admin.cluster(), &topics).await?;
-        let mut wanted: Vec<TopicPartition> = Vec::new();
-        for topic in &topics {
-            wanted.extend(chosen(&view, topic, &self.partitions)?);
-        }
+        let mut wanted = chosen(&view, &topics, &self.partitions)?;
         wanted.retain(|of| {
             view.partition(of).is_some_and(|partition| match self.unclean {
                 true => partition.leader.is_none(),
@@ -50,7 +46,7 @@ impl Elect {
         if wanted.is_empty() {
             let why = match self.unclean {
                 true => "all partitions have a leader",
-                false => "the first replica of each partition leads",
+                false => "all partitions have their preferred leader",
             };
             return Ok(writeln!(out, "nothing to do: {why}")?);
         }
@@ -74,13 +70,10 @@ impl Elect {
         let mut outcome = Outcome::default();
         for (of, elected) in admin.elect_leaders(election, Some(&wanted)).await? {
             match elected {
-                // It has a leader by now.
+                // A leader was elected in the meantime.
                 Err(error) if error.code() == Some(ErrorCode::ElectionNotNeeded) => {}
-                elected => {
-                    if outcome.note(elected.map_err(Failure::from)).is_some() {
-                        writeln!(out, "elected a leader for {of}")?;
-                    }
-                }
+                Err(error) => outcome.failed(error.into()),
+                Ok(()) => writeln!(out, "elected a leader for {of}")?,
             }
         }
         outcome.done()

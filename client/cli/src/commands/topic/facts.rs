@@ -8,15 +8,15 @@ use client::error::Error;
 use futures::future::join_all;
 use protocol::ids::{NodeId, TopicName, TopicPartition};
 
-use crate::failure::{Failure, Outcome};
+use crate::failure::Outcome;
 
 /// The settings of topics.
 #[derive(Debug, Default)]
-pub(crate) struct Facts {
+pub(crate) struct TopicConfigs {
     configs: BTreeMap<String, Vec<ConfigEntry>>,
 }
 
-impl Facts {
+impl TopicConfigs {
     /// Fetches the settings of all these topics in one request.
     pub(crate) async fn of(
         admin: &Admin,
@@ -24,17 +24,17 @@ impl Facts {
     ) -> Result<Self, Error> {
         let resources: Vec<Resource> =
             topics.map(|topic| Resource::Topic(topic.to_string())).collect();
-        let mut facts = Self::default();
+        let mut fetched = Self::default();
         if resources.is_empty() {
-            return Ok(facts);
+            return Ok(fetched);
         }
         for (resource, configs) in admin.describe_configs(&resources).await? {
             let Resource::Topic(name) = resource else { continue };
             let mut configs = configs?;
             configs.sort_by(|a, b| a.name.cmp(&b.name));
-            facts.configs.insert(name, configs);
+            fetched.configs.insert(name, configs);
         }
-        Ok(facts)
+        Ok(fetched)
     }
 
     /// Returns the settings of a topic, sorted by name, or none if they were not fetched.
@@ -101,8 +101,8 @@ pub(crate) struct Replica {
 pub(crate) async fn replicas(admin: &Admin, outcome: &mut Outcome) -> Result<Vec<Replica>, Error> {
     let mut all = Vec::new();
     for (broker, dirs) in admin.log_dirs().await? {
-        let dirs = outcome.note(dirs.map_err(Failure::from)).unwrap_or_default();
-        for dir in dirs.into_iter().filter_map(|dir| outcome.note(dir.map_err(Failure::from))) {
+        let dirs = outcome.note(dirs).unwrap_or_default();
+        for dir in dirs.into_iter().filter_map(|dir| outcome.note(dir)) {
             let path = dir.path;
             let here = dir.partitions.into_iter();
             all.extend(here.map(|on_disk| Replica { broker, dir: path.clone(), on_disk }));

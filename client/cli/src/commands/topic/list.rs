@@ -9,7 +9,7 @@ use client::cluster::{Topic, Wanted};
 use protocol::ids::TopicName;
 use regex::Regex;
 
-use super::facts::{self, Facts};
+use super::facts::{self, TopicConfigs};
 use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs};
@@ -100,13 +100,13 @@ impl List {
             return Ok(topics);
         }
         let names: BTreeSet<&TopicName> = topics.iter().map(|topic| &topic.name).collect();
-        let facts = Facts::of(admin, names.into_iter()).await?;
+        let settings = TopicConfigs::of(admin, names.into_iter()).await?;
         if self.with_overrides {
-            let own = |name| facts.configs(name).iter().any(|c| c.source == ConfigSource::Topic);
+            let own = |name| settings.configs(name).iter().any(|c| c.source == ConfigSource::Topic);
             topics.retain(|topic| own(&topic.name));
         }
         topics.retain(|topic| {
-            let Some(wanted) = facts.min_in_sync(&topic.name) else {
+            let Some(wanted) = settings.min_in_sync(&topic.name) else {
                 return !(self.under_min_isr || self.at_min_isr);
             };
             let any = |test: fn(usize, usize) -> bool| {

@@ -114,12 +114,12 @@ pub(super) async fn require(
 }
 
 /// Returns the selected partitions. Fails if one does not exist.
-pub(super) fn meant(
+pub(super) fn selected(
     view: &ClusterView,
-    place: &PartitionsArg,
+    argument: &PartitionsArg,
 ) -> Result<Vec<TopicPartition>, Failure> {
-    let one = place.single().map(|of| of.partition.get());
-    selection::chosen(view, place.topic(), one.as_slice())
+    let one = argument.single().map(|of| of.partition.get());
+    selection::chosen(view, std::slice::from_ref(argument.topic()), one.as_slice())
 }
 
 /// Converts an error to a failure. If the topic does not exist, adds the most similar names.

@@ -8,6 +8,7 @@ use client::admin::{Admin, Isolation, ListedOffset, OffsetAt};
 use client::error::Error;
 use protocol::ids::{Offset, TopicPartition};
 
+use super::selection::chosen;
 use super::{Selection, require};
 use crate::args::TimeArg;
 use crate::brokers::BrokerArgs;
@@ -83,11 +84,7 @@ impl Offsets {
         let admin = self.brokers.admin()?;
         let topics = self.topics.names(admin.cluster()).await?;
         let view = require(admin.cluster(), &topics).await?;
-        let partitions: Vec<TopicPartition> = topics
-            .iter()
-            .filter_map(|name| view.topics.get(name))
-            .flat_map(|topic| topic.topic_partitions().collect::<Vec<_>>())
-            .collect();
+        let partitions = chosen(&view, &topics, &[])?;
         let mut outcome = Outcome::default();
         let listing = match self.time {
             Some(when) => self.one(&admin, &partitions, when.wanted(), &mut outcome).await?,
@@ -120,7 +117,7 @@ impl Offsets {
     ) -> Result<Listing, Failure> {
         let mut listing = Listing::new(ONE);
         for (of, listed) in self.ask(admin, partitions, at).await? {
-            let Some(found) = outcome.note(listed.map_err(Failure::from)) else { continue };
+            let Some(found) = outcome.note(listed) else { continue };
             listing.row([
                 (&of.topic).into(),
                 of.partition.into(),
@@ -144,7 +141,7 @@ impl Offsets {
         for (of, start) in starts {
             let end = ends.remove(&of);
             // If one offset is missing because of an error, the other is probably missing for the same reason.
-            let Some(start) = outcome.note(start.map_err(Failure::from)) else { continue };
+            let Some(start) = outcome.note(start) else { continue };
             let end: Option<Offset> = end.and_then(|end| end.ok()?.offset);
             listing.row([(&of.topic).into(), of.partition.into(), start.offset.into(), end.into()]);
         }

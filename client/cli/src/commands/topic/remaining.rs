@@ -35,7 +35,7 @@ impl Remaining {
             end == Offset::ZERO || consumer.position(of).is_some_and(|position| position >= end)
         };
         match &self.group {
-            Some(group) if assigned.is_empty() => group.has_nothing_for_us(ends).await,
+            Some(group) if assigned.is_empty() => group.assigned_all_to_others(ends).await,
             _ => Ok(assigned.iter().all(read)),
         }
     }
@@ -52,19 +52,19 @@ impl Remaining {
 pub(super) struct Group {
     admin: Admin,
     name: String,
-    /// True if the group has assigned partitions since some were last revoked.
-    has_told: Arc<AtomicBool>,
+    /// True if the group has assigned partitions since the last revocation.
+    has_assigned: Arc<AtomicBool>,
 }
 
 impl Group {
     pub(super) fn new(admin: Admin, name: String) -> Self {
-        Self { admin, name, has_told: Arc::default() }
+        Self { admin, name, has_assigned: Arc::default() }
     }
 
     /// Returns whether other members have all partitions. A cooperative group first assigns nothing to a new member, and more
     /// once others have revoked it (KIP-429). Until then, some partition is unassigned and this member waits for it.
-    async fn has_nothing_for_us(&self, all: &Ends) -> Result<bool, Failure> {
-        if !self.has_told.load(Ordering::Relaxed) {
+    async fn assigned_all_to_others(&self, all: &Ends) -> Result<bool, Failure> {
+        if !self.has_assigned.load(Ordering::Relaxed) {
             return Ok(false);
         }
         let described = self.admin.describe_groups(&[&self.name]).await?;
@@ -77,11 +77,11 @@ impl Group {
 
 impl RebalanceListener for Group {
     fn assigned(&mut self, _: &[TopicPartition]) {
-        self.has_told.store(true, Ordering::Relaxed);
+        self.has_assigned.store(true, Ordering::Relaxed);
     }
 
     fn revoked(&mut self, _: &[TopicPartition]) {
-        self.has_told.store(false, Ordering::Relaxed);
+        self.has_assigned.store(false, Ordering::Relaxed);
     }
 }
 
@@ -106,8 +106,8 @@ pub(super) async fn ends(
         RangeEnd::End => {}
         RangeEnd::At(offset) => ends.values_mut().for_each(|end| *end = offset.min(*end)),
         // If no record has this timestamp or a later one, read to the end.
-        RangeEnd::Time(moment) => {
-            for (of, found) in list(OffsetAt::Timestamp(moment.timestamp())).await? {
+        RangeEnd::Time(time) => {
+            for (of, found) in list(OffsetAt::Timestamp(time.timestamp())).await? {
                 ends.entry(of).and_modify(|end| *end = found.min(*end));
             }
         }

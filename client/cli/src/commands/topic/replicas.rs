@@ -43,7 +43,10 @@ pub(super) async fn replicate(
     writeln!(out, "changed topic \"{name}\" to {}", counted(factor))?;
     let copies = topic.partitions.iter().any(|partition| partition.replicas.len() < factor);
     if copies {
-        writeln!(out, "new replicas copy now; `sapwood topic describe {name}` shows the ISR")?;
+        writeln!(
+            out,
+            "new replicas are catching up; `sapwood topic describe {name}` shows the ISR"
+        )?;
     }
     Ok(())
 }

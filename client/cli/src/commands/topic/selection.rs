@@ -55,25 +55,26 @@ fn last_line(error: &regex::Error) -> String {
     line.trim_start_matches("error: ").to_owned()
 }
 
-/// Returns the selected partitions of a topic, or all if there are no numbers. Fails if one does not exist.
+/// Returns the partitions with these numbers in each topic, or all if there are no numbers. Fails if one does not exist.
 pub(super) fn chosen(
     view: &ClusterView,
-    topic: &TopicName,
-    partitions: &[i32],
+    topics: &[TopicName],
+    numbers: &[i32],
 ) -> Result<Vec<TopicPartition>, Failure> {
-    let Some(topic) = view.topics.get(topic) else { return Ok(Vec::new()) };
-    if let Some(index) = partitions.iter().find(|i| topic.partition(PartitionIndex(**i)).is_none())
-    {
-        let count = topic.partitions.len();
-        let what = format!(
-            "topic \"{}\" has no partition {index}: it has {count}, numbered from 0",
-            topic.name
-        );
-        return Err(Failure::missing(what));
+    let is_chosen =
+        |of: &TopicPartition| numbers.is_empty() || numbers.contains(&of.partition.get());
+    let mut chosen = Vec::new();
+    for topic in topics.iter().filter_map(|name| view.topics.get(name)) {
+        let missing = numbers.iter().find(|i| topic.partition(PartitionIndex(**i)).is_none());
+        if let Some(index) = missing {
+            let (name, count) = (&topic.name, topic.partitions.len());
+            return Err(Failure::missing(format!(
+                "topic \"{name}\" has no partition {index}: it has {count}, numbered from 0"
+            )));
+        }
+        chosen.extend(topic.topic_partitions().filter(is_chosen));
     }
-    let is_meant =
-        |of: &TopicPartition| partitions.is_empty() || partitions.contains(&of.partition.get());
-    Ok(topic.topic_partitions().filter(is_meant).collect())
+    Ok(chosen)
 }
 
 #[cfg(test)]

@@ -43,10 +43,7 @@ impl Trim {
         let admin = self.brokers.admin()?;
         let topics = self.topics.names(admin.cluster()).await?;
         let view = require(admin.cluster(), &topics).await?;
-        let mut wanted = Vec::new();
-        for topic in &topics {
-            wanted.extend(chosen(&view, topic, &self.partitions)?);
-        }
+        let wanted = chosen(&view, &topics, &self.partitions)?;
         let cuts = self.plan(&admin, &wanted).await?;
         if cuts.is_empty() {
             return Ok(writeln!(out, "there are no records before that")?);
@@ -63,7 +60,7 @@ impl Trim {
         let before = cuts.iter().map(|(of, cut)| (of.clone(), Some(cut.to))).collect();
         let mut outcome = Outcome::default();
         for (of, trimmed) in admin.delete_records(&before).await? {
-            if let Some(start) = outcome.note(trimmed.map_err(Failure::from)) {
+            if let Some(start) = outcome.note(trimmed) {
                 writeln!(out, "{of} now starts at {start}")?;
             }
         }

@@ -45,9 +45,9 @@ const PARTITIONS: &[Column] = &[
 impl Usage {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let mut outcome = Outcome::default();
-        let is_meant = |name: &TopicName| self.pattern.as_ref().is_none_or(|p| p.is_match(name));
+        let is_selected = |name: &TopicName| self.pattern.as_ref().is_none_or(|p| p.is_match(name));
         let mut replicas = facts::replicas(&self.brokers.admin()?, &mut outcome).await?;
-        replicas.retain(|replica| is_meant(&replica.on_disk.partition.topic));
+        replicas.retain(|replica| is_selected(&replica.on_disk.partition.topic));
         replicas.sort_by(|a, b| {
             a.on_disk.partition.cmp(&b.on_disk.partition).then(a.broker.cmp(&b.broker))
         });

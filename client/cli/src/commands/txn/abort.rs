@@ -1,7 +1,7 @@
 //! `sapwood txn abort`: aborts a transaction in one partition.
 //!
-//! It bypasses the coordinator. A coordinator that still knows the transaction may commit it in other partitions, so the command warns of
-//! that.
+//! It bypasses the coordinator. A coordinator that still knows the transaction may commit it in other partitions, so the command warns
+//! about this.
 
 use std::io::Write;
 

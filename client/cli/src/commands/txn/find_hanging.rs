@@ -10,7 +10,7 @@ use protocol::ids::{NodeId, TimestampMs, TopicPartition};
 use crate::args::{DurationArg, PartitionsArg};
 use crate::brokers::BrokerArgs;
 use crate::commands::cluster::registered;
-use crate::commands::topic::{meant, require};
+use crate::commands::topic::{require, selected};
 use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs};
 use crate::{clock, complete};
@@ -51,20 +51,20 @@ impl FindHanging {
             registered(&admin, NodeId(id)).await?;
         }
         let view = match &self.topic {
-            Some(place) => require(admin.cluster(), &[place.topic().clone()]).await?,
+            Some(target) => require(admin.cluster(), &[target.topic().clone()]).await?,
             None => admin.cluster().refresh(Wanted::All).await?,
         };
         // Fail if the topic does not exist: an empty result for a typo would look as if all was well.
-        self.topic.iter().try_for_each(|place| meant(&view, place).map(drop))?;
+        self.topic.iter().try_for_each(|target| selected(&view, target).map(drop))?;
         let partitions = view.topics.values().flat_map(|topic| {
             let replicated = topic.partitions.iter().zip(topic.topic_partitions());
             replicated.filter(|(known, of)| self.covers(known, of)).map(|(_, of)| of)
         });
         let producers = admin.describe_producers(partitions).await?;
         let mut outcome = Outcome::default();
-        let answered = producers.into_iter().filter_map(|(of, producers)| {
-            Some((of, outcome.note(producers.map_err(Failure::from))?))
-        });
+        let answered = producers
+            .into_iter()
+            .filter_map(|(of, producers)| Some((of, outcome.note(producers)?)));
         let open = open_transactions(answered, self.idle_since(clock::now()));
         let ids = admin.transactional_ids(open.iter().map(|one| one.producer.id)).await?;
         let mut listing = Listing::new(COLUMNS);
@@ -76,7 +76,7 @@ impl FindHanging {
     }
 
     fn covers(&self, known: &Partition, of: &TopicPartition) -> bool {
-        self.topic.as_ref().is_none_or(|place| place.covers(of))
+        self.topic.as_ref().is_none_or(|target| target.covers(of))
             && self.broker.is_none_or(|id| known.replicas.contains(&NodeId(id)))
     }
 
@@ -88,7 +88,7 @@ impl FindHanging {
 
 fn row(hanging: &OpenTransaction) -> [Cell; 8] {
     let (of, producer) = (&hanging.partition, &hanging.producer);
-    let place = format!("{}:{}", of.topic, of.partition);
+    let target = format!("{}:{}", of.topic, of.partition);
     [
         (&of.topic).into(),
         of.partition.into(),
@@ -97,6 +97,6 @@ fn row(hanging: &OpenTransaction) -> [Cell; 8] {
         producer.coordinator_epoch.into(),
         hanging.since.into(),
         Cell::time(Some(producer.last_timestamp)),
-        format!("sapwood txn abort {place} --start-offset {}", hanging.since).into(),
+        format!("sapwood txn abort {target} --start-offset {}", hanging.since).into(),
     ]
 }

@@ -10,10 +10,11 @@ mod terminate;
 use std::io::Write;
 
 use clap::Subcommand;
-use client::admin::{Admin, TransactionDescription, TransactionFilter};
+use client::admin::{Admin, TransactionDescription};
 use client::error::Error;
 use protocol::ids::TimestampMs;
 
+use crate::complete;
 use crate::failure::Failure;
 
 /// Manage transactions.
@@ -60,9 +61,5 @@ fn open_for(described: &TransactionDescription, now: TimestampMs) -> Option<i64>
 
 /// Converts an error to a failure. If the id does not exist, adds the most similar ones.
 async fn with_nearest(admin: &Admin, typed: &str, error: Error) -> Failure {
-    let known = async {
-        let listed = admin.list_transactions(&TransactionFilter::default()).await?;
-        Ok(listed.into_iter().map(|transaction| transaction.id).collect())
-    };
-    Failure::with_nearest(error, typed, known).await
+    Failure::with_nearest(error, typed, complete::transactional_ids(admin.clone())).await
 }

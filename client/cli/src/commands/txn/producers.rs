@@ -1,4 +1,4 @@
-//! `sapwood txn producers`: shows the producers that partitions know.
+//! `sapwood txn producers`: shows the active producers of partitions.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -9,7 +9,7 @@ use protocol::ids::{TopicName, TopicPartition};
 
 use crate::args::PartitionsArg;
 use crate::brokers::BrokerArgs;
-use crate::commands::topic::{meant, require};
+use crate::commands::topic::{require, selected};
 use crate::complete;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs};
@@ -48,12 +48,12 @@ impl Producers {
         topics.dedup();
         let view = require(admin.cluster(), &topics).await?;
         let mut wanted = BTreeSet::new();
-        for place in &self.topics {
-            wanted.extend(meant(&view, place)?);
+        for argument in &self.topics {
+            wanted.extend(selected(&view, argument)?);
         }
         let (mut listing, mut outcome) = (Listing::new(COLUMNS), Outcome::default());
         for (of, producers) in admin.describe_producers(wanted).await? {
-            let producers = outcome.note(producers.map_err(Failure::from)).unwrap_or_default();
+            let producers = outcome.note(producers).unwrap_or_default();
             for producer in producers {
                 if !self.open || producer.open_since.is_some() {
                     listing.row(row(&of, &producer));

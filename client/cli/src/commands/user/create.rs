@@ -25,7 +25,7 @@ impl Create {
         let (admin, user) = (self.brokers.admin()?, &self.user);
         let known = admin.describe_users(&[user]).await?;
         if known.iter().any(|(_, known)| known.is_ok()) {
-            return Err(Failure::missing(format!("user \"{user}\" already exists"))
+            return Err(Failure::existing(format!("user \"{user}\" already exists"))
                 .advise(format!("`sapwood user passwd {user}` changes the password")));
         }
         self.password.set(&admin, user, out).await?;

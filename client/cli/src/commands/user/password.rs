@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use client::admin::{Admin, CredentialChange};
-use client::platform::Chance;
+use client::platform::Random;
 use client::sasl::scram::ScramHash;
 
 use crate::failure::Failure;
@@ -39,7 +39,7 @@ impl PasswordArgs {
             (None, Some(file)) => Some(first_line(file)?),
             (None, None) => None,
         };
-        let password = given.clone().unwrap_or_else(|| Chance::system().text());
+        let password = given.clone().unwrap_or_else(|| Random::system().text());
         if password.is_empty() {
             return Err(Failure::usage("the password is empty").advise("omit it to generate one"));
         }

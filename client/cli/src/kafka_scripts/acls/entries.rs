@@ -9,6 +9,7 @@ use super::options::{
     ALLOW_HOST, ALLOW_PRINCIPAL, CLUSTER, CONSUMER, DELEGATION_TOKEN, DENY_HOST, DENY_PRINCIPAL,
     GROUP, IDEMPOTENT, OPERATION, PRODUCER, TOPIC, TRANSACTIONAL_ID, USER_PRINCIPAL, pattern,
 };
+use crate::kafka_scripts::java::principal;
 use crate::kafka_scripts::{Opt, Parsed, Stop, Thrown};
 
 /// An access control entry without its resource.
@@ -22,10 +23,10 @@ pub(super) struct Entry {
 
 impl Entry {
     /// Creates the entry for a resource, if it has a name.
-    pub(super) fn of(&self, thing: &AclFilter, pattern: PatternType) -> Option<Acl> {
+    pub(super) fn of(&self, target: &AclFilter, pattern: PatternType) -> Option<Acl> {
         Some(Acl {
-            resource: thing.resource?,
-            name: thing.name.clone()?,
+            resource: target.resource?,
+            name: target.name.clone()?,
             pattern,
             principal: self.principal.clone(),
             host: self.host.clone(),
@@ -35,13 +36,13 @@ impl Entry {
     }
 
     /// Creates a filter that finds this entry for a resource.
-    pub(super) fn filter(&self, thing: &AclFilter) -> AclFilter {
+    pub(super) fn filter(&self, target: &AclFilter) -> AclFilter {
         AclFilter {
             principal: Some(self.principal.clone()),
             host: Some(self.host.clone()),
             operation: Some(self.operation),
             permission: Some(self.permission),
-            ..thing.clone()
+            ..target.clone()
         }
     }
 }
@@ -73,10 +74,10 @@ pub(super) fn lines(entries: &[Entry]) -> String {
 }
 
 /// Formats a resource like Kafka's tools.
-pub(super) fn told(thing: &AclFilter) -> String {
-    let resource = thing.resource.map_or("ANY", ResourceType::name);
-    let name = thing.name.as_deref().unwrap_or("<any>");
-    let pattern = pattern_name(thing.pattern);
+pub(super) fn format_resource(target: &AclFilter) -> String {
+    let resource = target.resource.map_or("ANY", ResourceType::name);
+    let name = target.name.as_deref().unwrap_or("<any>");
+    let pattern = pattern_name(target.pattern);
     format!("ResourcePattern(resourceType={resource}, name={name}, patternType={pattern})")
 }
 
@@ -90,16 +91,16 @@ pub(super) fn pattern_name(pattern: PatternFilter) -> &'static str {
 }
 
 /// Returns the resources on the command line.
-pub(super) fn things(parsed: &Parsed) -> Result<Vec<AclFilter>, Thrown> {
+pub(super) fn targets(parsed: &Parsed) -> Result<Vec<AclFilter>, Thrown> {
     let pattern = pattern(parsed)?;
     let literal = PatternFilter::Of(PatternType::Literal);
-    let thing = |resource, name: &str, pattern| AclFilter {
+    let target = |resource, name: &str, pattern| AclFilter {
         resource: Some(resource),
         name: Some(name.trim().to_owned()),
         pattern,
         ..AclFilter::default()
     };
-    let mut things = Vec::new();
+    let mut targets = Vec::new();
     for (option, resource) in [
         (TOPIC, ResourceType::Topic),
         (GROUP, ResourceType::Group),
@@ -108,40 +109,40 @@ pub(super) fn things(parsed: &Parsed) -> Result<Vec<AclFilter>, Thrown> {
         (USER_PRINCIPAL, ResourceType::User),
     ] {
         for name in parsed.texts(option) {
-            let thing = thing(resource, &name, pattern);
-            if !things.contains(&thing) {
-                things.push(thing);
+            let target = target(resource, &name, pattern);
+            if !targets.contains(&target) {
+                targets.push(target);
             }
         }
     }
     if parsed.has(IDEMPOTENT) || parsed.has(CLUSTER) && pattern == literal {
-        things.push(thing(ResourceType::Cluster, CLUSTER_NAME, literal));
+        targets.push(target(ResourceType::Cluster, CLUSTER_NAME, literal));
     }
-    Ok(things)
+    Ok(targets)
 }
 
 /// Returns the resources on the command line with their entries. Leaves out resources that a role does not need.
-pub(super) fn things_with_entries(parsed: &Parsed) -> Result<Vec<(AclFilter, Vec<Entry>)>, Stop> {
-    let things = things(parsed)?;
-    if things.is_empty() {
+pub(super) fn targets_with_entries(parsed: &Parsed) -> Result<Vec<(AclFilter, Vec<Entry>)>, Stop> {
+    let targets = targets(parsed)?;
+    if targets.is_empty() {
         return Err(Stop::Usage(
             "You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>".into(),
         ));
     }
-    let people = people(parsed)?;
+    let grantees = grantees(parsed)?;
     let has_role = parsed.has(PRODUCER) || parsed.has(CONSUMER);
     let mut wanted = Vec::new();
-    for thing in things {
-        let Some(resource) = thing.resource else { continue };
+    for target in targets {
+        let Some(resource) = target.resource else { continue };
         let operations = match has_role {
             true => of_role(parsed, resource),
-            false if people.is_empty() => Vec::new(),
+            false if grantees.is_empty() => Vec::new(),
             false => operations(parsed, resource)?,
         };
         if has_role && operations.is_empty() {
             continue;
         }
-        let entries = people.iter().flat_map(|(principal, host, permission)| {
+        let entries = grantees.iter().flat_map(|(principal, host, permission)| {
             operations.iter().map(|operation| Entry {
                 principal: principal.clone(),
                 host: host.clone(),
@@ -149,7 +150,7 @@ pub(super) fn things_with_entries(parsed: &Parsed) -> Result<Vec<(AclFilter, Vec
                 permission: *permission,
             })
         });
-        wanted.push((thing, entries.collect()));
+        wanted.push((target, entries.collect()));
     }
     Ok(wanted)
 }
@@ -193,9 +194,9 @@ fn operations(parsed: &Parsed, resource: ResourceType) -> Result<Vec<Operation>,
 }
 
 /// Returns the allowed and denied principals, with their hosts.
-fn people(parsed: &Parsed) -> Result<Vec<(String, String, Permission)>, Thrown> {
-    let mut people = Vec::new();
-    for (who, from, permission) in [
+fn grantees(parsed: &Parsed) -> Result<Vec<(String, String, Permission)>, Thrown> {
+    let mut grantees = Vec::new();
+    for (principal_option, from, permission) in [
         (ALLOW_PRINCIPAL, ALLOW_HOST, Permission::Allow),
         (DENY_PRINCIPAL, DENY_HOST, Permission::Deny),
     ] {
@@ -203,24 +204,19 @@ fn people(parsed: &Parsed) -> Result<Vec<(String, String, Permission)>, Thrown> 
         if hosts.is_empty() {
             hosts.push(ANY.to_owned());
         }
-        for principal in principals(parsed, who)? {
+        for principal in principals(parsed, principal_option)? {
             let of = |host: &String| (principal.clone(), host.trim().to_owned(), permission);
-            people.extend(hosts.iter().map(of));
+            grantees.extend(hosts.iter().map(of));
         }
     }
-    Ok(people)
+    Ok(grantees)
 }
 
 /// Returns the principals that an option lists.
 pub(super) fn principals(parsed: &Parsed, option: Opt) -> Result<Vec<String>, Thrown> {
     let mut principals = Vec::new();
     for text in parsed.texts(option) {
-        let text = text.trim().to_owned();
-        if !text.contains(':') {
-            return Err(Thrown::illegal_argument(format!(
-                "expected a string in format principalType:principalName but got {text}"
-            )));
-        }
+        let text = principal(&text)?;
         if !principals.contains(&text) {
             principals.push(text);
         }

@@ -10,7 +10,7 @@ use client::admin::{Acl, AclFilter, PatternFilter};
 
 use super::link::{Link, command_config};
 use super::{Parsed, Screen, Script, Stop, Thrown};
-use entries::{Entry, principals, things, things_with_entries, told};
+use entries::{Entry, format_resource, principals, targets, targets_with_entries};
 use options::{
     ADD, BOOTSTRAP_CONTROLLER, BOOTSTRAP_SERVER, COMMAND_CONFIG, FORCE, PARSER, PRINCIPAL, REMOVE,
 };
@@ -57,21 +57,23 @@ async fn add(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), St
             )));
         }
     };
-    let wanted = things_with_entries(parsed)?;
+    let wanted = targets_with_entries(parsed)?;
     if wanted.iter().any(|(_, entries)| entries.is_empty()) {
         return Err(Stop::Usage(
             "You must specify one of: --allow-principal, --deny-principal when trying to add ACLs."
                 .into(),
         ));
     }
-    for (thing, entries) in wanted {
-        let there = find(link, &thing, screen).await?;
+    for (target, entries) in wanted {
+        let existing = find(link, &target, screen).await?;
         let mut new = Vec::new();
         for entry in entries {
-            let Some(acl) = entry.of(&thing, pattern) else { continue };
-            match there.contains(&acl) {
-                true => screen
-                    .line(format!("Acl (pattern={}, entry={entry}) already exists.", told(&thing))),
+            let Some(acl) = entry.of(&target, pattern) else { continue };
+            match existing.contains(&acl) {
+                true => {
+                    let pattern = format_resource(&target);
+                    screen.line(format!("Acl (pattern={pattern}, entry={entry}) already exists."));
+                }
                 false => new.push((acl, entry)),
             }
         }
@@ -79,17 +81,17 @@ async fn add(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), St
             continue;
         }
         let (acls, entries): (Vec<Acl>, Vec<Entry>) = new.into_iter().unzip();
-        let (thing, entries) = (told(&thing), entries::lines(&entries));
-        screen.line(format!("Adding ACLs for resource `{thing}`: \n {entries}\n"));
-        let created = link.admin.create_acls(&acls).await.map_err(in_execution)?;
-        created.into_iter().collect::<Result<(), _>>().map_err(in_execution)?;
+        let (target, entries) = (format_resource(&target), entries::lines(&entries));
+        screen.line(format!("Adding ACLs for resource `{target}`: \n {entries}\n"));
+        let created = link.admin.create_acls(&acls).await.map_err(Thrown::wrapped)?;
+        created.into_iter().collect::<Result<(), _>>().map_err(Thrown::wrapped)?;
     }
     Ok(())
 }
 
 async fn remove(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), Stop> {
-    for (thing, entries) in things_with_entries(parsed)? {
-        let resource = told(&thing);
+    for (target, entries) in targets_with_entries(parsed)? {
+        let resource = format_resource(&target);
         let question = match entries.is_empty() {
             true => format!(
                 "Are you sure you want to delete all ACLs for resource filter `{resource}`? (y/n)"
@@ -99,21 +101,21 @@ async fn remove(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(),
                 entries::lines(&entries)
             ),
         };
-        if !parsed.has(FORCE) && !agrees(&question, screen) {
+        if !parsed.has(FORCE) && !confirmed(&question, screen) {
             continue;
         }
-        link.reach("deleteAcls", screen).await.map_err(Thrown::in_execution)?;
+        link.reach_wrapped("deleteAcls", screen).await?;
         let filters = match entries.is_empty() {
-            true => vec![thing],
-            false => entries.iter().map(|entry| entry.filter(&thing)).collect(),
+            true => vec![target],
+            false => entries.iter().map(|entry| entry.filter(&target)).collect(),
         };
-        link.admin.delete_acls(&filters).await.map_err(in_execution)?;
+        link.admin.delete_acls(&filters).await.map_err(Thrown::wrapped)?;
     }
     Ok(())
 }
 
 /// Asks a question. Anything other than `y` means no.
-fn agrees(question: &str, screen: &mut Screen) -> bool {
+fn confirmed(question: &str, screen: &mut Screen) -> bool {
     screen.line(question);
     screen.flush();
     let mut answer = String::new();
@@ -121,14 +123,14 @@ fn agrees(question: &str, screen: &mut Screen) -> bool {
 }
 
 async fn list(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), Stop> {
-    let mut things = things(parsed)?;
+    let mut targets = targets(parsed)?;
     let principals = principals(parsed, PRINCIPAL)?;
-    if things.is_empty() {
-        things.push(AclFilter::default());
+    if targets.is_empty() {
+        targets.push(AclFilter::default());
     }
     let mut found = Vec::new();
-    for thing in &things {
-        found.extend(find(link, thing, screen).await?);
+    for target in &targets {
+        found.extend(find(link, target, screen).await?);
     }
     found.sort_unstable();
     found.dedup();
@@ -149,22 +151,18 @@ fn print(acls: &[Acl], screen: &mut Screen) {
         |a: &Acl, b: &Acl| (a.resource, &a.name, a.pattern) == (b.resource, &b.name, b.pattern);
     for about in acls.chunk_by(same) {
         let entries: Vec<Entry> = about.iter().map(Entry::from).collect();
-        let thing = AclFilter {
+        let target = AclFilter {
             resource: Some(about[0].resource),
             name: Some(about[0].name.clone()),
             pattern: PatternFilter::Of(about[0].pattern),
             ..AclFilter::default()
         };
-        let (thing, entries) = (told(&thing), entries::lines(&entries));
-        screen.line(format!("Current ACLs for resource `{thing}`:\n{entries}\n"));
+        let (target, entries) = (format_resource(&target), entries::lines(&entries));
+        screen.line(format!("Current ACLs for resource `{target}`:\n{entries}\n"));
     }
 }
 
 async fn find(link: &Link, filter: &AclFilter, screen: &mut Screen) -> Result<Vec<Acl>, Thrown> {
-    link.reach("describeAcls", screen).await.map_err(Thrown::in_execution)?;
-    link.admin.describe_acls(filter).await.map_err(in_execution)
-}
-
-fn in_execution(error: client::error::Error) -> Thrown {
-    Thrown::from(error).in_execution()
+    link.reach_wrapped("describeAcls", screen).await?;
+    link.admin.describe_acls(filter).await.map_err(Thrown::wrapped)
 }

@@ -191,15 +191,15 @@ pub(super) fn parse(words: &[String]) -> Result<Parsed, Stop> {
 
 fn check_role(parsed: &Parsed) -> Result<(), Stop> {
     let has = |option| parsed.has(option);
-    let lacks_a_thing = !has(TOPIC) || !has(GROUP);
-    let has_other_things = !has(PRODUCER) && (has(CLUSTER) || has(TRANSACTIONAL_ID));
+    let lacks_a_resource = !has(TOPIC) || !has(GROUP);
+    let has_other_resources = !has(PRODUCER) && (has(CLUSTER) || has(TRANSACTIONAL_ID));
     let message = if has(PRINCIPAL) && !has(LIST) {
         "The --principal option is only available if --list is set"
     } else if has(PRODUCER) && !has(TOPIC) {
         "With --producer you must specify a --topic"
     } else if has(IDEMPOTENT) && !has(PRODUCER) {
         "The --idempotent option is only available if --producer is set"
-    } else if has(CONSUMER) && (lacks_a_thing || has_other_things) {
+    } else if has(CONSUMER) && (lacks_a_resource || has_other_resources) {
         "With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id option should be specified."
     } else {
         return Ok(());
@@ -215,10 +215,6 @@ pub(super) fn pattern(parsed: &Parsed) -> Result<PatternFilter, Thrown> {
         "match" => Ok(PatternFilter::Match),
         "literal" => Ok(PatternFilter::Of(PatternType::Literal)),
         "prefixed" => Ok(PatternFilter::Of(PatternType::Prefixed)),
-        _ => {
-            let message =
-                format!("Cannot parse argument '{text}' of option {}", RESOURCE_PATTERN_TYPE.name);
-            Err(Thrown::new("joptsimple.OptionArgumentConversionException", message))
-        }
+        _ => Err(RESOURCE_PATTERN_TYPE.invalid(&text)),
     }
 }

@@ -1,6 +1,6 @@
 //! Suggestions for unknown words.
 
-/// The distance from which a candidate is not suggested.
+/// Candidates at this distance or more are not suggested.
 const TOO_FAR: usize = 7;
 const SUBSTITUTION: usize = 2;
 const ADDITION: usize = 1;

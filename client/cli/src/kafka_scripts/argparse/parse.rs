@@ -21,11 +21,11 @@ pub enum Refused {
     /// Help was requested.
     Help,
     /// The command line is invalid.
-    Wrong,
+    Invalid,
 }
 
 /// An error, with the unknown word if there is one.
-struct Wrong {
+struct Invalid {
     message: String,
     unknown: Option<Unknown>,
 }
@@ -38,23 +38,23 @@ enum Unknown {
 enum Stop {
     Help,
     Version,
-    Wrong(Wrong),
+    Invalid(Invalid),
 }
 
-impl Wrong {
-    fn saying(message: String) -> Stop {
-        Stop::Wrong(Self { message, unknown: None })
+impl Invalid {
+    fn with_message(message: String) -> Stop {
+        Stop::Invalid(Self { message, unknown: None })
     }
 
     fn about(arg: &Arg, message: &str) -> Stop {
-        Self::saying(format!("argument {}: {message}", arg.textual_name()))
+        Self::with_message(format!("argument {}: {message}", arg.textual_name()))
     }
 }
 
 impl Parser {
     /// Parses the command line. Prints help to standard output, and errors to standard error.
     pub fn parse(&self, words: &[String], screen: &mut Screen) -> Result<Parsed, Refused> {
-        self.parse_saying(words, screen, |reading, wrong| reading.complaint(wrong))
+        self.parse_with(words, screen, |state, invalid| state.complaint(invalid))
     }
 
     /// Like [`Parser::parse`], for tools that print an error as a single sentence, based on that of argparse4j.
@@ -64,30 +64,30 @@ impl Parser {
         screen: &mut Screen,
         sentence: fn(&str) -> String,
     ) -> Result<Parsed, Refused> {
-        self.parse_saying(words, screen, |_, wrong| sentence(&wrong.message))
+        self.parse_with(words, screen, |_, invalid| sentence(&invalid.message))
     }
 
-    fn parse_saying(
+    fn parse_with(
         &self,
         words: &[String],
         screen: &mut Screen,
-        complaint: impl Fn(&Reading<'_>, &Wrong) -> String,
+        complaint: impl Fn(&State<'_>, &Invalid) -> String,
     ) -> Result<Parsed, Refused> {
-        let mut reading = Reading {
+        let mut state = State {
             level: Level { parser: self, command: None },
             parsed: Parsed::default(),
             used: BTreeSet::new(),
             deferred: None,
         };
-        match reading.read(words) {
-            Ok(()) | Err(Stop::Version) => Ok(reading.parsed),
+        match state.read(words) {
+            Ok(()) | Err(Stop::Version) => Ok(state.parsed),
             Err(Stop::Help) => {
-                screen.text(reading.level.help(width()));
+                screen.text(state.level.help(width()));
                 Err(Refused::Help)
             }
-            Err(Stop::Wrong(wrong)) => {
-                screen.complain_text(complaint(&reading, &wrong));
-                Err(Refused::Wrong)
+            Err(Stop::Invalid(invalid)) => {
+                screen.complain_text(complaint(&state, &invalid));
+                Err(Refused::Invalid)
             }
         }
     }
@@ -109,7 +109,7 @@ fn error_line(prog: &str, message: &str) -> String {
 }
 
 /// The state of parsing a command line.
-struct Reading<'a> {
+struct State<'a> {
     level: Level<'a>,
     parsed: Parsed,
     /// The arguments that have been given on this level.
@@ -118,7 +118,7 @@ struct Reading<'a> {
     deferred: Option<(String, Level<'a>)>,
 }
 
-impl Reading<'_> {
+impl State<'_> {
     fn read(&mut self, words: &[String]) -> Result<(), Stop> {
         let mut rest = words.iter().map(String::as_str).peekable();
         while let Some(word) = rest.next() {
@@ -130,16 +130,16 @@ impl Reading<'_> {
             } else {
                 let words: Vec<&str> = std::iter::once(word).chain(rest).collect();
                 let words = words.join(" ");
-                return Err(Wrong::saying(format!("unrecognized arguments: '{words}'")));
+                return Err(Invalid::with_message(format!("unrecognized arguments: '{words}'")));
             }
         }
         if !self.level.commands().is_empty() {
-            return Err(Wrong::saying("too few arguments".into()));
+            return Err(Invalid::with_message("too few arguments".into()));
         }
         self.check_required();
         let Some((message, level)) = self.deferred.take() else { return Ok(()) };
         self.level = level;
-        Err(Wrong::saying(message))
+        Err(Invalid::with_message(message))
     }
 
     /// Continues with the arguments of a command.
@@ -153,7 +153,7 @@ impl Reading<'_> {
             (None, []) | (None, [_]) => {
                 let names: Vec<String> = commands.iter().map(|c| format!("'{}'", c.name)).collect();
                 let names = names.join(", ");
-                return Err(Stop::Wrong(Wrong {
+                return Err(Stop::Invalid(Invalid {
                     message: format!("invalid choice: '{word}' (choose from {names})"),
                     unknown: Some(Unknown::Command(word.into())),
                 }));
@@ -163,7 +163,7 @@ impl Reading<'_> {
                 names.sort_unstable();
                 let names = names.join(", ");
                 let message = format!("ambiguous command: {word} could match {names}");
-                return Err(Wrong::saying(message));
+                return Err(Invalid::with_message(message));
             }
         };
         self.level.command = Some(command);
@@ -221,7 +221,7 @@ impl Reading<'_> {
                 let mut names: Vec<&str> = several.iter().map(|(flag, _)| *flag).collect();
                 names.sort_unstable();
                 let names = names.join(", ");
-                Err(Wrong::saying(format!("ambiguous option: {flag} could match {names}")))
+                Err(Invalid::with_message(format!("ambiguous option: {flag} could match {names}")))
             }
         }
     }
@@ -232,7 +232,7 @@ impl Reading<'_> {
         let is_it = |arg: &&Arg| arg.flags.contains(&short) && arg.takes != Takes::Nothing;
         match self.level.args().find(is_it).filter(|_| !word.starts_with("--")) {
             Some(arg) if !value.is_empty() => Ok((arg, Some(value.to_owned()))),
-            _ => Err(Stop::Wrong(Wrong {
+            _ => Err(Stop::Invalid(Invalid {
                 message: format!("unrecognized arguments: '{word}'"),
                 unknown: Some(Unknown::Flag(word.into())),
             })),
@@ -249,7 +249,7 @@ impl Reading<'_> {
             None => Ok(()),
             Some(other) => {
                 let message = format!("not allowed with argument {}", other.textual_name());
-                Err(Wrong::about(arg, &message))
+                Err(Invalid::about(arg, &message))
             }
         }
     }
@@ -278,26 +278,25 @@ impl Reading<'_> {
     }
 
     /// Returns the usage, the error message and suggestions.
-    fn complaint(&self, wrong: &Wrong) -> String {
+    fn complaint(&self, invalid: &Invalid) -> String {
         let parser = self.level.parser;
-        let mut text = self.level.usage(width()) + &error_line(parser.prog, &wrong.message);
-        let flags: Vec<&str> = self.level.args().flat_map(|arg| arg.flags).copied().collect();
+        let mut text = self.level.usage(width()) + &error_line(parser.prog, &invalid.message);
         let body = |flag: &'static str| flag.trim_start_matches('-');
-        let meant = match &wrong.unknown {
+        let suggestions = match &invalid.unknown {
             Some(Unknown::Flag(word)) => {
                 let word = word.trim_start_matches('-');
                 let long = self.level.args().flat_map(|arg| arg.flags).copied();
                 let long = long.map(|flag| (body(flag), flag)).filter(|(body, _)| body.len() > 1);
-                if word.len() < 2 || flags.is_empty() { Vec::new() } else { nearest(word, long) }
+                if word.len() < 2 { Vec::new() } else { nearest(word, long) }
             }
             Some(Unknown::Command(word)) => {
                 nearest(word, self.level.commands().iter().map(|c| (c.name, c.name)))
             }
             None => Vec::new(),
         };
-        if !meant.is_empty() {
+        if !suggestions.is_empty() {
             text.push_str("\nDid you mean:\n");
-            meant.iter().for_each(|meant| text.push_str(&format!("\t{meant}\n")));
+            suggestions.iter().for_each(|suggestions| text.push_str(&format!("\t{suggestions}\n")));
         }
         text
     }
@@ -306,10 +305,7 @@ impl Reading<'_> {
 /// Returns whether a word is an argument name: it begins with a dash and is not a negative number.
 fn is_flag(word: &str) -> bool {
     let number = |digits: &str| !digits.is_empty() && digits.bytes().all(|c| c.is_ascii_digit());
-    match word.strip_prefix('-') {
-        Some(rest) => !rest.is_empty() && !number(rest),
-        None => false,
-    }
+    word.strip_prefix('-').is_some_and(|rest| !rest.is_empty() && !number(rest))
 }
 
 fn values<'w>(
@@ -320,12 +316,12 @@ fn values<'w>(
     match (arg.takes, embedded) {
         (Takes::Nothing, None) => Ok(Vec::new()),
         (Takes::Nothing, Some(value)) => {
-            Err(Wrong::about(arg, &format!("ignore implicit argument '{value}'")))
+            Err(Invalid::about(arg, &format!("ignore implicit argument '{value}'")))
         }
         (_, Some(value)) => Ok(vec![value]),
         (Takes::One, None) => match rest.next_if(|word| !is_flag(word)) {
             Some(value) => Ok(vec![value.to_owned()]),
-            None => Err(Wrong::about(arg, "expected one argument")),
+            None => Err(Invalid::about(arg, "expected one argument")),
         },
         (Takes::OneOrMore, None) => {
             let mut values = Vec::new();
@@ -333,7 +329,7 @@ fn values<'w>(
                 values.push(value.to_owned());
             }
             match values.is_empty() {
-                true => Err(Wrong::about(arg, "expected 1 argument(s)")),
+                true => Err(Invalid::about(arg, "expected 1 argument(s)")),
                 false => Ok(values),
             }
         }
@@ -357,13 +353,13 @@ fn convert(arg: &Arg, value: &str) -> Result<(), Stop> {
             _ => format!("For input string: \"{value}\""),
         };
         let message = format!("could not convert '{value}' to {name} ({why})");
-        return Err(Wrong::about(arg, &message));
+        return Err(Invalid::about(arg, &message));
     }
     match arg.kind {
         Type::Choice(choices) | Type::Word(choices) if !choices.contains(&value) => {
             let choices = choices.join(",");
             let message = format!("invalid choice: '{value}' (choose from {{{choices}}})");
-            Err(Wrong::about(arg, &message))
+            Err(Invalid::about(arg, &message))
         }
         _ => Ok(()),
     }

@@ -10,7 +10,7 @@ pub(super) fn wrap(text: &str, width: usize, offset: usize, indent: &str) -> Str
         let width_of_piece = piece.chars().count();
         length += width_of_piece;
         if length > width {
-            wrapped.push_str(&filled(&line, width, length - width_of_piece));
+            wrapped.push_str(&justified(&line, width, length - width_of_piece));
             wrapped.push('\n');
             wrapped.push_str(indent);
             line.clear();
@@ -29,7 +29,7 @@ pub(super) fn wrap(text: &str, width: usize, offset: usize, indent: &str) -> Str
 
 /// Trims a line, and widens the gaps between its words to fill the width. If they cannot all be equal, those in the
 /// middle are wider by one.
-fn filled(line: &str, width: usize, length: usize) -> String {
+fn justified(line: &str, width: usize, length: usize) -> String {
     let trimmed = line.trim_matches(' ');
     let missing =
         width as i64 - (length as i64 - (line.chars().count() - trimmed.chars().count()) as i64);
@@ -39,17 +39,17 @@ fn filled(line: &str, width: usize, length: usize) -> String {
     }
     let (each, rest) = (missing / gaps, missing % gaps);
     let first = (gaps - rest + 1) / 2;
-    let (mut filled, mut gap, mut inside) = (String::new(), 0, false);
+    let (mut justified, mut gap, mut inside) = (String::new(), 0, false);
     for c in trimmed.chars() {
         if c == ' ' && !inside {
             let more = each + i64::from((first..first + rest).contains(&gap));
-            filled.extend(std::iter::repeat_n(' ', usize::try_from(more).unwrap_or(0)));
+            justified.extend(std::iter::repeat_n(' ', usize::try_from(more).unwrap_or(0)));
             gap += 1;
         }
         inside = c == ' ';
-        filled.push(c);
+        justified.push(c);
     }
-    filled
+    justified
 }
 
 /// Returns the number of gaps between words.

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
-use std::process::ExitCode;
 
 use client::cluster::{Broker, Lane, Wanted};
 use client::connection::Versions;
@@ -18,7 +17,7 @@ pub(super) const SCRIPT: Script = Script {
         "org.apache.kafka.tools.BrokerApiVersionsCommand",
         "kafka.admin.BrokerApiVersionsCommand",
     ],
-    run,
+    run: |words| PARSER.run(&words, broker_api_versions),
 };
 
 const BOOTSTRAP_SERVER: Opt = Opt::value(
@@ -46,13 +45,6 @@ struct Api {
     of_clients: bool,
 }
 
-fn run(words: Vec<String>) -> ExitCode {
-    super::start(async move |screen| match broker_api_versions(&words, screen).await {
-        Ok(()) => 0,
-        Err(stop) => stop.end(&PARSER, screen),
-    })
-}
-
 async fn broker_api_versions(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
     let parsed = PARSER.parse(words)?;
     parsed.help_or_version("This tool helps to retrieve broker version information.")?;
@@ -69,7 +61,7 @@ async fn broker_api_versions(words: &[String], screen: &mut Screen) -> Result<()
             false => thrown,
         }
     })?;
-    let Ok(lines) = of_each(&link).await else { return Err(nobody(&link).into()) };
+    let Ok(lines) = of_each(&link).await else { return Err(unreachable_error(&link).into()) };
     lines.iter().for_each(|line| screen.line(line));
     Ok(())
 }
@@ -80,17 +72,17 @@ pub(super) async fn of_each(link: &Link) -> Result<Vec<String>, Error> {
     let view = cluster.refresh(Wanted::Brokers).await?;
     let mut lines = Vec::new();
     for broker in view.brokers.values() {
-        let told = match cluster.node(broker.id, Lane::Ordinary).await {
+        let text = match cluster.node(broker.id, Lane::Ordinary).await {
             Ok(connection) => versions(connection.versions()),
             Err(error) => format!("ERROR: {}", Thrown::from(error).message()),
         };
-        lines.push(format!("{} -> {told}", node(broker)));
+        lines.push(format!("{} -> {text}", node(broker)));
     }
     Ok(lines)
 }
 
 /// The error if no server is reachable. Kafka's tool tries each of them once.
-fn nobody(link: &Link) -> Thrown {
+fn unreachable_error(link: &Link) -> Thrown {
     let servers = link.admin.cluster().options().bootstrap.iter().zip(1..);
     let servers: Vec<String> = servers
         .map(|(address, number)| {
@@ -98,10 +90,7 @@ fn nobody(link: &Link) -> Thrown {
         })
         .collect();
     let servers = servers.join(", ");
-    Thrown::new(
-        "java.lang.RuntimeException",
-        format!("Request METADATA failed on brokers [{servers}]"),
-    )
+    Thrown::runtime(format!("Request METADATA failed on brokers [{servers}]"))
 }
 
 fn node(broker: &Broker) -> String {

@@ -28,16 +28,13 @@ pub(super) async fn alter(
             if let Resource::BrokerLogger(_) = &resource {
                 check_loggers(&resource, &changes, link, screen).await?;
             }
-            link.reach("incrementalAlterConfigs", screen).await.map_err(Thrown::in_execution)?;
-            let altered = link.admin.alter_configs(&resource, &changes, false).await;
-            altered.map_err(|error| Thrown::from(error).in_execution())?;
+            link.reach_wrapped("incrementalAlterConfigs", screen).await?;
+            link.admin.alter_configs(&resource, &changes, false).await.map_err(Thrown::wrapped)?;
         }
         None => {
             check_quotas(entities, &changes)?;
-            if credentials::are_meant(entities, &changes)? {
-                link.reach("alterUserScramCredentials", screen)
-                    .await
-                    .map_err(Thrown::in_execution)?;
+            if credentials::are_affected(entities, &changes)? {
+                link.reach_wrapped("alterUserScramCredentials", screen).await?;
                 credentials::alter(name, &changes, link).await?;
             } else {
                 quotas::alter(entities, &changes, link, screen).await?;
@@ -58,9 +55,9 @@ async fn check_loggers(
     link: &Link,
     screen: &mut Screen,
 ) -> Result<(), Thrown> {
-    link.reach("describeConfigs", screen).await.map_err(Thrown::in_execution)?;
-    let known = link.admin.describe_configs_with_synonyms(resource).await;
-    let known = known.map_err(|error| Thrown::from(error).in_execution())?;
+    link.reach_wrapped("describeConfigs", screen).await?;
+    let known =
+        link.admin.describe_configs_with_synonyms(resource).await.map_err(Thrown::wrapped)?;
     let (deleted, added): (Vec<_>, Vec<_>) =
         changes.iter().partition(|(_, change)| *change == ConfigChange::Delete);
     let names = deleted.iter().chain(&added).map(|(name, _)| name.as_str());

@@ -34,10 +34,10 @@ pub(super) fn check(parsed: &Parsed) -> Result<Entities, Stop> {
 fn check_types(parsed: &Parsed, entities: &Entities) -> Result<(), Stop> {
     let types = &entities.types;
     let mut seen = BTreeSet::new();
-    let twice: Vec<&str> =
+    let repeated: Vec<&str> =
         types.iter().filter(|of_type| !seen.insert(*of_type)).map(String::as_str).collect();
-    if !twice.is_empty() {
-        return refuse(format!("Duplicate entity type(s) specified: {}", twice.join(",")));
+    if !repeated.is_empty() {
+        return refuse(format!("Duplicate entity type(s) specified: {}", repeated.join(",")));
     }
     if parsed.count(&[BOOTSTRAP_SERVER, BOOTSTRAP_CONTROLLER]) == 0 {
         return refuse("Either --bootstrap-server or --bootstrap-controller must be specified.");

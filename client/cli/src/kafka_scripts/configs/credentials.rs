@@ -18,7 +18,7 @@ fn mechanism(key: &str) -> Option<ScramHash> {
 }
 
 /// Returns whether the changes are for credentials. They cannot be combined with changes to quotas.
-pub(super) fn are_meant(
+pub(super) fn are_affected(
     entities: &Entities,
     changes: &[(String, ConfigChange)],
 ) -> Result<bool, Thrown> {
@@ -45,8 +45,7 @@ pub(super) async fn alter(
 ) -> Result<(), Thrown> {
     let changes = changes.iter().filter_map(|(key, change)| credential(mechanism(key)?, change));
     let changes = changes.collect::<Result<Vec<_>, _>>()?;
-    let altered = link.admin.alter_user(user, &changes).await;
-    altered.map_err(|error| Thrown::from(error).in_execution())
+    link.admin.alter_user(user, &changes).await.map_err(Thrown::wrapped)
 }
 
 fn credential(hash: ScramHash, change: &ConfigChange) -> Option<Result<CredentialChange, Thrown>> {

@@ -7,7 +7,7 @@ use super::entity::{Entities, singular};
 use super::options::ALL;
 use super::{quotas, resource};
 use crate::kafka_scripts::link::Link;
-use crate::kafka_scripts::{DEFAULT_CAPACITY, Parsed, Screen, Thrown, hash_map_order};
+use crate::kafka_scripts::{Parsed, Screen, Thrown, hash_map_order};
 
 /// The maximum length of a topic name.
 const TOPIC_LENGTH_MAX: usize = 249;
@@ -66,14 +66,14 @@ async fn every(of_type: &str, link: &Link, screen: &mut Screen) -> Result<Vec<St
     let cluster = link.admin.cluster();
     match of_type {
         "topics" => {
-            link.reach("listTopics", screen).await.map_err(Thrown::in_execution)?;
+            link.reach_wrapped("listTopics", screen).await?;
             let view = cluster.refresh(Wanted::All).await?;
             let names = view.topics.keys().map(|name| name.to_string()).collect();
-            Ok(hash_map_order(names, DEFAULT_CAPACITY, String::clone))
+            Ok(hash_map_order(names, String::clone))
         }
         "groups" => {
             let groups = link.groups(screen).await.map_err(Thrown::in_execution)?;
-            let groups = hash_map_order(groups, DEFAULT_CAPACITY, |group| group.group.clone());
+            let groups = hash_map_order(groups, |group| group.group.clone());
             let mut names: Vec<String> = groups.into_iter().map(|group| group.group).collect();
             let configured = link.admin.config_resources(ConfigResourceKind::Group).await?;
             names.extend(
@@ -82,11 +82,11 @@ async fn every(of_type: &str, link: &Link, screen: &mut Screen) -> Result<Vec<St
             Ok(names)
         }
         "client-metrics" => {
-            link.reach("listConfigResources", screen).await.map_err(Thrown::in_execution)?;
+            link.reach_wrapped("listConfigResources", screen).await?;
             Ok(link.admin.config_resources(ConfigResourceKind::ClientMetrics).await?)
         }
         _ => {
-            link.reach("listNodes", screen).await.map_err(Thrown::in_execution)?;
+            link.reach_wrapped("listNodes", screen).await?;
             let view = cluster.refresh(Wanted::Brokers).await?;
             let ids = view.brokers.keys().map(ToString::to_string);
             Ok(ids.chain([String::new()]).collect())
@@ -113,9 +113,9 @@ async fn entries(
         "groups" => ConfigSource::Group,
         _ => ConfigSource::BrokerLogger,
     };
-    link.reach("describeConfigs", screen).await.map_err(Thrown::in_execution)?;
-    let each = link.admin.describe_configs_with_synonyms(&resource).await;
-    let mut entries = each.map_err(|error| Thrown::from(error).in_execution())?;
+    link.reach_wrapped("describeConfigs", screen).await?;
+    let mut entries =
+        link.admin.describe_configs_with_synonyms(&resource).await.map_err(Thrown::wrapped)?;
     entries.retain(|entry| all || of_type == "broker-loggers" || entry.source == set_here);
     entries.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(entries)

@@ -16,10 +16,6 @@ fn kind(of_type: &str) -> (&'static str, &'static str) {
     }
 }
 
-fn failed(error: client::error::Error) -> Thrown {
-    Thrown::from(error).in_execution()
-}
-
 /// Returns the quotas of the entities on the command line. An empty name stands for the default entity.
 async fn find(entities: &Entities, link: &Link) -> Result<Vec<(QuotaEntity, QuotaValues)>, Thrown> {
     let name = |name: &String| (!name.is_empty()).then(|| name.clone());
@@ -28,7 +24,7 @@ async fn find(entities: &Entities, link: &Link) -> Result<Vec<(QuotaEntity, Quot
         .iter()
         .enumerate()
         .map(|(at, of_type)| (kind(of_type).0.to_owned(), entities.names.get(at).map(name)));
-    link.admin.describe_quotas(&filter.collect::<Vec<_>>()).await.map_err(failed)
+    link.admin.describe_quotas(&filter.collect::<Vec<_>>()).await.map_err(Thrown::wrapped)
 }
 
 /// Prints quotas, and the credentials of users.
@@ -37,7 +33,7 @@ pub(super) async fn describe(
     link: &Link,
     screen: &mut Screen,
 ) -> Result<(), Thrown> {
-    link.reach("describeClientQuotas", screen).await.map_err(Thrown::in_execution)?;
+    link.reach_wrapped("describeClientQuotas", screen).await?;
     for (entity, values) in find(entities, link).await? {
         let parts: Vec<String> = ["user", "client-id", "ip"]
             .iter()
@@ -56,10 +52,10 @@ pub(super) async fn describe(
     }
     if entities.head() == "users" && entities.types.len() == 1 && !entities.is_default() {
         let names: Vec<&str> = entities.names.iter().map(String::as_str).collect();
-        for (user, known) in link.admin.describe_users(&names).await.map_err(failed)? {
+        for (user, known) in link.admin.describe_users(&names).await.map_err(Thrown::wrapped)? {
             let known = match known {
                 Err(error) if error.code() == Some(ErrorCode::ResourceNotFound) => continue,
-                known => known.map_err(failed)?,
+                known => known.map_err(Thrown::wrapped)?,
             };
             let known = known
                 .iter()
@@ -79,7 +75,7 @@ pub(super) async fn alter(
     link: &Link,
     screen: &mut Screen,
 ) -> Result<(), Thrown> {
-    link.reach("describeClientQuotas", screen).await.map_err(Thrown::in_execution)?;
+    link.reach_wrapped("describeClientQuotas", screen).await?;
     let held: Vec<String> = find(entities, link)
         .await?
         .into_iter()
@@ -107,7 +103,7 @@ pub(super) async fn alter(
     let entity = entities.types.iter().zip(&entities.names).map(|(of_type, name)| {
         (kind(of_type).0.to_owned(), (!name.is_empty()).then(|| name.clone()))
     });
-    link.admin.alter_quotas(&entity.collect(), &changes).await.map_err(failed)
+    link.admin.alter_quotas(&entity.collect(), &changes).await.map_err(Thrown::wrapped)
 }
 
 /// Formats a number like Java.

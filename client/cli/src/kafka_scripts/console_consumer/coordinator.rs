@@ -41,7 +41,7 @@ impl Kinds {
             Err(error) => {
                 let message =
                     format!("Could not read record at offset {} due to: {error}", record.offset);
-                return Err(Thrown::new("java.lang.RuntimeException", message));
+                return Err(Thrown::runtime(message));
             }
         };
         if self.has(decoded.kind) {

@@ -37,46 +37,33 @@ impl Deserializer {
     pub(super) fn show(self, bytes: &[u8]) -> Result<String, Thrown> {
         match self {
             Self::Text => Ok(String::from_utf8_lossy(bytes).into_owned()),
-            Self::Short => number("ShortDeserializer", 2, bytes, i16::from_be_bytes),
-            Self::Integer => number("IntegerDeserializer", 4, bytes, i32::from_be_bytes),
-            Self::Long => number("LongDeserializer", 8, bytes, i64::from_be_bytes),
-            Self::Float => {
-                number("Deserializer", 4, bytes, |bytes| Decimal(f32::from_be_bytes(bytes).into()))
-            }
-            Self::Double => {
-                number("Deserializer", 8, bytes, |bytes| Decimal(f64::from_be_bytes(bytes)))
-            }
+            Self::Short => number("ShortDeserializer", bytes, i16::from_be_bytes),
+            Self::Integer => number("IntegerDeserializer", bytes, i32::from_be_bytes),
+            Self::Long => number("LongDeserializer", bytes, i64::from_be_bytes),
+            Self::Float => number("Deserializer", bytes, |raw| f64::from(f32::from_be_bytes(raw))),
+            Self::Double => number("Deserializer", bytes, f64::from_be_bytes),
             Self::Boolean => match bytes {
                 [0] => Ok("false".into()),
                 [1] => Ok("true".into()),
-                [_] => Err(wrong("Unexpected byte received by BooleanDeserializer: ")),
-                _ => Err(wrong("Size of data received by BooleanDeserializer is not 1")),
+                [_] => Err(invalid("Unexpected byte received by BooleanDeserializer: ")),
+                _ => Err(invalid("Size of data received by BooleanDeserializer is not 1")),
             },
             Self::Uuid => Ok(String::from_utf8_lossy(bytes).to_lowercase()),
         }
     }
 }
 
-/// A floating-point number that is printed like in Java, unless it is very large or very small.
-struct Decimal(f64);
-
-impl std::fmt::Display for Decimal {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{:?}", self.0)
-    }
-}
-
-fn number<const N: usize, T: std::fmt::Display>(
+/// Formats a number. `Debug` prints floating-point numbers like Java, unless they are very large or very small.
+fn number<const N: usize, T: std::fmt::Debug>(
     class: &str,
-    length: usize,
     bytes: &[u8],
     read: fn([u8; N]) -> T,
 ) -> Result<String, Thrown> {
-    let message = || format!("Size of data received by {class} is not {length}");
-    let bytes = <[u8; N]>::try_from(bytes).map_err(|_| wrong(&message()))?;
-    Ok(read(bytes).to_string())
+    let message = || format!("Size of data received by {class} is not {N}");
+    let bytes = <[u8; N]>::try_from(bytes).map_err(|_| invalid(&message()))?;
+    Ok(format!("{:?}", read(bytes)))
 }
 
-fn wrong(message: &str) -> Thrown {
+fn invalid(message: &str) -> Thrown {
     Thrown::kafka("SerializationException", message)
 }

@@ -6,7 +6,6 @@ mod formatter;
 mod options;
 
 use std::pin::pin;
-use std::process::ExitCode;
 use std::time::Duration;
 
 use client::consumer::{Consumer, Record};
@@ -17,43 +16,35 @@ use tokio::time::Instant;
 use super::settings::consumer_options;
 use super::{Link, Parsed, Properties, Screen, Script, Stop, Thrown};
 use crate::Signals;
-use crate::reader;
+use crate::closed_pipe;
 use crate::unprinted::put_back;
 use formatter::Formatter;
-use options::{PARSER, Where};
+use options::{PARSER, Position};
 
 /// `kafka-console-consumer.sh`.
 pub(super) const SCRIPT: Script = Script {
     name: "kafka-console-consumer",
     classes: &["org.apache.kafka.tools.consumer.ConsoleConsumer", "kafka.tools.ConsoleConsumer"],
-    run,
+    run: |words| super::start(async move |screen| consume(&words, screen).await),
 };
 
 /// The time limit of one poll. The output is flushed at least this often.
 const POLL: Duration = Duration::from_millis(500);
 
-fn run(words: Vec<String>) -> ExitCode {
-    super::start(async move |screen| consume(&words, screen).await)
-}
-
 /// The parsed command line.
 struct Job {
     parsed: Parsed,
     formatter: Formatter,
-    place: Option<Where>,
+    position: Option<Position>,
     config: Properties,
 }
 
 async fn consume(words: &[String], screen: &mut Screen) -> u8 {
     let done = match prepare(words, screen) {
         Ok(job) => job.run(screen).await,
-        Err(stop) => match stop.settle(&PARSER, screen) {
-            Ok(code) => return code,
-            Err(thrown) => {
-                screen.complain(format!("Exception in thread \"main\" {thrown}"));
-                return 1;
-            }
-        },
+        Err(stop) => {
+            return stop.settle(&PARSER, screen).unwrap_or_else(|thrown| screen.uncaught(&thrown));
+        }
     };
     done.unwrap_or_else(|thrown| {
         screen.complain(format!("ERROR Unknown error when running consumer: {thrown}"));
@@ -64,50 +55,56 @@ async fn consume(words: &[String], screen: &mut Screen) -> u8 {
 fn prepare(words: &[String], screen: &mut Screen) -> Result<Job, Stop> {
     let parsed = options::parse(words, screen)?;
     let config = options::properties(&parsed, screen)?;
-    let place = options::place(&parsed)?;
+    let position = options::position(&parsed)?;
     let formatter = options::formatter(&parsed, screen)?;
-    Ok(Job { parsed, formatter, place, config })
+    Ok(Job { parsed, formatter, position, config })
 }
 
 /// The reason why reading ended.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum End {
     Enough,
-    TimedOut,
     Signal(u8),
 }
 
 /// Ends the consumer because standard output is closed.
-fn unwritten(screen: &mut Screen) -> End {
+fn output_closed(screen: &mut Screen) -> End {
     screen.complain("Unable to write to standard out, closing consumer.");
+    End::Enough
+}
+
+/// Logs an error of the consumer, and ends normally.
+fn give_up(thrown: &Thrown, screen: &mut Screen) -> End {
+    let what = "Error processing message, terminating consumer process";
+    screen.complain(format!("ERROR {what}: {thrown}"));
     End::Enough
 }
 
 impl Job {
     async fn run(self, screen: &mut Screen) -> Result<u8, Thrown> {
         let mut settings = consumer_options(&self.config)?;
-        let most = self.parsed.value(options::MAX_MESSAGES)?.and_then(|text| text.parse().ok());
-        let most: Option<u64> = most.filter(|most: &i64| *most >= 0).map(i64::cast_unsigned);
-        if let Some(most) = most {
-            let most = usize::try_from(most).unwrap_or(usize::MAX).max(1);
-            settings.poll_records_max = settings.poll_records_max.min(most);
+        let limit: Option<i64> = self.parsed.number(options::MAX_MESSAGES)?;
+        let limit = limit.and_then(|limit| u64::try_from(limit).ok());
+        if let Some(limit) = limit {
+            let limit = usize::try_from(limit).unwrap_or(usize::MAX).max(1);
+            settings.poll_records_max = settings.poll_records_max.min(limit);
         }
-        if self.place.is_some() {
+        if self.position.is_some() {
             settings.group = None;
         }
         let link = Link::new(None, &self.config)?;
         let mut consumer = Consumer::new(link.admin.cluster().clone(), settings);
         self.choose(&mut consumer)?;
-        if self.place.is_none() {
+        if self.position.is_none() {
             options::recommend_protocol(&self.config, screen);
         }
         let mut count = 0;
-        let end = self.read(&mut consumer, most, &mut count, screen).await;
+        let end = self.read(&mut consumer, limit, &mut count, screen).await;
         let closed = consumer.close().await;
         screen.complain(format!("Processed a total of {count} messages"));
         match end? {
             End::Signal(code) => Ok(code),
-            End::Enough | End::TimedOut => closed.map(|()| 0).map_err(Thrown::from),
+            End::Enough => closed.map(|()| 0).map_err(Thrown::from),
         }
     }
 
@@ -124,14 +121,14 @@ impl Job {
             let message = format!("Invalid topics: [{topic}]");
             Thrown::kafka("InvalidTopicException", message)
         })?;
-        let Some(place) = self.place else { return Ok(consumer.subscribe([topic])?) };
+        let Some(position) = self.position else { return Ok(consumer.subscribe([topic])?) };
         let number = self.parsed.value(options::PARTITION)?.and_then(|text| text.parse().ok());
         let of = TopicPartition { topic, partition: PartitionIndex(number.unwrap_or(0)) };
         consumer.assign([of.clone()]);
-        match place {
-            Where::Start => consumer.seek_to(&of, OffsetAt::Start),
-            Where::End => consumer.seek_to(&of, OffsetAt::End),
-            Where::At(offset) => consumer.seek(&of, Offset(offset)),
+        match position {
+            Position::Start => consumer.seek_to(&of, OffsetAt::Start),
+            Position::End => consumer.seek_to(&of, OffsetAt::End),
+            Position::At(offset) => consumer.seek(&of, Offset(offset)),
         }
         Ok(())
     }
@@ -139,53 +136,43 @@ impl Job {
     async fn read(
         &self,
         consumer: &mut Consumer,
-        most: Option<u64>,
+        limit: Option<u64>,
         count: &mut u64,
         screen: &mut Screen,
     ) -> Result<End, Thrown> {
-        let timeout = self.parsed.value(options::TIMEOUT_MS)?.and_then(|text| text.parse().ok());
-        let timeout = timeout.map(Duration::from_millis);
+        let timeout = self.parsed.number(options::TIMEOUT_MS)?.map(Duration::from_millis);
         let mut signals = Signals::new();
-        let mut gone = pin!(reader::gone());
-        let mut heard = Instant::now();
-        let mut told = false;
-        while most.is_none_or(|most| *count < most) {
+        let mut pipe_closed = pin!(closed_pipe::wait());
+        let mut last_record = Instant::now();
+        let mut has_warned = false;
+        while limit.is_none_or(|limit| *count < limit) {
             let wait = timeout.map_or(POLL, |timeout| timeout.min(POLL));
             let records = tokio::select! {
                 records = consumer.poll(wait) => records,
                 code = signals.next() => return Ok(End::Signal(code)),
-                () = &mut gone => return Ok(unwritten(screen)),
+                () = &mut pipe_closed => return Ok(output_closed(screen)),
             };
             let records = match records {
                 Ok(records) => records,
                 // Kafka's consumer logs a warning and retries.
                 Err(error) if error.is_retriable() => {
-                    if !std::mem::replace(&mut told, true) {
+                    if !std::mem::replace(&mut has_warned, true) {
                         screen.complain(format!("WARN {error}"));
                     }
                     Vec::new()
                 }
-                Err(error) => return self.give_up(&Thrown::from(error), screen),
+                Err(error) => return Ok(give_up(&Thrown::from(error), screen)),
             };
             if !records.is_empty() {
-                heard = Instant::now();
-            } else if timeout.is_some_and(|timeout| heard.elapsed() > timeout) {
+                last_record = Instant::now();
+            } else if timeout.is_some_and(|timeout| last_record.elapsed() > timeout) {
                 let class = "org.apache.kafka.common.errors.TimeoutException";
-                self.give_up(&Thrown::bare(class), screen)?;
-                return Ok(End::TimedOut);
+                return Ok(give_up(&Thrown::bare(class), screen));
             }
-            if !self.print(&records, consumer, most, count, screen)? {
-                return Ok(unwritten(screen));
+            if !self.print(&records, consumer, limit, count, screen)? {
+                return Ok(output_closed(screen));
             }
         }
-        Ok(End::Enough)
-    }
-
-    /// Logs an error of the consumer, and ends normally.
-    fn give_up(&self, thrown: &Thrown, screen: &mut Screen) -> Result<End, Thrown> {
-        screen.complain(format!(
-            "ERROR Error processing message, terminating consumer process: {thrown}"
-        ));
         Ok(End::Enough)
     }
 
@@ -194,11 +181,11 @@ impl Job {
         &self,
         records: &[Record],
         consumer: &mut Consumer,
-        most: Option<u64>,
+        limit: Option<u64>,
         count: &mut u64,
         screen: &mut Screen,
     ) -> Result<bool, Thrown> {
-        let wanted = most.and_then(|most| usize::try_from(most - *count).ok());
+        let wanted = limit.and_then(|limit| usize::try_from(limit - *count).ok());
         let mut rest = records.iter();
         let shown = self.show(rest.by_ref().take(wanted.unwrap_or(usize::MAX)), count, screen);
         let is_written = !screen.has_failed();

@@ -3,8 +3,7 @@
 use super::formatter::Formatter;
 use crate::kafka_scripts::settings::key_values;
 use crate::kafka_scripts::{
-    DEFAULT_CAPACITY, Kind, Opt, Parsed, Parser, Properties, Screen, Stop, command_config,
-    hash_map_order,
+    Kind, Opt, Parsed, Parser, Properties, Screen, Stop, command_config, hash_map_order,
 };
 
 pub(super) const TOPIC: Opt = Opt::value("topic", "topic", "The topic to consume from.");
@@ -128,7 +127,7 @@ const RECOMMENDATION: &str = "The consumer rebalance protocol (KIP-848) is produ
 
 /// The start position in a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Where {
+pub(super) enum Position {
     Start,
     End,
     At(i64),
@@ -176,10 +175,7 @@ fn deprecated(old: Opt, new: Opt) -> String {
 
 /// Returns the properties of the consumer.
 pub(super) fn properties(parsed: &Parsed, screen: &mut Screen) -> Result<Properties, Stop> {
-    let file = match parsed.value(COMMAND_CONFIG)? {
-        Some(file) => Some(file),
-        None => parsed.value(CONSUMER_CONFIG)?,
-    };
+    let file = parsed.value(COMMAND_CONFIG)?.or(parsed.value(CONSUMER_CONFIG)?);
     let mut config = command_config(file.as_deref())?;
     let mut given = parsed.texts(COMMAND_PROPERTY);
     given.extend(parsed.texts(CONSUMER_PROPERTY));
@@ -221,7 +217,7 @@ fn group(
     let mut groups: Vec<String> = named.into_iter().flatten().collect();
     groups.dedup();
     if groups.iter().any(|group| Some(group) != groups.first()) {
-        let groups = hash_map_order(groups, DEFAULT_CAPACITY, String::clone);
+        let groups = hash_map_order(groups, String::clone);
         let groups: Vec<String> = groups.iter().map(|group| format!("'{group}'")).collect();
         let groups = groups.join(", ");
         return Err(Stop::Usage(format!(
@@ -253,19 +249,19 @@ fn set_reset(parsed: &Parsed, config: &mut Properties, screen: &mut Screen) -> R
 }
 
 /// Returns the start position, if a single partition is selected.
-pub(super) fn place(parsed: &Parsed) -> Result<Option<Where>, Stop> {
+pub(super) fn position(parsed: &Parsed) -> Result<Option<Position>, Stop> {
     if !parsed.has(PARTITION) {
         return Ok(None);
     }
     if !parsed.has(OFFSET) {
-        return Ok(Some(if parsed.has(FROM_BEGINNING) { Where::Start } else { Where::End }));
+        return Ok(Some(if parsed.has(FROM_BEGINNING) { Position::Start } else { Position::End }));
     }
     let text = parsed.value(OFFSET)?.unwrap_or_default();
     match text.to_lowercase().as_str() {
-        "earliest" => Ok(Some(Where::Start)),
-        "latest" => Ok(Some(Where::End)),
+        "earliest" => Ok(Some(Position::Start)),
+        "latest" => Ok(Some(Position::End)),
         _ => match text.parse::<i64>().ok().filter(|offset| *offset >= 0) {
-            Some(offset) => Ok(Some(Where::At(offset))),
+            Some(offset) => Ok(Some(Position::At(offset))),
             None => Err(Stop::Usage(format!(
                 "The provided offset value '{text}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative long."
             ))),
@@ -300,13 +296,13 @@ pub(super) fn formatter(parsed: &Parsed, screen: &mut Screen) -> Result<Formatte
     Formatter::new(&class, &properties, screen).map_err(Stop::Usage)
 }
 
-/// Prints Kafka's recommendation against the classic protocol, or a warning that only that one is supported.
+/// Prints Kafka's recommendation against the classic protocol, or a warning that this tool supports no other.
 pub(super) fn recommend_protocol(config: &Properties, screen: &mut Screen) {
     let protocol = config.get("group.protocol");
     match protocol.filter(|protocol| !protocol.eq_ignore_ascii_case("classic")) {
         None => screen.complain(RECOMMENDATION),
         Some(other) => screen.complain(format!(
-            "WARN group.protocol={other} is ignored: this tool reads in the classic protocol"
+            "WARN group.protocol={other} is ignored: this tool uses the classic protocol"
         )),
     }
 }

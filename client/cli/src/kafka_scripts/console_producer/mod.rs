@@ -5,7 +5,6 @@ mod reader;
 
 use std::collections::VecDeque;
 use std::io::IsTerminal;
-use std::process::ExitCode;
 
 use client::error::Error;
 use client::producer::{Delivery, Producer, Record};
@@ -22,15 +21,11 @@ use reader::LineReader;
 pub(super) const SCRIPT: Script = Script {
     name: "kafka-console-producer",
     classes: &["org.apache.kafka.tools.ConsoleProducer", "kafka.tools.ConsoleProducer"],
-    run,
+    run: |words| super::start(async move |screen| produce(&words, screen).await),
 };
 
 /// The maximum number of pending deliveries.
 const DELIVERIES_MAX: usize = 50_000;
-
-fn run(words: Vec<String>) -> ExitCode {
-    super::start(async move |screen| produce(&words, screen).await)
-}
 
 async fn produce(words: &[String], screen: &mut Screen) -> u8 {
     let done = match prepare(words, screen) {
@@ -61,13 +56,10 @@ fn prepare(words: &[String], screen: &mut Screen) -> Result<(Parsed, LineReader,
     Ok((parsed, reader, producer))
 }
 
-/// Returns the properties of the producer. In rising precedence, they come from the file, the property arguments, and
+/// Returns the properties of the producer. In order of increasing precedence, they come from the file, the property arguments, and
 /// the options that were given or have defaults.
 fn producer_properties(parsed: &Parsed) -> Result<Properties, Stop> {
-    let file = match parsed.value(options::COMMAND_CONFIG)? {
-        Some(file) => Some(file),
-        None => parsed.value(options::PRODUCER_CONFIG)?,
-    };
+    let file = parsed.value(options::COMMAND_CONFIG)?.or(parsed.value(options::PRODUCER_CONFIG)?);
     let mut config = command_config(file.as_deref())?;
     let mut given = parsed.texts(options::COMMAND_PROPERTY);
     given.extend(parsed.texts(options::PRODUCER_PROPERTY));
@@ -131,18 +123,18 @@ async fn read(
     let mut input = lines();
     prompt(prompts, screen);
     loop {
-        let piece = tokio::select! {
-            piece = input.recv() => piece,
+        let chunk = tokio::select! {
+            chunk = input.recv() => chunk,
             // Report failed writes even while no input arrives.
             () = sent.settle_first(screen), if sent.is_waiting() => continue,
         };
-        let Some(piece) = piece else { return Ok(()) };
-        let piece = piece
+        let Some(chunk) = chunk else { return Ok(()) };
+        let chunk = chunk
             .map_err(|failure| Thrown::new("java.io.UncheckedIOException", failure.to_string()))?;
-        for line in piece {
+        for line in chunk {
             let record = reader.record(&line)?;
             if sync {
-                producer.write(record).await.map_err(|error| Thrown::from(error).in_execution())?;
+                producer.write(record).await.map_err(Thrown::wrapped)?;
             } else {
                 sent.send(producer, record, screen).await;
             }
@@ -173,14 +165,14 @@ struct ErrorContext {
 
 impl Sent {
     async fn send(&mut self, producer: &Producer, record: Record, screen: &mut Screen) {
-        let told = ErrorContext {
+        let context = ErrorContext {
             topic: record.topic.to_string(),
             key: record.key.as_ref().map(bytes::Bytes::len),
             value: record.value.as_ref().map(bytes::Bytes::len),
         };
         match producer.send(record).await {
-            Ok(delivery) => self.deliveries.push_back((delivery, told)),
-            Err(error) => told.tell(error, screen),
+            Ok(delivery) => self.deliveries.push_back((delivery, context)),
+            Err(error) => context.report(error, screen),
         }
     }
 
@@ -207,9 +199,9 @@ impl Sent {
 
     /// Waits for the oldest delivery. If this is cancelled, that delivery stays the oldest.
     async fn settle_first(&mut self, screen: &mut Screen) {
-        let Some((delivery, told)) = self.deliveries.front_mut() else { return };
+        let Some((delivery, context)) = self.deliveries.front_mut() else { return };
         if let Err(error) = delivery.await {
-            told.tell(error, screen);
+            context.report(error, screen);
         }
         self.deliveries.pop_front();
     }
@@ -217,7 +209,7 @@ impl Sent {
 
 impl ErrorContext {
     /// Logs the error and continues, like Kafka's producer.
-    fn tell(&self, error: Error, screen: &mut Screen) {
+    fn report(&self, error: Error, screen: &mut Screen) {
         let bytes = |length: Option<usize>| {
             length.map_or_else(|| "null".into(), |length| format!("{length} bytes"))
         };

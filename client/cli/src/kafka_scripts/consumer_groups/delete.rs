@@ -7,10 +7,9 @@ use protocol::ErrorCode;
 use protocol::ids::{PartitionIndex, TopicPartition};
 
 use super::describe::columns;
-use super::options::{GROUP, TOPIC};
-use super::scope::{listed_partitions, topic_name};
+use super::options::GROUP;
 use super::{Call, MISSING, print_error};
-use crate::kafka_scripts::{DEFAULT_CAPACITY, Screen, Stop, Thrown, hash_map_order};
+use crate::kafka_scripts::{Screen, Stop, Thrown, hash_map_order};
 
 /// The outcome for each partition's offset.
 type Outcomes = BTreeMap<(String, i32), Option<Thrown>>;
@@ -29,7 +28,7 @@ impl Call<'_> {
                 Err(error) => failed.push((group, Thrown::from(error))),
             }
         }
-        let done = hash_map_order(done, DEFAULT_CAPACITY, String::clone);
+        let done = hash_map_order(done, String::clone);
         let done: Vec<String> = done.iter().map(|group| format!("'{group}'")).collect();
         let done = done.join(", ");
         if failed.is_empty() {
@@ -37,8 +36,7 @@ impl Call<'_> {
             return Ok(());
         }
         print_error(screen, "Deletion of some consumer groups failed:");
-        for (group, thrown) in hash_map_order(failed, DEFAULT_CAPACITY, |(group, _)| group.clone())
-        {
+        for (group, thrown) in hash_map_order(failed, |(group, _)| group.clone()) {
             screen.line(format!("* Group '{group}' could not be deleted due to: {thrown}"));
         }
         if !done.is_empty() {
@@ -75,14 +73,7 @@ impl Call<'_> {
         &self,
         outcomes: &mut Outcomes,
     ) -> Result<Vec<TopicPartition>, Stop> {
-        let mut partitions = Vec::new();
-        let mut topics = Vec::new();
-        for text in self.parsed.values(TOPIC)? {
-            match text.contains(':') {
-                true => partitions.extend(listed_partitions(&text)?),
-                false => topics.push(topic_name(&text)?),
-            }
-        }
+        let (mut partitions, topics) = self.topic_arguments()?;
         for (name, topic) in self.link.admin.describe_topics(&topics, 2000).await? {
             match topic {
                 Ok(topic) => {

@@ -30,7 +30,7 @@ impl Call<'_> {
         Ok(())
     }
 
-    /// Describes groups. A group that does not exist is an exception.
+    /// Describes groups. Throws an exception if one does not exist.
     pub(super) async fn descriptions(
         &self,
         names: &[String],
@@ -46,7 +46,7 @@ impl Call<'_> {
     }
 
     /// Returns whether there are rows to print. Prints a notice if the group is not stable.
-    pub(super) fn tells(group: &GroupDescription, rows: usize, screen: &mut Screen) -> bool {
+    pub(super) fn print_notice(group: &GroupDescription, rows: usize, screen: &mut Screen) -> bool {
         let name = &group.group;
         match group.state.as_str() {
             "Dead" => print_error(screen, &format!("Consumer group '{name}' does not exist.")),
@@ -62,7 +62,7 @@ impl Call<'_> {
     }
 
     fn print_offsets(&self, group: &GroupDescription, rows: &[Row], screen: &mut Screen) {
-        if !Self::tells(group, rows.len(), screen) {
+        if !Self::print_notice(group, rows.len(), screen) {
             return;
         }
         let verbose = self.parsed.has(VERBOSE);
@@ -93,7 +93,7 @@ impl Call<'_> {
     }
 
     fn print_state(&self, group: &GroupDescription, screen: &mut Screen) {
-        if !Self::tells(group, 1, screen) {
+        if !Self::print_notice(group, 1, screen) {
             return;
         }
         let view = self.link.admin.cluster().view();
@@ -120,7 +120,7 @@ impl Call<'_> {
     }
 }
 
-/// Formats left-aligned cells in columns of these widths, separated by blanks.
+/// Formats left-aligned cells in columns of these widths, separated by spaces.
 pub(super) fn columns<T: AsRef<str>>(cells: &[T], widths: &[usize]) -> String {
     let cell = |(cell, width): (&T, &usize)| format!("{:width$}", cell.as_ref());
     let cells: Vec<String> = cells.iter().zip(widths).map(cell).collect();

@@ -9,6 +9,7 @@ use super::describe::columns;
 use super::options::VERBOSE;
 use super::{Call, MISSING};
 use crate::kafka_scripts::Screen;
+use crate::kafka_scripts::java::join;
 
 /// The layout of a group's table.
 struct Table {
@@ -22,7 +23,7 @@ struct Table {
 impl Call<'_> {
     /// Prints the members of a group. Like Kafka's tool, prints the heading even if there are none.
     pub(super) fn print_members(&self, group: &GroupDescription, screen: &mut Screen) {
-        Self::tells(group, group.members.len(), screen);
+        Self::print_notice(group, group.members.len(), screen);
         let table = Table::of(group, self.parsed.has(VERBOSE));
         screen.text("\n");
         screen.line(table.heading());
@@ -86,7 +87,7 @@ impl Table {
         self.line(&cells)
     }
 
-    /// Formats a line. The last column of the short table is followed by a blank.
+    /// Formats a line. The last column of the short table is followed by a space.
     fn line(&self, cells: &[String]) -> String {
         let line = columns(cells, &self.widths);
         if self.verbose { line } else { format!("{line} ") }
@@ -104,10 +105,8 @@ fn assignment(of: &[TopicPartition]) -> String {
     if topics.is_empty() {
         return MISSING.into();
     }
-    let listed = |(topic, partitions): (&str, Vec<i32>)| {
-        let partitions: Vec<String> = partitions.iter().map(ToString::to_string).collect();
-        format!("{topic}:{}", partitions.join(","))
-    };
+    let listed =
+        |(topic, partitions): (&str, Vec<i32>)| format!("{topic}:{}", join(partitions, ","));
     let mut texts: Vec<String> = topics.into_iter().map(listed).collect();
     texts.sort();
     texts.join(";")

@@ -1,6 +1,6 @@
 //! `kafka-consumer-groups`: lists, describes and deletes groups, and resets their offsets.
 //!
-//! Like Kafka's tool, this one ends with exit code 0 even if the cluster refused the request, and with 1 only if the
+//! Like Kafka's tool, this one exits with code 0 even if the cluster refused the request, and with 1 only if the
 //! command line is invalid. Scripts check the output instead.
 
 mod delete;
@@ -16,7 +16,6 @@ mod scenario;
 mod scope;
 mod time;
 
-use std::process::ExitCode;
 use std::time::Duration;
 
 use super::link::{Link, command_config};
@@ -30,7 +29,7 @@ pub(super) const SCRIPT: Script = Script {
         "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
         "kafka.admin.ConsumerGroupCommand",
     ],
-    run,
+    run: |words| super::start(async move |screen| consumer_groups(&words, screen).await),
 };
 
 /// The text for missing values.
@@ -40,10 +39,6 @@ const MISSING: &str = "-";
 struct Call<'a> {
     parsed: &'a Parsed,
     link: &'a Link,
-}
-
-fn run(words: Vec<String>) -> ExitCode {
-    super::start(async move |screen| consumer_groups(&words, screen).await)
 }
 
 async fn consumer_groups(words: &[String], screen: &mut Screen) -> u8 {
@@ -86,7 +81,7 @@ async fn act(parsed: &Parsed, screen: &mut Screen) -> Result<(), Stop> {
         .map_err(Thrown::in_runtime)?;
     let link = Link::new(parsed.value(options::BOOTSTRAP_SERVER)?.as_deref(), &config)?;
     let timeout = parsed.number(options::TIMEOUT)?.unwrap_or(0);
-    let link = link.patient(Duration::from_millis(timeout));
+    let link = link.with_timeout(Duration::from_millis(timeout));
     let call = Call { parsed, link: &link };
     if parsed.has(options::LIST) {
         call.list(screen).await

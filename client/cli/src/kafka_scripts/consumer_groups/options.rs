@@ -170,7 +170,7 @@ pub(super) const PARSER: Parser = Parser::new(
 );
 
 /// The actions, of which exactly one is required.
-const ACTS: &[Opt] = &[LIST, DESCRIBE, DELETE, RESET_OFFSETS, DELETE_OFFSETS, VALIDATE_REGEX];
+const ACTIONS: &[Opt] = &[LIST, DESCRIBE, DELETE, RESET_OFFSETS, DELETE_OFFSETS, VALIDATE_REGEX];
 
 /// The options for the new offsets, of which exactly one is required.
 const SCENARIOS: &[Opt] =
@@ -191,10 +191,10 @@ pub(super) fn parse(words: &[String], remark: impl FnOnce(&str)) -> Result<Parse
     parsed.forbid(GROUP, &[ALL_GROUPS])?;
     parsed.forbid(GROUP, &[LIST])?;
     parsed.forbid(TOPIC, &[LIST, DESCRIBE])?;
-    if parsed.count(ACTS) != 1 {
-        let acts: Vec<String> = ACTS.iter().map(|act| format!("--{}", act.name)).collect();
-        let acts = acts.join(", ");
-        return Err(Stop::Usage(format!("Command must include exactly one action: {acts}")));
+    if parsed.count(ACTIONS) != 1 {
+        let actions: Vec<String> = ACTIONS.iter().map(|act| format!("--{}", act.name)).collect();
+        let actions = actions.join(", ");
+        return Err(Stop::Usage(format!("Command must include exactly one action: {actions}")));
     }
     Ok(parsed)
 }

@@ -5,18 +5,18 @@ use std::collections::BTreeMap;
 use protocol::ids::{Offset, PartitionIndex, TopicPartition};
 
 use super::describe::columns;
-use super::scope::topic_name;
-use crate::kafka_scripts::{DEFAULT_CAPACITY, Screen, Thrown, hash_order, partition_hash};
+use crate::kafka_scripts::java::topic_name;
+use crate::kafka_scripts::{Screen, Thrown, hash_order, partition_hash};
 
 /// The new offset of each partition.
 pub(super) type Plan = BTreeMap<TopicPartition, Offset>;
 
 /// The maximum length up to which Jackson checks whether a string needs quotes. Longer ones always get them.
-const LOOKED_AT: usize = 24;
+const UNQUOTED_LENGTH_MAX: usize = 24;
 
 /// Returns the rows of a plan in the same order as Kafka's tool.
 fn rows(plan: &Plan) -> Vec<(&TopicPartition, &Offset)> {
-    hash_order(plan.iter().collect(), DEFAULT_CAPACITY, |(of, _)| partition_hash(of))
+    hash_order(plan.iter().collect(), |(of, _)| partition_hash(of))
 }
 
 /// Prints the plans of several groups as a table.
@@ -53,7 +53,7 @@ pub(super) fn csv(plans: &[(String, Plan)], single: bool) -> String {
 }
 
 fn field(text: &str) -> String {
-    let plain = text.len() <= LOOKED_AT && text.chars().all(|c| c >= '-');
+    let plain = text.len() <= UNQUOTED_LENGTH_MAX && text.chars().all(|c| c >= '-');
     if plain { text.to_owned() } else { format!("\"{}\"", text.replace('"', "\"\"")) }
 }
 

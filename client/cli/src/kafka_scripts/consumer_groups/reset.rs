@@ -2,20 +2,19 @@
 
 use client::admin::CommittedOffset;
 use protocol::ErrorCode;
-use protocol::ids::{TopicName, TopicPartition};
+use protocol::ids::TopicPartition;
 
 use super::options::{ALL_TOPICS, DRY_RUN, EXECUTE, EXPORT, FROM_FILE, GROUP, TOPIC};
 use super::plan::{self, Plan};
-use super::scope::{listed_partitions, topic_name};
 use super::{Call, print_error};
-use crate::kafka_scripts::{DEFAULT_CAPACITY, Screen, Stop, Thrown, hash_map_order};
+use crate::kafka_scripts::{Screen, Stop, Thrown, hash_map_order};
 
 impl Call<'_> {
     /// Computes new offsets for the groups, commits them with `--execute`, and prints them.
     pub(super) async fn reset(&self, screen: &mut Screen) -> Result<(), Stop> {
         let groups = self.groups(screen).await?;
         let mut plans = Vec::new();
-        for group in hash_map_order(groups, DEFAULT_CAPACITY, String::clone) {
+        for group in hash_map_order(groups, String::clone) {
             let plan = self.reset_group(&group, screen).await?;
             plans.push((group, plan));
         }
@@ -37,7 +36,7 @@ impl Call<'_> {
         let state = match each.into_iter().next().map(|(_, described)| described) {
             Some(Ok(described)) => described.state,
             Some(Err(error)) if error.code() != Some(ErrorCode::GroupIdNotFound) => {
-                return Err(Thrown::from(error).in_execution().in_runtime().into());
+                return Err(Thrown::wrapped(error).in_runtime().into());
             }
             _ => "Dead".into(),
         };
@@ -80,13 +79,7 @@ impl Call<'_> {
 
     /// Returns the partitions in arguments like `--topic a --topic b:0,1`.
     async fn named_partitions(&self) -> Result<Vec<TopicPartition>, Thrown> {
-        let (mut partitions, mut whole): (Vec<TopicPartition>, Vec<TopicName>) = Default::default();
-        for text in self.parsed.values(TOPIC)? {
-            match text.contains(':') {
-                true => partitions.extend(listed_partitions(&text)?),
-                false => whole.push(topic_name(&text)?),
-            }
-        }
+        let (mut partitions, whole) = self.topic_arguments()?;
         for topic in self.topics(&whole).await? {
             let of = |index| TopicPartition { topic: topic.name.clone(), partition: index };
             partitions.extend(topic.partitions.iter().map(|partition| of(partition.index)));

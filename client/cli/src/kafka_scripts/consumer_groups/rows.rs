@@ -56,21 +56,21 @@ impl Call<'_> {
         let mut rows = Vec::new();
         for member in members {
             assigned.extend(member.assignment.iter().cloned());
-            let who =
+            let owner =
                 (member.member_id.clone(), format!("/{}", member.host), member.client_id.clone());
-            rows.extend(self.rows_of(group, &member.assignment, &committed, &who).await?);
+            rows.extend(self.rows_of(group, &member.assignment, &committed, &owner).await?);
         }
         let left: Vec<TopicPartition> =
             committed.keys().filter(|of| !assigned.contains(of)).cloned().collect();
-        let nobody = (MISSING.into(), MISSING.into(), MISSING.into());
-        rows.extend(self.rows_of(group, &left, &committed, &nobody).await?);
+        let unassigned = (MISSING.into(), MISSING.into(), MISSING.into());
+        rows.extend(self.rows_of(group, &left, &committed, &unassigned).await?);
         Ok(rows)
     }
 
     /// Returns a group's committed offsets.
     pub(super) async fn committed(&self, group: &str) -> Result<GroupOffsets, Thrown> {
         let committed = self.link.admin.committed_offsets(group).await;
-        committed.map_err(|error| Thrown::from(error).in_execution().in_runtime())
+        committed.map_err(|error| Thrown::wrapped(error).in_runtime())
     }
 
     async fn rows_of(
@@ -120,13 +120,9 @@ impl Call<'_> {
         at: OffsetAt,
     ) -> Result<BTreeMap<TopicPartition, Option<Offset>>, Thrown> {
         let wanted = partitions.iter().map(|of| (of.clone(), at)).collect();
-        let failed = |thrown: Thrown| thrown.in_execution().in_runtime();
+        let failed = |error| Thrown::wrapped(error).in_runtime();
         let listed = self.link.admin.list_offsets(&wanted, Isolation::ReadUncommitted).await;
-        let listed = listed.map_err(|error| failed(error.into()))?;
-        let offset = |(of, listed): (TopicPartition, Result<client::admin::ListedOffset, _>)| {
-            let listed = listed.map_err(|error: client::error::Error| failed(error.into()))?;
-            Ok((of, listed.offset))
-        };
-        listed.into_iter().map(offset).collect()
+        let listed = listed.map_err(failed)?.into_iter();
+        listed.map(|(of, listed)| Ok((of, listed.map_err(failed)?.offset))).collect()
     }
 }

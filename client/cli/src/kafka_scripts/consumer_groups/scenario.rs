@@ -10,7 +10,7 @@ use super::options::{
 use super::plan::{self, Plan};
 use super::{Call, print_error, time};
 use crate::clock;
-use crate::kafka_scripts::{DEFAULT_CAPACITY, Screen, Stop, Thrown, hash_order, partition_hash};
+use crate::kafka_scripts::{Screen, Stop, Thrown, hash_order, json, partition_hash};
 
 impl Call<'_> {
     /// Computes the new offsets for these partitions of a group.
@@ -75,7 +75,7 @@ impl Call<'_> {
         let (found, late): (Vec<_>, Vec<_>) =
             found.into_iter().partition(|(_, offset)| offset.is_some());
         let late: Vec<TopicPartition> = late.into_iter().map(|(of, _)| of).collect();
-        for of in hash_order(late.clone(), DEFAULT_CAPACITY, partition_hash) {
+        for of in hash_order(late.clone(), partition_hash) {
             screen.line(format!(
                 "\nWarn: Partition {} from topic {} is empty. Falling back to latest known offset.",
                 of.partition, of.topic
@@ -92,7 +92,7 @@ impl Call<'_> {
         path: &str,
         screen: &mut Screen,
     ) -> Result<Plan, Stop> {
-        let text = std::fs::read_to_string(path).map_err(|_| unreadable(path))?;
+        let text = json::file(path).map_err(Thrown::in_runtime)?;
         let groups = self.parsed.values(GROUP)?;
         let single = Some(group).filter(|_| groups.len() == 1);
         match plan::parse(&text, single)?.remove(group) {
@@ -110,22 +110,18 @@ impl Call<'_> {
         committed: &GroupOffsets,
     ) -> Result<Plan, Stop> {
         let without: Vec<TopicPartition> =
-            partitions.iter().filter(|of| place_of(committed, of).is_none()).cloned().collect();
+            partitions.iter().filter(|of| commit_of(committed, of).is_none()).cloned().collect();
         let mut plan = self.edge(&without, OffsetAt::End).await?;
         let known =
-            partitions.iter().filter_map(|of| Some((of.clone(), place_of(committed, of)?.offset)));
+            partitions.iter().filter_map(|of| Some((of.clone(), commit_of(committed, of)?.offset)));
         plan.extend(known);
         Ok(plan)
     }
 }
 
 /// Returns the valid committed offset for a partition, if there is one.
-fn place_of<'a>(committed: &'a GroupOffsets, of: &TopicPartition) -> Option<&'a CommittedOffset> {
+fn commit_of<'a>(committed: &'a GroupOffsets, of: &TopicPartition) -> Option<&'a CommittedOffset> {
     committed.get(of)?.as_ref()
-}
-
-fn unreadable(path: &str) -> Thrown {
-    Thrown::new("java.io.IOException", format!("Unable to read file {path}")).in_runtime()
 }
 
 fn shifted(
@@ -133,7 +129,7 @@ fn shifted(
     committed: &GroupOffsets,
     by: i64,
 ) -> Result<Plan, Thrown> {
-    let shift = |of: &TopicPartition| match place_of(committed, of) {
+    let shift = |of: &TopicPartition| match commit_of(committed, of) {
         Some(at) => Ok((of.clone(), Offset(at.offset.get().saturating_add(by)))),
         None => Err(Thrown::illegal_argument(format!(
             "Cannot shift offset for partition {of} since there is no current committed offset"

@@ -6,8 +6,9 @@ use client::admin::{ListedGroup, TopicDescription};
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 
 use super::Call;
-use super::options::{ALL_GROUPS, GROUP};
-use crate::kafka_scripts::{DEFAULT_CAPACITY, Screen, Thrown, hash_map_order};
+use super::options::{ALL_GROUPS, GROUP, TOPIC};
+use crate::kafka_scripts::java::topic_name;
+use crate::kafka_scripts::{Screen, Thrown, hash_map_order};
 
 impl Call<'_> {
     /// Returns the groups selected with `--group` or `--all-groups`.
@@ -27,7 +28,19 @@ impl Call<'_> {
     ) -> Result<Vec<ListedGroup>, Thrown> {
         let mut groups = self.link.groups(screen).await?;
         groups.retain(|group| matches!(group.protocol_type.as_str(), "" | "consumer"));
-        Ok(hash_map_order(groups, DEFAULT_CAPACITY, |group| group.group.clone()))
+        Ok(hash_map_order(groups, |group| group.group.clone()))
+    }
+
+    /// Splits arguments like `--topic a --topic b:0,1` into single partitions and whole topics.
+    pub(super) fn topic_arguments(&self) -> Result<(Vec<TopicPartition>, Vec<TopicName>), Thrown> {
+        let (mut partitions, mut topics) = (Vec::new(), Vec::new());
+        for text in self.parsed.values(TOPIC)? {
+            match text.contains(':') {
+                true => partitions.extend(listed_partitions(&text)?),
+                false => topics.push(topic_name(&text)?),
+            }
+        }
+        Ok((partitions, topics))
     }
 
     /// Describes the topics of these partitions.
@@ -50,7 +63,7 @@ impl Call<'_> {
 }
 
 /// Parses `topic:0,1,2`.
-pub(super) fn listed_partitions(text: &str) -> Result<Vec<TopicPartition>, Thrown> {
+fn listed_partitions(text: &str) -> Result<Vec<TopicPartition>, Thrown> {
     let parts: Vec<&str> = text.trim_end_matches(':').split(':').collect();
     let [topic, partitions] = parts[..] else {
         let message = format!("Invalid topic arg '{text}', expected topic name and partitions");
@@ -63,10 +76,4 @@ pub(super) fn listed_partitions(text: &str) -> Result<Vec<TopicPartition>, Throw
         Ok(TopicPartition { topic: name.clone(), partition: PartitionIndex(index) })
     };
     partitions.split(',').map(partition).collect()
-}
-
-/// Validates a topic name. The error is the same as from a broker.
-pub(super) fn topic_name(text: &str) -> Result<TopicName, Thrown> {
-    let refused = || Thrown::of_code(protocol::ErrorCode::InvalidTopicException, None);
-    TopicName::new(text).map_err(|_| refused())
 }

@@ -27,10 +27,10 @@ pub(super) const SCRIPT: Script = Script {
 
 fn run(words: Vec<String>) -> ExitCode {
     super::start(async move |screen| {
-        let parsed = match PARSER.parse_tersely(&words, screen, misread) {
+        let parsed = match PARSER.parse_tersely(&words, screen, usage_error) {
             Ok(parsed) => parsed,
             Err(Refused::Help) => return 0,
-            Err(Refused::Wrong) => return 1,
+            Err(Refused::Invalid) => return 1,
         };
         match features(&parsed, screen).await {
             Ok(code) => code,
@@ -40,12 +40,8 @@ fn run(words: Vec<String>) -> ExitCode {
 }
 
 /// Formats the error for an invalid command line.
-fn misread(why: &str) -> String {
+fn usage_error(why: &str) -> String {
     format!("Command line error: {why}. Type --help for help.")
-}
-
-fn terse(message: impl Into<String>) -> Thrown {
-    Thrown::new("org.apache.kafka.tools.TerseException", message)
 }
 
 /// Runs the command, and returns the exit code.
@@ -70,7 +66,7 @@ async fn features(parsed: &Parsed, screen: &mut Screen) -> Result<u8, Thrown> {
         (parsed.text(&BOOTSTRAP_SERVER), parsed.text(&BOOTSTRAP_CONTROLLER));
     if servers.is_none() && controllers.is_none() {
         let why = "You must specify either --bootstrap-controller or --bootstrap-server.";
-        screen.complain_text(misread(why));
+        screen.complain_text(usage_error(why));
         return Ok(1);
     }
     let link = Link::either(servers.as_deref(), controllers.as_deref(), &config)?;
@@ -93,12 +89,12 @@ async fn describe(node: Option<i32>, link: &Link, screen: &mut Screen) -> Result
         let message = format!("Invalid node id {node}: must be non-negative.");
         return Err(Thrown::illegal_argument(message));
     }
-    link.reach("describeFeatures", screen).await.map_err(Thrown::in_execution)?;
+    link.reach_wrapped("describeFeatures", screen).await?;
     let asked = || link.admin.features(node.map(NodeId));
     let features = link.admin.cluster().retrying(asked).await.map_err(|error| match error {
         // The node was not reachable, even after several attempts.
         Error::Unreachable { .. } => unassigned("describeFeatures").in_execution(),
-        error => Thrown::from(error).in_execution(),
+        error => Thrown::wrapped(error),
     })?;
     let epoch = features.epoch.map_or_else(|| "-".into(), |epoch| epoch.to_string());
     for feature in features.known {
@@ -118,12 +114,8 @@ async fn describe(node: Option<i32>, link: &Link, screen: &mut Screen) -> Result
 }
 
 fn name_and_level(text: &str) -> Result<(&str, i16), Thrown> {
-    let failed = |why: &str| {
-        Thrown::new(
-            "java.lang.RuntimeException",
-            format!("Can't parse feature=level string {text}: {why}"),
-        )
-    };
+    let failed =
+        |why: &str| Thrown::runtime(format!("Can't parse feature=level string {text}: {why}"));
     let (name, level) = text.split_once('=').ok_or_else(|| failed("equals sign not found."))?;
     let (name, level) = (name.trim(), level.trim());
     match level.parse() {

@@ -82,7 +82,7 @@ pub(super) fn defaults(metadata: i16) -> impl Iterator<Item = (&'static str, i16
 /// Runs `version-mapping`.
 pub(super) fn print_mapping(release: Option<&str>, screen: &mut Screen) -> Result<(), Thrown> {
     let release = release.unwrap_or(LATEST);
-    let metadata = metadata_level(release).map_err(super::terse)?;
+    let metadata = metadata_level(release).map_err(Thrown::terse)?;
     screen.line(format!("{METADATA_VERSION}={metadata} ({release})"));
     for (name, level) in defaults(metadata) {
         screen.line(format!("{name}={level}"));
@@ -98,13 +98,13 @@ pub(super) fn print_dependencies(
 ) -> Result<(), Thrown> {
     if name == METADATA_VERSION {
         let Some(version) = metadata_version(level) else {
-            return Err(super::terse(format!("Unknown metadata.version {level}")));
+            return Err(Thrown::terse(format!("Unknown metadata.version {level}")));
         };
         screen.line(format!("{name}={level} ({version}) has no dependencies."));
         return Ok(());
     }
     let Some(feature) = FEATURES.iter().find(|feature| feature.name == name) else {
-        return Err(super::terse(format!("Unknown feature: {name}")));
+        return Err(Thrown::terse(format!("Unknown feature: {name}")));
     };
     if !(0..=feature.last).contains(&level) {
         let message = format!("No feature:{name} with feature level {level}");

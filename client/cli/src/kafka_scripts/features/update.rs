@@ -2,13 +2,13 @@
 
 use client::admin::{FeatureChange, UpgradeType};
 
+use super::name_and_level;
 use super::options::{
     DISABLE, DOWNGRADE, DRY_RUN, FEATURE, METADATA, RELEASE_VERSION, UNSAFE, UPGRADE,
 };
 use super::releases::{self, METADATA_VERSION};
-use super::{name_and_level, terse};
 use crate::kafka_scripts::argparse::Parsed;
-use crate::kafka_scripts::{DEFAULT_CAPACITY, Link, Screen, Thrown, hash_map_order};
+use crate::kafka_scripts::{Link, Screen, Thrown, hash_map_order};
 
 /// Returns the requested levels, which are given individually or by a release.
 pub(super) fn wanted(
@@ -20,9 +20,11 @@ pub(super) fn wanted(
     let mut wanted = Vec::new();
     if let Some(release) = parsed.text(&RELEASE_VERSION) {
         if metadata.is_some() || !named.is_empty() {
-            return Err(terse("Can not specify `release-version` with other feature flags."));
+            return Err(Thrown::terse(
+                "Can not specify `release-version` with other feature flags.",
+            ));
         }
-        let metadata = releases::metadata_level(&release).map_err(terse)?;
+        let metadata = releases::metadata_level(&release).map_err(Thrown::terse)?;
         wanted.push((METADATA_VERSION.to_owned(), metadata));
         // Features that the release lacks are only removed by a downgrade.
         let others =
@@ -32,7 +34,7 @@ pub(super) fn wanted(
     }
     if let Some(release) = metadata {
         screen.line(" `metadata` flag is deprecated and may be removed in a future release.");
-        let level = releases::metadata_level(&release).map_err(terse)?;
+        let level = releases::metadata_level(&release).map_err(Thrown::terse)?;
         wanted.push((METADATA_VERSION.to_owned(), level));
     }
     for asked in &named {
@@ -56,12 +58,12 @@ fn check(changes: &[(String, i16)], command: &str) -> Result<(), Thrown> {
         }
         if seen.contains(&name.as_str()) {
             let message = format!("Feature {name} was specified more than once.");
-            return Err(Thrown::new("java.lang.RuntimeException", message));
+            return Err(Thrown::runtime(message));
         }
         seen.push(name);
     }
     if changes.is_empty() {
-        return Err(terse(format!("You must specify at least one feature to {command}")));
+        return Err(Thrown::terse(format!("You must specify at least one feature to {command}")));
     }
     match seen.iter().any(|name| name.trim().is_empty()) {
         true => Err(Thrown::illegal_argument("Provided feature can not be empty.")),
@@ -69,7 +71,7 @@ fn check(changes: &[(String, i16)], command: &str) -> Result<(), Thrown> {
     }
 }
 
-/// Changes levels, either all or none. Prints a line for each anyway, like Kafka's tool.
+/// Changes all levels atomically, but prints a line for each, like Kafka's tool.
 pub(super) async fn update(
     command: &str,
     changes: Vec<(String, i16)>,
@@ -84,7 +86,7 @@ pub(super) async fn update(
         _ => UpgradeType::SafeDowngrade,
     };
     let dry_run = parsed.has(&DRY_RUN);
-    let mut changes = hash_map_order(changes, DEFAULT_CAPACITY, |(name, _)| name.clone());
+    let mut changes = hash_map_order(changes, |(name, _)| name.clone());
     let asked =
         changes.iter().map(|(name, level)| FeatureChange { name: name.clone(), level: *level });
     let asked: Vec<FeatureChange> = asked.collect();
@@ -113,7 +115,7 @@ pub(super) async fn update(
         Ok(()) => Ok(()),
         Err(_) => {
             let all = changes.len();
-            Err(terse(format!("{all} out of {all} operation(s) failed.")))
+            Err(Thrown::terse(format!("{all} out of {all} operation(s) failed.")))
         }
     }
 }

@@ -5,7 +5,7 @@ use std::ops::Range;
 use regex::Regex;
 
 use super::options::{PARTITIONS, RULE, TOPIC, TOPIC_PARTITIONS};
-use super::terse;
+use crate::kafka_scripts::java::parse_int;
 use crate::kafka_scripts::topics::include_list;
 use crate::kafka_scripts::{Parsed, Thrown};
 
@@ -66,7 +66,7 @@ impl Partitions {
 fn numbers(list: &str) -> Result<Vec<i32>, Thrown> {
     let wrong = || {
         let expected = "--partitions expects a comma separated list of numeric partition ids";
-        terse(&format!("{expected}, but received: {list}"))
+        Thrown::terse(format!("{expected}, but received: {list}"))
     };
     list.split(',').map(|text| text.parse().map_err(|_| wrong())).collect()
 }
@@ -74,21 +74,17 @@ fn numbers(list: &str) -> Result<Vec<i32>, Thrown> {
 fn rule(text: &str) -> Result<Rule, Thrown> {
     let pattern = Regex::new(RULE).expect("the pattern is a regular expression");
     let Some(groups) = pattern.captures(text) else {
-        let thrown = terse(&format!("Invalid rule specification: {text}"));
+        let thrown = Thrown::terse(format!("Invalid rule specification: {text}"));
         return Err(thrown.in_runtime());
     };
     let group =
         |at: usize| groups.get(at).map(|found| found.as_str()).filter(|text| !text.is_empty());
-    let number = |text: &str| {
-        let message = format!("For input string: \"{text}\"");
-        text.parse().map_err(|_| Thrown::new("java.lang.NumberFormatException", message))
-    };
     let topic = include_list(group(1).unwrap_or(".*"))?;
     let partitions = match group(2) {
-        Some(text) => Partitions::Among(vec![number(text)?]),
+        Some(text) => Partitions::Among(vec![parse_int(text)?]),
         None => {
-            let low = group(3).map_or(Ok(0), number)?;
-            let high = group(4).map_or(Ok(i32::MAX), number)?;
+            let low = group(3).map_or(Ok(0), parse_int)?;
+            let high = group(4).map_or(Ok(i32::MAX), parse_int)?;
             Partitions::Within(low..high)
         }
     };

@@ -10,7 +10,7 @@ use client::cluster::Wanted;
 use protocol::ids::{TimestampMs, TopicName, TopicPartition};
 
 use super::link::{Link, command_config};
-use super::{DEFAULT_CAPACITY, Parsed, Screen, Script, Stop, Thrown, hash_map_order};
+use super::{Parsed, Screen, Script, Stop, Thrown, hash_map_order};
 use filter::Filter;
 use options::{
     BOOTSTRAP_SERVER, COMMAND_CONFIG, EXCLUDE_INTERNAL, PARSER, PARTITIONS, TIME, TOPIC,
@@ -36,11 +36,7 @@ const TIMES: &[(&str, i64)] = &[
 
 fn run(words: Vec<String>) -> ExitCode {
     super::start(async move |screen| {
-        let done = get_offsets(&words, screen).await;
-        let stop = match done {
-            Ok(()) => return 0,
-            Err(stop) => stop,
-        };
+        let Err(stop) = get_offsets(&words, screen).await else { return 0 };
         stop.settle(&PARSER, screen).unwrap_or_else(|thrown| {
             screen.complain(format!("Error occurred: {}", thrown.message()));
             1
@@ -52,7 +48,7 @@ async fn get_offsets(words: &[String], screen: &mut Screen) -> Result<(), Stop> 
     let parsed = options::parse(words)?;
     if parsed.has(TOPIC_PARTITIONS) && parsed.count(&[TOPIC, PARTITIONS]) > 0 {
         let message = "--topic-partitions cannot be used with --topic or --partitions";
-        return Err(terse(message).into());
+        return Err(Thrown::terse(message).into());
     }
     let at = time(&parsed)?;
     let filter = Filter::of(&parsed)?;
@@ -62,21 +58,16 @@ async fn get_offsets(words: &[String], screen: &mut Screen) -> Result<(), Stop> 
     let partitions = partitions(&parsed, &filter, &link, screen).await?;
     if partitions.is_empty() {
         let message = "Could not match any topic-partitions with the specified filters";
-        return Err(terse(message).into());
+        return Err(Thrown::terse(message).into());
     }
     Ok(print(&partitions, at, &link, screen).await?)
-}
-
-/// Creates Kafka's exception for errors without a stack trace.
-fn terse(message: &str) -> Thrown {
-    Thrown::new("org.apache.kafka.tools.TerseException", message)
 }
 
 fn time(parsed: &Parsed) -> Result<OffsetAt, Thrown> {
     let text = parsed.value(TIME)?.unwrap_or_default();
     let named = TIMES.iter().find(|(name, _)| *name == text).map(|(_, number)| *number);
     let malformed = || {
-        terse(&format!(
+        Thrown::terse(format!(
             "Malformed time argument {text}. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or \
              earliest-local / -5 or latest-tiered / -6 or earliest-pending-upload, or a specified long format timestamp"
         ))
@@ -92,12 +83,12 @@ async fn partitions(
     link: &Link,
     screen: &mut Screen,
 ) -> Result<Vec<TopicPartition>, Thrown> {
-    link.reach("listTopics", screen).await.map_err(Thrown::in_execution)?;
+    link.reach_wrapped("listTopics", screen).await?;
     let view = link.admin.cluster().refresh(Wanted::All).await?;
     let exclude = parsed.has(EXCLUDE_INTERNAL);
     let topics = view.topics.values().filter(|topic| !(exclude && topic.internal));
     let topics = topics.filter(|topic| filter.takes_topic(&topic.name)).collect();
-    let topics = hash_map_order(topics, DEFAULT_CAPACITY, |topic| topic.name.to_string());
+    let topics = hash_map_order(topics, |topic| topic.name.to_string());
     let partitions = topics.into_iter().flat_map(|topic| topic.topic_partitions());
     Ok(partitions.filter(|of| filter.takes(&of.topic, of.partition.get())).collect())
 }

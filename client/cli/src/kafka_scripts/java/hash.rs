@@ -12,16 +12,21 @@ use protocol::ids::TopicPartition;
 /// The load factor, above which the size of the table is doubled.
 const FULL: (usize, usize) = (3, 4);
 /// The default size of a table.
-pub const DEFAULT_CAPACITY: usize = 16;
+const DEFAULT_CAPACITY: usize = 16;
 
-/// Returns the items in the iteration order of a `HashMap` with this initial `capacity`, after inserting them in the
-/// given order. `key` returns the key of an item, which must be unique.
-pub fn hash_map_order<T>(items: Vec<T>, capacity: usize, key: impl Fn(&T) -> String) -> Vec<T> {
-    hash_order(items, capacity, |item| string_hash(&key(item)))
+/// Returns the items in the iteration order of a `HashMap`, after inserting them in the given order. `key` returns the
+/// key of an item, which must be unique.
+pub fn hash_map_order<T>(items: Vec<T>, key: impl Fn(&T) -> String) -> Vec<T> {
+    hash_order(items, |item| string_hash(&key(item)))
 }
 
 /// Like [`hash_map_order`], with the hash codes of the keys.
-pub fn hash_order<T>(items: Vec<T>, capacity: usize, hash: impl Fn(&T) -> u32) -> Vec<T> {
+pub fn hash_order<T>(items: Vec<T>, hash: impl Fn(&T) -> u32) -> Vec<T> {
+    sized_order(items, DEFAULT_CAPACITY, hash)
+}
+
+/// Like [`hash_order`], for a map with this initial capacity.
+pub(crate) fn sized_order<T>(items: Vec<T>, capacity: usize, hash: impl Fn(&T) -> u32) -> Vec<T> {
     let mut table = capacity.max(1).next_power_of_two();
     while items.len() > table * FULL.0 / FULL.1 {
         table *= 2;
@@ -40,10 +45,10 @@ fn bucket(hash: u32, table: usize) -> usize {
 
 /// Returns the items that occur more than once, without repetition, in the order of a `HashSet`.
 pub fn duplicates<T: Clone + Eq + Hash>(items: &[T], hash: impl Fn(&T) -> u32) -> Vec<T> {
-    let (mut seen, mut twice) = (HashSet::new(), HashSet::new());
-    let again = items.iter().filter(|item| !seen.insert(*item) && twice.insert(*item));
+    let (mut seen, mut repeated) = (HashSet::new(), HashSet::new());
+    let again = items.iter().filter(|item| !seen.insert(*item) && repeated.insert(*item));
     let again = again.cloned().collect();
-    hash_order(again, DEFAULT_CAPACITY, hash)
+    hash_order(again, hash)
 }
 
 /// Returns the `hashCode` of Kafka's `TopicPartition`.
@@ -70,6 +75,6 @@ mod tests {
     #[test]
     fn single_letters_are_ordered_by_their_codes() {
         let letters = vec!["c".to_owned(), "a".into(), "b".into()];
-        assert_eq!(hash_map_order(letters, DEFAULT_CAPACITY, String::clone), ["a", "b", "c"]);
+        assert_eq!(hash_map_order(letters, String::clone), ["a", "b", "c"]);
     }
 }

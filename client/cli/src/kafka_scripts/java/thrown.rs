@@ -34,6 +34,21 @@ impl Thrown {
         Self::new("java.lang.IllegalArgumentException", message)
     }
 
+    /// Creates a `java.lang.RuntimeException`.
+    pub fn runtime(message: impl Into<String>) -> Self {
+        Self::new("java.lang.RuntimeException", message)
+    }
+
+    /// Creates a `TerseException`, which Kafka's tools print without a stack trace.
+    pub(crate) fn terse(message: impl Into<String>) -> Self {
+        Self::new("org.apache.kafka.tools.TerseException", message)
+    }
+
+    /// Converts an error and wraps it in an `ExecutionException`, as a future of Kafka's admin client does.
+    pub(crate) fn wrapped(error: Error) -> Self {
+        Self::from(error).in_execution()
+    }
+
     /// Creates an exception from Kafka's package of errors.
     pub fn kafka(name: &str, message: impl Into<String>) -> Self {
         Self::new(&format!("{ERRORS_PACKAGE}{name}"), message)
@@ -74,7 +89,7 @@ impl Thrown {
 
     /// Wraps it in a `RuntimeException`.
     pub fn in_runtime(self) -> Self {
-        Self::new("java.lang.RuntimeException", self.to_string())
+        Self::runtime(self.to_string())
     }
 }
 

@@ -1,7 +1,7 @@
 //! UUIDs in Kafka's notation: 16 bytes in URL-safe Base64.
 
 /// Returns the error message of Java's decoder or Kafka's `Uuid` for an invalid string.
-pub fn why_no_uuid(text: &str) -> String {
+pub fn uuid_error(text: &str) -> String {
     match text.len() {
         1 => "Input byte[] should at least have 2 bytes for base64 bytes".into(),
         25.. => {

@@ -1,7 +1,7 @@
 //! An emulation of Java's `BreakIterator`, which determines the line breaks of help pages.
 //!
 //! An unbreakable piece consists of opening marks, a core (letters and most signs, or a number), and dashes or closing
-//! marks. Pieces that are joined by `'` or `$` stay together, and blanks or one tab belong to the piece before them.
+//! marks. Pieces that are joined by `'` or `$` stay together, and spaces or one tab belong to the piece before them.
 //! Only ASCII is handled precisely, since help pages contain nothing else.
 
 fn is_blank(c: u8) -> bool {

@@ -9,6 +9,9 @@ mod checks;
 mod page;
 mod parse;
 
+use std::process::ExitCode;
+
+use super::{Screen, Stop, Thrown};
 pub(super) use breaks::pieces;
 pub use parse::Parsed;
 
@@ -21,8 +24,6 @@ pub enum Kind {
     Integer,
     /// `java.lang.Long`.
     Long,
-    /// `java.lang.Double`.
-    Double,
     /// A class whose values the tool parses itself, by its name on the help page.
     Other(&'static str),
 }
@@ -33,7 +34,6 @@ impl Kind {
             Self::Text => "String",
             Self::Integer => "Integer",
             Self::Long => "Long",
-            Self::Double => "Double",
             Self::Other(name) => name,
         }
     }
@@ -44,7 +44,6 @@ impl Kind {
             Self::Text | Self::Other(_) => true,
             Self::Integer => text.parse::<i32>().is_ok(),
             Self::Long => text.parse::<i64>().is_ok(),
-            Self::Double => text.trim().parse::<f64>().is_ok(),
         }
     }
 }
@@ -135,6 +134,12 @@ impl Opt {
         Self { available_if: options, ..self }
     }
 
+    /// Creates joptsimple's exception for an invalid value of this option.
+    pub(super) fn invalid(self, value: &str) -> Thrown {
+        let message = format!("Cannot parse argument '{value}' of option {}", self.name);
+        Thrown::new("joptsimple.OptionArgumentConversionException", message)
+    }
+
     const fn for_help(self) -> Self {
         Self { for_help: true, ..self }
     }
@@ -157,6 +162,18 @@ impl Parser {
     /// Creates the parser of a script. Adds `--help` and `--version` to the options.
     pub const fn new(script: &'static str, options: &'static [Opt]) -> Self {
         Self { script, options }
+    }
+
+    /// Runs a tool that prints only the message of an exception.
+    pub(super) fn run(
+        &self,
+        words: &[String],
+        tool: impl AsyncFnOnce(&[String], &mut Screen) -> Result<(), Stop>,
+    ) -> ExitCode {
+        super::start(async move |screen| match tool(words, screen).await {
+            Ok(()) => 0,
+            Err(stop) => stop.end(self, screen),
+        })
     }
 
     /// The name of the script.

@@ -2,7 +2,7 @@
 
 use super::{Opt, Parser, Takes};
 use crate::kafka_scripts::{
-    DEFAULT_CAPACITY, Stop, Thrown, hash_map_order, hash_order, java::string_hash, removed_flags,
+    Stop, Thrown, hash_map_order, hash_order, java::string_hash, removed_flags,
 };
 
 /// A parsed command line.
@@ -99,41 +99,38 @@ impl Parser {
         if missing.is_empty() {
             return Ok(());
         }
-        let missing = hash_map_order(missing, DEFAULT_CAPACITY, String::clone).join(", ");
+        let missing = hash_map_order(missing, String::clone).join(", ");
         let message = format!("Missing required option(s) [{missing}]");
         Err(thrown("MissingRequiredOptionsException", message))
     }
 
     fn check_available(&self, parsed: &Parsed) -> Result<(), Thrown> {
         let given = |name: &&str| self.option(name).is_some_and(|option| parsed.has(option));
-        let lonely = |option: &Opt| {
+        let unavailable = |option: &Opt| {
             !option.available_if.is_empty()
                 && parsed.has(*option)
                 && !option.available_if.iter().any(given)
         };
-        let lonely: Vec<&str> = self.all().filter(lonely).map(|option| option.name).collect();
-        if lonely.is_empty() {
+        let unavailable: Vec<&str> =
+            self.all().filter(unavailable).map(|option| option.name).collect();
+        if unavailable.is_empty() {
             return Ok(());
         }
         // The keys of Java's map are lists with one name.
         let listed = |name: &&str| string_hash(name).wrapping_add(31);
-        let lonely = hash_order(lonely, DEFAULT_CAPACITY, listed).join(", ");
-        let message =
-            format!("Option(s) [{lonely}] are unavailable given other options on the command line");
+        let unavailable = hash_order(unavailable, listed).join(", ");
+        let message = format!(
+            "Option(s) [{unavailable}] are unavailable given other options on the command line"
+        );
         Err(thrown("UnavailableOptionException", message))
     }
 }
 
-/// Returns whether the next word is the argument of an option with an optional argument.
+/// Returns whether the next word is the value of an option whose value is optional. A negative number can be one.
 fn is_argument(option: Opt, next: &str) -> bool {
     let looks_like_an_option = next.starts_with('-') && next != "-" && next != "--";
-    match looks_like_an_option {
-        false => option.kind.takes(next),
-        true => {
-            !matches!(option.kind, super::Kind::Text | super::Kind::Other(_))
-                && option.kind.takes(next)
-        }
-    }
+    let is_number = matches!(option.kind, super::Kind::Integer | super::Kind::Long);
+    option.kind.takes(next) && (is_number || !looks_like_an_option)
 }
 
 impl Parsed {
@@ -177,10 +174,7 @@ impl Parsed {
         let values = self.texts(option);
         match values.iter().find(|value| !option.kind.takes(value)) {
             None => Ok(values),
-            Some(value) => {
-                let message = format!("Cannot parse argument '{value}' of option {}", option.name);
-                Err(thrown("OptionArgumentConversionException", message))
-            }
+            Some(value) => Err(option.invalid(value)),
         }
     }
 
@@ -238,9 +232,9 @@ mod tests {
         assert_eq!(refusal("--nope"), "nope is not a recognized option");
         assert_eq!(refusal("-nope"), "n is not a recognized option");
         assert_eq!(refusal("--topic"), "Option topic requires an argument");
-        let twice = parse("--topic a --topic b").expect("parses").value(TOPIC);
+        let repeated = parse("--topic a --topic b").expect("parses").value(TOPIC);
         let message = "Found multiple arguments for option topic, but you asked for only one";
-        assert_eq!(twice.expect_err("twice").message(), message);
+        assert_eq!(repeated.expect_err("twice").message(), message);
         let wrong = parse("--count x").expect("parses").value(COUNT);
         let message = "Cannot parse argument 'x' of option count";
         assert_eq!(wrong.expect_err("no number").message(), message);

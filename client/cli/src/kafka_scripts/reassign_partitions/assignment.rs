@@ -6,6 +6,7 @@ use std::fmt;
 use protocol::ids::{NodeId, TopicPartition};
 use serde_json::{Value, json};
 
+use crate::kafka_scripts::java::join;
 use crate::kafka_scripts::{Thrown, broker_ids, duplicates, json, partition_hash};
 
 /// The only version of the file format.
@@ -72,7 +73,7 @@ impl Assignment {
         Ok(())
     }
 
-    /// Returns the replicas of each partition. Of duplicates, the last one counts.
+    /// Returns the replicas of each partition. For duplicates, the last entry wins.
     pub(super) fn replicas(&self) -> Replicas {
         self.partitions.iter().cloned().collect()
     }
@@ -86,24 +87,24 @@ impl Assignment {
             return Err(failed("Partition replica list cannot be empty"));
         }
         let ids: Vec<TopicPartition> = self.partitions.iter().map(|(id, _)| id.clone()).collect();
-        let twice = duplicates(&ids, partition_hash);
-        if !twice.is_empty() {
-            let twice = twice.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
+        let repeated = duplicates(&ids, partition_hash);
+        if !repeated.is_empty() {
+            let repeated = join(&repeated, ",");
             let what = "Partition reassignment contains duplicate topic partitions";
-            return Err(failed(format!("{what}: {twice}")));
+            return Err(failed(format!("{what}: {repeated}")));
         }
-        let twice = self.partitions.iter().filter_map(|(id, replicas)| {
-            let twice = duplicates(replicas, broker_ids::hash);
-            let told =
-                || format!("{id} contains multiple entries for {}", broker_ids::joined(&twice));
-            (!twice.is_empty()).then(told)
+        let repeated = self.partitions.iter().filter_map(|(id, replicas)| {
+            let repeated = duplicates(replicas, broker_ids::hash);
+            let message =
+                || format!("{id} contains multiple entries for {}", broker_ids::joined(&repeated));
+            (!repeated.is_empty()).then(message)
         });
-        let twice: Vec<String> = twice.collect();
-        match twice.is_empty() {
+        let repeated: Vec<String> = repeated.collect();
+        match repeated.is_empty() {
             true => Ok(self.replicas()),
             false => Err(failed(format!(
                 "Partition replica lists may not contain duplicate entries: {}",
-                twice.join(". ")
+                repeated.join(". ")
             ))),
         }
     }
@@ -174,8 +175,8 @@ mod tests {
             refused.expect_err("it is wrong").message().to_owned()
         };
         let one = r#"{"topic":"a","partition":0,"replicas":[1,2,2,1]}"#;
-        let twice = "Partition replica lists may not contain duplicate entries: a-0 contains multiple entries for 1,2";
-        assert_eq!(refusal(one), twice);
+        let repeated = "Partition replica lists may not contain duplicate entries: a-0 contains multiple entries for 1,2";
+        assert_eq!(refusal(one), repeated);
         assert!(refusal("").ends_with("list cannot be empty"));
         assert!(refusal(&format!("{one},{one}")).ends_with("duplicate topic partitions: a-0"));
     }

@@ -13,12 +13,13 @@ use super::options::{
     THROTTLE, TIMEOUT,
 };
 use super::throttles::{self, plural};
-use super::{existing, log_dirs, replicas_of, terse};
+use super::{existing, log_dirs, replicas_of};
+use crate::kafka_scripts::java::join;
 use crate::kafka_scripts::{
-    DEFAULT_CAPACITY, Link, Parsed, Screen, Thrown, broker_ids, hash_order, json, partition_hash,
+    Link, Parsed, Screen, Thrown, broker_ids, hash_order, json, partition_hash,
 };
 
-const UNDER_WAY: &str = "Cannot execute because there is an existing partition assignment.  Use --additional to override this \
+const ONGOING: &str = "Cannot execute because there is an existing partition assignment.  Use --additional to override this \
                          and create a new partition assignment in addition to the existing one. The --additional flag can \
                          also be used to change the throttle by resubmitting the current reassignment.";
 const VERIFY_LATER: &str = "Warning: You must run --verify periodically, until the reassignment completes, to ensure the \
@@ -36,9 +37,9 @@ pub(super) async fn execute(
     parsed.value(TIMEOUT)?;
     let file = Assignment::read(&text)?;
     let targets = file.executable()?;
-    let under_way = super::under_way(link, screen).await?;
-    if !parsed.has(ADDITIONAL) && !under_way.is_empty() {
-        return Err(terse(UNDER_WAY));
+    let ongoing = super::ongoing(link, screen).await?;
+    if !parsed.has(ADDITIONAL) && !ongoing.is_empty() {
+        return Err(Thrown::terse(ONGOING));
     }
     let view = link.admin.cluster().refresh(Wanted::All).await?;
     check_brokers(&view, &targets)?;
@@ -48,14 +49,14 @@ pub(super) async fn execute(
     screen.line("Current partition replica assignment\n");
     screen.line(assignment::to_json(&current, &dirs));
     screen.line("\nSave this to use as the --reassignment-json-file option during rollback");
-    rates.set(link, &Moves { under_way, current, targets: &targets, file: &file }, screen).await?;
+    rates.set(link, &Moves { ongoing, current, targets: &targets, file: &file }, screen).await?;
     let factor = match parsed.has(KEEP_FACTOR) {
         true => ReplicationFactor::MustStay,
         false => ReplicationFactor::MayChange,
     };
     let wanted = targets.iter().map(|(id, replicas)| (id.clone(), Some(replicas.clone())));
     change(link, wanted.collect(), factor, |_| "Error reassigning partition(s):".into()).await?;
-    let (count, names) = (plural(targets.len()), names(targets.keys()));
+    let (count, names) = (plural(targets.len()), join(targets.keys(), ","));
     screen.line(format!("Successfully started partition reassignment{count} for {names}"));
     for (Replica { of, broker }, log_dir) in &file.log_dirs {
         screen.line(format!(
@@ -67,7 +68,7 @@ pub(super) async fn execute(
 
 /// The requested and current reassignments.
 struct Moves<'a> {
-    under_way: BTreeMap<TopicPartition, Reassignment>,
+    ongoing: BTreeMap<TopicPartition, Reassignment>,
     current: Replicas,
     targets: &'a Replicas,
     file: &'a Assignment,
@@ -92,8 +93,8 @@ impl Rates {
             screen.line(VERIFY_LATER);
         }
         if let Some(rate) = self.between_brokers {
-            let Moves { under_way, current, targets, .. } = moves;
-            throttles::limit_copies(link, under_way, current, targets, rate).await?;
+            let Moves { ongoing, current, targets, .. } = moves;
+            throttles::limit_copies(link, ongoing, current, targets, rate).await?;
             screen.line(format!("The inter-broker throttle limit was set to {rate} B/s"));
         }
         if let Some(rate) = self.between_log_dirs {
@@ -122,9 +123,8 @@ fn current(view: &ClusterView, of: &Replicas) -> Result<Replicas, Thrown> {
         let held = |id: &TopicPartition| Some((id.clone(), view.partition(id)?.replicas.clone()));
         return Ok(of.keys().filter_map(held).collect());
     }
-    let missing = hash_order(missing, DEFAULT_CAPACITY, |id| partition_hash(id));
-    let missing: Vec<String> = missing.iter().map(ToString::to_string).collect();
-    let message = format!("Unable to find partition: {}", missing.join(", "));
+    let missing = hash_order(missing, |id| partition_hash(id));
+    let message = format!("Unable to find partition: {}", join(missing, ", "));
     Err(Thrown::of_code(ErrorCode::UnknownTopicOrPartition, Some(&message)).in_execution())
 }
 
@@ -138,7 +138,7 @@ pub(super) async fn cancel(
     parsed.value(TIMEOUT)?;
     let file = Assignment::read(&text)?;
     let partitions = file.replicas();
-    let mut moving = super::under_way(link, screen).await?;
+    let mut moving = super::ongoing(link, screen).await?;
     moving.retain(|id, _| partitions.contains_key(id));
     if moving.is_empty() {
         screen.line("None of the specified partition reassignments are active.");
@@ -148,7 +148,7 @@ pub(super) async fn cancel(
             format!("Error cancelling partition reassignment{} for:", plural(count))
         })
         .await?;
-        let (count, names) = (plural(moving.len()), names(moving.keys()));
+        let (count, names) = (plural(moving.len()), join(moving.keys(), ","));
         screen.line(format!("Successfully cancelled partition reassignment{count} for: {names}"));
     }
     // Like Kafka's tool, this does not end the line.
@@ -175,10 +175,6 @@ async fn change(
     let refused: Vec<String> = refused.collect();
     match refused.len() {
         0 => Ok(()),
-        count => Err(terse(&format!("{}\n{}", headline(count), refused.join("\n")))),
+        count => Err(Thrown::terse(format!("{}\n{}", headline(count), refused.join("\n")))),
     }
-}
-
-fn names<'a>(partitions: impl Iterator<Item = &'a TopicPartition>) -> String {
-    partitions.map(ToString::to_string).collect::<Vec<_>>().join(",")
 }

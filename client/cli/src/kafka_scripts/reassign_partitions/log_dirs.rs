@@ -12,7 +12,7 @@ use crate::kafka_scripts::{Link, Thrown};
 
 /// The location of a replica on its broker.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Place {
+pub(super) struct Location {
     /// The current directory; `None` if the replica does not exist, or its directory has failed.
     current: Option<String>,
     /// The directory that it is being moved to. Sapwood's brokers never do that, but others may.
@@ -22,32 +22,33 @@ pub(super) struct Place {
 }
 
 /// Returns the locations of these replicas.
-pub(super) async fn places(
+pub(super) async fn locations(
     link: &Link,
     replicas: impl Iterator<Item = Replica>,
-) -> Result<BTreeMap<Replica, Place>, Thrown> {
+) -> Result<BTreeMap<Replica, Location>, Thrown> {
     let mut by_broker: BTreeMap<NodeId, Vec<TopicPartition>> = BTreeMap::new();
     for replica in replicas {
         by_broker.entry(replica.broker).or_default().push(replica.of);
     }
-    let mut places = BTreeMap::new();
+    let mut locations = BTreeMap::new();
     for (broker, partitions) in by_broker {
-        let dirs = link.admin.log_dirs_with(broker, &partitions).await;
-        let dirs = dirs.map_err(|error| Thrown::from(error).in_execution())?;
+        let dirs = link.admin.log_dirs_with(broker, &partitions).await.map_err(Thrown::wrapped)?;
         let only = dirs.first().filter(|_| dirs.len() == 1).map(|(path, _)| path.clone());
         for of in partitions {
-            let place = Place { only: only.clone(), ..Place::default() };
-            places.insert(Replica { broker, of }, place);
+            let location = Location { only: only.clone(), ..Location::default() };
+            locations.insert(Replica { broker, of }, location);
         }
         for (path, dir) in dirs {
             for found in dir.map(|dir| dir.partitions).unwrap_or_default() {
-                let place = places.entry(Replica { broker, of: found.partition }).or_default();
-                let which = if found.is_future { &mut place.future } else { &mut place.current };
+                let location =
+                    locations.entry(Replica { broker, of: found.partition }).or_default();
+                let which =
+                    if found.is_future { &mut location.future } else { &mut location.current };
                 *which = Some(path.clone());
             }
         }
     }
-    Ok(places)
+    Ok(locations)
 }
 
 /// Returns the directories of those replicas that exist.
@@ -55,8 +56,8 @@ pub(super) async fn current(
     link: &Link,
     replicas: impl Iterator<Item = Replica>,
 ) -> Result<BTreeMap<Replica, String>, Thrown> {
-    let places = places(link, replicas).await?.into_iter();
-    Ok(places.filter_map(|(replica, place)| Some((replica, place.current?))).collect())
+    let locations = locations(link, replicas).await?.into_iter();
+    Ok(locations.filter_map(|(replica, location)| Some((replica, location.current?))).collect())
 }
 
 /// Rejects a directory that would move an existing replica, or that the broker may not choose for a new one.
@@ -64,24 +65,24 @@ pub(super) async fn refuse_moves(
     link: &Link,
     wanted: &BTreeMap<Replica, String>,
 ) -> Result<(), Thrown> {
-    let places = places(link, wanted.keys().cloned()).await?;
+    let locations = locations(link, wanted.keys().cloned()).await?;
     let elsewhere = wanted.iter().find(|(replica, wanted)| {
-        let place = places.get(replica).cloned().unwrap_or_default();
-        place.current.or(place.only).as_ref() != Some(wanted)
+        let location = locations.get(replica).cloned().unwrap_or_default();
+        location.current.or(location.only).as_ref() != Some(wanted)
     });
     match elsewhere {
         None => Ok(()),
         Some((Replica { broker, of }, wanted)) => Err(failed(format!(
-            "broker {broker} will not keep {of} in {wanted}: a replica stays in the log directory that the broker has chosen for \
-             it. Write \"any\" instead"
+            "broker {broker} cannot place {of} in {wanted}: a replica stays in the log directory that the broker has chosen for \
+             it. Use \"any\" instead"
         ))),
     }
 }
 
 /// Returns the progress of a move to the wanted directory, and whether it has ended.
-pub(super) fn progress(replica: &Replica, place: &Place, wanted: &str) -> (String, bool) {
+pub(super) fn progress(replica: &Replica, location: &Location, wanted: &str) -> (String, bool) {
     let Replica { broker, of } = replica;
-    match (&place.current, &place.future) {
+    match (&location.current, &location.future) {
         (None, _) => (
             format!(
                 "Partition {of} is not found in any live log dir on broker {broker}. There is likely an offline log directory on \

@@ -12,7 +12,6 @@ mod throttles;
 mod verify;
 
 use std::collections::BTreeMap;
-use std::process::ExitCode;
 use std::sync::Arc;
 
 use client::admin::Reassignment;
@@ -21,7 +20,7 @@ use protocol::ErrorCode;
 use protocol::ids::{TopicName, TopicPartition};
 
 use super::link::{Link, command_config};
-use super::{DEFAULT_CAPACITY, Parsed, Screen, Script, Thrown, hash_map_order};
+use super::{Parsed, Screen, Script, Thrown, hash_map_order};
 use assignment::{Replica, Replicas};
 use options::{
     BOOTSTRAP_CONTROLLER, BOOTSTRAP_SERVER, CANCEL, COMMAND_CONFIG, EXECUTE, GENERATE, PARSER,
@@ -35,15 +34,11 @@ pub(super) const SCRIPT: Script = Script {
         "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
         "kafka.admin.ReassignPartitionsCommand",
     ],
-    run,
+    run: |words| super::start(async move |screen| reassign_partitions(&words, screen).await),
 };
 
 /// The default `client.id`.
 const CLIENT_ID: &str = "reassign-partitions-tool";
-
-fn run(words: Vec<String>) -> ExitCode {
-    super::start(async move |screen| reassign_partitions(&words, screen).await)
-}
 
 /// Runs the tool. Usage errors go to standard error, and all others to standard output.
 async fn reassign_partitions(words: &[String], screen: &mut Screen) -> u8 {
@@ -56,7 +51,7 @@ async fn reassign_partitions(words: &[String], screen: &mut Screen) -> u8 {
     };
     let Err(thrown) = act(&parsed, screen).await else { return 0 };
     let message = thrown.message();
-    screen.line(match thrown.is_a(TERSE) {
+    screen.line(match thrown.is_a("TerseException") {
         true => message.to_owned(),
         false => format!("Error: {message}"),
     });
@@ -91,26 +86,18 @@ fn link(parsed: &Parsed) -> Result<Link, Thrown> {
     Link::either(servers.as_deref(), controllers.as_deref(), &config)
 }
 
-const TERSE: &str = "TerseException";
-
-/// Creates an exception that is printed without the prefix "Error:".
-fn terse(message: &str) -> Thrown {
-    Thrown::new(&format!("org.apache.kafka.tools.{TERSE}"), message)
-}
-
 /// Returns all current reassignments.
-async fn under_way(
+async fn ongoing(
     link: &Link,
     screen: &mut Screen,
 ) -> Result<BTreeMap<TopicPartition, Reassignment>, Thrown> {
-    let reached = link.reach("listPartitionReassignments", screen).await;
-    reached.map_err(Thrown::in_execution)?;
-    link.admin.reassignments().await.map_err(|error| Thrown::from(error).in_execution())
+    link.reach_wrapped("listPartitionReassignments", screen).await?;
+    link.admin.reassignments().await.map_err(Thrown::wrapped)
 }
 
 /// Returns these topics. Fails if one does not exist.
 fn existing(view: &ClusterView, topics: Vec<String>) -> Result<Vec<&Arc<Topic>>, Thrown> {
-    let topics = hash_map_order(topics, DEFAULT_CAPACITY, String::clone);
+    let topics = hash_map_order(topics, String::clone);
     let found = |topic: &String| {
         let known = TopicName::new(topic).ok().and_then(|name| view.topics.get(&name));
         let message = format!("Topic {topic} not found.");

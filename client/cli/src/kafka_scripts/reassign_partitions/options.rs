@@ -122,7 +122,7 @@ const OPTIONS: &[Opt] = &[
 pub(super) const PARSER: Parser = Parser::new("kafka-reassign-partitions", OPTIONS);
 
 /// An action of the tool.
-struct Act {
+struct Action {
     option: Opt,
     /// The required options.
     required: &'static [Opt],
@@ -130,13 +130,13 @@ struct Act {
     allowed: &'static [Opt],
 }
 
-const ACTS: [Act; 5] = [
-    Act {
+const ACTIONS: [Action; 5] = [
+    Action {
         option: GENERATE,
         required: &[TOPICS_TO_MOVE_JSON_FILE, BROKER_LIST],
         allowed: &[BOOTSTRAP_SERVER, COMMAND_CONFIG, DISABLE_RACK_AWARE],
     },
-    Act {
+    Action {
         option: EXECUTE,
         required: &[REASSIGNMENT_JSON_FILE],
         allowed: &[
@@ -149,12 +149,12 @@ const ACTS: [Act; 5] = [
             KEEP_FACTOR,
         ],
     },
-    Act {
+    Action {
         option: VERIFY,
         required: &[REASSIGNMENT_JSON_FILE],
         allowed: &[BOOTSTRAP_SERVER, COMMAND_CONFIG, PRESERVE_THROTTLES],
     },
-    Act {
+    Action {
         option: CANCEL,
         required: &[REASSIGNMENT_JSON_FILE],
         allowed: &[
@@ -165,7 +165,7 @@ const ACTS: [Act; 5] = [
             TIMEOUT,
         ],
     },
-    Act {
+    Action {
         option: LIST,
         required: &[],
         allowed: &[BOOTSTRAP_SERVER, BOOTSTRAP_CONTROLLER, COMMAND_CONFIG],
@@ -176,9 +176,10 @@ const ACTS: [Act; 5] = [
 pub(super) fn parse(words: &[String]) -> Result<Parsed, Stop> {
     let parsed = PARSER.parse(words)?;
     parsed.help_or_version("This tool helps to move topic partitions between replicas.")?;
-    let given: Vec<&Act> = ACTS.iter().filter(|act| parsed.has(act.option)).collect();
-    let [act] = given[..] else {
-        let all = ACTS.iter().map(|act| format!("--{}", act.option.name)).collect::<Vec<_>>();
+    let given: Vec<&Action> = ACTIONS.iter().filter(|action| parsed.has(action.option)).collect();
+    let [action] = given[..] else {
+        let all =
+            ACTIONS.iter().map(|action| format!("--{}", action.option.name)).collect::<Vec<_>>();
         let message = format!("Command must include exactly one action: {}", all.join(", "));
         return Err(Stop::Usage(message));
     };
@@ -190,9 +191,9 @@ pub(super) fn parse(words: &[String]) -> Result<Parsed, Stop> {
     if let Some(wrong) = wrong {
         return Err(Stop::Usage(wrong.into()));
     }
-    parsed.require(act.required)?;
+    parsed.require(action.required)?;
     let fits = |name: &&str| {
-        let mut fitting = act.required.iter().chain(act.allowed).chain([&act.option]);
+        let mut fitting = action.required.iter().chain(action.allowed).chain([&action.option]);
         fitting.any(|option| option.name == *name)
     };
     let other = parsed.order(OPTIONS).find(|name| !fits(name));
@@ -200,7 +201,7 @@ pub(super) fn parse(words: &[String]) -> Result<Parsed, Stop> {
         None => Ok(parsed),
         Some(other) => Err(Stop::Usage(format!(
             "Option \"[{other}]\" can't be used with action \"[{}]\"",
-            act.option.name
+            action.option.name
         ))),
     }
 }

@@ -10,7 +10,7 @@ use client::cluster::Wanted;
 use protocol::ids::{NodeId, TopicName, TopicPartition};
 
 use super::assignment::{Replica, Replicas};
-use crate::kafka_scripts::{DEFAULT_CAPACITY, Link, Screen, Thrown, broker_ids, hash_map_order};
+use crate::kafka_scripts::{Link, Screen, Thrown, broker_ids, hash_map_order};
 
 const LEADER_RATE: &str = "leader.replication.throttled.rate";
 const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
@@ -28,12 +28,12 @@ struct Copying {
 /// Throttles replication for the moves from `current` to `targets`, and for reassignments in progress.
 pub(super) async fn limit_copies(
     link: &Link,
-    under_way: &BTreeMap<TopicPartition, Reassignment>,
+    ongoing: &BTreeMap<TopicPartition, Reassignment>,
     current: &Replicas,
     targets: &Replicas,
     bytes_per_second: i64,
 ) -> Result<(), Thrown> {
-    let copies = copies(under_way, current, targets);
+    let copies = copies(ongoing, current, targets);
     let mut topics: BTreeMap<&TopicName, [BTreeSet<String>; 2]> = BTreeMap::new();
     for (id, copying) in &copies {
         let [from, to] = topics.entry(&id.topic).or_default();
@@ -80,7 +80,7 @@ async fn limit(
 
 /// Returns the sources and targets of replication. Reassignments in progress keep their sources.
 fn copies(
-    under_way: &BTreeMap<TopicPartition, Reassignment>,
+    ongoing: &BTreeMap<TopicPartition, Reassignment>,
     current: &Replicas,
     targets: &Replicas,
 ) -> BTreeMap<TopicPartition, Copying> {
@@ -89,7 +89,7 @@ fn copies(
         let from = moving.replicas.iter().copied().filter(|broker| !to.contains(broker)).collect();
         (id.clone(), Copying { from, to })
     };
-    let mut copies: BTreeMap<TopicPartition, Copying> = under_way.iter().map(known).collect();
+    let mut copies: BTreeMap<TopicPartition, Copying> = ongoing.iter().map(known).collect();
     for (id, target) in targets {
         let held = || current.get(id).into_iter().flatten().copied().collect();
         let copying = copies
@@ -117,7 +117,7 @@ pub(super) async fn clear(
         delete(link, &Resource::Broker(Some(broker)), &rates).await?;
     }
     let topics: BTreeSet<String> = partitions.keys().map(|id| id.topic.to_string()).collect();
-    let topics = hash_map_order(topics.into_iter().collect(), DEFAULT_CAPACITY, String::clone);
+    let topics = hash_map_order(topics.into_iter().collect(), String::clone);
     let (count, names) = (plural(topics.len()), topics.join(","));
     screen.line(format!("Clearing topic-level throttles on topic{count} {names}"));
     for topic in topics {
@@ -142,6 +142,5 @@ async fn alter(
     of: &Resource,
     changes: &[(String, ConfigChange)],
 ) -> Result<(), Thrown> {
-    let altered = link.admin.alter_configs(of, changes, false).await;
-    altered.map_err(|error| Thrown::from(error).in_execution())
+    link.admin.alter_configs(of, changes, false).await.map_err(Thrown::wrapped)
 }

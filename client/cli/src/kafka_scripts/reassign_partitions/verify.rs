@@ -17,22 +17,22 @@ pub(super) async fn verify(
     let text = json::file(&parsed.value(REASSIGNMENT_JSON_FILE)?.unwrap_or_default())?;
     let file = Assignment::read(&text)?;
     let targets = file.replicas();
-    let under_way = super::under_way(link, screen).await?;
+    let ongoing = super::ongoing(link, screen).await?;
     let view = link.admin.cluster().refresh(Wanted::All).await?;
     screen.line("Status of partition reassignment:");
     for (id, target) in &targets {
-        screen.line(match under_way.contains_key(id) {
+        screen.line(match ongoing.contains_key(id) {
             true => format!("Reassignment of partition {id} is still in progress."),
             false => outcome(&view, id, target),
         });
     }
-    let places = log_dirs::places(link, file.log_dirs.keys().cloned()).await?;
+    let locations = log_dirs::locations(link, file.log_dirs.keys().cloned()).await?;
     let progress = file.log_dirs.iter().filter_map(|(replica, wanted)| {
-        Some(log_dirs::progress(replica, places.get(replica)?, wanted))
+        Some(log_dirs::progress(replica, locations.get(replica)?, wanted))
     });
-    let (told, done): (Vec<String>, Vec<bool>) = progress.unzip();
-    screen.line(told.join("\n"));
-    let is_over = under_way.is_empty() && done.iter().all(|done| *done);
+    let (messages, done): (Vec<String>, Vec<bool>) = progress.unzip();
+    screen.line(messages.join("\n"));
+    let is_over = ongoing.is_empty() && done.iter().all(|done| *done);
     match is_over && !parsed.has(PRESERVE_THROTTLES) {
         true => throttles::clear(link, &targets, screen).await,
         false => Ok(()),
@@ -53,13 +53,13 @@ fn outcome(view: &ClusterView, id: &TopicPartition, target: &[NodeId]) -> String
 
 /// Lists all current reassignments.
 pub(super) async fn list(link: &Link, screen: &mut Screen) -> Result<(), Thrown> {
-    let under_way = super::under_way(link, screen).await?;
-    if under_way.is_empty() {
+    let ongoing = super::ongoing(link, screen).await?;
+    if ongoing.is_empty() {
         screen.line("No partition reassignments found.");
         return Ok(());
     }
     screen.line("Current partition reassignments:");
-    for (id, moving) in under_way {
+    for (id, moving) in ongoing {
         let named = |what: &str, ids: &[NodeId]| match ids {
             [] => String::new(),
             ids => format!(" {what}: {}.", broker_ids::joined(ids)),

@@ -11,10 +11,9 @@ use super::options::{
     WITH_OVERRIDES,
 };
 use super::select;
+use crate::kafka_scripts::java::{sized_order, string_hash};
 use crate::kafka_scripts::link::Link;
-use crate::kafka_scripts::{
-    DEFAULT_CAPACITY, Parsed, Screen, Thrown, broker_ids, hash_map_order, why_no_uuid,
-};
+use crate::kafka_scripts::{Parsed, Screen, Thrown, broker_ids, hash_map_order, uuid_error};
 
 /// The default `--partition-size-limit-per-response`.
 const SIZE_LIMIT_DEFAULT: i32 = 2000;
@@ -30,16 +29,17 @@ pub(super) async fn describe(
         None => by_name(parsed, link, screen).await?,
     };
     let configs = configs(link, &topics).await?;
-    let nobody = Vec::new();
+    let no_configs = Vec::new();
     for topic in &topics {
-        let configs = configs.get(&topic.name).unwrap_or(&nobody);
-        let told = TopicPrinter { parsed, link, topic, configs };
-        if told.whole_topics() && !(parsed.has(WITH_OVERRIDES) && overrides(configs).is_empty()) {
-            screen.line(told.topic_line());
+        let configs = configs.get(&topic.name).unwrap_or(&no_configs);
+        let printer = TopicPrinter { parsed, link, topic, configs };
+        if printer.whole_topics() && !(parsed.has(WITH_OVERRIDES) && overrides(configs).is_empty())
+        {
+            screen.line(printer.topic_line());
         }
         if !parsed.has(WITH_OVERRIDES) {
-            let told_of = topic.partitions.iter().filter(|partition| told.tells_of(partition));
-            told_of.for_each(|partition| screen.line(told.partition_line(partition)));
+            let shown = topic.partitions.iter().filter(|partition| printer.shows(partition));
+            shown.for_each(|partition| screen.line(printer.partition_line(partition)));
         }
     }
     Ok(())
@@ -47,7 +47,7 @@ pub(super) async fn describe(
 
 fn wanted_id(parsed: &Parsed) -> Result<Option<TopicId>, Thrown> {
     let Some(text) = parsed.value(TOPIC_ID)? else { return Ok(None) };
-    let id: TopicId = text.parse().map_err(|_| Thrown::illegal_argument(why_no_uuid(&text)))?;
+    let id: TopicId = text.parse().map_err(|_| Thrown::illegal_argument(uuid_error(&text)))?;
     Ok(Some(id).filter(|id| *id != TopicId::ZERO))
 }
 
@@ -81,7 +81,7 @@ async fn by_name(
     let each = link.admin.describe_topics(&names, limit).await?;
     let topics = each.into_iter().map(|(_, topic)| topic).collect::<Result<Vec<_>, _>>()?;
     let count = topics.len();
-    Ok(hash_map_order(topics, count, |topic: &TopicDescription| topic.name.to_string()))
+    Ok(sized_order(topics, count, |topic: &TopicDescription| string_hash(&topic.name)))
 }
 
 async fn configs(
@@ -92,8 +92,7 @@ async fn configs(
         topics.iter().map(|topic| Resource::Topic(topic.name.to_string())).collect();
     let mut configs = BTreeMap::new();
     for (topic, (_, entries)) in topics.iter().zip(link.admin.describe_configs(&resources).await?) {
-        let entries =
-            hash_map_order(entries?, DEFAULT_CAPACITY, |entry: &ConfigEntry| entry.name.clone());
+        let entries = hash_map_order(entries?, |entry: &ConfigEntry| entry.name.clone());
         configs.insert(topic.name.clone(), entries);
     }
     Ok(configs)
@@ -154,7 +153,7 @@ impl TopicPrinter<'_> {
         )
     }
 
-    fn tells_of(&self, partition: &PartitionDescription) -> bool {
+    fn shows(&self, partition: &PartitionDescription) -> bool {
         let has = |option| self.parsed.has(option);
         let (in_sync, least) = (partition.in_sync.len(), self.min_in_sync());
         let alive = |id| self.link.admin.cluster().view().brokers.contains_key(&id);

@@ -8,8 +8,6 @@ mod partition;
 mod select;
 mod settings;
 
-use std::process::ExitCode;
-
 use super::link::Link;
 use super::{Parsed, Screen, Script, Stop, Thrown};
 use options::PARSER;
@@ -19,12 +17,8 @@ pub(super) use select::include_list;
 pub(super) const SCRIPT: Script = Script {
     name: "kafka-topics",
     classes: &["org.apache.kafka.tools.TopicCommand", "kafka.admin.TopicCommand"],
-    run,
+    run: |words| super::start(async move |screen| topics(&words, screen).await),
 };
-
-fn run(words: Vec<String>) -> ExitCode {
-    super::start(async move |screen| topics(&words, screen).await)
-}
 
 /// Runs the tool. Usage errors go to standard error, and all others to standard output.
 async fn topics(words: &[String], screen: &mut Screen) -> u8 {

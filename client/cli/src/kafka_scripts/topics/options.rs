@@ -139,7 +139,7 @@ pub(super) const PARSER: Parser = Parser::new(
 );
 
 /// The actions, of which exactly one is required.
-const ACTS: &[Opt] = &[CREATE, LIST, ALTER, DESCRIBE, DELETE];
+const ACTIONS: &[Opt] = &[CREATE, LIST, ALTER, DESCRIBE, DELETE];
 
 /// The options that are only valid for some actions: the option, those actions, and the options that it excludes.
 const ALLOWED: &[(Opt, &[Opt], &[Opt])] = &[
@@ -157,15 +157,14 @@ const ALLOWED: &[(Opt, &[Opt], &[Opt])] = &[
     (EXCLUDE_INTERNAL, &[LIST, DESCRIBE], &[]),
 ];
 
-/// Parses and validates the command line. Notices are passed to `remark` (for standard error) and `note` (for standard
-/// output).
+/// Parses and validates the command line. Notices are passed to `remark`, for standard error.
 pub(super) fn parse(words: &[String], mut remark: impl FnMut(&str)) -> Result<Parsed, Stop> {
     let parsed = PARSER.parse(words)?;
     if words.is_empty() {
         return Err(Stop::Usage("Create, delete, describe, or change a topic.".into()));
     }
     parsed.help_or_version("This tool helps to create, delete, describe, or change a topic.")?;
-    if parsed.count(ACTS) != 1 {
+    if parsed.count(ACTIONS) != 1 {
         let message = "Command must include exactly one action: --list, --describe, --create, --alter or --delete";
         return Err(Stop::Usage(message.into()));
     }
@@ -201,9 +200,11 @@ fn check_required(parsed: &Parsed) -> Result<(), Stop> {
 }
 
 fn check_allowed(parsed: &Parsed) -> Result<(), Stop> {
-    for (option, acts, unbearable) in ALLOWED {
-        let others = ACTS.iter().filter(|act| !acts.iter().any(|allowed| allowed.name == act.name));
-        let others: Vec<Opt> = others.chain(*unbearable).copied().collect();
+    for (option, actions, excluded) in ALLOWED {
+        let others = ACTIONS
+            .iter()
+            .filter(|action| !actions.iter().any(|allowed| allowed.name == action.name));
+        let others: Vec<Opt> = others.chain(*excluded).copied().collect();
         parsed.forbid(*option, &others)?;
         if option.name == REPLICA_ASSIGNMENT.name && parsed.has(CREATE) {
             parsed.forbid(REPLICA_ASSIGNMENT, &[PARTITIONS, REPLICATION_FACTOR])?;

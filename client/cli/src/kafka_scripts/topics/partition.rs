@@ -33,11 +33,11 @@ pub(super) fn assignment(parsed: &Parsed) -> Result<Vec<Vec<NodeId>>, Thrown> {
 }
 
 fn check_duplicates(brokers: &[NodeId]) -> Result<(), Thrown> {
-    let twice = duplicates(brokers, broker_ids::hash);
-    if twice.is_empty() {
+    let repeated = duplicates(brokers, broker_ids::hash);
+    if repeated.is_empty() {
         return Ok(());
     }
-    let twice = broker_ids::joined(&twice);
-    let message = format!("Partition replica lists may not contain duplicate entries: {twice}");
+    let repeated = broker_ids::joined(&repeated);
+    let message = format!("Partition replica lists may not contain duplicate entries: {repeated}");
     Err(Thrown::new("org.apache.kafka.server.common.AdminCommandFailedException", message))
 }

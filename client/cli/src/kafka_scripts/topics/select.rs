@@ -44,7 +44,6 @@ pub(super) fn ensure_found(parsed: &Parsed, found: &[TopicName]) -> Result<(), T
 pub(in crate::kafka_scripts) fn include_list(text: &str) -> Result<Regex, Thrown> {
     let plain = text.trim().replace(',', "|").replace(' ', "");
     let plain = plain.trim_matches(['"', '\'']);
-    client::pattern::trusted(plain).map_err(|_| {
-        Thrown::new("java.lang.RuntimeException", format!("{plain} is an invalid regex."))
-    })
+    client::pattern::trusted(plain)
+        .map_err(|_| Thrown::runtime(format!("{plain} is an invalid regex.")))
 }

@@ -9,16 +9,16 @@ const SETTINGS: &str = include_str!("settings.tsv");
 const REPLICAS: &str = "[partitionId]:[brokerId],[partitionId]:[brokerId],...";
 
 /// A row of the table.
-struct Setting {
+struct ConfigDef {
     name: &'static str,
     of_type: &'static str,
     rule: &'static str,
 }
 
-fn settings() -> impl Iterator<Item = Setting> {
+fn settings() -> impl Iterator<Item = ConfigDef> {
     SETTINGS.lines().filter_map(|row| {
         let mut fields = row.split('\t');
-        Some(Setting { name: fields.next()?, of_type: fields.next()?, rule: fields.next()? })
+        Some(ConfigDef { name: fields.next()?, of_type: fields.next()?, rule: fields.next()? })
     })
 }
 
@@ -56,7 +56,7 @@ fn check_lags(least: Option<&str>, most: Option<&str>) -> Result<(), Thrown> {
 /// A value in Java's format, and the reason why it is invalid.
 type Fault = (String, String);
 
-impl Setting {
+impl ConfigDef {
     fn invalid(&self, value: &str, why: &str) -> Thrown {
         let message = format!("Invalid value {value} for configuration {}: {why}", self.name);
         Thrown::new("org.apache.kafka.common.config.ConfigException", message)

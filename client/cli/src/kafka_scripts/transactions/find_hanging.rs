@@ -7,14 +7,13 @@ use client::cluster::Wanted;
 use client::error::Error;
 use protocol::ids::{NodeId, ProducerId, TimestampMs, TopicName, TopicPartition};
 
+use super::messages::failed;
 use super::options::{MAX_TIMEOUT, SEARCHED_BROKER, SEARCHED_PARTITION, SEARCHED_TOPIC};
-use super::told::failed;
 use super::{partition, reach};
 use crate::clock;
 use crate::kafka_scripts::argparse::Parsed;
-use crate::kafka_scripts::{
-    DEFAULT_CAPACITY, Link, Screen, Thrown, hash_order, partition_hash, table,
-};
+use crate::kafka_scripts::java::sized_order;
+use crate::kafka_scripts::{Link, Screen, Thrown, hash_order, partition_hash, table};
 
 const MINUTE_MS: i64 = 60_000;
 /// The number of partitions per request, which is visible in errors.
@@ -42,7 +41,7 @@ pub(super) async fn run(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Re
         let what =
             format!("Failed to describe producers for {} partitions on broker {at}", some.len());
         let found = found.map_err(|error| why(what, error))?;
-        let found = hash_order(found, some.len(), |(of, _)| partition_hash(of));
+        let found = sized_order(found, some.len(), |(of, _)| partition_hash(of));
         open.extend(open_transactions(found, idle_since));
     }
     let hanging = hanging(link, in_order(&open)).await?;
@@ -108,7 +107,7 @@ fn in_order(open: &[OpenTransaction]) -> Vec<OpenTransaction> {
         let id = id.get().cast_unsigned();
         (id ^ (id >> 32)) as u32
     };
-    let producers = hash_order(producers, DEFAULT_CAPACITY, hash);
+    let producers = hash_order(producers, hash);
     let of = |id: ProducerId| open.iter().filter(move |one| one.producer.id == id).cloned();
     producers.into_iter().flat_map(of).collect()
 }

@@ -1,8 +1,8 @@
 //! `kafka-transactions`: lists, describes and aborts transactions, and finds hanging ones (KIP-664).
 
 mod find_hanging;
+mod messages;
 mod options;
-mod told;
 
 use std::process::ExitCode;
 
@@ -14,13 +14,11 @@ use protocol::ids::{
     TopicPartition,
 };
 
+use self::messages::failed;
 use self::options::*;
-use self::told::failed;
 use super::argparse::{Arg, Parsed, VERSION};
 use super::link::{Link, command_config, unassigned};
-use super::{
-    DEFAULT_CAPACITY, KAFKA_VERSION, Screen, Script, Thrown, hash_order, partition_hash, table,
-};
+use super::{KAFKA_VERSION, Screen, Script, Thrown, hash_order, partition_hash, table};
 use crate::clock;
 
 /// `kafka-transactions.sh`.
@@ -77,7 +75,7 @@ async fn transactions(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Resu
     }
 }
 
-/// Connects to the cluster. The error says that `what` has failed.
+/// Connects to the cluster. On failure, the message begins with `what`.
 async fn reach(link: &Link, call: &str, what: &str, screen: &mut Screen) -> Result<(), String> {
     let reached = link.reach(call, screen).await;
     reached.map_err(|thrown| failed(what, thrown.message()))
@@ -129,10 +127,10 @@ async fn describe(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(
     let what = format!("Failed to describe transaction state of transactional-id `{id}`");
     reach(link, "describeTransactions(api=FIND_COORDINATOR)", &what, screen).await?;
     for (id, described) in link.admin.describe_transactions(&[&id]).await {
-        let known = described.map_err(|error| failed(&what, &told::of_describe(&id, error)))?;
+        let known = described.map_err(|error| failed(&what, &messages::of_describe(&id, error)))?;
         let started = known.started.map(TimestampMs::get);
         let or_none = |ms: Option<i64>| ms.map_or("None".into(), |ms| ms.to_string());
-        let partitions = hash_order(known.partitions, DEFAULT_CAPACITY, partition_hash);
+        let partitions = hash_order(known.partitions, partition_hash);
         let partitions: Vec<String> = partitions.iter().map(ToString::to_string).collect();
         let row = [
             known.coordinator.to_string(),
@@ -177,14 +175,14 @@ async fn producers(
     let wanted = [of.clone()];
     let each = match broker {
         Some(id) if !link.admin.cluster().view().brokers.contains_key(&id) => {
-            let nobody = unassigned("describeProducers(api=DESCRIBE_PRODUCERS)");
-            return Err(nobody.message().to_owned());
+            let timeout = unassigned("describeProducers(api=DESCRIBE_PRODUCERS)");
+            return Err(timeout.message().to_owned());
         }
         Some(id) => link.admin.describe_producers_on(id, &wanted).await,
         None => link.admin.describe_producers(wanted).await,
     };
     let found = each.and_then(|each| each.into_values().next().unwrap_or_else(|| Ok(Vec::new())));
-    found.map_err(|error| told::of_producers(of, broker, error))
+    found.map_err(|error| messages::of_producers(of, broker, error))
 }
 
 async fn describe_producers(
@@ -226,11 +224,11 @@ async fn abort(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), 
         Some(since) => open_since(link, &of, since, screen).await?,
         None => named(parsed)?,
     };
-    let spec = told::spec(&of, transaction);
+    let spec = messages::spec(&of, transaction);
     let what = format!("Failed to abort transaction {spec}");
     reach(link, "abortTransaction(api=METADATA)", &what, screen).await?;
     let aborted = link.admin.abort_transaction(&of, transaction).await;
-    let why = |error| told::of_abort(&spec, transaction.coordinator_epoch, error);
+    let why = |error| messages::of_abort(&spec, transaction.coordinator_epoch, error);
     aborted.map_err(|error| failed(what, &why(error)))
 }
 
@@ -270,5 +268,5 @@ async fn terminate(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<
     let what = format!("Failed to force terminate transactionalId `{id}`");
     reach(link, "fenceProducer(api=FIND_COORDINATOR)", &what, screen).await?;
     let fenced = link.admin.fence_producer(&id).await;
-    fenced.map_err(|error| failed(what, &told::of_fence(&id, error)))
+    fenced.map_err(|error| failed(what, &messages::of_fence(&id, error)))
 }

@@ -41,7 +41,7 @@ pub struct OfBroker {
     /// Broker id [default: any to show settings, all to change them]
     #[arg(long, value_name = "ID")]
     broker: Option<i32>,
-    /// Use the levels of the broker's loggers, which last until it restarts, instead of its settings
+    /// Use the broker's log levels instead of its settings; changes last until it restarts
     #[arg(long)]
     loggers: bool,
 }
@@ -71,7 +71,8 @@ impl Owner for OfBroker {
     }
 }
 
-fn missing(broker: Option<i32>) -> Failure {
+/// Creates the failure for a broker that is not live, or for a cluster without live brokers.
+pub(super) fn missing(broker: Option<i32>) -> Failure {
     let what = match broker {
         Some(id) => format!("there is no live broker {id}"),
         None => "there is no live broker".into(),

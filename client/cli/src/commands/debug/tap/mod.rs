@@ -3,17 +3,17 @@
 //! ```text
 //! client ──► listener ──► session ──► broker        one listener for each broker in a response
 //!                            │
-//!                            └─► seen ─► printed, counted
+//!                            └─► exchange ─► printed, counted
 //! ```
 //!
 //! Data is forwarded unchanged, except for broker addresses in responses: a client would bypass the tap and connect to
 //! the brokers that Metadata lists, so each of them gets its own listener, whose address replaces that of the broker.
 //! This works with any Kafka-compatible broker.
 
+mod exchange;
 mod frames;
 mod rewrite;
 mod routes;
-mod seen;
 mod session;
 
 use std::io::Write;
@@ -29,11 +29,11 @@ use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 use crate::output::{self, OutputArgs, OutputFormat};
 use crate::terminal::note;
+use exchange::{Exchange, Summary};
 use routes::Routes;
-use seen::{Seen, Summary};
 
-/// The number of requests that can wait to be printed. Beyond that, clients are slowed down.
-const SEEN_MAX: usize = 1024;
+/// The number of requests that can wait to be printed. Beyond that, the tap applies backpressure.
+const EXCHANGES_MAX: usize = 1024;
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -68,8 +68,8 @@ impl Tap {
         // Report an unreachable cluster now, and not when the first client connects.
         cluster.any().await?;
         let upstream = cluster.options().bootstrap.first().cloned().expect("the list is not empty");
-        let (seen, mut arrivals) = mpsc::channel(SEEN_MAX);
-        let routes = Arc::new(Routes::new(self.listen.ip(), seen));
+        let (sender, mut receiver) = mpsc::channel(EXCHANGES_MAX);
+        let routes = Arc::new(Routes::new(self.listen.ip(), sender));
         let local = routes
             .open(upstream.clone(), self.listen.port())
             .map_err(|error| Failure::other(&format!("listen on {}", self.listen), &error))?;
@@ -79,33 +79,34 @@ impl Tap {
         tokio::pin!(end);
         let mut left = self.num.unwrap_or(u64::MAX);
         while left > 0 {
-            let seen = tokio::select! {
-                seen = arrivals.recv() => seen,
+            let exchange = tokio::select! {
+                exchange = receiver.recv() => exchange,
                 () = &mut end => None,
                 _ = tokio::signal::ctrl_c() => None,
             };
-            let Some(seen) = seen else { break };
-            if !self.wants(&seen) {
+            let Some(exchange) = exchange else { break };
+            if !self.wants(&exchange) {
                 continue;
             }
             left -= 1;
-            summary.count(&seen);
-            self.print(&seen, out)?;
+            summary.count(&exchange);
+            self.print(&exchange, out)?;
         }
         self.finish(&summary, out)
     }
 
-    fn wants(&self, seen: &Seen) -> bool {
-        self.api.is_empty() || self.api.iter().any(|api| api.eq_ignore_ascii_case(&seen.api_name()))
+    fn wants(&self, exchange: &Exchange) -> bool {
+        self.api.is_empty()
+            || self.api.iter().any(|api| api.eq_ignore_ascii_case(&exchange.api_name()))
     }
 
-    fn print(&self, seen: &Seen, out: &mut (dyn Write + Send)) -> std::io::Result<()> {
+    fn print(&self, exchange: &Exchange, out: &mut (dyn Write + Send)) -> std::io::Result<()> {
         if self.summary {
             return Ok(());
         }
         match self.json {
-            true => seen.print_json(out)?,
-            false => seen.print(out)?,
+            true => exchange.print_json(out)?,
+            false => exchange.print(out)?,
         }
         out.flush()
     }

@@ -27,35 +27,33 @@ pub(super) fn rewritten(
     routes: &Arc<Routes>,
     here: IpAddr,
 ) -> Vec<Bytes> {
+    let redirect = |host: &mut StrBytes, port: &mut i32| replace(host, port, routes, here);
     let changed = match head.key() {
-        Some(ApiKey::Metadata) => change(head, &frame, |answer: &mut MetadataResponse| {
-            answer.brokers.iter_mut().for_each(|b| replace(&mut b.host, &mut b.port, routes, here));
+        Some(ApiKey::Metadata) => change(head, &frame, |response: &mut MetadataResponse| {
+            response.brokers.iter_mut().for_each(|b| redirect(&mut b.host, &mut b.port));
         }),
         Some(ApiKey::DescribeCluster) => {
-            change(head, &frame, |answer: &mut DescribeClusterResponse| {
-                answer
-                    .brokers
-                    .iter_mut()
-                    .for_each(|b| replace(&mut b.host, &mut b.port, routes, here));
+            change(head, &frame, |response: &mut DescribeClusterResponse| {
+                response.brokers.iter_mut().for_each(|b| redirect(&mut b.host, &mut b.port));
             })
         }
         Some(ApiKey::FindCoordinator) => {
-            change(head, &frame, |answer: &mut FindCoordinatorResponse| {
-                replace(&mut answer.host, &mut answer.port, routes, here);
-                let coordinators = answer.coordinators.iter_mut();
-                coordinators.for_each(|c| replace(&mut c.host, &mut c.port, routes, here));
+            change(head, &frame, |response: &mut FindCoordinatorResponse| {
+                redirect(&mut response.host, &mut response.port);
+                let coordinators = response.coordinators.iter_mut();
+                coordinators.for_each(|c| redirect(&mut c.host, &mut c.port));
             })
         }
         Some(ApiKey::Fetch) if head.version >= FETCH_NAMES_BROKERS => {
-            change(head, &frame, |answer: &mut FetchResponse| {
-                let endpoints = answer.node_endpoints.iter_mut();
-                endpoints.for_each(|e| replace(&mut e.host, &mut e.port, routes, here));
+            change(head, &frame, |response: &mut FetchResponse| {
+                let endpoints = response.node_endpoints.iter_mut();
+                endpoints.for_each(|e| redirect(&mut e.host, &mut e.port));
             })
         }
         Some(ApiKey::Produce) if head.version >= PRODUCE_NAMES_BROKERS => {
-            change(head, &frame, |answer: &mut ProduceResponse| {
-                let endpoints = answer.node_endpoints.iter_mut();
-                endpoints.for_each(|e| replace(&mut e.host, &mut e.port, routes, here));
+            change(head, &frame, |response: &mut ProduceResponse| {
+                let endpoints = response.node_endpoints.iter_mut();
+                endpoints.for_each(|e| redirect(&mut e.host, &mut e.port));
             })
         }
         _ => None,
@@ -71,16 +69,16 @@ fn change<R: ApiBody>(
 ) -> Option<Vec<Bytes>> {
     let mut body = frame.slice(4..);
     let correlation = header::decode_correlation_id(&mut body).ok()?;
-    let mut answer: R = message::decode_response(head.version, &mut body).ok()?;
-    change(&mut answer);
-    let encoded = message::encode_response(R::KEY, head.version, correlation, &answer).ok()?;
+    let mut response: R = message::decode_response(head.version, &mut body).ok()?;
+    change(&mut response);
+    let encoded = message::encode_response(R::KEY, head.version, correlation, &response).ok()?;
     Some(encoded.into_vec())
 }
 
 /// Replaces a broker's address with that of its listener. Errors have an empty address, which is kept.
 fn replace(host: &mut StrBytes, port: &mut i32, routes: &Arc<Routes>, here: IpAddr) {
     let Some(broker) = u16::try_from(*port).ok().filter(|port| *port > 0) else { return };
-    match routes.to(&Address::new(host.as_str(), broker)) {
+    match routes.open(Address::new(host.as_str(), broker), 0) {
         Ok(local) => {
             *host = StrBytes::from_string(here.to_string());
             *port = local.port().into();

@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 
-use super::seen::Seen;
+use super::exchange::Exchange;
 use super::session;
 
 /// The maximum number of listeners. Larger clusters are not debugged by hand.
@@ -21,27 +21,21 @@ const ROUTES_MAX: usize = 1000;
 pub(super) struct Routes {
     ip: IpAddr,
     open: Mutex<HashMap<Address, SocketAddr>>,
-    seen: mpsc::Sender<Seen>,
+    exchanges: mpsc::Sender<Exchange>,
 }
 
 impl Routes {
     /// Creates routes without listeners. All listeners will use this IP address.
-    pub(super) fn new(ip: IpAddr, seen: mpsc::Sender<Seen>) -> Self {
-        Self { ip, open: Mutex::default(), seen }
+    pub(super) fn new(ip: IpAddr, exchanges: mpsc::Sender<Exchange>) -> Self {
+        Self { ip, open: Mutex::default(), exchanges }
     }
 
     /// The channel for captured requests.
-    pub(super) fn seen(&self) -> &mpsc::Sender<Seen> {
-        &self.seen
+    pub(super) fn exchanges(&self) -> &mpsc::Sender<Exchange> {
+        &self.exchanges
     }
 
-    /// Returns the listener for a broker, and opens it if necessary.
-    pub(super) fn to(self: &Arc<Self>, broker: &Address) -> io::Result<SocketAddr> {
-        let known = self.open.lock().get(broker).copied();
-        known.map_or_else(|| self.open(broker.clone(), 0), Ok)
-    }
-
-    /// Opens a listener for a broker.
+    /// Returns the listener for a broker. If there is none yet, opens it on this port, or on any free one for port 0.
     pub(super) fn open(self: &Arc<Self>, broker: Address, port: u16) -> io::Result<SocketAddr> {
         let mut open = self.open.lock();
         if let Some(local) = open.get(&broker) {

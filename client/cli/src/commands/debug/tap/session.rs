@@ -16,10 +16,10 @@ use protocol::messages::ApiVersionsRequest;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 
+use super::exchange::{Exchange, Response};
 use super::frames;
 use super::rewrite::rewritten;
 use super::routes::Routes;
-use super::seen::{Answer, Seen};
 
 /// The state shared by both directions.
 struct Session<'a> {
@@ -29,13 +29,13 @@ struct Session<'a> {
     broker: &'a Address,
     routes: &'a Arc<Routes>,
     /// The pending requests, by correlation id.
-    asked: Mutex<HashMap<i32, Asked>>,
+    pending: Mutex<HashMap<i32, Pending>>,
     /// The client software (KIP-511).
     software: Mutex<Option<String>>,
 }
 
 /// A forwarded request.
-struct Asked {
+struct Pending {
     head: RequestHead,
     bytes: usize,
     at: Instant,
@@ -59,14 +59,14 @@ pub(super) async fn run(
         here,
         broker,
         routes,
-        asked: Mutex::default(),
+        pending: Mutex::default(),
         software: Mutex::default(),
     };
     let ended = tokio::select! {
         ended = session.requests(client_in, server_out) => ended,
-        ended = session.answers(server_in, client_out) => ended,
+        ended = session.responses(server_in, client_out) => ended,
     };
-    session.tell_unanswered().await;
+    session.report_unanswered().await;
     ended
 }
 
@@ -101,54 +101,55 @@ impl Session<'_> {
                 format!("{} {}", request.client_software_name, request.client_software_version);
             *self.software.lock() = Some(software);
         }
-        let asked = Asked { bytes: frame.len(), at: now(), head };
-        self.asked.lock().insert(asked.head.correlation_id, asked);
+        let pending = Pending { bytes: frame.len(), at: now(), head };
+        self.pending.lock().insert(pending.head.correlation_id, pending);
     }
 
-    async fn answers(
+    async fn responses(
         &self,
         mut from: impl AsyncRead + Unpin,
         mut to: impl AsyncWrite + Unpin,
     ) -> io::Result<()> {
         while let Some(frame) = frames::next(&mut from).await? {
             let correlation = frame.get(4..8).map(|mut bytes| bytes.get_i32());
-            let asked = correlation.and_then(|id| self.asked.lock().remove(&id));
+            let pending = correlation.and_then(|id| self.pending.lock().remove(&id));
             let bytes = frame.len();
-            let passed = match &asked {
-                Some(asked) => rewritten(&asked.head, frame, self.routes, self.here),
+            let passed = match &pending {
+                Some(pending) => rewritten(&pending.head, frame, self.routes, self.here),
                 None => vec![frame],
             };
             for piece in passed {
                 to.write_all(&piece).await?;
             }
-            if let Some(asked) = asked {
-                let answer = Answer { bytes, after: now() - asked.at };
-                self.tell(asked, Some(answer)).await;
+            if let Some(pending) = pending {
+                let response = Response { bytes, after: now() - pending.at };
+                self.report(pending, Some(response)).await;
             }
         }
         Ok(())
     }
 
     /// Reports requests without a response: a produce with acks=0, or those pending when the connection closed.
-    async fn tell_unanswered(&self) {
-        let unanswered: Vec<Asked> = self.asked.lock().drain().map(|(_, asked)| asked).collect();
-        for asked in unanswered {
-            self.tell(asked, None).await;
+    async fn report_unanswered(&self) {
+        let unanswered: Vec<Pending> =
+            self.pending.lock().drain().map(|(_, pending)| pending).collect();
+        for pending in unanswered {
+            self.report(pending, None).await;
         }
     }
 
-    async fn tell(&self, asked: Asked, answer: Option<Answer>) {
-        let seen = Seen {
+    async fn report(&self, pending: Pending, response: Option<Response>) {
+        let exchange = Exchange {
             client: self.client,
             broker: self.broker.clone(),
             software: self.software.lock().clone(),
-            client_id: asked.head.client_id.map(|id| id.to_string()),
-            key: asked.head.api_key,
-            version: asked.head.version,
-            bytes: asked.bytes,
-            answer,
+            client_id: pending.head.client_id.map(|id| id.to_string()),
+            key: pending.head.api_key,
+            version: pending.head.version,
+            bytes: pending.bytes,
+            response,
         };
         // The receiver is gone if the tap is about to end.
-        let _ = self.routes.seen().send(seen).await;
+        let _ = self.routes.exchanges().send(exchange).await;
     }
 }

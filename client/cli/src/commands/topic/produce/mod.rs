@@ -1,7 +1,7 @@
 //! `sapwood topic produce`: writes each line of standard input, or of a file, as a record.
 
-mod shape;
-mod written;
+mod deliveries;
+mod input_format;
 
 use std::io::Write;
 use std::path::PathBuf;
@@ -22,8 +22,8 @@ use crate::lines;
 use crate::output::counted;
 use crate::progress::Progress;
 use crate::terminal::note;
-use shape::Shape;
-use written::Written;
+use deliveries::Deliveries;
+use input_format::InputFormat;
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -75,44 +75,44 @@ impl Produce {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let template = self.template()?;
         let delimiter = self.key_delimiter.as_deref().map(escape::unescape).transpose()?;
-        let shape = self.shape()?;
+        let format = self.input_format()?;
         let cluster = self.brokers.cluster()?;
         if let Err(error) = cluster.require_or_create(&template.topic).await {
             return Err(with_nearest(&cluster, &self.topic, error).await);
         }
         let options = self.options()?;
         let is_transactional = options.transactional_id.is_some();
-        let mut written = Written::new(options.transactional_id.clone(), self.verbose);
+        let mut deliveries = Deliveries::new(options.transactional_id.clone(), self.verbose);
         let producer = Producer::new(cluster, options)?;
         if is_transactional {
             producer.init_transactions().await?;
             producer.begin_transaction()?;
         }
-        let input = Input { shape: &shape, delimiter: delimiter.as_deref(), template: &template };
+        let input = Input { format: &format, delimiter: delimiter.as_deref(), template: &template };
         let mut signals = Signals::new();
         let (sent, ended) = tokio::select! {
-            sent = self.send_all(&producer, &input, &mut written, out) => (sent, Ok(())),
+            sent = self.send_all(&producer, &input, &mut deliveries, out) => (sent, Ok(())),
             _ = signals.next() => (Ok(()), Err(Failure::failed("stopped before the end of the input"))),
         };
         // Valid records before the first invalid one, or before a signal, are written and reported, except in a transaction.
-        let counts = sent.is_ok() && ended.is_ok();
+        let should_commit = sent.is_ok() && ended.is_ok();
         let finish = async {
             match is_transactional {
-                true => written.finish_transaction(producer, counts, out).await,
-                false => written.finish(producer, out).await,
+                true => deliveries.finish_transaction(producer, should_commit, out).await,
+                false => deliveries.finish(producer, out).await,
             }
         };
         let settled = tokio::select! {
             settled = finish => settled,
             // A second signal ends the wait for a broker that is down.
             _ = signals.next() => {
-                Err(written.cut_short(Failure::failed("stopped before all records were written")))
+                Err(deliveries.cut_short(Failure::failed("stopped before all records were written")))
             }
         };
-        let some_count = written.count > 0 && !is_transactional;
-        let is_news = some_count || (sent.is_ok() && settled.is_ok());
-        if is_news && !self.verbose {
-            let count = counted(written.count, "record");
+        let wrote_some = deliveries.count > 0 && !is_transactional;
+        let should_report = wrote_some || (sent.is_ok() && settled.is_ok());
+        if should_report && !self.verbose {
+            let count = counted(deliveries.count, "record");
             note(format!("wrote {count} to \"{}\"", self.topic));
         }
         sent.and(settled).and(ended)
@@ -122,29 +122,29 @@ impl Produce {
         &self,
         producer: &Producer,
         input: &Input<'_>,
-        written: &mut Written,
+        deliveries: &mut Deliveries,
         out: &mut (dyn Write + Send),
     ) -> Result<(), Failure> {
-        let end = input.shape.end();
-        let mut pieces = lines::pieces(self.file.as_deref(), end)?;
+        let end = input.format.end();
+        let mut chunks = lines::chunks(self.file.as_deref(), end)?;
         let mut progress = Progress::over(self.file.as_deref());
         loop {
-            let piece = tokio::select! {
-                piece = pieces.recv() => piece,
+            let chunk = tokio::select! {
+                chunk = chunks.recv() => chunk,
                 // Report results of earlier records even while no new ones arrive.
-                settled = written.settle_first(out), if written.is_waiting() => {
+                settled = deliveries.settle_first(out), if deliveries.is_waiting() => {
                     settled?;
-                    written.settle_ready(out)?;
+                    deliveries.settle_ready(out)?;
                     continue;
                 }
             };
-            let Some(piece) = piece else { return Ok(()) };
-            for text in piece? {
+            let Some(chunk) = chunk else { return Ok(()) };
+            for text in chunk? {
                 progress.advance(text.len() + end.len());
-                let record = self.entombed(input.record(text)?);
-                written.took(producer.send(record).await?, out).await?;
+                let record = self.with_tombstone(input.record(text)?);
+                deliveries.add(producer.send(record).await?, out).await?;
             }
-            written.settle_ready(out)?;
+            deliveries.settle_ready(out)?;
         }
     }
 
@@ -187,16 +187,16 @@ impl Produce {
         })
     }
 
-    fn shape(&self) -> Result<Shape, Failure> {
+    fn input_format(&self) -> Result<InputFormat, Failure> {
         match (&self.format, self.null) {
-            (Some(format), _) => Shape::parse(format),
-            (None, true) => Shape::parse("%v\\0"),
-            (None, false) => Ok(Shape::lines()),
+            (Some(format), _) => InputFormat::parse(format),
+            (None, true) => InputFormat::parse("%v\\0"),
+            (None, false) => Ok(InputFormat::lines()),
         }
     }
 
     /// Converts a record with an empty value to a tombstone, if `-Z` is given.
-    fn entombed(&self, record: Record) -> Record {
+    fn with_tombstone(&self, record: Record) -> Record {
         let is_empty = record.value.as_ref().is_some_and(Bytes::is_empty);
         match self.tombstone && is_empty {
             true => Record { value: None, ..record },
@@ -207,7 +207,7 @@ impl Produce {
 
 /// The format of the input.
 struct Input<'a> {
-    shape: &'a Shape,
+    format: &'a InputFormat,
     /// The delimiter between key and value, with `-k`.
     delimiter: Option<&'a [u8]>,
     /// The properties that all records share.
@@ -218,7 +218,7 @@ impl Input<'_> {
     fn record(&self, text: Bytes) -> Result<Record, Failure> {
         match self.delimiter {
             Some(delimiter) => Ok(split(self.template, delimiter, text)),
-            None => self.shape.record(self.template, &text),
+            None => self.format.record(self.template, &text),
         }
     }
 }
@@ -240,14 +240,8 @@ fn find(line: &[u8], delimiter: &[u8]) -> Option<usize> {
 }
 
 fn header(text: &str) -> Result<Header, String> {
-    match text.find(['=', ':']) {
-        Some(at) if at > 0 => {
-            let (name, value) = (&text[..at], &text[at + 1..]);
-            let value = Some(Bytes::copy_from_slice(value.as_bytes()));
-            Ok(Header { key: Bytes::copy_from_slice(name.as_bytes()), value })
-        }
-        _ => Err("use the form NAME=VALUE".into()),
-    }
+    let (name, value) = crate::parse::header(text)?;
+    Ok(Header { key: name.into(), value: Some(value.into()) })
 }
 
 #[cfg(test)]
@@ -272,7 +266,7 @@ mod tests {
         let template = produce.template().expect("a valid name");
         let record = |line: &'static str| {
             let record =
-                produce.entombed(split(&template, b":", Bytes::from_static(line.as_bytes())));
+                produce.with_tombstone(split(&template, b":", Bytes::from_static(line.as_bytes())));
             (record.key, record.value)
         };
         assert_eq!(record("k:v:w"), (Some("k".into()), Some("v:w".into())));

@@ -1,0 +1,63 @@
+//! All readers of a run, their progress, and the result of their verification.
+
+use std::sync::atomic::Ordering;
+
+use super::plan::Plan;
+use super::reader::{Running, Verifiers};
+use crate::verify::{NumberSet, ProducerKey, Verdict};
+
+/// The maximum number of gaps to report.
+const REPORTED_GAPS_MAX: usize = 10;
+
+/// All readers of a run. There are none if the run only writes.
+#[derive(Debug, Default)]
+pub(super) struct ReaderPool {
+    pub(super) lanes: Vec<Running>,
+    pub(super) verifiers: Verifiers,
+    /// The number of partitions to read, counted separately for each subscription.
+    pub(super) partitions: usize,
+}
+
+impl ReaderPool {
+    /// Returns the number of partitions in which a reader has a position.
+    pub(super) fn positioned(&self) -> usize {
+        self.lanes.iter().map(|lane| lane.recorder.positioned.load(Ordering::Relaxed)).sum()
+    }
+
+    /// Returns the readers' lag in records, according to the brokers' last responses.
+    pub(super) fn lag(&self) -> u64 {
+        self.lanes.iter().map(|lane| lane.recorder.lag.load(Ordering::Relaxed)).sum()
+    }
+
+    /// Waits for the readers to end, which blocks the thread. Compares what they have read with the records known to be `written`, and
+    /// returns the verdict and the missing numbers.
+    pub(super) fn verify(
+        self,
+        plan: &Plan,
+        written: &[(ProducerKey, NumberSet)],
+    ) -> (Option<Verdict>, Vec<String>) {
+        let is_whole = self.has_read_everything(plan);
+        self.lanes.into_iter().for_each(Running::join);
+        let (mut verdict, mut gaps) = (None, Vec::new());
+        for verifier in &self.verifiers {
+            let mut verifier = verifier.lock();
+            written
+                .iter()
+                .for_each(|(producer_key, numbers)| verifier.wrote(*producer_key, numbers));
+            let mut seen = verifier.verdict();
+            match is_whole || plan.writing.is_some() {
+                true => gaps.extend(verifier.gaps(REPORTED_GAPS_MAX - gaps.len())),
+                // The missing records may be in the part that was not read.
+                false => seen.lost = None,
+            }
+            verdict = Some(verdict.map_or(seen, |others: Verdict| others.and(seen)));
+        }
+        (verdict, gaps)
+    }
+
+    /// Returns whether every partition was read from its start to its end.
+    fn has_read_everything(&self, plan: &Plan) -> bool {
+        let is_from_start = plan.reading.as_ref().is_some_and(|reading| reading.is_from_start);
+        is_from_start && self.positioned() == self.partitions && self.lag() == 0
+    }
+}

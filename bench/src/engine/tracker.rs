@@ -1,0 +1,121 @@
+//! Tracks the outcome of each of a producer's records.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use client::Error;
+use client::producer::{Note, Settled, Watcher};
+use parking_lot::Mutex;
+
+use super::control::{Recorder, RunControl};
+use crate::measure::Tally;
+use crate::verify::NumberSet;
+
+/// The data that is stored with a record when it is handed over, and returned when the record is settled.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct RecordContext {
+    /// The time when the record was due.
+    pub(super) due: Duration,
+    /// The delay until it was handed over, in whole microseconds.
+    pub(super) delay: Duration,
+    /// The size of its key and value.
+    pub(super) bytes: u32,
+    /// Its number among its producer's records.
+    pub(super) sequence: u64,
+}
+
+impl RecordContext {
+    pub(super) fn note(self) -> Note {
+        let due = u64::try_from(self.due.as_nanos()).unwrap_or(u64::MAX);
+        let delay = u32::try_from(self.delay.as_micros()).unwrap_or(u32::MAX);
+        [due, (u64::from(delay) << 32) | u64::from(self.bytes), self.sequence]
+    }
+
+    fn read([due, delay_and_bytes, sequence]: Note) -> Self {
+        Self {
+            due: Duration::from_nanos(due),
+            delay: Duration::from_micros(delay_and_bytes >> 32),
+            bytes: delay_and_bytes as u32,
+            sequence,
+        }
+    }
+}
+
+/// Records a producer's acknowledgements and failures for its lane.
+#[derive(Debug)]
+pub(super) struct DeliveryTracker {
+    pub(super) control: Arc<RunControl>,
+    pub(super) recorder: Arc<Recorder>,
+    pub(super) is_open: bool,
+    /// The numbers of the acknowledged records, if they are needed.
+    pub(super) written: Option<Mutex<NumberSet>>,
+    /// The records acknowledged in the open transaction, if the producer uses transactions.
+    pub(super) in_transaction: Option<Mutex<Tally>>,
+}
+
+impl DeliveryTracker {
+    /// Returns the records acknowledged since the last call.
+    pub(super) fn take_acknowledged(&self) -> Tally {
+        let acknowledged = self.in_transaction.as_ref();
+        acknowledged.map(|tally| std::mem::take(&mut *tally.lock())).unwrap_or_default()
+    }
+}
+
+impl Watcher for DeliveryTracker {
+    fn settled(&self, settled: Settled<'_>) {
+        let now = self.control.elapsed();
+        self.recorder.settled.fetch_add(settled.notes.len() as u64, Ordering::Relaxed);
+        let contexts = settled.notes.iter().copied().map(RecordContext::read);
+        match settled.outcome {
+            Err(error) => {
+                self.recorder.note(|stats| stats.failed(&name(error), settled.notes.len() as u64));
+                return;
+            }
+            Ok(_) if self.is_open => self.recorder.note(|stats| {
+                for RecordContext { due, delay, bytes, .. } in contexts.clone() {
+                    stats.wrote(bytes.into(), now.saturating_sub(due), delay);
+                }
+            }),
+            Ok(_) => self.recorder.note(|stats| {
+                for RecordContext { due, bytes, .. } in contexts.clone() {
+                    stats.wrote_without_delay(bytes.into(), now.saturating_sub(due));
+                }
+            }),
+        }
+        if let Some(in_transaction) = &self.in_transaction {
+            let mut tally = in_transaction.lock();
+            contexts.clone().for_each(|context| tally.add(context.bytes.into()));
+        }
+        if let Some(written) = &self.written {
+            let mut written = written.lock();
+            for context in contexts {
+                written.insert(context.sequence);
+            }
+        }
+    }
+}
+
+/// Returns the name under which an error is counted.
+pub(super) fn name(error: &Error) -> String {
+    match error.code() {
+        Some(code) => code.to_string(),
+        None => error.what(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn contexts_round_trip(due: u64, delay: u32, bytes: u32, sequence: u64) {
+            let (due, delay) = (Duration::from_nanos(due), Duration::from_micros(delay.into()));
+            let context = RecordContext { due, delay, bytes, sequence };
+            prop_assert_eq!(RecordContext::read(context.note()), context);
+        }
+    }
+}

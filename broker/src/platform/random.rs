@@ -1,0 +1,45 @@
+//! Randomness for unique ids and seeds. In a simulation it is derived from the seed.
+
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use rand::rngs::SmallRng;
+use rand::{Rng, SeedableRng};
+use uuid::Uuid;
+
+/// A source of random numbers. Clones share it.
+#[derive(Clone, Debug)]
+pub struct Random(Option<Arc<Mutex<SmallRng>>>);
+
+impl Random {
+    /// Returns the system's source, which is unpredictable.
+    pub fn system() -> Self {
+        Self(None)
+    }
+
+    /// Returns a source that produces the same sequence each time.
+    pub fn seeded(seed: u64) -> Self {
+        Self(Some(Arc::new(Mutex::new(SmallRng::seed_from_u64(seed)))))
+    }
+
+    /// Returns a source of the same kind, whose use does not change the numbers of this one.
+    pub fn fork(&self) -> Self {
+        Self(self.0.as_ref().map(|seeded| Arc::new(Mutex::new(seeded.lock().clone()))))
+    }
+
+    /// Returns a unique id.
+    pub fn uuid(&self) -> Uuid {
+        match &self.0 {
+            None => Uuid::new_v4(),
+            Some(seeded) => uuid::Builder::from_random_bytes(seeded.lock().random()).into_uuid(),
+        }
+    }
+
+    /// Returns a seed for another random number generator.
+    pub fn seed(&self) -> u64 {
+        match &self.0 {
+            None => rand::rng().random(),
+            Some(seeded) => seeded.lock().random(),
+        }
+    }
+}

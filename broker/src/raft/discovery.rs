@@ -1,0 +1,450 @@
+//! Startup discovery: how a node joins its cluster, or creates one together with others.
+//!
+//! The log identifies its members by directory ids, which a configuration cannot contain before the directories exist.
+//! So a node that is not a member yet asks the controllers in its configuration who they are.
+//!
+//! - Some have a log: the cluster exists, and the node asks to join it ([`super::membership`]). It never creates one
+//!   then: a node that has lost its disk would otherwise start another cluster under the same name.
+//! - All have answered, and none has a log: the one with the lowest id writes the first entry, which lists them all, and the
+//!   others copy it. If two nodes did this, they might list different directories, since a disk may be replaced in between.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use client::platform::is_loopback;
+use futures::future::{join, join_all};
+use protocol::ids::NodeId;
+use storage::dir::DirectoryId;
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::{sleep, timeout};
+
+use super::cluster_check::belongs_elsewhere;
+use super::configured::{ASK_AGAIN, Answers, ConfiguredController, JoinOptions, address};
+use super::host::RaftHost;
+use super::message::{Answer, Fetch, Introduction, Joining, Message, QuorumRole, RelayedMessage};
+use super::network::Lane;
+use super::start_error::StartError;
+use super::types::Member;
+use crate::metadata::Endpoint;
+
+/// The timeout for another controller's introduction.
+const ANSWER_WAIT_MAX: Duration = Duration::from_secs(2);
+
+/// The timeout for joining, during which the active controller sends the whole log.
+const JOIN_WAIT_MAX: Duration = Duration::from_secs(60);
+
+/// The delay before a member repeats a request to the active controller.
+const JOIN_AGAIN: Duration = Duration::from_secs(1);
+
+/// The interval at which a member checks its membership.
+const MEMBERSHIP_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The number of failed checks after which a member asks to join again.
+const FAILED_CHECKS_MAX: usize = 5;
+
+/// The timeout for fetching a relayed message. Must exceed the time for which the controller waits for one.
+const FETCH_WAIT_MAX: Duration = Duration::from_secs(15);
+
+/// The next step after a round of introductions.
+#[derive(Debug, PartialEq, Eq)]
+enum Verdict {
+    /// All have answered, and none has a log: this node creates the cluster, with these voters.
+    Create(BTreeMap<DirectoryId, Member>),
+    /// The cluster exists, and these controllers have its log.
+    Join(Vec<Arc<[Endpoint]>>),
+    /// Another node has to act first.
+    Wait(String),
+    /// The configuration contradicts the answers.
+    Refuse(String),
+    /// The configuration contains a controller of another cluster.
+    OtherCluster(String),
+}
+
+impl RaftHost {
+    /// Creates a cluster, or waits until this node is a member of one. A node that is a member already only checks that
+    /// the controllers in its configuration belong to the same cluster.
+    pub async fn join_quorum(&self, options: &JoinOptions) -> Result<(), StartError> {
+        let mut is_participating = self.is_participating.clone();
+        let mut me = self.unless_stopped(self.local.introduction().await).await?;
+        // Run both at once, so that an unresponsive machine delays the start only once.
+        let asked = self.ask_all(&me, options);
+        let checked = async { is_participating.wait_for(|yes| *yes).await.map(drop) };
+        let (checked, mut answers) = join(checked, asked).await;
+        if checked.is_err() {
+            return Err(self.why_stopped().await);
+        }
+        if self.unless_stopped(self.local.membership_entry().await).await?.is_some() {
+            return self.check_cluster(&me, options, answers).await;
+        }
+        let mut last_logged = String::new();
+        loop {
+            match judge(&me, options, &answers) {
+                Verdict::Create(founders) => {
+                    self.local.initialize(founders).await.map_err(StartError::Failed)?;
+                }
+                Verdict::Join(members) => {
+                    log_if_new(&mut last_logged, self.request_join(&me, options, members).await)
+                }
+                Verdict::Wait(why) => log_if_new(&mut last_logged, why),
+                Verdict::Refuse(why) => return Err(StartError::Voters(why)),
+                Verdict::OtherCluster(why) => return Err(StartError::OtherControllers(why)),
+            }
+            if self.unless_stopped(self.local.membership_entry().await).await?.is_some() {
+                return Ok(());
+            }
+            sleep(ASK_AGAIN).await;
+            me = self.unless_stopped(self.local.introduction().await).await?;
+            answers = self.ask_all(&me, options).await;
+        }
+    }
+
+    /// Returns Raft's result. It fails only if Raft has stopped, in which case the host knows the reason.
+    async fn unless_stopped<T>(&self, answer: Result<T, String>) -> Result<T, StartError> {
+        match answer {
+            Ok(answer) => Ok(answer),
+            Err(_) => Err(self.why_stopped().await),
+        }
+    }
+
+    /// Asks every other controller in the configuration for its introduction.
+    pub(super) async fn ask_all<'a>(
+        &self,
+        me: &Introduction,
+        options: &'a JoinOptions,
+    ) -> Answers<'a> {
+        let ask = |named| async move { (named, self.request_introduction(named).await) };
+        let others = options.controllers.iter().filter(|named| named.id != Some(me.node_id));
+        join_all(others.map(ask)).await
+    }
+
+    /// Keeps this node's entry in the membership up to date, until the host stops.
+    pub async fn maintain_membership(&self, options: &JoinOptions) {
+        let (mut last_logged, mut failed_checks) = (String::new(), 0);
+        let has_joined = || self.has_joined.load(Ordering::Acquire);
+        while let (Ok(Some((member, votes))), Ok(me)) =
+            (self.local.membership_entry().await, self.local.introduction().await)
+        {
+            // Controllers with ids in the configuration are found through it, not through the log.
+            let is_named = options.controllers.iter().any(|named| named.id == Some(me.node_id));
+            let has_moved = member.endpoints != me.endpoints && !is_named;
+            let is_current = !has_moved && member.features == me.features;
+            let is_settled = is_current && (votes || options.role == QuorumRole::Observer);
+            if is_settled && has_joined() && (self.is_leader() || self.local.hears_leader()) {
+                failed_checks = 0;
+                sleep(MEMBERSHIP_CHECK_INTERVAL).await;
+                continue;
+            }
+            failed_checks += 1;
+            // A node that was removed while it was unreachable is not told: its own log still lists it as a member.
+            if !is_settled || failed_checks > FAILED_CHECKS_MAX {
+                let known = self.known_controllers(&options.controllers);
+                log_if_new(&mut last_logged, self.request_join(&me, options, known).await);
+            }
+            sleep(JOIN_AGAIN).await;
+        }
+    }
+
+    /// Asks these controllers to add this node, following their redirects. Returns a log message with the result.
+    async fn request_join(
+        &self,
+        me: &Introduction,
+        options: &JoinOptions,
+        at: Vec<Arc<[Endpoint]>>,
+    ) -> String {
+        let named = options.controllers.iter().find(|named| named.id == Some(me.node_id));
+        let endpoints = named.map_or_else(|| me.endpoints.clone(), |me| me.endpoints.to_vec());
+        let member = Member { node_id: me.node_id, endpoints, features: me.features.clone() };
+        let joining = Joining { directory_id: me.directory_id, member, role: options.role };
+        match self.ask_active(&Message::Join(joining), at).await {
+            Ok(Answer::JoinedAsObserver(why)) => {
+                format!("this node has joined the quorum as an observer: {why}")
+            }
+            Ok(_) => "this node has joined the cluster".into(),
+            Err(why) => format!("this node cannot join the cluster yet: {why}"),
+        }
+    }
+
+    /// Sends a message to the active controller, starting with controllers that may know it.
+    pub(super) async fn ask_active(
+        &self,
+        message: &Message,
+        at: Vec<Arc<[Endpoint]>>,
+    ) -> Result<Answer, String> {
+        if self.is_leader() {
+            let answer = self.local.receive(message.encode(None, self.node)).await;
+            return decode_answer(&answer);
+        }
+        let (mut next, mut asked, mut refusals) = (VecDeque::from(at), Vec::new(), Vec::new());
+        while let Some(at) = next.pop_front() {
+            if asked.contains(&at) {
+                continue;
+            }
+            match self.ask_at(&at, Lane::Requests, message, JOIN_WAIT_MAX).await {
+                Ok(Answer::Redirect(leader)) => next.push_front(leader.into()),
+                Ok(answer) => return Ok(answer),
+                Err(why) => refusals.push(format!("{}: {why}", address(&at))),
+            }
+            asked.push(at);
+        }
+        Err(refusals.join("; "))
+    }
+
+    async fn request_introduction(
+        &self,
+        named: &ConfiguredController,
+    ) -> Result<Introduction, String> {
+        let me = self.local.introduction().await?;
+        // A single node with an authorizer would refuse its own anonymous connection.
+        if named.endpoints.iter().any(|at| is_own(at, &me.endpoints)) {
+            return Ok(me);
+        }
+        let message = Message::Introduce(me);
+        match self.ask_at(&named.endpoints, Lane::Requests, &message, ANSWER_WAIT_MAX).await? {
+            Answer::Introduced(introduction) => Ok(introduction),
+            _ => Err("unexpected response".into()),
+        }
+    }
+
+    async fn ask_at(
+        &self,
+        at: &Arc<[Endpoint]>,
+        lane: Lane,
+        message: &Message,
+        wait: Duration,
+    ) -> Result<Answer, String> {
+        let call = self.transport.call(at, lane, message.encode(None, self.node));
+        let answer = timeout(wait, call).await.map_err(|_| "no response".to_owned())?;
+        decode_answer(&answer.map_err(|error| error.to_string())?)
+    }
+
+    /// Returns the addresses of the voters and of the controllers in the configuration.
+    pub(super) fn known_controllers(&self, named: &[ConfiguredController]) -> Vec<Arc<[Endpoint]>> {
+        let quorum = self.quorum.borrow();
+        let voters = quorum.voters.iter().map(|voter| &voter.endpoints);
+        let named = named.iter().map(|named| &named.endpoints);
+        let mut known: Vec<Arc<[Endpoint]>> = Vec::new();
+        for at in voters.chain(named).filter(|at| !at.is_empty()) {
+            if !known.iter().any(|other| address(other) == address(at)) {
+                known.push(Arc::clone(at));
+            }
+        }
+        known
+    }
+
+    /// Fetches relayed messages from controllers that cannot connect to this node. Runs until the host stops.
+    pub async fn fetch_relayed_messages(self: Arc<Self>, options: &JoinOptions) {
+        let Ok(me) = self.local.introduction().await else { return };
+        let mut quorum = self.quorum.clone();
+        // Dropping this future aborts the tasks.
+        let mut fetching = JoinSet::new();
+        let mut from: BTreeMap<String, AbortHandle> = BTreeMap::new();
+        loop {
+            let known = self.known_controllers(&options.controllers);
+            from.retain(|at, task| {
+                let stays = known.iter().any(|known| address(known) == *at);
+                if !stays {
+                    task.abort();
+                }
+                stays
+            });
+            for at in known {
+                from.entry(address(&at)).or_insert_with(|| {
+                    let host = Arc::clone(&self);
+                    fetching.spawn(async move { host.fetch_from(at, me.directory_id).await })
+                });
+            }
+            tokio::select! {
+                changed = quorum.changed() => if changed.is_err() { return },
+                _ = self.stopped() => return,
+            }
+        }
+    }
+
+    async fn fetch_from(&self, at: Arc<[Endpoint]>, me: DirectoryId) {
+        let mut answered = None;
+        loop {
+            let fetch = Fetch { directory_id: me, answered: answered.take() };
+            match self.ask_at(&at, Lane::Relay, &Message::Fetch(fetch), FETCH_WAIT_MAX).await {
+                Ok(Answer::Fetched(Some(RelayedMessage { number, bytes }))) => {
+                    answered =
+                        Some(RelayedMessage { number, bytes: self.local.receive(bytes).await });
+                }
+                Ok(_) => {}
+                Err(_) => sleep(ASK_AGAIN).await,
+            }
+        }
+    }
+}
+
+/// Returns whether an address is certain to be this node's own. A name that it merely advertises may belong to another machine.
+fn is_own(at: &Endpoint, own: &[Endpoint]) -> bool {
+    is_loopback(&at.host) && own.iter().any(|own| own.port == at.port && own.host == at.host)
+}
+
+fn decode_answer(answer: &[u8]) -> Result<Answer, String> {
+    match Answer::decode(answer) {
+        Ok(Answer::Refused(why)) => Err(why.to_string()),
+        Ok(answer) => Ok(answer),
+        Err(error) => Err(error.to_string()),
+    }
+}
+
+/// Logs a message unless it is the same as the last one.
+fn log_if_new(last_logged: &mut String, what: String) {
+    if *last_logged != what {
+        tracing::info!("{what}");
+        *last_logged = what;
+    }
+}
+
+fn judge(
+    me: &Introduction,
+    options: &JoinOptions,
+    answers: &[(&ConfiguredController, Result<Introduction, String>)],
+) -> Verdict {
+    let mut missing = Vec::new();
+    let mut members = Vec::new();
+    let mut founders = BTreeMap::new();
+    if let Some(named) = options.controllers.iter().find(|named| named.id == Some(me.node_id)) {
+        founders.insert(me.directory_id, founder(me, named));
+    }
+    for (named, answer) in answers {
+        let at = address(&named.endpoints);
+        let other = match answer {
+            Ok(other) => other,
+            Err(why) => {
+                missing.push(match named.id {
+                    Some(id) => format!("{id} ({at}: {why})"),
+                    None => format!("{at} ({why})"),
+                });
+                continue;
+            }
+        };
+        if let Some(verdict) = contradiction(me, named, other) {
+            return verdict;
+        }
+        if other.has_log && other.directory_id != me.directory_id {
+            members.push(Arc::clone(&named.endpoints));
+        }
+        founders.insert(other.directory_id, founder(other, named));
+    }
+    if !members.is_empty() {
+        return Verdict::Join(members);
+    }
+    if !missing.is_empty() {
+        return Verdict::Wait(format!(
+            "waiting for all controllers to create a new cluster; missing: {}",
+            missing.join(", ")
+        ));
+    }
+    if !options.may_bootstrap || !founders.contains_key(&me.directory_id) {
+        return Verdict::Wait("none of the configured controllers belongs to a cluster yet".into());
+    }
+    let mut ids: Vec<NodeId> = founders.values().map(|member| member.node_id).collect();
+    ids.sort_unstable();
+    match ids.as_slice() {
+        [first, ..] if *first != me.node_id => {
+            Verdict::Wait(format!("all controllers are up; node {first} creates the cluster"))
+        }
+        [first, second, ..] if first == second => Verdict::Refuse(format!(
+            "two controllers have node.id {first}; give each controller its own node.id"
+        )),
+        _ => Verdict::Create(founders),
+    }
+}
+
+/// Returns a verdict if another controller's answer contradicts the configuration.
+fn contradiction(
+    me: &Introduction,
+    named: &ConfiguredController,
+    other: &Introduction,
+) -> Option<Verdict> {
+    let (at, found) = (address(&named.endpoints), other.node_id);
+    if let Some(id) = named.id.filter(|id| found != *id) {
+        let why = format!("expected node {id} at {at}, but found node {found}");
+        return Some(Verdict::Refuse(why));
+    }
+    belongs_elsewhere(me, other, &at).map(Verdict::OtherCluster)
+}
+
+/// Returns a controller's entry in the first membership. The address of a controller with a configured id comes from the configuration.
+fn founder(introduction: &Introduction, named: &ConfiguredController) -> Member {
+    let advertises = named.id.is_none() && !introduction.endpoints.is_empty();
+    let endpoints =
+        if advertises { introduction.endpoints.clone() } else { named.endpoints.to_vec() };
+    Member { node_id: introduction.node_id, endpoints, features: introduction.features.clone() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn introduction(id: i32, has_log: bool) -> Introduction {
+        let directory_id = DirectoryId::from_random(u128::try_from(id).expect("small") << 8);
+        Introduction {
+            node_id: NodeId(id),
+            directory_id,
+            cluster_id: None,
+            has_log,
+            endpoints: Vec::new(),
+            features: Vec::new(),
+        }
+    }
+
+    fn options(controllers: Vec<ConfiguredController>) -> JoinOptions {
+        JoinOptions { controllers, may_bootstrap: true, role: QuorumRole::Voter }
+    }
+
+    fn named(id: i32) -> ConfiguredController {
+        ConfiguredController { id: Some(NodeId(id)), endpoints: Vec::new().into() }
+    }
+
+    fn judged(me: i32, answers: [Result<Introduction, String>; 2]) -> Verdict {
+        let options = options([1, 2, 3].map(named).into());
+        let others = options.controllers.iter().filter(|named| named.id != Some(NodeId(me)));
+        judge(&introduction(me, false), &options, &others.zip(answers).collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn one_node_creates_the_cluster_once_all_controllers_are_up_and_empty() {
+        let empty = |id| Ok(introduction(id, false));
+        assert!(matches!(judged(1, [empty(2), empty(3)]), Verdict::Create(all) if all.len() == 3));
+        assert!(matches!(judged(2, [empty(1), empty(3)]), Verdict::Wait(_)));
+        assert!(matches!(judged(1, [empty(2), Err("refused".into())]), Verdict::Wait(_)));
+        let there = judged(1, [empty(2), Ok(introduction(3, true))]);
+        assert!(matches!(there, Verdict::Join(members) if members.len() == 1));
+        assert!(matches!(judged(1, [empty(2), empty(5)]), Verdict::Refuse(_)));
+    }
+
+    #[test]
+    fn a_controller_configured_without_an_id_is_identified_by_its_introduction() {
+        let here = || ConfiguredController { id: None, endpoints: Vec::new().into() };
+        let judge = |me: i32, others: &[i32]| {
+            let options = options(others.iter().map(|_| here()).collect());
+            let answers = others.iter().map(|id| Ok(introduction(*id, false)));
+            let answers: Vec<_> = options.controllers.iter().zip(answers).collect();
+            judge(&introduction(me, false), &options, &answers)
+        };
+        assert!(matches!(judge(1, &[1]), Verdict::Create(all) if all.len() == 1));
+        assert!(matches!(judge(1, &[1, 2, 3]), Verdict::Create(all) if all.len() == 3));
+        assert!(matches!(judge(2, &[1, 2, 3]), Verdict::Wait(_)));
+        // It is not one of the configured controllers.
+        assert!(matches!(judge(1, &[2]), Verdict::Wait(_)));
+    }
+
+    #[test]
+    fn controllers_of_different_clusters_do_not_merge() {
+        let of = |id, cluster: &str| Introduction {
+            cluster_id: Some(cluster.into()),
+            ..introduction(id, false)
+        };
+        let options = options([1, 2].map(named).into());
+        let theirs = |theirs| {
+            judge(&of(1, "ours"), &options, &[(&options.controllers[1], Ok(of(2, theirs)))])
+        };
+        assert!(matches!(theirs("theirs"), Verdict::OtherCluster(_)));
+        assert!(matches!(theirs("ours"), Verdict::Create(_)));
+    }
+}

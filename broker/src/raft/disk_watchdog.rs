@@ -1,0 +1,37 @@
+//! A health check for the disk of the metadata log while this node leads.
+//!
+//! A hung disk reports no error, and Raft's heartbeats do not use it. Without this check the node would lead forever
+//! and nothing could be decided, not even that others take over this broker's partitions.
+
+use std::time::Duration;
+
+use openraft::ServerState;
+use storage::disk::Disk;
+use tokio::time::{sleep, timeout};
+use tracing::warn;
+
+use super::commit::hand_over;
+use super::state_machine::Raft;
+use super::writer::Writer;
+
+/// Runs while this node leads others in this term. `limit` is the disk's timeout, the same as that of a broker's session.
+pub(super) async fn watch<D: Disk>(raft: Raft<D>, writer: Writer, term: u64, limit: Duration) {
+    let metrics = raft.metrics();
+    let leads_others = || {
+        let now = metrics.borrow();
+        let has_peers = now.membership_config.membership().nodes().count() > 1;
+        now.state == ServerState::Leader && now.current_term == term && has_peers
+    };
+    while leads_others() {
+        match timeout(limit, writer.touch()).await {
+            Ok(true) => sleep(limit / 3).await,
+            Ok(false) => return,
+            Err(_) => {
+                warn!(
+                    "the disk of the metadata log does not respond; handing over to another controller"
+                );
+                hand_over(&raft).await;
+            }
+        }
+    }
+}

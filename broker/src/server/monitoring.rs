@@ -1,0 +1,54 @@
+//! Monitoring: the HTTP port and Graphite. Both start before the log dirs are opened.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use super::error::StartError;
+use crate::config::BrokerConfig;
+use crate::console::{self, Console, Graphite};
+use crate::net::tls::ServerTls;
+use crate::platform::watch;
+use crate::telemetry::Compat;
+
+/// Starts the HTTP port and the Graphite reporter, if they are configured. Returns `None` if neither is.
+pub(super) async fn serve_console(
+    config: &BrokerConfig,
+    shutdown: &watch::Sender<bool>,
+) -> Result<Option<(Console, Option<SocketAddr>)>, StartError> {
+    let telemetry = &config.telemetry;
+    let failed = |error| StartError::Bind {
+        listener: "http.listener".to_owned(),
+        address: telemetry
+            .http_listener
+            .address
+            .as_ref()
+            .map_or_else(String::new, ToString::to_string),
+        error,
+    };
+    let tls = config.http_tls.clone().map(ServerTls::open).transpose();
+    let tls = tls
+        .map_err(|error| StartError::Tls { listener: "http.listener".to_owned(), error })?
+        .map(Arc::new);
+    let bound = console::bind(&telemetry.http_listener, tls).await.map_err(failed)?;
+    let address = bound.as_ref().map(console::Bound::address);
+    let graphite = graphite(config);
+    if bound.is_none() && graphite.is_none() {
+        return Ok(None);
+    }
+    let compat = Compat::named(&telemetry.metrics_compat);
+    let console = Console::new(&compat, address, shutdown.subscribe());
+    if let Some(bound) = bound {
+        bound.serve(console.clone());
+    }
+    if let Some(graphite) = graphite {
+        graphite.start(console.clone());
+    }
+    Ok(Some((console, address)))
+}
+
+fn graphite(config: &BrokerConfig) -> Option<Graphite> {
+    let telemetry = &config.telemetry;
+    let address = telemetry.metrics_graphite.0.clone()?;
+    let prefix = telemetry.metrics_graphite_prefix.clone();
+    Some(Graphite { address, prefix, every: telemetry.metrics_graphite_interval })
+}

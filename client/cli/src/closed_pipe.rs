@@ -1,0 +1,21 @@
+//! Detecting that the reader of standard output has closed it.
+
+use std::future::pending;
+use std::io;
+use std::os::fd::AsFd;
+
+use tokio::io::Interest;
+use tokio::net::unix::pipe::Sender;
+
+/// Waits until standard output is closed, as by `| head`. A command that waits for records would only notice this with
+/// the next one, which may never arrive. If the output is a file, this waits forever.
+pub(super) async fn wait() {
+    let output = io::stdout().as_fd().try_clone_to_owned();
+    // This handle is never used for writing, so the pipe can stay in blocking mode.
+    if let Ok(pipe) = output.and_then(Sender::from_owned_fd_unchecked)
+        && pipe.ready(Interest::ERROR).await.is_ok()
+    {
+        return;
+    }
+    pending().await
+}

@@ -1,0 +1,80 @@
+//! Finding the initial position in each partition.
+
+use protocol::ErrorCode;
+use protocol::ids::TopicPartition;
+
+use super::Consumer;
+use super::commit::committed;
+use super::positions::Position;
+use crate::error::Error;
+use crate::offsets::{self, Committed};
+
+impl Consumer {
+    /// Sets the initial positions of new partitions: the group's committed offset, or according to the reset policy.
+    pub(super) async fn init_positions(&mut self) -> Result<(), Error> {
+        let unplaced = self.positions.unplaced();
+        if unplaced.is_empty() {
+            return Ok(());
+        }
+        let committed = match self.options.group.is_some() {
+            true => self.ask_group(&unplaced).await?,
+            false => Committed::new(),
+        };
+        for partition in &unplaced {
+            let position = match committed.get(partition) {
+                Some(committed) => {
+                    Position::At { offset: committed.offset, epoch: committed.leader_epoch }
+                }
+                None => Position::Resetting(
+                    self.options.reset.ok_or_else(|| no_start_position(partition))?,
+                ),
+            };
+            self.positions.place(partition, position);
+        }
+        Ok(())
+    }
+
+    /// Fetches the group's committed offsets for these partitions.
+    async fn ask_group(&mut self, partitions: &[TopicPartition]) -> Result<Committed, Error> {
+        let (cluster, group) = (self.cluster.clone(), self.group()?);
+        let isolation = self.options.isolation;
+        let ask =
+            |(_, of): (_, Vec<_>)| async move { committed(&cluster, &group, &of, isolation).await };
+        let question = (self.identity.clone(), partitions.to_vec());
+        self.pending.commits.answer(question, ask).await
+    }
+
+    /// Asks the leaders for the offsets of pending resets.
+    pub(super) async fn resolve_resets(&mut self) -> Result<(), Error> {
+        let wanted = self.positions.resetting();
+        if wanted.is_empty() {
+            return Ok(());
+        }
+        let (cluster, isolation) = (self.cluster.clone(), self.options.isolation);
+        let ask = |wanted| async move { offsets::list(&cluster, &wanted, isolation).await };
+        let listed = self.pending.places.answer(wanted, ask).await?;
+        for (partition, result) in listed {
+            let listed = match result {
+                Ok(listed) => listed,
+                Err(error) if error.is_retriable() => {
+                    self.wants_metadata = true;
+                    continue;
+                }
+                Err(error) => return Err(error),
+            };
+            let position = match listed.offset {
+                Some(offset) => Position::At { offset, epoch: listed.leader_epoch },
+                // No record has this timestamp or a later one, so continue with the next new record.
+                None => Position::Resetting(offsets::OffsetAt::End),
+            };
+            self.positions.place(&partition, position);
+        }
+        Ok(())
+    }
+}
+
+fn no_start_position(partition: &TopicPartition) -> Error {
+    let doing = format!("find the start position for {partition}");
+    let message = "no offset is committed, and auto.offset.reset is none";
+    Error::refused(doing, ErrorCode::OffsetOutOfRange, Some(message))
+}

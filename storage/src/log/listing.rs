@@ -1,0 +1,175 @@
+//! A partition's directory: its files are listed and cleaned up when a log is opened.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use protocol::ids::Offset;
+
+use super::open::Opening;
+use super::open_error::OpenError;
+use super::{Sealed, epoch};
+use crate::checkpoint::partition_metadata;
+use crate::compact;
+use crate::disk::{Disk, OpenMode};
+use crate::files::OpenFiles;
+use crate::segment::Segment;
+use crate::segment::index::OffsetEntry;
+use crate::segment::name::{FileKind, FileName, FileState};
+use crate::segment::sparse::Entry;
+use crate::segment::time_index::TimeEntry;
+
+/// The files in a partition's directory.
+#[derive(Debug, Default)]
+pub(super) struct Listing {
+    /// The lengths of the segments' files.
+    pub(super) logs: BTreeMap<Offset, u64>,
+    pub(super) offset_indexes: BTreeMap<Offset, u64>,
+    pub(super) time_indexes: BTreeMap<Offset, u64>,
+    pub(super) snapshots: Vec<Offset>,
+    /// The kinds of files that an interrupted compaction was about to swap in.
+    swaps: Vec<FileKind>,
+    /// Files that are no longer needed.
+    pub(super) leftovers: Vec<String>,
+    pub(super) identity: bool,
+    pub(super) epochs: bool,
+    /// True if there was no segment, and thus nothing to recover.
+    pub(super) fresh: bool,
+}
+
+/// A segment that was found in the directory.
+#[derive(Debug)]
+pub(super) struct FoundSegment<D: Disk> {
+    pub(super) segment: Arc<Segment<D>>,
+    pub(super) len: u64,
+}
+
+impl Listing {
+    fn read<D: Disk>(disk: &D, dir: &Path) -> Result<Self, OpenError> {
+        let mut listing = Self::default();
+        for entry in disk.list(dir)?.into_iter().filter(|entry| !entry.is_dir) {
+            let Some(name) = FileName::parse(&entry.name) else {
+                listing.identity |= entry.name == partition_metadata::FILE_NAME;
+                listing.epochs |= entry.name == epoch::FILE_NAME;
+                listing.leftovers.extend(entry.name.ends_with(".tmp").then_some(entry.name));
+                continue;
+            };
+            let len = || disk.info(&dir.join(&entry.name)).map(|info| info.len);
+            match (name.state, name.kind) {
+                (FileState::Live, FileKind::Log) => drop(listing.logs.insert(name.base, len()?)),
+                (FileState::Live, FileKind::OffsetIndex) => {
+                    listing.offset_indexes.insert(name.base, len()?);
+                }
+                (FileState::Live, FileKind::TimeIndex) => {
+                    listing.time_indexes.insert(name.base, len()?);
+                }
+                (FileState::Live, FileKind::ProducerSnapshot) => listing.snapshots.push(name.base),
+                (FileState::Live, FileKind::TransactionIndex) => {}
+                (FileState::Deleted | FileState::Cleaned, _) => listing.leftovers.push(entry.name),
+                (FileState::Swap, kind) => listing.swaps.push(kind),
+            }
+        }
+        let indexes = listing.offset_indexes.keys().map(|base| (FileKind::OffsetIndex, *base));
+        let times = listing.time_indexes.keys().map(|base| (FileKind::TimeIndex, *base));
+        let orphans = indexes.chain(times).filter(|(_, base)| !listing.logs.contains_key(base));
+        let orphans: Vec<_> = orphans.map(|(kind, base)| kind.path(Path::new(""), base)).collect();
+        listing.leftovers.extend(
+            orphans.into_iter().filter_map(|path| path.into_os_string().into_string().ok()),
+        );
+        Ok(listing)
+    }
+
+    /// Returns whether there is a segment to open.
+    fn has_segment(&self) -> bool {
+        !self.logs.is_empty() || self.swaps.contains(&FileKind::Log)
+    }
+
+    /// Returns the segments in order.
+    pub(super) fn segments<D: Disk>(
+        &self,
+        files: &OpenFiles<D>,
+        dir: &Arc<Path>,
+    ) -> Vec<FoundSegment<D>> {
+        let entries = |index: &BTreeMap<Offset, u64>, base: &Offset, len: usize| {
+            index.get(base).map_or(0, |bytes| usize::try_from(*bytes).unwrap_or(usize::MAX) / len)
+        };
+        let segment = |(base, len): (&Offset, &u64)| {
+            let offsets = entries(&self.offset_indexes, base, OffsetEntry::LEN);
+            let times = entries(&self.time_indexes, base, TimeEntry::LEN);
+            FoundSegment {
+                segment: Segment::existing(files, dir, *base, *len, offsets, times),
+                len: *len,
+            }
+        };
+        self.logs.iter().map(segment).collect()
+    }
+}
+
+impl<D: Disk> FoundSegment<D> {
+    pub(super) fn sealed(self) -> Sealed<D> {
+        self.segment.sealed(self.len);
+        Sealed { segment: self.segment, size: self.len }
+    }
+}
+
+/// Creates the directory durably.
+fn make<D: Disk>(disk: &D, dir: &Path) -> io::Result<Listing> {
+    disk.create_dir(dir)?;
+    if let Some(parent) = dir.parent() {
+        disk.sync_dir(parent)?;
+    }
+    Ok(Listing::default())
+}
+
+/// Creates the directory if necessary, removes leftover files, and checks or writes the topic ID.
+pub(super) fn prepare<D: Disk>(
+    disk: &D,
+    dir: &Path,
+    opening: &Opening,
+) -> Result<Listing, OpenError> {
+    let found = match Listing::read(disk, dir) {
+        Err(OpenError::Io(error)) if error.kind() == io::ErrorKind::NotFound => None,
+        result => Some(result?),
+    };
+    // A log that had records always has a segment, whatever was deleted or truncated since. If a new one were created here, the log would
+    // seem to have always been empty.
+    let had_records = opening.recovery_point > opening.log_start_offset;
+    if had_records && !found.as_ref().is_some_and(Listing::has_segment) {
+        return Err(OpenError::Gone { up_to: opening.recovery_point });
+    }
+    let mut listing = match found {
+        Some(listing) if listing.swaps.is_empty() => listing,
+        // A compaction was interrupted. It is completed or discarded, and the directory is read again.
+        Some(_) => {
+            compact::swap::finish(disk, dir)?;
+            Listing::read(disk, dir)?
+        }
+        None => make(disk, dir)?,
+    };
+    for name in &listing.leftovers {
+        disk.remove_file(&dir.join(name))?;
+    }
+    let found = match listing.identity {
+        true => partition_metadata::read(disk, dir)?,
+        false => None,
+    };
+    if let (Some(expected), Some(found)) = (opening.topic_id, found)
+        && expected != found
+    {
+        return Err(OpenError::TopicId { expected, found });
+    }
+    listing.fresh = listing.logs.is_empty();
+    if listing.fresh {
+        let base = opening.log_start_offset;
+        disk.open(&FileKind::Log.path(dir, base), OpenMode::Create)?;
+        listing.logs.insert(base, 0);
+    }
+    match (opening.topic_id, found) {
+        // This also syncs the directory.
+        (Some(id), None) => partition_metadata::write(disk, dir, id)?,
+        _ if listing.fresh => disk.sync_dir(dir)?,
+        _ => {}
+    }
+    Ok(listing)
+}

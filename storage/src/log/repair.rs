@@ -1,0 +1,286 @@
+//! Repairs a damaged sealed segment by rewriting it from another replica's batches.
+//!
+//! ```text
+//! under the lock      let segments = log.sealed_segments();
+//! without it          let mut inspection = segment.inspect()?;   while inspection.advance(bytes)? {}   is it intact?
+//!                     let mut repair = segment.repair()?;        while !repair.is_complete() { repair.add(batches)? }
+//! under the lock      log.swap_in(&repair.finish()?)
+//! ```
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use protocol::batch::{BatchError, batches};
+use protocol::ids::Offset;
+
+use super::Log;
+use crate::compact::rewrite::{Output, Stats};
+use crate::compact::swap::{self, Swap, cleaned_path};
+use crate::disk::{Disk, DiskFile};
+use crate::segment::{Batches, View, WalkError};
+
+/// A sealed segment, as it was when [`Log::sealed_segments`] returned it.
+#[derive(Clone, Debug)]
+pub struct SealedSegment<D: Disk> {
+    disk: D,
+    dir: Arc<Path>,
+    view: View<D>,
+}
+
+/// The damage found in a segment.
+#[derive(Debug, thiserror::Error)]
+pub enum Damage {
+    /// The file contains something other than intact batches.
+    #[error("at byte {position}: {cause}")]
+    Batch {
+        /// The position in the file.
+        position: u64,
+        /// The problem with the batch.
+        cause: BatchError,
+    },
+    /// The disk cannot read the file.
+    #[error("it cannot be read: {0}")]
+    Unreadable(#[from] io::Error),
+}
+
+impl Damage {
+    /// Returns whether the segment was deleted or replaced in the meantime, in which case nothing is damaged.
+    pub fn is_gone(&self) -> bool {
+        matches!(self, Self::Unreadable(error) if error.kind() == io::ErrorKind::NotFound)
+    }
+}
+
+impl From<WalkError> for Damage {
+    fn from(error: WalkError) -> Self {
+        match error {
+            WalkError::Damaged { position, cause } => Self::Batch { position, cause },
+            other => Self::Unreadable(other.into()),
+        }
+    }
+}
+
+impl<D: Disk> Log<D> {
+    /// Returns all sealed segments, oldest first.
+    pub fn sealed_segments(&self) -> Vec<SealedSegment<D>> {
+        let segment =
+            |view| SealedSegment { disk: self.disk().clone(), dir: self.dir.clone(), view };
+        self.sealed_views(0).map(segment).collect()
+    }
+}
+
+impl<D: Disk> SealedSegment<D> {
+    /// Returns the base offset.
+    pub fn base(&self) -> Offset {
+        self.view.segment.base()
+    }
+
+    /// Returns the base offset of the next segment.
+    pub fn end(&self) -> Offset {
+        self.view.end
+    }
+
+    /// Starts to read the segment. This blocks. Data that is in memory for other readers stays there, and is not read from the disk.
+    pub fn inspect(&self) -> Result<Inspection<D::File>, Damage> {
+        let file = self.view.segment.log().file()?;
+        let is_in_use = file.read_resident_at(&mut [0], 0)?.is_some();
+        let batches = Batches::new(Arc::clone(&file), 0, self.view.size);
+        Ok(Inspection { file, batches, is_in_use })
+    }
+
+    /// Starts to rewrite the segment. This blocks.
+    pub fn repair(&self) -> io::Result<SegmentRepair<D>> {
+        let output = Output::create(&self.disk, &cleaned_path(&self.dir, self.base()))?;
+        Ok(SegmentRepair { segment: self.clone(), output, next: self.base() })
+    }
+}
+
+/// A segment that is being checked.
+#[derive(Debug)]
+pub struct Inspection<F: DiskFile> {
+    file: Arc<F>,
+    batches: Batches<F>,
+    is_in_use: bool,
+}
+
+impl<F: DiskFile> Inspection<F> {
+    /// Reads at least `bytes` more bytes. Returns `false` when the whole segment was read and is intact. This blocks.
+    pub fn advance(&mut self, bytes: u64) -> Result<bool, Damage> {
+        let until = self.batches.position().saturating_add(bytes);
+        while self.batches.position() < until {
+            if self.batches.next_intact()?.is_none() {
+                if !self.is_in_use {
+                    self.file.forget_cached(0..u64::MAX)?;
+                }
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}
+
+/// A segment that is being rewritten.
+#[derive(Debug)]
+pub struct SegmentRepair<D: Disk> {
+    segment: SealedSegment<D>,
+    output: Output<D::File>,
+    next: Offset,
+}
+
+/// The reason why a segment cannot be repaired with another replica's batches.
+#[derive(Debug, thiserror::Error)]
+pub enum SegmentRepairError {
+    /// The other replica has different batches.
+    #[error("the other replica has a batch from {from} to {to} instead of {wanted}")]
+    OtherBatches {
+        /// The first offset of the batch.
+        from: Offset,
+        /// The last offset of the batch.
+        to: Offset,
+        /// The expected offset.
+        wanted: Offset,
+    },
+    /// The received batch is also damaged.
+    #[error("the other replica sent a damaged batch: {0}")]
+    Damaged(#[from] BatchError),
+    /// The disk failed.
+    #[error(transparent)]
+    Io(#[from] io::Error),
+}
+
+impl<D: Disk> SegmentRepair<D> {
+    /// Returns the offset of the next batch that is needed.
+    pub fn next(&self) -> Offset {
+        self.next
+    }
+
+    /// Returns whether the segment is complete.
+    pub fn is_complete(&self) -> bool {
+        self.next >= self.segment.end()
+    }
+
+    /// Adds another replica's batches from [`SegmentRepair::next`] on. The last batch may be incomplete. This blocks.
+    pub fn add(&mut self, records: Bytes) -> Result<(), SegmentRepairError> {
+        let end = self.segment.end();
+        for batch in batches(records) {
+            let batch = match batch {
+                Err(BatchError::Truncated { .. }) => break,
+                batch => batch?,
+            };
+            batch.verify_crc()?;
+            let header = batch.header();
+            if header.base_offset >= end {
+                // A compacted log may have no batches at the end of a segment.
+                self.next = end;
+                break;
+            }
+            if header.base_offset < self.next || header.next_offset() > end {
+                let (from, to) = (header.base_offset, header.last_offset());
+                return Err(SegmentRepairError::OtherBatches { from, to, wanted: self.next });
+            }
+            self.output.write(batch.bytes())?;
+            self.next = header.next_offset();
+        }
+        Ok(())
+    }
+
+    /// Completes the segment, which can then be [swapped in](Log::swap_in). This blocks.
+    pub fn finish(self) -> io::Result<Swap> {
+        let SealedSegment { disk, dir, view } = &self.segment;
+        let aborted = view.segment.read_aborted()?;
+        let bytes_after = self.output.finish()?;
+        let stats = Stats { batches: 0, bytes_before: view.size, bytes_after };
+        let base = view.segment.base();
+        Swap::prepare(disk, dir, vec![base], view.end, aborted.entries(), stats)
+    }
+
+    /// Removes the unfinished files. Any that cannot be removed now are removed at the next start.
+    pub fn discard(self) {
+        let SealedSegment { disk, dir, view } = &self.segment;
+        let _ = swap::remove_cleaned(disk, dir, view.segment.base());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::batch::{BatchBuilder, BatchOptions};
+    use protocol::ids::{LeaderEpoch, TimestampMs};
+
+    use super::*;
+    use crate::disk::MemDisk;
+    use crate::files::{Budget, OpenFiles};
+    use crate::log::{LeaderAppend, LogConfig, Opening, ReadLimits};
+    use crate::producer::Origin;
+
+    const DIR: &str = "/t-0";
+
+    /// A log with a few sealed segments, completely synced.
+    fn written() -> (MemDisk, Log<MemDisk>) {
+        let disk = MemDisk::new();
+        let files = OpenFiles::new(disk.clone(), Budget::default());
+        let config = LogConfig { segment_bytes: 1_000, ..LogConfig::default() };
+        let opening = Opening {
+            topic_id: None,
+            clean_shutdown: false,
+            recovery_point: Offset::ZERO,
+            log_start_offset: Offset::ZERO,
+            now: TimestampMs(0),
+        };
+        let (mut log, _) = Log::open(&files, Path::new(DIR), config, opening).expect("a new log");
+        for number in 0..20_u8 {
+            let mut batch = BatchBuilder::new(BatchOptions::default());
+            batch.append(TimestampMs(0), None, Some(&[number; 200]), &[]);
+            let batch = batch.build(Offset::ZERO).expect("a batch");
+            let origin = Origin::Client { verified: false };
+            let append = LeaderAppend { epoch: LeaderEpoch(0), origin, now: TimestampMs(0) };
+            log.append_leader(vec![batch], append).expect("there is room");
+        }
+        let flushed = log.unflushed().expect("there is something").run().expect("the disk works");
+        log.flushed(flushed);
+        (disk, log)
+    }
+
+    fn read(log: &Log<MemDisk>, from: Offset) -> Bytes {
+        let limits = ReadLimits { max_bytes: 500, up_to: log.end_offset(), at_least_one: true };
+        log.read(from, limits).expect("within").load().expect("read").concat().into()
+    }
+
+    fn inspect(segment: &SealedSegment<MemDisk>) -> Result<(), Damage> {
+        let mut inspection = segment.inspect()?;
+        while inspection.advance(300)? {}
+        Ok(())
+    }
+
+    #[test]
+    fn a_damaged_segment_is_repaired_from_another_replica() {
+        let ((disk, mut log), (_, other)) = (written(), written());
+        let segments = log.sealed_segments();
+        assert!(segments.len() > 2 && segments.iter().all(|segment| inspect(segment).is_ok()));
+        let damaged = segments[1].clone();
+        disk.corrupt(&Path::new(DIR).join(format!("{:020}.log", damaged.base().get())), 300)
+            .expect("the file is there");
+        assert!(matches!(inspect(&damaged), Err(Damage::Batch { .. })));
+
+        let mut repair = damaged.repair().expect("there is room");
+        while !repair.is_complete() {
+            repair.add(read(&other, repair.next())).expect("the same batches");
+        }
+        let swap = repair.finish().expect("the disk works");
+        assert!(log.swap_in(&swap).expect("the disk works").is_some());
+        assert!(log.sealed_segments().iter().all(|segment| inspect(segment).is_ok()));
+        for offset in 0..20 {
+            assert_eq!(read(&log, Offset(offset)), read(&other, Offset(offset)));
+        }
+    }
+
+    #[test]
+    fn batches_of_other_offsets_are_rejected() {
+        let (_, log) = written();
+        let segment = log.sealed_segments().remove(1);
+        let mut repair = segment.repair().expect("there is room");
+        let refused = repair.add(read(&log, Offset::ZERO));
+        assert!(matches!(refused, Err(SegmentRepairError::OtherBatches { .. })), "{refused:?}");
+        repair.discard();
+    }
+}
