@@ -2,7 +2,7 @@
 
 use sapwood_tests::packages::{CleanRoot, Packages, static_binary};
 use sapwood_tests::process::{
-    Child, Sapwood, free_port, ran, signal, wait_until_serving, workspace,
+    Child, Sapwood, free_port, ran, signal, wait, wait_until_serving, workspace,
 };
 use std::collections::BTreeSet;
 use std::fs;
@@ -103,21 +103,39 @@ fn the_package_can_be_installed_upgraded_removed_and_purged() {
     );
 }
 
-/// Starts the broker as the service would: as the package's user, with the packaged configuration file.
+/// Follows docs/security.md. Previously, the service could not read the files that root had created.
+#[test]
+#[ignore = "slow tier"]
+fn the_service_starts_with_the_files_of_server_secure() {
+    let Some(root) = CleanRoot::or_skip("the secured package in a clean Debian") else { return };
+    let deb = shipped("0.0.1");
+    fs::copy(deb.deb().expect("the package's name"), root.path("var/new.deb")).expect("a copy");
+    let sh = |line: &str| root.sh(line).unwrap_or_else(|error| panic!("{line}: {error:#}"));
+    sh("dpkg --install /var/new.deb");
+    sh(&format!("sapwood server secure /etc/sapwood --host 127.0.0.8 --port {}", free_port()));
+    sh("cp /etc/sapwood/127.0.0.8.properties /etc/sapwood/server.properties");
+    serves(&root, &[], "--command-config /etc/sapwood/admin.properties");
+}
+
 fn runs_with_the_packaged_file(root: &CleanRoot) {
     let address: SocketAddr = (Ipv4Addr::LOCALHOST, free_port()).into();
+    let listener = format!("PLAINTEXT://{address}");
+    let keys = ["SAPWOOD_LISTENERS", "SAPWOOD_ADVERTISED_LISTENERS"];
+    serves(root, &keys.map(|key| (key, listener.as_str())), &format!("-b {address}"));
+}
+
+/// Starts the broker as the service would, with the package's user and configuration file. Creates a topic with the `client` flags.
+fn serves(root: &CleanRoot, environment: &[(&str, &str)], client: &str) {
     let mut start = root.command("setpriv");
     start.args(["--reuid=sapwood", "--regid=sapwood", "--clear-groups", "--no-new-privs"]);
     start.args(["/usr/bin/sapwood", "server", "start"]);
     start.args(["--config", "/etc/sapwood/server.properties"]);
-    for key in ["LISTENERS", "ADVERTISED_LISTENERS"] {
-        start.env(format!("SAPWOOD_{key}"), format!("PLAINTEXT://{address}"));
-    }
+    start.env("XDG_DATA_HOME", "/var/lib").envs(environment.iter().copied());
     let log = tempfile::NamedTempFile::new().expect("a file");
     let mut broker = Child::start("the package", &mut start, log.path()).expect("sapwood starts");
-    let serving = wait_until_serving(address, LIMIT);
-    assert!(serving.is_ok(), "{}", broker.last_words());
-    root.sh(&format!("sapwood topic create made -b {address}")).expect("the topic is created");
+    let create = format!("sapwood {client} topic create made --if-not-exists");
+    let created = wait::until("the topic", LIMIT, || root.sh(&create).ok());
+    assert!(created.is_ok(), "{}", broker.last_words());
     // The child process is `unshare`. Its `--kill-child` no longer covers the broker, which has changed its user. So kill the broker
     // directly, as a machine that goes down would.
     let unshare = broker.pid();
