@@ -175,7 +175,7 @@ impl Controller {
             return Err(Refusal::new(ErrorCode::BrokerIdNotRegistered, message));
         }
         draft.add(RemoveBrokerRecord { id });
-        settle(ClusterEvent::Standing(id), draft);
+        settle(ClusterEvent::StatusChanged(id), draft);
         self.sessions.forget(id);
         Ok(())
     }
@@ -197,7 +197,7 @@ impl Controller {
             self.sessions.heard_of(now.instant, heartbeat.id);
         }
         let stopping = broker.shutting_down || heartbeat.want_shut_down;
-        let changes = next_standing(broker, heartbeat, false) != Standing::of(broker);
+        let changes = self.next_status(now, broker, heartbeat, false) != Status::of(broker);
         let is_committed = committed.brokers().get(heartbeat.id) == Some(broker);
         (!stopping && !changes && is_committed && self.unproven.is_empty())
             .then_some(HeartbeatReply { fenced: broker.fenced, should_shut_down: false })
@@ -213,11 +213,11 @@ impl Controller {
         // Searching all partitions is only worthwhile for a broker that is about to stop.
         let stopping = broker.shutting_down || request.want_shut_down;
         let leads = stopping && leads_any(request.id, draft);
-        let next = next_standing(&broker, &request, leads);
+        let next = self.next_status(now, &broker, &request, leads);
         if !next.fenced {
             draft.heard_of(request.id);
         }
-        change_standing(&broker, next, draft);
+        change_status(&broker, next, draft);
         let unproven = std::mem::take(&mut self.unproven);
         unproven.into_iter().for_each(|(topic, index)| finish(topic, index, draft));
         if broker.fenced && !next.fenced {
@@ -231,6 +231,17 @@ impl Controller {
         Ok(HeartbeatReply { fenced: next.fenced, should_shut_down })
     }
 
+    fn next_status(&self, now: Now, broker: &Broker, request: &Heartbeat, leads: bool) -> Status {
+        let shutting_down = broker.shutting_down || request.want_shut_down;
+        let fenced = match (shutting_down, broker.fenced) {
+            (true, false) => !leads,
+            (true, true) => true,
+            (false, fenced) => request.want_fence || (fenced && !request.caught_up),
+        };
+        let read_only = request.read_only || self.is_unreachable(now, broker.id, broker.epoch);
+        Status { fenced, shutting_down, read_only }
+    }
+
     /// Fences a broker whose process has ended. The epoch check protects a process that has registered since.
     pub(super) fn fence_dead_broker(
         &mut self,
@@ -238,7 +249,7 @@ impl Controller {
         draft: &mut Draft,
     ) -> Result<(), Refusal> {
         let broker = check_epoch(request.id, request.epoch, draft)?;
-        change_standing(&broker, Standing { fenced: true, ..Standing::of(&broker) }, draft);
+        change_status(&broker, Status { fenced: true, ..Status::of(&broker) }, draft);
         self.sessions.forget(request.id);
         Ok(())
     }
@@ -250,7 +261,7 @@ impl Controller {
             let Some(broker) = draft.image().brokers().get(id).cloned() else {
                 continue;
             };
-            change_standing(&broker, Standing { fenced: true, ..Standing::of(&broker) }, draft);
+            change_status(&broker, Status { fenced: true, ..Status::of(&broker) }, draft);
         }
     }
 }
@@ -273,37 +284,26 @@ pub(super) fn check_epoch(id: NodeId, epoch: i64, draft: &Draft) -> Result<Arc<B
 
 /// The status of a broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Standing {
+struct Status {
     fenced: bool,
     shutting_down: bool,
     read_only: bool,
 }
 
-impl Standing {
+impl Status {
     fn of(broker: &Broker) -> Self {
         let Broker { fenced, shutting_down, read_only, .. } = *broker;
         Self { fenced, shutting_down, read_only }
     }
 }
 
-fn next_standing(broker: &Broker, request: &Heartbeat, leads: bool) -> Standing {
-    let shutting_down = broker.shutting_down || request.want_shut_down;
-    let fenced = match (shutting_down, broker.fenced) {
-        (true, false) => !leads,
-        (true, true) => true,
-        (false, fenced) => request.want_fence || (fenced && !request.caught_up),
-    };
-    Standing { fenced, shutting_down, read_only: request.read_only }
-}
-
-fn change_standing(broker: &Broker, next: Standing, draft: &mut Draft) {
-    if next == Standing::of(broker) {
+fn change_status(broker: &Broker, next: Status, draft: &mut Draft) {
+    if next == Status::of(broker) {
         return;
     }
-    let (id, epoch, Standing { fenced, shutting_down, read_only }) =
-        (broker.id, broker.epoch, next);
+    let (id, epoch, Status { fenced, shutting_down, read_only }) = (broker.id, broker.epoch, next);
     draft.add(BrokerChangeRecord { id, epoch, fenced, shutting_down, read_only });
-    settle(ClusterEvent::Standing(broker.id), draft);
+    settle(ClusterEvent::StatusChanged(broker.id), draft);
 }
 
 fn leads_any(id: NodeId, draft: &Draft) -> bool {

@@ -35,7 +35,7 @@ pub(super) fn writable_first(ids: Vec<NodeId>, brokers: &Brokers) -> Vec<NodeId>
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ClusterEvent {
     /// The broker registered, was fenced or unfenced, or is shutting down.
-    Standing(NodeId),
+    StatusChanged(NodeId),
     /// The broker runs in a new process. Records that were not synced may be gone, which matters to topics with `write.caching`.
     Restarted(NodeId),
     /// The broker has lost its replica: its disks are new, or the log is missing or incomplete.
@@ -49,9 +49,10 @@ pub(super) enum ClusterEvent {
 impl ClusterEvent {
     fn broker(self) -> Option<NodeId> {
         match self {
-            Self::Standing(id) | Self::Restarted(id) | Self::Emptied(id) | Self::Failed(id) => {
-                Some(id)
-            }
+            Self::StatusChanged(id)
+            | Self::Restarted(id)
+            | Self::Emptied(id)
+            | Self::Failed(id) => Some(id),
             Self::TakenOver => None,
         }
     }
@@ -159,7 +160,7 @@ fn remaining_isr(
         ClusterEvent::Restarted(id) => {
             !others.is_empty() && has_lost_acknowledged(id, event, topic, draft)
         }
-        ClusterEvent::Standing(_) | ClusterEvent::TakenOver => false,
+        ClusterEvent::StatusChanged(_) | ClusterEvent::TakenOver => false,
     };
     if leaves { others } else { partition.isr.to_vec() }
 }
@@ -177,6 +178,6 @@ fn has_lost_acknowledged(
         ClusterEvent::Restarted(restarted) => {
             restarted == id && draft.topic_rules(topic).write_caching
         }
-        ClusterEvent::Standing(_) | ClusterEvent::Failed(_) | ClusterEvent::TakenOver => false,
+        ClusterEvent::StatusChanged(_) | ClusterEvent::Failed(_) | ClusterEvent::TakenOver => false,
     }
 }

@@ -42,6 +42,7 @@ mod partitions;
 mod placement;
 mod producer_ids;
 mod quotas;
+mod reachability;
 mod reassignments;
 mod refusal;
 mod request;
@@ -71,6 +72,7 @@ pub use features::{Bootstrap, BootstrapWithUsers, FeatureUpdate, UpdateFeatures}
 pub use partitions::{AlterPartition, CreatePartitions, IsrChange, MorePartitions, PartitionState};
 pub use producer_ids::{AllocateProducerIds, PRODUCER_IDS_BLOCK, ProducerIdBlock};
 pub use quotas::{AlterQuotas, QuotaChange};
+pub use reachability::BrokersUnreachable;
 pub use reassignments::{AlterReassignments, Reassign};
 pub use refusal::Refusal;
 pub use request::{Ask, Reply, Request};
@@ -141,6 +143,7 @@ pub struct Controller {
     rules: Arc<dyn ConfigRules>,
     image: Image,
     sessions: Sessions,
+    unreachable: reachability::Reports,
     /// Reassignments that end with the next heartbeat of one of their new replicas.
     unproven: BTreeSet<(TopicId, PartitionIndex)>,
     /// When to balance leaders next.
@@ -170,7 +173,8 @@ impl Controller {
     /// Creates a controller that continues from `image`, without soft state.
     pub fn new(image: Image, options: Arc<Options>, rules: Arc<dyn ConfigRules>) -> Self {
         let sessions = Sessions::new(options.session_timeout, options.local);
-        Self { options, rules, image, sessions, unproven: BTreeSet::new(), balance_at: None }
+        let (unreachable, unproven) = Default::default();
+        Self { options, rules, image, sessions, unreachable, unproven, balance_at: None }
     }
 
     /// Notes that the previous active controller was on `node`, which was last heard from at `heard`.

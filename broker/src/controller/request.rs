@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use super::{
     AllocateProducerIds, AlterConfigs, AlterCredentials, AlterPartition, AlterQuotas,
-    AlterReassignments, Bootstrap, BootstrapWithUsers, BrokerGone, ChangeToken, CreateAcls,
-    CreatePartitions, CreateTopics, CreatedTopic, DeleteAcls, DeleteTopics, DeletedTopic,
-    ElectLeaders, Election, Heartbeat, HeartbeatReply, IncrementalAlterConfigs, PartitionState,
-    ProducerIdBlock, Refusal, RegisterBroker, ReplicasFailed, ReplicasLost, UncleanElections,
-    UnregisterBroker, UpdateFeatures,
+    AlterReassignments, Bootstrap, BootstrapWithUsers, BrokerGone, BrokersUnreachable, ChangeToken,
+    CreateAcls, CreatePartitions, CreateTopics, CreatedTopic, DeleteAcls, DeleteTopics,
+    DeletedTopic, ElectLeaders, Election, Heartbeat, HeartbeatReply, IncrementalAlterConfigs,
+    PartitionState, ProducerIdBlock, Refusal, RegisterBroker, ReplicasFailed, ReplicasLost,
+    UncleanElections, UnregisterBroker, UpdateFeatures,
 };
 use super::{Controller, Draft, completion, eligible};
 use crate::machine::{Now, requests};
@@ -56,6 +56,8 @@ numbered! {
     14: AlterReassignments => Vec<Result<(), Refusal>>;
     /// Another node has detected that a broker's process has ended.
     13: BrokerGone => Result<(), Refusal>;
+    /// A broker cannot connect to other brokers.
+    24: BrokersUnreachable => ();
     /// Replicas are offline although their broker is alive (KIP-112).
     15: ReplicasFailed => Result<(), Refusal>;
     /// A starting broker lacks records of some of its replicas.
@@ -89,6 +91,7 @@ impl Request {
             | Self::UnregisterBroker(_)
             | Self::Heartbeat(_)
             | Self::BrokerGone(_)
+            | Self::BrokersUnreachable(_)
             | Self::ReplicasFailed(_)
             | Self::ReplicasLost(_)
             | Self::UncleanElections(_)
@@ -143,8 +146,10 @@ impl Controller {
             Request::AlterReassignments(request) => {
                 Reply::AlterReassignments(self.alter_reassignments(request, draft))
             }
-            Request::BrokerGone(request) => {
-                Reply::BrokerGone(self.fence_dead_broker(request, draft))
+            Request::BrokerGone(gone) => Reply::BrokerGone(self.fence_dead_broker(gone, draft)),
+            Request::BrokersUnreachable(report) => {
+                self.note_unreachable(now, report);
+                Reply::BrokersUnreachable(())
             }
             Request::ReplicasFailed(request) => {
                 Reply::ReplicasFailed(self.replicas_failed(&request, draft))

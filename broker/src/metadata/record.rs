@@ -201,7 +201,7 @@ records! {
         fenced: bool,
         /// True if it has asked to move its leaderships, because it is about to stop.
         shutting_down: bool,
-        /// True if its disks are currently not writable.
+        /// True if it cannot accept records at the moment: its disks are not writable, or other brokers cannot reach it.
         read_only: bool,
     }
 

@@ -44,6 +44,8 @@ pub(crate) struct Peers {
     /// One connection for each broker and API that was used recently. Responses leave in order, and the response to adding partitions
     /// to a transaction may wait until markers are written. On the same connection, the markers would wait for themselves.
     connections: Mutex<BTreeMap<(NodeId, i16), Arc<Connection>>>,
+    /// The epochs of the brokers to which the latest connection attempt has succeeded.
+    reached: Mutex<BTreeMap<NodeId, i64>>,
     node_id: NodeId,
     clock: Clock,
     connector: Arc<dyn Connector>,
@@ -62,6 +64,7 @@ impl Peers {
             isolation: IsolationDetector::default(),
             clock_check: Arc::default(),
             connections: Mutex::default(),
+            reached: Mutex::default(),
             node_id: settings.load().broker().cluster.node_id,
             clock: platform.clock,
             connector: Arc::clone(&platform.connector),
@@ -103,8 +106,8 @@ impl Peers {
         task: &str,
     ) -> Option<Result<Connection, client::Error>> {
         let (config, image) = (self.config(), self.controller.image());
-        let other = image.brokers().get(to);
-        let endpoint = other.and_then(|one| one.endpoint(config.cluster.inter_broker.as_str()))?;
+        let other = image.brokers().get(to)?;
+        let endpoint = other.endpoint(config.cluster.inter_broker.as_str())?;
         let address = Address::new(&*endpoint.host, endpoint.port);
         let options = ConnectionOptions {
             client_id: StrBytes::from_string(format!("broker-{}-{task}", self.node_id)),
@@ -113,7 +116,20 @@ impl Peers {
             login: config.cluster.own_login().cloned(),
             ..ConnectionOptions::default()
         };
-        Some(Connection::connect(&*self.connector, &address, &options).await)
+        let connection = Connection::connect(&*self.connector, &address, &options).await;
+        match connection {
+            Ok(_) => self.reached.lock().insert(to, other.epoch),
+            Err(_) => self.reached.lock().remove(&to),
+        };
+        Some(connection)
+    }
+
+    /// Tries to connect to a broker, unless the latest attempt to reach this process of it has succeeded. Returns the failure.
+    pub(crate) async fn probe(&self, to: NodeId, epoch: i64) -> Option<client::Error> {
+        if self.reached.lock().get(&to) == Some(&epoch) {
+            return None;
+        }
+        self.connect(to, "probe").await?.err()
     }
 
     /// Sends a request to another broker, or to this one, over a connection that is shared by all requests of the same API.

@@ -36,6 +36,15 @@ const FAREWELL: Duration = Duration::from_millis(250);
 pub(super) async fn run(
     broker: Arc<Broker>,
     registration: RegisterBroker,
+    serves: watch::Receiver<bool>,
+) {
+    let probes = super::reachability::run(Arc::clone(&broker));
+    futures::future::join(send_heartbeats(broker, registration, serves), probes).await;
+}
+
+async fn send_heartbeats(
+    broker: Arc<Broker>,
+    registration: RegisterBroker,
     mut serves: watch::Receiver<bool>,
 ) {
     let registration = RegisterBroker { fenced: true, ..registration };

@@ -22,6 +22,7 @@ mod node;
 mod open_logs;
 mod parts;
 mod quorum;
+mod reachability;
 mod reconciler;
 mod reconfigure;
 mod registration;

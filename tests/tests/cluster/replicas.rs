@@ -10,7 +10,7 @@ use client::admin::NewTopic;
 use client::cluster::Wanted;
 use client::producer::Record;
 use protocol::ids::{NodeId, TopicName, TopicPartition};
-use sapwood_tests::process::{Cluster, Properties, Sapwood, signal, wait};
+use sapwood_tests::process::{Cluster, Properties, Sapwood, free_port, signal, wait};
 use sapwood_tests::visitor::{Visitor, partitions_of};
 
 use super::identity::copy;
@@ -266,4 +266,27 @@ async fn any_replica_can_lead_after_all_brokers_were_killed_at_once() {
     });
     until(&visitor, &topic, |leader, _| leader.is_some_and(|id| id != NodeId(3))).await;
     assert_eq!(count(&visitor, &topic, 12).await, 400);
+}
+
+/// Previously, the broker led its share of the partitions, and writes to them hung.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_broker_that_the_others_cannot_reach_does_not_lead() {
+    let mut cluster = Cluster::start(3).expect("three brokers");
+    let visitor = Visitor::to(cluster.brokers[0].address());
+    let advertise = |address: String| {
+        move |properties: &mut Properties| {
+            properties.set("advertised.listeners", &format!("PLAINTEXT://{address}"));
+        }
+    };
+    let (right, wrong) = (cluster.brokers[2].address(), format!("127.0.0.1:{}", free_port()));
+    cluster.brokers[2].stop().expect("a clean shutdown");
+    cluster.brokers[2].restart_with(advertise(wrong)).expect("the broker restarts");
+    let topic = create(&visitor, 1, &[3, 1, 2], 2).await;
+    until(&visitor, &topic, |leader, in_sync| leader == Some(NodeId(1)) && in_sync.len() == 2)
+        .await;
+    write(&visitor, &topic, 1, 0..100).await;
+
+    cluster.brokers[2].stop().expect("a clean shutdown");
+    cluster.brokers[2].restart_with(advertise(right.to_string())).expect("the broker restarts");
+    until(&visitor, &topic, |_, in_sync| in_sync.len() == 3).await;
 }

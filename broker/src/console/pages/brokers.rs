@@ -96,7 +96,7 @@ fn state(broker: &metadata::Broker) -> Markup {
         metadata::Broker { shutting_down: true, .. } => html! { "stopping" },
         metadata::Broker { fenced: true, .. } => html! { span.bad { "fenced" } },
         metadata::Broker { read_only: true, .. } => {
-            html! { span.bad { "disks accept no records" } }
+            html! { span.bad { "unreachable, or cannot write" } }
         }
         _ => html! { span.well { "up" } },
     }

@@ -231,6 +231,28 @@ fn a_new_controller_completes_a_half_written_change() {
     assert!((0..4).all(|index| harness.partition("logs", index).leader == Some(NodeId(2))));
 }
 
+#[test]
+fn a_broker_stops_leading_while_a_majority_of_the_others_cannot_reach_it() {
+    let mut stage = Harness::with_brokers(&[1, 2, 3]);
+    let leads_after = |stage: &mut Harness, reports: &[(i32, i64)]| {
+        for &(id, epoch) in reports {
+            stage.ask(BrokersUnreachable { id: NodeId(id), brokers: vec![(NodeId(1), epoch)] });
+        }
+        let (id, want_fence, want_shut_down, read_only) = (NodeId(1), false, false, false);
+        let beat =
+            Heartbeat { id, epoch: 1, caught_up: true, want_fence, want_shut_down, read_only };
+        stage.ask(beat).expect("a current epoch");
+        stage.controller.image().brokers().get(id).expect("it is registered").takes_records()
+    };
+    assert!(leads_after(&mut stage, &[(2, 1)]), "broker 2 may be at fault");
+    assert!(leads_after(&mut stage, &[(3, 0), (9, 1)]), "an old epoch, and an unknown broker");
+    assert!(!leads_after(&mut stage, &[(3, 1)]));
+    stage.later(Duration::from_secs(14));
+    assert!(leads_after(&mut stage, &[]), "the reports have expired");
+    stage.ask(BrokersUnreachable { id: NodeId(2), brokers: vec![(NodeId(1), 1), (NodeId(3), 3)] });
+    assert!(leads_after(&mut stage, &[(3, 1)]), "broker 2 reaches nobody, so it is ignored");
+}
+
 /// Regression: a broker that could not write kept its leaderships, and producers waited until someone freed space.
 #[test]
 fn a_broker_that_cannot_write_leads_only_partitions_without_other_in_sync_replicas() {

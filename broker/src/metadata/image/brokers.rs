@@ -30,7 +30,7 @@ impl Brokers {
         match self.get(id) {
             None => Err("is not registered"),
             Some(broker) if !broker.may_lead() => Err("is fenced or shutting down"),
-            Some(broker) if !broker.takes_records() => Err("has no writable log directory"),
+            Some(broker) if !broker.takes_records() => Err("is unreachable, or cannot write"),
             Some(broker) if epoch.is_some_and(|epoch| broker.epoch != epoch) => {
                 Err("has restarted since it caught up")
             }
@@ -139,7 +139,7 @@ pub struct Broker {
     pub fenced: bool,
     /// True if its leaderships are being moved, because it is about to stop.
     pub shutting_down: bool,
-    /// True if its disks are currently not writable: they are full or unresponsive.
+    /// True if it cannot accept records at the moment: its disks are full or do not respond, or other brokers cannot reach it.
     pub read_only: bool,
 }
 

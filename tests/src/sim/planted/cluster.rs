@@ -112,7 +112,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "an unregistered broker stays the leader",
         by: By::Cluster,
         file: "broker/src/controller/brokers.rs",
-        place: "draft.add(RemoveBrokerRecord { id });\n        «settle(ClusterEvent::Standing(id), draft);»",
+        place: "draft.add(RemoveBrokerRecord { id });\n        «settle(ClusterEvent::StatusChanged(id), draft);»",
         wrong: "",
     },
     Planted {

@@ -1,0 +1,54 @@
+//! Reachability: the brokers that other brokers cannot connect to. Soft state, lost when the active controller changes.
+//!
+//! A broker with a wrong advertised address still sends heartbeats, but no follower can fetch from it. If a majority of the other
+//! brokers report it, it is treated like a broker that cannot write: it leads only what no other replica can lead.
+//!
+//! A broker that cannot reach most of the others is probably at fault itself, or the fault is one that all share, such as an expired
+//! certificate. Its report is ignored, because removing all brokers from the ISRs would stop the writes that still succeed.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use protocol::ids::NodeId;
+
+use super::Controller;
+use crate::machine::{Instant, Now};
+use crate::metadata::codec::structs;
+
+/// The time by which a report outlasts a session, because the probes between two reports may have to time out.
+const GRACE: Duration = Duration::from_secs(5);
+
+/// A broker's list of the brokers that it cannot connect to. It replaces the previous list, and expires unless it is repeated.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BrokersUnreachable {
+    /// The broker that reports.
+    pub id: NodeId,
+    /// The unreachable brokers, with their epochs. A new process may have a new address.
+    pub brokers: Vec<(NodeId, i64)>,
+}
+
+structs! {
+    BrokersUnreachable { id, brokers }
+}
+
+/// The latest report of each registered broker, and when it expires.
+pub(super) type Reports = BTreeMap<NodeId, (BrokersUnreachable, Instant)>;
+
+impl Controller {
+    /// Stores a report. It takes effect with the next heartbeat of each broker that it names.
+    pub(super) fn note_unreachable(&mut self, now: Now, report: BrokersUnreachable) {
+        let expiry = now.instant.after(self.options.session_timeout + GRACE);
+        self.unreachable.insert(report.id, (report, expiry));
+        self.unreachable.retain(|id, _| self.image.brokers().get(*id).is_some());
+    }
+
+    /// Returns whether a majority of the other active brokers cannot connect to this broker.
+    pub(super) fn is_unreachable(&self, now: Now, id: NodeId, epoch: i64) -> bool {
+        let others = || self.image.brokers().active().filter(|other| other.id != id);
+        let half = others().count() / 2;
+        let reports = others().filter_map(|other| self.unreachable.get(&other.id));
+        let valid = reports
+            .filter(|(report, expiry)| now.instant < *expiry && report.brokers.len() <= half);
+        valid.filter(|(report, _)| report.brokers.contains(&(id, epoch))).count() > half
+    }
+}
