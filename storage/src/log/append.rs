@@ -348,7 +348,7 @@ fn produced_by(
     }
     let mut produced = Vec::with_capacity(batches.len());
     for (batch, stamped) in batches.iter().zip(stamped) {
-        produced.extend(produced::of_batch(&stamped.header, || Ok(batch.clone()))?);
+        produced.extend(produced::of_batch(&stamped.header, batch)?);
     }
     Ok(produced)
 }

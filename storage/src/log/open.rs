@@ -241,9 +241,12 @@ impl<D: Disk> Log<D> {
             if !batch.header.has_producer_id() {
                 continue;
             }
-            let whole = || view.segment.batch(&batch);
-            let damaged = |error| OpenError::Damaged(format!("{error}"));
-            if let Some(facts) = produced::of_batch(&batch.header, whole).map_err(damaged)? {
+            let facts = match batch.header.is_control() {
+                true => produced::of_batch(&batch.header, &view.segment.batch(&batch)?)
+                    .map_err(|error| OpenError::Damaged(error.to_string()))?,
+                false => Some(produced::of_data(&batch.header)),
+            };
+            if let Some(facts) = facts {
                 let completed = self.producers.apply(now, &facts);
                 aborted.extend(completed.as_ref().and_then(AbortedTransaction::of));
             }

@@ -24,12 +24,12 @@ pub(super) fn of_data(header: &BatchHeader) -> ProducedBatch {
 /// If the record of a control batch cannot be read.
 pub(super) fn of_batch(
     header: &BatchHeader,
-    batch: impl FnOnce() -> Result<RecordBatch, BatchError>,
+    batch: &RecordBatch,
 ) -> Result<Option<ProducedBatch>, BatchError> {
     let data = of_data(header);
     if !header.is_control() {
         return Ok(Some(data));
     }
-    let marker = EndTransactionMarker::of_batch(&batch()?)?;
+    let marker = EndTransactionMarker::of_batch(batch)?;
     Ok(marker.map(|marker| ProducedBatch { kind: Kind::Marker(marker), ..data }))
 }

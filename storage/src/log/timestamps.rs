@@ -157,8 +157,7 @@ impl<D: Disk> TimestampSearch<D> {
 }
 
 fn records<D: Disk>(view: &View<D>, batch: &PositionedHeader) -> io::Result<Records> {
-    let whole = view.segment.batch(batch).map_err(damaged)?;
-    whole.records().map_err(damaged)
+    view.segment.batch(batch)?.records().map_err(damaged)
 }
 
 fn damaged(error: BatchError) -> io::Error {

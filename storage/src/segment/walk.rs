@@ -108,13 +108,10 @@ impl<'a, D: Disk> Walk<'a, D> {
 
 impl<D: Disk> Segment<D> {
     /// Returns a whole batch. This blocks.
-    pub(crate) fn batch(&self, placed: &PositionedHeader) -> Result<RecordBatch, BatchError> {
-        let needed = placed.header.size_in_bytes();
-        match self.bytes(placed.position, placed.end(), Access::Blocking) {
-            Ok(bytes) => RecordBatch::parse(bytes),
-            // The batch was there when its header was read.
-            Err(_) => Err(BatchError::Truncated { needed, got: 0 }),
-        }
+    pub(crate) fn batch(&self, at: &PositionedHeader) -> Result<RecordBatch, WalkError> {
+        let bytes = self.bytes(at.position, at.end(), Access::Blocking)?;
+        RecordBatch::parse(bytes)
+            .map_err(|cause| WalkError::Damaged { position: at.position, cause })
     }
 
     /// Returns the bytes from `start` to `end`: a slice of the map if there is one and it is resident, otherwise a copy from the file.

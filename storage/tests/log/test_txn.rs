@@ -8,7 +8,8 @@ use bytes::Bytes;
 use protocol::batch::{RecordBatch, batches};
 use protocol::ids::{Offset, TimestampMs};
 use storage::disk::{Disk, Fault, MemDisk, read_file};
-use storage::log::{Log, LogConfig, SyncError};
+use storage::files::{Budget, OpenFiles};
+use storage::log::{Log, LogConfig, OpenError, SyncError};
 use storage::segment::txn_index::{AbortedTransaction, TxnIndex};
 
 use crate::support::{DIR, flush, mem_disk, open, open_with, opening};
@@ -123,6 +124,21 @@ fn the_transaction_index_is_durable_after_a_kill_or_a_failed_sync() {
         drop(log);
         disk.crash(nth);
         assert_eq!(listed(&disk), expected(end), "change {nth}, killed: {is_killed}");
+    }
+}
+
+/// A failed read of a marker used to be reported as damage, so the broker did not retry the log.
+#[test]
+fn a_read_error_while_the_log_is_opened_is_not_reported_as_damage() {
+    for nth in 1..100 {
+        let disk = mem_disk();
+        let mut log = open(&disk.this_life(), LogConfig::default());
+        assert!(written().into_iter().all(|batch| follow(&mut log, batch)));
+        disk.kill();
+        disk.inject(Fault::Read, nth);
+        let (files, how) = (OpenFiles::new(disk, Budget::default()), opening(false, Offset::ZERO));
+        let opened = Log::open(&files, Path::new(DIR), LogConfig::default(), how);
+        assert!(!matches!(opened, Err(OpenError::Damaged(_))), "read {nth}");
     }
 }
 
