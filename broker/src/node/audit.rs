@@ -150,8 +150,10 @@ impl Audit {
         let is_due = event.is_allowed || self.denied.lock().admit(event.client.key(), now.instant);
         // Take the count, so that two threads cannot both report it.
         let left_out = self.left_out.swap(0, Ordering::Relaxed);
-        if is_due && self.lines.try_send(line(now, event, left_out)).is_ok() {
+        if is_due && let Ok(slot) = self.lines.try_reserve() {
+            // Count the line first, because the writer may subtract it at once.
             self.unwritten.send_modify(|count| *count += 1);
+            slot.send(line(now, event, left_out));
         } else {
             self.left_out.fetch_add(left_out + 1, Ordering::Relaxed);
         }
