@@ -84,9 +84,13 @@ impl Process {
         name.trim_end_matches(".sh") == "kafka-server-start"
     }
 
-    /// Returns the arguments after the program's name.
+    /// Returns the arguments after the program's name, without the terminal flags, which may precede the command.
     fn command(&self) -> Vec<&str> {
-        self.words.iter().skip(1).map(String::as_str).collect()
+        let pairs = self.words.iter().zip(self.words.iter().skip(1));
+        let words = pairs.filter(|(before, _)| *before != "--color").map(|(_, word)| word.as_str());
+        words
+            .filter(|word| !matches!(*word, "-q" | "--quiet") && !word.starts_with("--color"))
+            .collect()
     }
 
     /// Returns the sources of the broker's settings, read the way the broker reads them, or `None` if its file is gone.
@@ -147,6 +151,7 @@ mod tests {
         let is_broker = |line| Process::called(line).is_broker();
         assert!(is_broker("sapwood server start --config a"));
         assert!(is_broker("bin/kafka-server-start.sh a.properties"));
+        assert!(is_broker("sapwood --quiet --color=never dev"));
         assert!(!is_broker("sapwood topic list"));
         assert!(!is_broker("sapwood server check-config a"));
     }
@@ -168,6 +173,7 @@ mod tests {
             "sapwood server start --config one --node-id 2",
             "sapwood server start --config=one --node-id=2 --quiet",
             "sapwood server start --config=one --override=node.id=2",
+            "sapwood --color never server -q start --config=one --node-id=2",
             "sapwood dev --port=0 --override=node.id=2",
             "kafka-server-start.sh -name x one --override=node.id=2",
         ] {
