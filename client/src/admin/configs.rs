@@ -128,7 +128,9 @@ impl Admin {
         resources: &[Resource],
     ) -> Result<Each<Resource, Vec<ConfigEntry>>, Error> {
         let mut each = Vec::with_capacity(resources.len());
-        let is_broker = |resource: &&Resource| matches!(resource, Resource::Broker(Some(_)));
+        let is_broker = |resource: &&Resource| {
+            matches!(resource, Resource::Broker(Some(_)) | Resource::BrokerLogger(_))
+        };
         let anywhere: Vec<&Resource> = resources.iter().filter(|r| !is_broker(r)).collect();
         if !anywhere.is_empty() {
             each.extend(describe(&self.cluster.any().await?, &anywhere, false).await?);
