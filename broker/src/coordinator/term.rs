@@ -141,8 +141,9 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         self.stage = match loaded {
             Ok(loader) => {
                 let counts = loader.counts();
-                if counts.unreadable > 0 {
-                    warn!(%partition, unreadable = counts.unreadable, "skipped unreadable records");
+                if counts.unreadable + counts.unknown > 0 {
+                    let (unreadable, unknown) = (counts.unreadable, counts.unknown);
+                    warn!(%partition, unreadable, unknown, "skipped unreadable records, or records of an unknown kind");
                 }
                 if counts.records > 0 {
                     let took = now.instant.since(began);

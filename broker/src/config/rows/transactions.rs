@@ -34,8 +34,7 @@ section! {
         /// out.
         "transaction.abort.timed.out.transaction.cleanup.interval.ms": Int = "10000", at_least(1), READ_ONLY, INLINE_COORDINATOR;
         /// If true, a partition verifies with the coordinator that a transaction is open before it accepts the transaction's records.
-        /// Sapwood always does this.
-        "transaction.partition.verification.enable": Boolean = "true", Check::Any, CLUSTER_WIDE, INLINE_COORDINATOR;
+        "transaction.partition.verification.enable": Boolean = "true", Check::Any, CLUSTER_WIDE, "transactions are always verified";
         /// The initial time between two attempts to verify a transaction's partitions, in milliseconds.
         "add.partitions.to.txn.retry.backoff.ms": Int = "20", at_least(1), READ_ONLY, INLINE_COORDINATOR;
         /// The maximum time between two attempts to verify a transaction's partitions, in milliseconds.
