@@ -5,7 +5,7 @@ use std::path::Path;
 
 use bytes::Bytes;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// Generates payloads. The same seed produces the same ones.
 #[derive(Clone, Debug)]

@@ -4,7 +4,7 @@ use std::io::Write;
 
 use cli::{BrokerArgs, Failure, Signals};
 use client::{Cluster, ClusterOptions};
-use rand::Rng;
+use rand::RngExt;
 
 use super::outputs::Outputs;
 use crate::engine::{self, End, Outcome, Plan};

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use bytes::Bytes;
 use rand::rngs::SmallRng;
-use rand::{Rng, RngCore, SeedableRng};
+use rand::{Rng, RngExt, SeedableRng};
 
 /// The number of bytes to generate, or four times the longest value if that is more: a codec's window never sees the same bytes twice.
 const POOL_BYTES: usize = 4 << 20;

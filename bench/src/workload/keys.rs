@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use bytes::Bytes;
-use rand::Rng;
+use rand::RngExt;
 use rand::distr::Distribution;
 use rand_distr::Zipf;
 
@@ -40,7 +40,7 @@ impl Keys {
 
 impl Sequence {
     /// Returns the next key.
-    pub fn next(&mut self, rng: &mut impl Rng) -> Option<Bytes> {
+    pub fn next(&mut self, rng: &mut impl RngExt) -> Option<Bytes> {
         let number = match self.keys {
             Keys::None => return None,
             Keys::Sequential => self.count(),

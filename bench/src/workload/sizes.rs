@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use rand::Rng;
+use rand::RngExt;
 use rand::distr::Distribution;
 use rand_distr::Zipf;
 
@@ -56,7 +56,7 @@ impl Sizes {
     }
 
     /// Returns the next size.
-    pub fn choose(self, rng: &mut impl Rng) -> usize {
+    pub fn choose(self, rng: &mut impl RngExt) -> usize {
         match self {
             Self::Fixed(size) => size,
             Self::Between(min, max) => rng.random_range(min..=max),

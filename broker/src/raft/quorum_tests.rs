@@ -11,7 +11,7 @@ use futures::future::{BoxFuture, join_all, pending};
 use parking_lot::Mutex;
 use protocol::ids::NodeId;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use storage::disk::{Disk, MemDisk, read_file, write_file};
 use tokio::time::{sleep, timeout};
 

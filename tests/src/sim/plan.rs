@@ -11,7 +11,7 @@ use std::time::Duration;
 use client::producer::Compression;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::blow::{Blow, draw_kinds};
 use super::clients::{DEEDS, Deed};

@@ -14,7 +14,7 @@ use broker::server::{Node, OpenedNode, StartError, StreamListener};
 use client::Address;
 use protocol::ids::NodeId;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use storage::disk::{FolderCopy, MemDisk};
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};

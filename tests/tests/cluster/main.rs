@@ -15,7 +15,7 @@ mod upgrade;
 use protocol::StrBytes;
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::{BrokerId, FetchRequest, ProduceResponse, TopicName};
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use sapwood_tests::peers::Endurance;
 use sapwood_tests::process::{Cluster, Properties, Said, signal, wait};
 use sapwood_tests::raw_client::{RawClient, one_record};

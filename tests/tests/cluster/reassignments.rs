@@ -6,7 +6,7 @@ use client::admin::ReplicationFactor;
 use protocol::ids::{NodeId, TopicName};
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use sapwood_tests::process::{Cluster, wait};
 use sapwood_tests::visitor::{Visitor, partitions_of};
 use tokio::sync::watch;

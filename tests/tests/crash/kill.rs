@@ -1,6 +1,6 @@
 //! SIGKILL at random moments.
 
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use sapwood_tests::peers::Endurance;
 use sapwood_tests::process::{Sapwood, wait};
 use std::time::Duration;

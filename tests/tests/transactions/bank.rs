@@ -12,7 +12,7 @@ use client::offsets::{Isolation, OffsetAt};
 use client::producer::{Producer, ProducerOptions, Record};
 use protocol::ids::TopicName;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use sapwood_tests::process::Cluster;
 use sapwood_tests::visitor::{Visitor, partition, partitions_of};
 

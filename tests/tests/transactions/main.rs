@@ -15,7 +15,7 @@ use client::offsets::{Committed, CommittedOffset, Isolation};
 use client::producer::{Producer, ProducerOptions, Record};
 use protocol::ErrorCode;
 use protocol::ids::{Offset, TopicName};
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use sapwood_tests::peers::{Copiers, Peer, apache};
 use sapwood_tests::process::{Cluster, Properties, Sapwood, wait};
 use sapwood_tests::visitor::{Visitor, partition, partitions_of};

@@ -9,7 +9,7 @@ use client::producer::{Producer, ProducerOptions, Record};
 use client::{Cluster, Error};
 use protocol::ids::TopicName;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tokio::sync::watch;
 use tokio::time::sleep;
 

@@ -6,7 +6,7 @@ use client::consumer::{Assignor, Consumer, ConsumerOptions};
 use client::offsets::OffsetAt;
 use protocol::ids::TopicName;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tokio::sync::watch;
 
 use crate::sim::history::{Event, Mark};

@@ -8,7 +8,7 @@ use client::admin::{Admin, ConfigChange, Election, ReplicationFactor, Resource, 
 use protocol::ids::{NodeId, Offset, TopicPartition};
 use rand::rngs::SmallRng;
 use rand::seq::{IndexedRandom, SliceRandom};
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::sim::history::Event;

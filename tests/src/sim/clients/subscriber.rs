@@ -17,7 +17,7 @@ use protocol::messages::offset_commit_request::{
 use protocol::messages::{ConsumerGroupHeartbeatRequest, OffsetCommitRequest};
 use protocol::{ErrorCode, StrBytes};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tokio::sync::watch;
 use tokio::time::sleep;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use client::producer::{Acks, Delivered, Producer, ProducerOptions, Record};
 use protocol::ids::TopicName;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 

@@ -18,7 +18,7 @@ use protocol::ids::{NodeId, Offset};
 use rand::distr::Distribution;
 use rand::distr::weighted::WeightedIndex;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use self::control::Control;
 use self::node::{Node, Replica};

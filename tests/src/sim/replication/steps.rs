@@ -13,7 +13,7 @@ use broker::partition::{
 use protocol::ErrorCode;
 use protocol::batch::{BatchBuilder, BatchOptions};
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom;
 use storage::producer::Origin;
