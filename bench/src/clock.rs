@@ -1,4 +1,4 @@
-//! Clocks: measure durations, and tell the time.
+//! Clocks for measuring durations and reading the wall-clock time.
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 

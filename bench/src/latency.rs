@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quantiles_are_right_to_three_digits() {
+    fn quantiles_are_accurate_to_three_digits() {
         let mut latencies = Latencies::default();
         (1..=1000).for_each(|ms| latencies.record(Duration::from_millis(ms)));
         assert_eq!(latencies.count(), 1000);

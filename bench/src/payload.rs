@@ -89,9 +89,9 @@ impl Payloads {
 pub enum Keys {
     /// No keys.
     None,
-    /// The numbers below this one in turn, as text.
+    /// The numbers below this limit, in round-robin order, as text.
     InTurn(u64),
-    /// Random numbers below this one, as text.
+    /// Random numbers below this limit, as text.
     Random(u64, SmallRng),
 }
 

@@ -139,7 +139,7 @@ fn topic(number: usize) -> CreateTopics {
 
 async fn until(host: &RaftHost, is_so: impl Fn(&Image) -> bool) {
     let mut images = host.subscribe();
-    drop(images.wait_for(|image| is_so(image)).await.expect("the controller goes on"));
+    drop(images.wait_for(|image| is_so(image)).await.expect("the controller runs"));
 }
 
 fn partitions(image: &Image) -> usize {
@@ -179,7 +179,7 @@ async fn measure(size: usize) {
     living.abort();
     let began = clock.instant();
     let gone = BrokerGone { id: victim, epoch: *epoch };
-    first.submit_within(gone, LIMIT).await.expect("an answer").expect("it was there");
+    first.submit_within(gone, LIMIT).await.expect("an answer").expect("the topic exists");
     until(last, |image| !leads(image, victim)).await;
     let failed_over = seconds(began);
 
@@ -189,7 +189,7 @@ async fn measure(size: usize) {
     framing::encode(&image.to_records(), image.features().metadata_version(), &mut snapshot);
     let taken = seconds(began);
     let began = clock.instant();
-    let loaded = Image::default().apply(&framing::decode(&snapshot).expect("it was written here"));
+    let loaded = Image::default().apply(&framing::decode(&snapshot).expect("a valid snapshot"));
     let read = seconds(began);
     assert!(loaded == *image, "the snapshot must rebuild the image");
 

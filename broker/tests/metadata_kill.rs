@@ -75,8 +75,8 @@ impl Victim {
     }
 
     fn kill(&mut self) {
-        self.process.kill().expect("it runs");
-        self.process.wait().expect("it is ours");
+        self.process.kill().expect("the victim is running");
+        self.process.wait().expect("the victim exits");
     }
 
     /// Returns the topics that the victim acknowledged before it was killed, but that were still unread. An incomplete line does not count.
@@ -87,7 +87,7 @@ impl Victim {
     /// Reads a line. Returns `None` if it is incomplete.
     fn line(&mut self) -> Option<String> {
         let mut line = String::new();
-        self.output.read_line(&mut line).expect("the pipe reads");
+        self.output.read_line(&mut line).expect("the pipe is readable");
         line.strip_suffix('\n').map(str::to_owned)
     }
 }

@@ -1,6 +1,6 @@
 //! Regular expressions in the syntax of RE2 or Java, as Kafka's users write them.
 //!
-//! In both, `\Q…\E` quotes literal text, and `\w`, `\d`, `\s` and `\b` know only ASCII. The regex crate differs, so patterns are
+//! In both, `\Q…\E` quotes literal text, and `\w`, `\d`, `\s` and `\b` match only ASCII. The regex crate differs, so patterns are
 //! translated first.
 //!
 //! Any client can send a pattern to a broker. The limits here keep its compilation to a few milliseconds.
@@ -171,7 +171,7 @@ mod tests {
         ] {
             assert!(whole(pattern).expect(pattern).is_match(text), "{pattern}");
         }
-        assert!(!whole(r"\w|\d").expect("legal").is_match("٣"), "the classes know only ASCII");
+        assert!(!whole(r"\w|\d").expect("legal").is_match("٣"), "the classes match only ASCII");
     }
 
     #[test]

@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waits_double_up_to_the_limit_and_are_jittered_by_a_fifth() {
+    fn backoff_doubles_up_to_the_limit_with_20_percent_jitter() {
         let backoff = Backoff::default();
         let waits = [1, 2, 3, 4, 5, 50].map(|failures| backoff.wait(failures, 0.5).as_millis());
         assert_eq!(waits, [100, 200, 400, 800, 1000, 1000]);

@@ -128,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_and_the_web_are_told_apart() {
+    fn file_and_http_urls_are_distinguished() {
         assert_eq!("file:///a/b".parse(), Ok(Url::File("/a/b".into())));
         assert_eq!("file:/a/b".parse(), Ok(Url::File("/a/b".into())));
         assert!(matches!("https://id.example/keys?a=b".parse(), Ok(Url::Web(_))));

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use bytes::{Buf, Bytes};
 
-/// The skew of a broker whose clock differs from the other nodes. Such a broker does not delete records by age.
+/// The skew of a broker whose clock differs from those of the other nodes. Such a broker does not delete records by age.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClockSkew {
-    /// The time that the clock is ahead of the others; negative if it is behind.
+    /// The amount by which the clock is ahead of the others; negative if it is behind.
     pub ahead_ms: i64,
 }
 

@@ -101,7 +101,7 @@ impl Assignment {
         Writer::versioned(VERSION, false, &AssignmentLayout { assigned_partitions, user_data })
     }
 
-    /// Decodes an assignment. Coordinators send no bytes at all to a member without one.
+    /// Decodes an assignment. Coordinators send no bytes at all to a member that has no assignment.
     pub fn decode(bytes: &[u8]) -> Result<Self, InvalidBytes> {
         if bytes.is_empty() {
             return Ok(Self::default());

@@ -69,7 +69,7 @@ kinds! {
     0 "transaction": TransactionKey => TransactionValue, up to 1, flexible from 1;
 }
 
-/// The kind that Kafka before 0.9 gave to offset commits. Their layout is the same.
+/// The record kind that Kafka used for offset commits before 0.9. The layout is the same.
 pub const OLD_OFFSET_COMMIT: i16 = 0;
 
 layouts! {

@@ -25,7 +25,7 @@ pub trait Field: Sized {
     /// Returns the value as Kafka's tools print it, with the fields of this version.
     fn to_json(&self, version: i16) -> Value;
 
-    /// Decodes a value that may be null. A byte precedes a struct, and is negative for null.
+    /// Decodes a value that may be null. A nullable struct starts with a marker byte, which is negative for null.
     fn read_nullable(input: &mut Reader) -> Result<Option<Self>, FieldError> {
         (input.read::<i8>()? >= 0).then(|| input.read()).transpose()
     }
@@ -70,7 +70,7 @@ impl Reader {
         T::read(self)
     }
 
-    /// Decodes an array of a message that the guard has checked. Memory is reserved at once: growing costs three times as much.
+    /// Decodes an array of a message that the guard has checked. Memory is reserved up front: growing costs three times as much.
     pub(crate) fn nullable_array<T>(
         &mut self,
         element: impl Fn(&mut Self) -> Result<T, FieldError>,

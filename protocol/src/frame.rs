@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_frame_is_a_frame() {
+    fn an_empty_frame_is_valid() {
         let mut decoder = FrameDecoder::new(FrameLimits::default());
         decoder.feed(&[0; 4]);
         assert_eq!(decoder.take(), Ok(Some(Bytes::new())));

@@ -78,7 +78,7 @@ impl Offset {
     /// The first offset of every partition.
     pub const ZERO: Self = Self(0);
 
-    /// Returns the offset `count` further on. Offsets never overflow: 2^63 records are out of reach.
+    /// Returns the offset `count` further on. Offsets never overflow: no log reaches 2^63 records.
     pub const fn plus(self, count: i64) -> Self {
         Self(self.0.checked_add(count).expect("offsets stay below 2^63"))
     }

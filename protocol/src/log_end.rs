@@ -7,7 +7,7 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use crate::ids::{LeaderEpoch, Offset};
 
 /// The end of a replica's log. Electing the replica with the greater value loses fewer records: the latest leader epoch
-/// counts more than the length of the log.
+/// takes precedence over the length of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LogEnd {
     /// The leader epoch of its last record; −1 if it has none.

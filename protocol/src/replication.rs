@@ -50,7 +50,7 @@ fn offset(fields: &BTreeMap<i32, Bytes>, tag: i32) -> Option<Offset> {
     Some(Offset(i64::from_be_bytes(field.as_ref().try_into().ok()?)))
 }
 
-/// Adds the field which says that a producer is waiting until the records are on the disks of all in-sync followers.
+/// Adds the field that signals that a producer is waiting for all in-sync followers to sync the records to disk.
 pub fn with_sync_awaited(partition: PartitionData) -> PartitionData {
     partition.with_unknown_tagged_field(TAG, Bytes::new())
 }

@@ -66,7 +66,7 @@ pub(crate) struct Slot<D: Disk> {
 struct State<D: Disk> {
     file: Option<Arc<FileOf<D>>>,
     map: Option<Arc<MapOf<D>>>,
-    /// True if the name is about to refer to another file, or none. An open file can still be read, but is not opened again.
+    /// True if the file is about to be replaced or removed. An open file can still be read, but is not opened again.
     retired: bool,
 }
 
@@ -189,7 +189,7 @@ impl<D: Disk> Slot<D> {
         lock(&self.state).map.take()
     }
 
-    /// Marks that the name will refer to another file. If the file is not open now, it can no longer be opened (`NotFound`).
+    /// Marks the file as about to be replaced. If the file is not open now, it can no longer be opened (`NotFound`).
     pub(crate) fn retire(&self) {
         lock(&self.state).retired = true;
     }

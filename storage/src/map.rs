@@ -27,9 +27,9 @@ use crate::lock;
 #[derive(Debug)]
 pub struct Map {
     window: MmapRaw,
-    /// The end of the data. Bytes below it are final. Only rises.
+    /// The end of the data. Bytes below it are immutable. Never decreases.
     readable: AtomicU64,
-    /// The length up to which the file exists and has space allocated. Only rises; `readable ≤ allocated ≤ window`.
+    /// The length up to which the file exists and has space allocated. Never decreases; `readable ≤ allocated ≤ window`.
     allocated: AtomicU64,
     /// Held while bytes after `readable` are written.
     appending: Mutex<()>,

@@ -26,7 +26,7 @@ fn keeps_the_contract<D: Disk>(disk: &D, root: &Path) {
     assert_eq!(file.read_at(&mut start, 0).expect("read"), 11);
     assert_eq!(&start, b"\0\0\0\0\0\0\0 log");
 
-    let map = file.map(1 << 20, 11).expect("mapped").expect("these disks have maps");
+    let map = file.map(1 << 20, 11).expect("mapped").expect("the disk supports mmap");
     map.append(11, &[IoSlice::new(b"!"), IoSlice::new(b"?")]);
     file.write_at(&[IoSlice::new(b"through the file")], 13).expect("written");
     map.publish(29);
@@ -77,7 +77,7 @@ fn a_slice_keeps_its_map_alive_on_either_disk() {
     let root = tempfile::tempdir().expect("a folder");
     let file = AnyDisk::default().open(&root.path().join("a"), OpenMode::Create).expect("made");
     file.write_at(&[IoSlice::new(b"log")], 0).expect("written");
-    let map = file.map(3, 3).expect("mapped").expect("has maps");
+    let map = file.map(3, 3).expect("mapped").expect("mmap works");
     let slice = map.clone().slice(1..3);
     assert_eq!((&slice[..], Arc::strong_count(&map)), (&b"og"[..], 2));
 }
@@ -126,12 +126,12 @@ fn handles_of_a_dead_process_cannot_change_the_disk() {
     file.write_at(&[IoSlice::new(b"log")], 0).expect("written");
     file.sync().expect("synced");
     dead.sync_dir(root).expect("synced");
-    let map = file.map(3, 3).expect("mapped").expect("has maps");
+    let map = file.map(3, 3).expect("mapped").expect("mmap works");
     disk.crash(0);
 
     let living = disk.this_life();
     living.set_latency(Work::Sync, Duration::from_secs(1));
-    living.sync_dir(root).expect("the next life has power");
+    living.sync_dir(root).expect("the next process can sync");
     let seen = disk.changes();
     for dead in [&dead, &dead.clone(), &dead.this_life()] {
         let answers = [
@@ -155,7 +155,7 @@ fn handles_of_a_dead_process_cannot_change_the_disk() {
         assert_eq!(
             dead.take_waited(),
             Duration::ZERO,
-            "it does not count the time of the next process"
+            "the wait time of the next process must not count"
         );
     }
     map.publish(3);
@@ -192,7 +192,7 @@ fn a_page_whose_sync_failed_is_lost_although_the_next_sync_succeeds() {
     file.write_at(&[IoSlice::new(b"lost")], 0).expect("written");
     disk.inject(Fault::Sync, 1);
     assert!(file.sync().is_err());
-    file.sync().expect("the second one lies");
+    file.sync().expect("the second sync falsely succeeds");
     disk.crash(1);
     assert_eq!(read_file(&disk, Path::new("a")).expect("read")[..4], [0; 4]);
 }
@@ -218,7 +218,7 @@ fn only_errors_of_exhausted_resources_are_temporary() {
 
 /// Returns the resident memory of this process, in bytes.
 fn resident_bytes() -> u64 {
-    let statm = std::fs::read_to_string("/proc/self/statm").expect("Linux tells");
+    let statm = std::fs::read_to_string("/proc/self/statm").expect("procfs is readable");
     let pages = statm.split(' ').nth(1).and_then(|pages| pages.parse::<u64>().ok());
     pages.expect("the second number") * 4096
 }
@@ -240,7 +240,7 @@ fn allocated_space_takes_no_memory() {
         file.read_at(&mut found, (1 << 39) - 1).expect("read");
         assert_eq!((&found, file.size().expect("size")), (b"\0far\0", 1 << 40));
     }
-    assert!(resident_bytes() - before < 64 << 20, "a hundred files of a terabyte");
+    assert!(resident_bytes() - before < 64 << 20, "allocation must not use memory");
 }
 
 #[test]
@@ -254,13 +254,13 @@ fn a_removed_file_frees_its_memory_with_its_last_map() {
         for at in (0..LEN).step_by(1 << 20) {
             file.write_at(&[IoSlice::new(&[7; 1 << 20])], at as u64).expect("written");
         }
-        let map = file.map(LEN as u64, LEN as u64).expect("mapped").expect("has maps");
+        let map = file.map(LEN as u64, LEN as u64).expect("mapped").expect("mmap works");
         drop(file);
         disk.remove_file(path).expect("removed");
         disk.sync_dir(Path::new("")).expect("synced");
         assert_eq!(map.slice(LEN as u64 - 1..LEN as u64)[..], [7], "held by its map");
     }
-    assert!(resident_bytes() - before < 2 * LEN as u64, "four were written, and none is left");
+    assert!(resident_bytes() - before < 2 * LEN as u64, "all four files must be freed");
 }
 
 #[test]
@@ -272,7 +272,7 @@ fn a_slow_disk_reports_how_long_its_work_took() {
     let file = disk.open(Path::new("a"), OpenMode::Create).expect("made");
     file.write_at(&[IoSlice::new(b"log")], 0).expect("written");
     read_file(&disk, Path::new("a")).expect("read");
-    assert_eq!(disk.take_waited(), ms(0), "the page cache takes and gives at once");
+    assert_eq!(disk.take_waited(), ms(0), "page cache reads and writes are instant");
     file.sync().expect("synced");
     disk.sync_dir(Path::new("")).expect("synced");
     disk.evict();

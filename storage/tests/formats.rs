@@ -1,7 +1,7 @@
 //! The files of a log dir as the first release wrote them, which every later release must read.
 //!
 //! `fixtures/sapwood-0.1` is the output of [`written`], and its `content.txt` describes in words what must be read from it. A release that
-//! writes something else gets its own fixture next to this one, which never changes. A run with `UPDATE_SCRIPTS=1` writes a fixture that
+//! writes different files gets its own fixture; this one never changes. A run with `UPDATE_SCRIPTS=1` writes a fixture that
 //! does not exist yet.
 
 use std::collections::BTreeMap;
@@ -275,9 +275,9 @@ fn written() -> Files {
 
 /// Describes in words what startup finds in the log dir.
 fn content(disk: &MemDisk, after_a_crash: bool) -> String {
-    let dir = LogDir::open(disk, Path::new(DIR), &owner()).expect("its own");
+    let dir = LogDir::open(disk, Path::new(DIR), &owner()).expect("the owner matches");
     assert_eq!(dir.last_shutdown(), LastShutdown::Clean { broker_epoch: 14 });
-    check_siblings(&[&dir], true).expect("all is there");
+    check_siblings(&[&dir], true).expect("no log dir is missing");
     let identity = dir.identity();
     assert_eq!(identity.cluster_id, owner().cluster_id);
     let mut text = format!("node {} {:?}\n", identity.node_id, identity.directory_id);
@@ -302,7 +302,7 @@ fn content(disk: &MemDisk, after_a_crash: bool) -> String {
         let (log, report) = Log::open(&open_files, &path, config(topic), opening).expect("opened");
         assert_eq!((report.cut, report.lost), (None, None), "{id}");
         let topic_id = storage::checkpoint::partition_metadata::read(disk, &path).expect("whole");
-        writeln!(text, "\n{id} {}", topic_id.expect("it has one"))
+        writeln!(text, "\n{id} {}", topic_id.expect("the log has a topic id"))
             .expect("writing to a string cannot fail");
         describe(&log, &mut text).expect("writing to a string cannot fail");
     }
@@ -404,7 +404,7 @@ fn write() {
 /// Returns the fixture with one byte of a file changed to a value that a later release may write.
 fn later(file: &str, at: u64, byte: u8) -> MemDisk {
     let disk = disk();
-    let file = disk.open(&Path::new(DIR).join(file), OpenMode::Write).expect("it is there");
+    let file = disk.open(&Path::new(DIR).join(file), OpenMode::Write).expect("the file exists");
     file.write_at(&[IoSlice::new(&[byte])], at).expect("written");
     disk
 }

@@ -1,4 +1,4 @@
-//! Reads the small files of a log dir that Apache Kafka 4.3.1 wrote (see the README next to them), compares them with Kafka's intent, and
+//! Reads the small files of a log dir that Apache Kafka 4.3.1 wrote (see the README next to them), checks their contents, and
 //! writes them again byte for byte.
 
 use std::path::{Path, PathBuf};
@@ -98,12 +98,12 @@ fn replaying_kafkas_logs_gives_its_snapshots() {
         assert!(!found.is_empty(), "{partition}");
         for end in found {
             let bytes = read(&format!("{partition}/{}", file_name(end)));
-            let loaded = Snapshot::load(end, &bytes, NOW).expect("Kafka's own");
+            let loaded = Snapshot::load(end, &bytes, NOW).expect("a valid file");
             let (replayed, _) = replayed(partition, end);
             let ids =
                 |producers: &Producers| producers.iter().map(|(id, _)| id).collect::<Vec<_>>();
-            // Producer 0 of plain-0 is only in the replay: Kafka expired it at its restart, seconds after it wrote, because its records
-            // have timestamps of 2023.
+            // Producer 0 of plain-0 appears only in the replay: Kafka expired it on restart, seconds after its last write, because its
+            // records have timestamps from 2023.
             assert_eq!(loaded.end(), replayed.end(), "{partition} {end}");
             for id in ids(&loaded) {
                 let both = [&loaded, &replayed].map(|producers| producers.get(id).map(kept));
@@ -118,16 +118,16 @@ fn kafkas_snapshots_are_written_again_byte_for_byte() {
     for partition in PARTITIONS {
         for end in snapshots(partition) {
             let bytes = read(&format!("{partition}/{}", file_name(end)));
-            let mut loaded = Snapshot::load(end, &bytes, NOW).expect("Kafka's own");
+            let mut loaded = Snapshot::load(end, &bytes, NOW).expect("a valid file");
             loaded.advance_end(end.next());
-            let again = loaded.snapshot().expect("it has moved on");
+            let again = loaded.snapshot().expect("the state has changed");
             assert_eq!(again.bytes, bytes, "{partition} {end}");
         }
     }
 }
 
 #[test]
-fn a_start_on_kafkas_partition_takes_the_snapshot_of_its_clean_shutdown() {
+fn opening_kafkas_partition_uses_the_snapshot_from_its_clean_shutdown() {
     assert_eq!(candidates(&snapshots("txn-0"), Offset(0), Offset(12)).first(), Some(&Offset(12)));
     assert_eq!(candidates(&snapshots("plain-0"), Offset(2), Offset(14)).first(), Some(&Offset(14)));
 }
@@ -140,7 +140,7 @@ fn the_aborted_transactions_are_those_of_kafkas_index() {
     let written = AbortedTransaction::to_bytes(index.entries());
     let kafkas = read("txn-0/00000000000000000002.txnindex");
     assert_eq!(written, kafkas);
-    let parsed = TxnIndex::parse(Offset(2), &kafkas).expect("Kafka's own");
+    let parsed = TxnIndex::parse(Offset(2), &kafkas).expect("a valid file");
     assert_eq!(parsed.entries(), index.entries());
 }
 
@@ -148,7 +148,7 @@ fn the_aborted_transactions_are_those_of_kafkas_index() {
 fn the_epochs_are_those_of_the_batches_and_are_written_again_byte_for_byte() {
     for partition in PARTITIONS {
         let bytes = read(&format!("{partition}/{}", epoch::FILE_NAME));
-        let cache = EpochCache::parse(&bytes).expect("Kafka's own");
+        let cache = EpochCache::parse(&bytes).expect("a valid file");
         assert_eq!(cache.to_text().as_bytes(), bytes, "{partition}");
         let start = cache.earliest().expect("there are records").start_offset;
         for batch in log_of(partition).iter().map(RecordBatch::header) {
@@ -156,7 +156,7 @@ fn the_epochs_are_those_of_the_batches_and_are_written_again_byte_for_byte() {
             assert_eq!(cache.epoch_at(batch.base_offset), expected, "{partition}");
         }
     }
-    let plain = EpochCache::parse(&read("plain-0/leader-epoch-checkpoint")).expect("Kafka's own");
+    let plain = EpochCache::parse(&read("plain-0/leader-epoch-checkpoint")).expect("a valid file");
     assert_eq!(
         plain.end_offset_for(LeaderEpoch(1), Offset(14)).map(|end| end.end_offset),
         Some(Offset(7))
@@ -171,7 +171,7 @@ fn the_offsets_and_topic_ids_are_read_and_written_again() {
     };
     for checkpoint in Checkpoint::ALL {
         let text = String::from_utf8(read(checkpoint.file_name())).expect("text");
-        let parsed = offsets::parse(text.as_bytes()).expect("Kafka's own");
+        let parsed = offsets::parse(text.as_bytes()).expect("a valid file");
         let written = offsets::to_text(&parsed);
         let sorted = |text: &str| {
             let mut lines: Vec<_> = text.lines().map(str::to_owned).collect();
@@ -179,7 +179,7 @@ fn the_offsets_and_topic_ids_are_read_and_written_again() {
             lines
         };
         if !text.is_empty() {
-            assert_eq!(sorted(&written), sorted(&text), "Kafka's lines are in no order");
+            assert_eq!(sorted(&written), sorted(&text), "Kafka's lines are unordered");
         }
         let expected = match checkpoint {
             Checkpoint::RecoveryPoint | Checkpoint::HighWatermark => Some(Offset(14)),
@@ -190,7 +190,7 @@ fn the_offsets_and_topic_ids_are_read_and_written_again() {
     }
     for partition in PARTITIONS {
         let bytes = read(&format!("{partition}/partition.metadata"));
-        let id = partition_metadata::parse(&bytes).expect("Kafka's own");
+        let id = partition_metadata::parse(&bytes).expect("a valid file");
         assert_eq!(partition_metadata::to_text(id).as_bytes(), bytes, "{partition}");
     }
 }
@@ -221,7 +221,7 @@ fn kafkas_log_dir_is_refused() {
 fn kafkas_snapshots_have_one_batch_per_producer() {
     // Kafka keeps one batch: of the seven that producer 1000 sent, only the last is known after its restart.
     let bytes = read("plain-0/00000000000000000014.snapshot");
-    let loaded = Snapshot::load(Offset(14), &bytes, NOW).expect("Kafka's own");
+    let loaded = Snapshot::load(Offset(14), &bytes, NOW).expect("a valid file");
     assert_eq!(loaded.get(ProducerId(1000)).map(|state| state.batches().len()), Some(1));
     let (replayed, _) = replayed("plain-0", Offset(14));
     assert_eq!(replayed.get(ProducerId(1000)).map(|state| state.batches().len()), Some(5));

@@ -105,7 +105,7 @@ impl Member {
         &self.diary
     }
 
-    /// Returns whether the task has ended, which only an error causes.
+    /// Returns whether the task has ended. That only happens after an error.
     pub fn has_ended(&self) -> bool {
         self.task.is_finished()
     }

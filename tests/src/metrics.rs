@@ -26,7 +26,7 @@ pub const READ: usize = 20;
 /// More connections than the test needs, and few enough to exhaust.
 const CONNECTIONS_MAX: usize = 24;
 
-/// A metric that appears only after a disk has lost something.
+/// A metric that appears only after a disk has lost records.
 pub const AFTER_A_LOSS: &str = "sapwood_partition_lost_records";
 
 /// The samples of a page, by name and labels.
@@ -71,7 +71,7 @@ impl Samples {
     }
 }
 
-/// A broker with an HTTP port, which has been through everything that it has metrics for.
+/// A broker with an HTTP port, on which every event that has a metric has occurred.
 #[derive(Debug)]
 pub struct Told {
     /// The broker.

@@ -128,7 +128,7 @@ impl CleanRoot {
         Ok(Self { _dir: dir, root })
     }
 
-    /// The path in the root of `path`, which has no leading slash.
+    /// Resolves `path`, which has no leading slash, against this root.
     pub fn path(&self, path: &str) -> PathBuf {
         self.root.join(path)
     }

@@ -40,7 +40,7 @@ impl RawClient {
         Self(stream)
     }
 
-    /// Connects to a broker and logs in with SASL/PLAIN.
+    /// Connects to a broker and authenticates with SASL/PLAIN.
     pub fn log_in(address: SocketAddr, user: &str, password: &str) -> Self {
         let mut client = Self::connect(address);
         let mechanism = SaslHandshakeRequest::default().with_mechanism("PLAIN".into());
@@ -57,7 +57,7 @@ impl RawClient {
         Self::decode::<R>(version, answer)
     }
 
-    /// Joins a group of the consumer protocol, as soon as the group has a coordinator.
+    /// Joins a group with the consumer protocol, as soon as the group has a coordinator.
     pub fn join(
         &mut self,
         member: &ConsumerGroupHeartbeatRequest,
@@ -97,7 +97,7 @@ impl RawClient {
     /// Sends a frame, and returns the response without its length.
     pub fn send(&mut self, frame: &[u8]) -> Vec<u8> {
         self.0.write_all(frame).expect("the request is sent");
-        self.read().unwrap_or_else(|error| panic!("no answer to {:?}: {error}", frame.get(4..8)))
+        self.read().unwrap_or_else(|error| panic!("no response to {:?}: {error}", frame.get(4..8)))
     }
 
     /// Like [`RawClient::send`], but returns `None` if the broker closes the connection.
@@ -120,7 +120,7 @@ pub fn frame<R: RequestBody>(version: i16, request: &R) -> Vec<u8> {
     frame.unwrap_or_else(|error| panic!("{:?} {version}: {error}", R::KEY)).into_bytes().to_vec()
 }
 
-/// The request of a member that joins a group of the consumer protocol and subscribes to all topics that it may see.
+/// The request of a member that joins a group with the consumer protocol and subscribes to all topics that it may see.
 pub fn member(group: &'static str) -> ConsumerGroupHeartbeatRequest {
     ConsumerGroupHeartbeatRequest::default()
         .with_group_id(GroupId(StrBytes::from_static_str(group)))

@@ -28,7 +28,7 @@ const ADD_OFFSETS: i16 = 4;
 const ADD_PARTITIONS: i16 = 3;
 const ADD_PARTITIONS_OF_BROKERS: i16 = 5;
 
-/// The request versions that distinguish the first version of transactions from the second.
+/// The request versions that distinguish transaction version 1 from version 2.
 #[derive(Clone, Copy, Debug)]
 struct Versions {
     produce: i16,
@@ -83,7 +83,7 @@ impl RawProducer {
         self.coordinator_at
     }
 
-    /// Uses the first version of transactions: partitions are added explicitly, and the epoch does not change after each transaction.
+    /// Uses transaction version 1: partitions are added explicitly, and the epoch does not change after each transaction.
     pub fn of_the_first_version(self) -> Self {
         Self { versions: FIRST, ..self }
     }
@@ -129,7 +129,7 @@ impl RawProducer {
         code(partitions[0].partition_error_code)
     }
 
-    /// Adds a partition with the request of a partition leader (KIP-890). The coordinator may not know the topic yet.
+    /// Adds a partition with the request that a partition leader sends (KIP-890). The coordinator may not know the topic yet.
     pub fn add_partition_of(&mut self, speaker: Speaker, topic: &'static str) -> ErrorCode {
         self.add_partition_at_once(1, speaker, topic)[0]
     }

@@ -147,7 +147,7 @@ fn authorized_operations_are_returned_on_request() {
     assert_eq!(client.ask(5, &groups).groups[0].authorized_operations, GROUPS);
 }
 
-/// Some tools still create topics with configs that Kafka has removed. Previously, these were stored but not shown, and blanks were kept.
+/// Some tools still create topics with configs that Kafka has removed. Previously, these were stored but hidden, and values were untrimmed.
 #[test]
 fn removed_configs_are_ignored_and_values_are_trimmed() {
     let set = [("message.format.version", "2.8"), ("retention.ms", " 5000 ")];

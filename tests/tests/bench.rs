@@ -122,7 +122,7 @@ fn committed_records_are_read_once_and_aborted_ones_never() {
     assert!(all["aggregatedTransactionLatency50pct"].as_f64() >= Some(50.0));
     assert_eq!(all["verified"]["aborted"], 0);
 
-    // One record per transaction. A later consumer can also tell which records it must not see.
+    // One record per transaction. A consumer that starts later can also tell which records it must not see.
     let line = ["produce", "-t", "small", "-n", "40", "-c", "2", "--txn-ms", "0", "--verify"];
     let said = bench(&broker, dir.path(), &line);
     assert_eq!(said.code, Some(0), "{}{}", said.out, said.err);

@@ -1,4 +1,4 @@
-//! The load tester under difficult conditions: a slow network, a broker that falls silent, an impatient user.
+//! The load tester under difficult conditions: a slow network, a broker that stops responding, an impatient user.
 
 use std::net::SocketAddr;
 use std::path::Path;

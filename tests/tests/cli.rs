@@ -203,7 +203,7 @@ fn a_commit_without_a_response_is_reported_as_undecided() {
     };
     assert_eq!(ended(produce("late"), "late"), Some(5));
     let interrupted = produce("interrupted");
-    // The command sends the commit at once, but there is nothing to wait for.
+    // The command sends the commit at once. The test cannot observe that, so it pauses.
     wait::pause(Duration::from_secs(1));
     signal::interrupt(interrupted.id());
     assert_eq!(ended(interrupted, "interrupted"), Some(1));
@@ -250,7 +250,7 @@ fn a_server_starts_with_flags_instead_of_a_configuration_file() {
     let data = dir.path().join("data");
     let mut start = Command::new(binary().expect("the binary"));
     start.args(["server", "start", "--node-id", "7", "--listen", &at, "--advertise", &at]);
-    // The broker takes settings from the environment, and the tests' own switches are not settings.
+    // The broker reads settings from the environment, and must not mistake the tests' own variables for settings.
     start.arg("--dir").arg(&data).env_clear();
     let mut child = Child::start("server", &mut start, &dir.path().join("out")).expect("a server");
     let listed = wait::until("the broker to respond", LIMIT, || {

@@ -1,4 +1,4 @@
-//! Our own client against a real broker process: it must keep its promises to programs.
+//! Our own client against a real broker process: it must keep the guarantees that it gives to applications.
 
 use bytes::Bytes;
 use client::admin::{ConfigChange, NewTopic, Resource};
@@ -19,7 +19,7 @@ use std::time::Duration;
 const LIMIT: Duration = Duration::from_secs(60);
 const PARTITIONS: i32 = 4;
 const LZ4: u8 = 3;
-/// The timeout of a poll that only lets the consumer do its work.
+/// The timeout of a poll whose only purpose is to let the consumer make progress.
 const TURN: Duration = Duration::from_millis(50);
 
 async fn until(what: &str, is_so: impl AsyncFnMut() -> bool) {
@@ -204,7 +204,7 @@ async fn no_record_is_skipped_if_a_member_closes_during_a_rebalance() {
         (slows.share(), leavers.share()) == (2, 2)
     })
     .await;
-    // A third member asks to join. The leaver notices and rejoins, and both must wait for the slow member.
+    // A third member joins. The leaving member notices and rejoins, and both must wait for the slow member.
     let third = Member::join(
         &visitor,
         &topic,
@@ -223,7 +223,7 @@ async fn no_record_is_skipped_if_a_member_closes_during_a_rebalance() {
     }
     visitor.write(numbered(&topic, 0, 40)).await.expect("records are written");
     polled_until("20 records", &mut leaver, &leavers, || leavers.count() == 20).await;
-    // Now the rebalance completes. The leaver is not polled, so it cannot have noticed.
+    // Now the rebalance completes. The leaving member is not polled, so it cannot have noticed.
     let rounds = slows.look(|entries| entries.rounds);
     polled_until("a new generation", &mut slow, &slows, || {
         slows.look(|entries| entries.rounds) > rounds

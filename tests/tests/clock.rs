@@ -125,7 +125,7 @@ impl Life {
         }
     }
 
-    /// Files that retention deleted before the clock was set back are removed soon, not only when the clock reaches that time again.
+    /// If retention deletes a segment and the clock is then set back, its files must still be removed without waiting for the clock.
     fn old_files_are_removed(&self) {
         let dir = self.broker.properties().log_dir().join("hour-0");
         let gone = wait::until("old files to be removed", LIMIT, || {
@@ -197,7 +197,7 @@ async fn clients_keep_working_when_the_wall_clock_jumps_by_a_day() {
     life.commits_are_kept().await;
 }
 
-/// An open transaction blocks `read_committed` consumers. Its timeout ignores the wall clock, so after a jump it is late, and reported.
+/// An open transaction blocks `read_committed` consumers. Its timeout ignores the wall clock, so after a jump it is reported as overdue.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_overdue_transaction_is_reported() {
     let clock = FakeClock::new().expect("a clock");
@@ -302,8 +302,8 @@ impl Three {
     }
 }
 
-/// Previously, one wrong clock made retention delete half of a 15-minute-old topic on all three replicas. After the clock was corrected, an
-/// orderly restart deleted more. Only an INFO line reported it.
+/// Previously, one wrong clock made retention delete half of a 15-minute-old topic on all three replicas. After the clock was corrected, a
+/// clean restart deleted more. Only an INFO line reported it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_wrong_clock_among_three_deletes_nothing_and_is_reported() {
     let mut three = Three::begin().await;

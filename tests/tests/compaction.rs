@@ -1,4 +1,4 @@
-//! Compaction, seen over the wire and in the files: the last record of every key stays, and the others are removed.
+//! Compaction, checked over the wire and on disk: the last record of every key is kept, and the others are removed.
 
 use client::admin::{Admin, ConfigChange, NewTopic, Resource};
 use client::cluster::{Cluster, ClusterOptions};

@@ -33,7 +33,7 @@ fn offered_by_bash(line: &[&str]) -> BTreeSet<String> {
 fn bash_completes_commands_and_flags() {
     let nouns = offered_by_bash(&[""]);
     for noun in ["dev", "server", "topic", "group", "cluster", "completion", "man"] {
-        assert!(nouns.contains(noun), "{noun} is missing in {nouns:?}");
+        assert!(nouns.contains(noun), "{noun} is missing from {nouns:?}");
     }
     assert_eq!(offered_by_bash(&["server", "check-c"]), ["check-config".to_owned()].into());
     let flags = offered_by_bash(&["server", "start", "--"]);

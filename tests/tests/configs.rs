@@ -18,10 +18,10 @@ use std::time::Duration;
 const KAFKAS_KEYS: &str = include_str!("../../broker/src/config/testdata/kafka_keys.tsv");
 /// A key for Kafka's own tests, which Kafka does not return either.
 const HIDDEN: &str = "internal.segment.bytes";
-/// Keys that are not in Kafka's list for brokers, because its authorizer and SASL clients read them.
+/// Keys that Kafka's list of broker keys omits, because only its authorizer and SASL clients read them.
 const READ_BY_OTHERS: [&str; 3] =
     ["allow.everyone.if.no.acl.found", "sasl.oauthbearer.header.urlencode", "super.users"];
-/// Marks keys that Kafka does not have, in their descriptions.
+/// The text that marks the description of a key that Kafka does not have.
 const OURS: &str = "Sapwood-specific.";
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -103,7 +103,7 @@ impl Asked {
 fn are_kafkas_and_our_own(all: &BTreeMap<String, Entry>, whose: &str) {
     let (released, other) = (kafkas(whose), kafkas("other"));
     let missing: Vec<&&str> = released.iter().filter(|key| !all.contains_key(**key)).collect();
-    assert_eq!(missing, Vec::<&&str>::new(), "keys of Kafka are missing");
+    assert_eq!(missing, Vec::<&&str>::new(), "Kafka keys are missing");
     let is_kafkas =
         |key: &str| released.contains(key) || other.contains(key) || READ_BY_OTHERS.contains(&key);
     let says_so = |entry: &Entry| {

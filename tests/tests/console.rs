@@ -109,7 +109,7 @@ async fn a_foreign_host_name_that_resolves_to_the_loopback_address_is_rejected()
     assert!(get("localhost", "/").contains(policy));
 }
 
-/// Probes waited in the backlog until the silent connections had timed out. A connection that is open at the end shows that they did not.
+/// Probes used to wait in the backlog until the silent connections timed out. A connection still open at the end proves there was no wait.
 #[test]
 fn silent_connections_do_not_delay_health_checks() {
     let address = SocketAddr::from(([127, 0, 0, 1], free_port()));

@@ -82,7 +82,7 @@ fn the_index_lists_every_page() {
         let is_decision = path.starts_with("docs/decisions");
         assert!(
             is_index || is_decision || named.contains(path),
-            "{} is missing in the index",
+            "{} is missing from the index",
             path.display()
         );
     }

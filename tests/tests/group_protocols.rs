@@ -121,7 +121,7 @@ fn changes(assignor: &str) {
 }
 
 #[test]
-fn a_classic_group_is_only_converted_if_its_assignments_lose_nothing() {
+fn a_classic_group_is_converted_only_if_no_assignment_data_is_lost() {
     let broker = Sapwood::start_with(|properties| {
         properties.set("offsets.topic.num.partitions", "1");
         properties.set("group.initial.rebalance.delay.ms", "0");

@@ -1,4 +1,4 @@
-//! Clients that lie, stall, flood and never read. After each attack, the broker must still serve, and must not have grown too much.
+//! Clients that lie, stall, flood and never read. After each attack, the broker must still serve, and its memory use must stay bounded.
 
 use protocol::StrBytes;
 use protocol::messages::{DescribeGroupsRequest, DescribeQuorumRequest, GroupId};
@@ -61,7 +61,7 @@ impl Siege {
         let Some(pid) = self.broker.pid() else { return };
         let grown = resident_bytes(pid).saturating_sub(self.before);
         println!("the broker has grown by {} KiB after {after}", grown >> 10);
-        // Apache Kafka's heap may grow as it likes.
+        // The limit does not apply to Apache Kafka's heap.
         if self.broker.kind() == Kind::Sapwood {
             assert!(grown < GROWTH_LIMIT, "the broker has grown by {grown} bytes after {after}");
         }
@@ -173,7 +173,7 @@ fn requests_with_invalid_utf_8_are_answered() {
         // The client id `raw` and the group id both get a Latin-1 character as their last byte.
         let client_id = frame.windows(3).position(|bytes| bytes == b"raw").expect("the client id");
         frame[client_id + 2] = 0xe9;
-        let at = frame.iter().position(|byte| *byte == b'@').expect("the client id");
+        let at = frame.iter().position(|byte| *byte == b'@').expect("the group id");
         frame[at] = 0xe9;
         let answer = RawClient::connect(siege.address()).send(&frame);
         let replaced = "caf\u{fffd}".as_bytes();
@@ -220,7 +220,7 @@ fn clients_that_never_read_block_only_themselves() {
         .map(|_| {
             let mut stream = siege.connect();
             stream.set_write_timeout(Some(Duration::from_millis(200))).expect("a write timeout");
-            // Send until the broker stops reading because nothing reads its responses, or until that is enough.
+            // Send until the unread responses make the broker stop reading, or until enough has been sent.
             for _ in 0..100 {
                 if stream.write_all(&many).is_err() {
                     break;

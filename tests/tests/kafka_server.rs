@@ -20,7 +20,7 @@ fn out(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
-/// Settings with a node id that no other broker on this machine has: the port of this one.
+/// Settings whose node id is the broker's port, so that no other broker on this machine has the same id.
 fn settings(dir: &Path) -> (Properties, String) {
     let mut properties = Properties::alone(dir);
     let node = properties.address().port().to_string();

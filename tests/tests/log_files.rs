@@ -1,5 +1,5 @@
-//! `sapwood log dump` and `sapwood log verify`, with intact files and with each kind of damage. And `kafka-dump-log`, which must print the
-//! same as Kafka's own tool for both.
+//! `sapwood log dump` and `sapwood log verify`, with intact files and with each kind of damage. Also `kafka-dump-log`, whose output must
+//! match that of Kafka's own tool in both cases.
 
 use anyhow::Result;
 use client::admin::NewTopic;
@@ -50,7 +50,7 @@ async fn filled() -> Result<Sapwood> {
     Ok(broker)
 }
 
-/// Joins with a member that subscribes to a topic by name and to others by a pattern, which writes a record of each kind.
+/// Adds a member that subscribes to one topic by name and to others by pattern, so that the coordinator writes a record of each kind.
 fn join_consumers(broker: &Sapwood) {
     let text = StrBytes::from_static_str;
     let joins = ConsumerGroupHeartbeatRequest::default()
@@ -175,7 +175,7 @@ async fn every_kind_of_file_is_dumped_as_text_and_json() {
         "epoch 0 from offset 0",
         "topic id ",
     ] {
-        assert!(said.contains(words), "{words:?} is missing in\n{said}");
+        assert!(said.contains(words), "{words:?} is missing from\n{said}");
     }
 
     let dir = kept.folder.parent().expect("the log dir");

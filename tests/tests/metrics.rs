@@ -219,7 +219,7 @@ fn started_with(http: &str) -> (Child, Option<i32>, TempDir) {
 
 #[test]
 fn a_port_in_use_is_a_warning_for_the_default_port_and_an_error_otherwise() {
-    // If another process already has the default port, that serves as well.
+    // It is just as good if another process already holds the default port.
     let _taken = TcpListener::bind((Ipv4Addr::LOCALHOST, 9644));
     let (child, ended, _dir) = started_with("127.0.0.1:9644");
     let said = child.output();
@@ -253,5 +253,5 @@ fn unknown_pages_and_post_requests_are_rejected() {
     let page = get(http, "/metrics").expect("the page");
     assert_eq!(page.header("content-type"), Some("text/plain; version=0.0.4; charset=utf-8"));
     assert!(page.body.contains("\nkafka_brokers 1\n"), "{}", page.body);
-    assert!(!page.body.contains("kafka_server_"), "names of the JMX exporter must be left out");
+    assert!(!page.body.contains("kafka_server_"), "JMX exporter names must be left out");
 }

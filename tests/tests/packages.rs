@@ -101,7 +101,7 @@ fn the_systemd_unit_is_valid_and_hardened() {
         "LogsDirectory=sapwood",
         "Environment=XDG_DATA_HOME=/var/lib",
     ] {
-        assert!(text.lines().any(|each| each == line), "{line} is missing in the unit");
+        assert!(text.lines().any(|each| each == line), "{line} is missing from the unit");
     }
     if Command::new("systemd-analyze").arg("--version").output().is_err() {
         eprintln!("SKIPPED the check of the unit: it needs systemd-analyze");
@@ -143,7 +143,7 @@ fn the_packaged_configuration_starts_a_broker() {
     assert!(broker.stop(LIMIT).expect("sapwood exits").success());
 }
 
-/// The health check asked for the state of the whole cluster, so that healthy containers were replaced.
+/// The health check used to test the whole cluster, which caused healthy containers to be replaced.
 #[test]
 fn the_health_check_of_the_container_only_depends_on_its_own_broker() {
     let image = fs::read_to_string(workspace().join("packaging/Containerfile")).expect("the file");
@@ -185,5 +185,5 @@ fn the_health_check_of_the_container_only_depends_on_its_own_broker() {
         .set("http.listener", &format!("127.0.0.1:{port}"));
     let _alone = Sapwood::launch(&properties, Command::new(&program)).expect("sapwood starts");
     wait::until("a healthy broker", LIMIT, || (check() == Some(0)).then_some(()))
-        .expect("it lives");
+        .expect("the broker is healthy");
 }

@@ -1,4 +1,4 @@
-//! Three brokers on separate virtual hosts, whose network fails silently, and whose disks fail, while clients write and read. The last
+//! Three brokers on separate virtual hosts suffer silent network failures and disk failures while clients write and read. The last
 //! tests are random walks through all faults.
 
 use std::collections::BTreeSet;
@@ -14,7 +14,7 @@ use sapwood_tests::trial::{FAILOVER_MAX, HEALED_MAX, SESSION, Trial, impatient};
 
 const LEADER: Host = Host(1);
 
-/// Longer than a session, so that other brokers have certainly taken over.
+/// Longer than the session timeout, so that other brokers have certainly taken over.
 const WHILE: Duration = Duration::from_secs(SESSION.as_secs() + 3);
 
 /// Sends one record with `acks=all`, and returns the error code.
@@ -111,7 +111,7 @@ fn leads_with_a_full_disk(trial: &mut Trial) -> usize {
     after
 }
 
-/// Previously, it refused all writes until an operator freed space.
+/// Previously, the leader refused all writes until an operator freed space.
 #[test]
 fn a_leader_whose_disk_is_full_is_replaced() {
     let Some(mut trial) = Trial::begin("the full disk of the leader") else { return };
@@ -203,7 +203,7 @@ impl Idle {
         wait::until(what, FAILOVER_MAX, is_so).expect("in time");
     }
 
-    /// Checks that the replicas on the broken disk leave the ISR, and that it then stays the same.
+    /// Checks that the replicas on the broken disk leave the ISR, and that the ISR then stays the same.
     fn replicas_leave_once(&self) {
         self.await_under_replicated("replicas on that disk to leave the ISR", |count| count > 0.0);
         wait::pause(SESSION);
@@ -265,7 +265,7 @@ fn a_hanging_disk_blocks_neither_new_leaders_nor_retention_on_the_other_disk() {
     idle.replicas_come_back();
 }
 
-/// Previously, it blocked all clients.
+/// Previously, such a leader blocked all clients.
 #[test]
 fn a_leader_whose_disk_hangs_is_replaced() {
     let Some(mut trial) = Trial::begin("the hanging disk of the leader") else { return };

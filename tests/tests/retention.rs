@@ -131,7 +131,7 @@ async fn segments_with_only_old_records_are_deleted() {
     let day = DAY_MS.to_string();
     let kept = Retained::with(&[("retention.ms", &day)]).await;
     let now = wait::wall_ms();
-    // A segment is as young as its youngest record, so one with both kinds of records stays.
+    // A segment's age is that of its newest record, so a segment with both old and new records is kept.
     kept.write(SIX_SEGMENTS, "old", now - 2 * DAY_MS).await;
     kept.write(20, "new", now).await;
     let newest = SIX_SEGMENTS as i64;

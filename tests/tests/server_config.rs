@@ -73,7 +73,7 @@ fn all_errors_are_reported_at_once_with_fixes() {
         "note: num.io.threads=16 (",
         "server.properties: 5 errors\n",
     ] {
-        assert!(said.err.contains(told), "{told:?} is missing in\n{}", said.err);
+        assert!(said.err.contains(told), "{told:?} is missing from\n{}", said.err);
     }
 }
 
@@ -152,7 +152,7 @@ fn a_key_is_explained() {
         "log.retention.minutes, log.retention.hours",
         "SAPWOOD_LOG_RETENTION_MS",
     ] {
-        assert!(said.out.contains(told), "{told:?} is missing in\n{}", said.out);
+        assert!(said.out.contains(told), "{told:?} is missing from\n{}", said.out);
     }
     let both = sapwood(&["server", "config", "explain", "compression.type", "-o", "json"]);
     let owners: Vec<Value> =

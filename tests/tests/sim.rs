@@ -49,7 +49,7 @@ fn run_all(seeds: std::ops::Range<u64>, scale: Scale) -> Vec<Outcome> {
         let note = |outcome: &Outcome| {
             if let Some(first) = outcome.violations.first() {
                 broken.fetch_add(1, Ordering::Relaxed);
-                // With `--nocapture`, a long search shows its finds at once.
+                // With `--nocapture`, a long search prints each failure as soon as it is found.
                 println!("seed {}: {first}", outcome.seed);
             }
         };
@@ -131,7 +131,7 @@ fn judge(
     (seeds == *usual).then_some(struck)
 }
 
-/// The end of the slow tier's seeds, of which the gate runs the first ones.
+/// The end of the slow tier's range of seeds. The gate runs only the start of that range.
 const ALL_SEEDS: u64 = 10_000;
 
 #[test]

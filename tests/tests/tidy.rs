@@ -41,7 +41,7 @@ fn every_supported_key_is_read_or_listed() {
     }
     let listed = unread::listed(&std::fs::read_to_string(&path).expect("read the list"));
     let fresh: Vec<&String> = unread.difference(&listed).collect();
-    assert!(fresh.is_empty(), "{fresh:?} are not read: read them, or mark them as without effect");
+    assert!(fresh.is_empty(), "{fresh:?} are not read: read them, or mark them as ineffective");
     let stale: Vec<&String> = listed.difference(&unread).collect();
     assert!(stale.is_empty(), "{stale:?} are read: remove them from the list");
 }

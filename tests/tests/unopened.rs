@@ -1,5 +1,5 @@
-//! A log that cannot be opened at startup: nothing is created in its place, nothing is lost, and it is served once it can be opened. And a
-//! log with missing records: the others are served, and the loss is reported.
+//! A log that cannot be opened at startup: nothing is created in its place, nothing is lost, and it is served once it can be opened. Also a
+//! log with missing records: the remaining records are served, and the loss is reported.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -112,7 +112,7 @@ async fn the_checkpoints_of_a_log_survive_a_broker_that_could_not_open_it() {
     assert_eq!((shut.extent().await, shut.folders()), (Some(EXTENT), 1));
 }
 
-/// Previously, the file was shorter than before, but nothing reported a problem.
+/// Previously, a file could become shorter without the broker reporting a problem.
 #[tokio::test]
 async fn missing_records_at_the_end_of_a_log_are_reported() {
     let http: SocketAddr = (Ipv4Addr::LOCALHOST, free_port()).into();

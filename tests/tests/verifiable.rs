@@ -72,7 +72,7 @@ fn counts<'a>(members: impl IntoIterator<Item = &'a Child>) -> BTreeMap<(u64, u6
     counts
 }
 
-/// Settings with which a killed member is noticed soon.
+/// Settings that quickly detect a killed member.
 fn impatient(properties: &mut Properties) {
     properties
         .set("group.consumer.min.session.timeout.ms", "6000")

@@ -21,13 +21,13 @@ impl<'a> Reader<'a> {
         Ok(i32::from_be_bytes(self.bytes(4)?.try_into()?))
     }
 
-    /// Reads a string with its length before it. A null string counts as empty.
+    /// Reads a length-prefixed string. A null string counts as empty.
     pub(crate) fn string(&mut self) -> Result<&'a [u8]> {
         let length = self.i16()?;
         self.bytes(usize::try_from(length).unwrap_or_default())
     }
 
-    /// Reads bytes with their length before them. Null counts as empty.
+    /// Reads length-prefixed bytes. Null counts as empty.
     pub(crate) fn blob(&mut self) -> Result<&'a [u8]> {
         let length = self.i32()?;
         self.bytes(usize::try_from(length).unwrap_or_default())

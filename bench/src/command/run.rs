@@ -25,7 +25,7 @@ use crate::result::RunInfo;
 use crate::verify::SEAL_LEN;
 use crate::workload::{Content, Sizes, Workload};
 
-/// The time that readers wait for records that were written but not read yet.
+/// How long readers wait for records that have been written but not yet read.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// A backlog counts as drained when at most this many records are left.
 const BACKLOG_LEFT: f64 = 1000.0;
@@ -203,7 +203,7 @@ fn run_info(workload: &OmbWorkload, driver: &Driver) -> RunInfo {
     }
 }
 
-/// Finds a payload file. OpenMessaging's workloads give its path relative to the root of their repository, one level above them.
+/// Finds a payload file. In OpenMessaging's workloads, its path is relative to the repository root, one level above the workload file.
 fn find(workload: &Path, file: &str) -> Option<PathBuf> {
     let dir = workload.parent().unwrap_or(Path::new("."));
     let places = [PathBuf::from(file), dir.join(file), dir.join("..").join(file)];

@@ -106,7 +106,7 @@ fn verdict(outcome: &Outcome) -> Result<(), Failure> {
     }
 }
 
-/// Returns a random ID for a run, which its records contain.
+/// Returns a random ID for a run, which is embedded in its records.
 pub(super) fn run_id() -> u64 {
     rand::rng().random()
 }

@@ -64,8 +64,8 @@ impl TopicArgs {
     }
 }
 
-/// Creates topics, and waits until they can be found: Kafka's brokers learn of them a little after the request. Topics that already exist
-/// are accepted.
+/// Creates topics, and waits until they appear in the metadata, since Kafka's brokers learn of them with a short delay.
+/// Topics that already exist are accepted.
 pub(super) async fn create(cluster: &Cluster, topics: &[NewTopic]) -> Result<(), Failure> {
     let admin = Admin::new(cluster.clone());
     for (_, created) in admin.create_topics(topics, false).await? {

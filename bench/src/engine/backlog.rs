@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use super::plan::Backlog;
 
-/// The maximum time without progress. Producers take the same time to give up on a broker that is gone.
+/// The maximum time without progress. Producers give up on an unreachable broker after the same time.
 const STALL_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// An instruction to readers and writers.
@@ -56,7 +56,7 @@ pub(super) struct BacklogPhases {
 }
 
 impl BacklogPhases {
-    /// Creates a backlog that starts to grow at `begins`. When it is drained, readers and writers continue for the time `holds`.
+    /// Creates a backlog that starts to grow at `begins`. Once it is drained, the run continues for the duration `holds`.
     pub(super) fn new(backlog: Backlog, begins: Duration, holds: Duration) -> Self {
         let furthest = (0, Duration::ZERO);
         Self { backlog, begins, holds, phase: Phase::Before, furthest }

@@ -89,7 +89,7 @@ impl Driver {
         slots
     }
 
-    /// Hands over the next record. Returns `false` if the run ended before there was room for it, or the producer can write no more.
+    /// Hands over the next record. Returns `false` if the run ended before there was room for it, or the producer can no longer write.
     fn write(&self, start: Start, slot: &mut ProducerSlot, due: Duration, now: Duration) -> bool {
         if let Some(transactions) = &mut slot.transactions
             && let Err(error) = transactions.enter(&slot.producer, now)
@@ -117,15 +117,15 @@ impl Driver {
         }
     }
 
-    /// Ends the producer's transaction, if one is open. Returns `false` if the producer can write no more.
+    /// Ends the producer's transaction, if one is open. Returns `false` if the producer can no longer write.
     fn end_transaction(&self, slot: &mut ProducerSlot) -> bool {
         slot.transactions.as_mut().is_none_or(|transactions| {
             transactions.end(&slot.producer, &self.control, &self.recorder, &self.runtime)
         })
     }
 
-    /// Counts records that were due before the end but not sent as failed. Otherwise, a broker that is slower than the rate would be judged
-    /// only by the records that it accepted.
+    /// Reports a failure for each record that was due before the end but never sent. Otherwise, a broker that cannot
+    /// keep up with the rate would be judged only by the records that it accepted.
     fn report_omitted(&self, start: Start, slots: &[ProducerSlot]) {
         let Some(end) = self.end.filter(|end| start.elapsed() >= *end) else { return };
         let due = self.pace.due_before(end).min(self.count);

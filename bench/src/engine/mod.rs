@@ -108,7 +108,7 @@ pub async fn run(
     let reader_pool = match &plan.reading {
         Some(reading) => read(plan, reading, &control, readers_work, signals).await?,
         None => {
-            // Without readers, reading is already done.
+            // If there are no readers, reading counts as done.
             drop(readers_work);
             ReaderPool::default()
         }

@@ -33,7 +33,7 @@ pub(super) struct RunMonitor<'a> {
     phases: Option<BacklogPhases>,
     /// The current interval.
     current: Interval,
-    /// The resources that this process and the broker had used before it.
+    /// The resource usage of this process and of the broker at the start of the current interval.
     used: (Usage, Option<Usage>),
     rows: Vec<Row>,
     total: Total,
@@ -133,7 +133,7 @@ impl<'a> RunMonitor<'a> {
         self.has_begun() && self.current.ended >= self.interval_end()
     }
 
-    /// Returns whether the interval has begun. In a run that only reads, it begins with a read, since silence may be the end of the topic.
+    /// Returns whether the interval has begun. In a read-only run, it begins with its first read, since the topic may have no more records.
     fn has_begun(&self) -> bool {
         !self.only_reads() || self.current.is_warmup || self.current.stats.reading.is_some()
     }
@@ -173,7 +173,7 @@ impl<'a> RunMonitor<'a> {
         self.current.broker = broker.zip(self.used.1).map(|(broker, before)| broker.since(before));
     }
 
-    /// Returns the number of records that readers have left, out of those that this run wrote or those that the broker has.
+    /// Returns the number of unread records: of those that this run wrote or, in a read-only run, of those on the broker.
     fn left_to_read(&self) -> Option<u64> {
         match self.only_reads() {
             true => Some(self.reader_pool.lag()),
@@ -247,7 +247,7 @@ impl<'a> RunMonitor<'a> {
         }
     }
 
-    /// Reports unread records: silence is the end of a topic only if nothing is left.
+    /// Reports unread records as errors: an idle timeout only means the end of the topic if there is no lag.
     fn report_unread(&mut self) {
         let left = self.left_to_read().unwrap_or(0);
         let errors = &mut self.total.stats;
@@ -264,7 +264,7 @@ impl<'a> RunMonitor<'a> {
         is_last: bool,
     ) -> Result<(), Failure> {
         if self.only_reads() && !self.current.is_warmup {
-            // The silence after the last read belongs to the next interval, if there is one.
+            // The idle time after the last read belongs to the next interval, if there is one.
             self.current.lasts(self.current.began(), self.silent_since);
         }
         let is_warmup = self.current.ended < self.plan.warmup;

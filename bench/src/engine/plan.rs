@@ -16,7 +16,7 @@ use crate::workload::Workload;
 /// The parameters of a run.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// The run ID, which its records contain.
+    /// The run ID, which is embedded in the records.
     pub run: u64,
     /// The cluster. Each producer and consumer connects on its own.
     pub cluster: ClusterOptions,

@@ -25,7 +25,7 @@ use crate::verify::Verifier;
 const POLL: Duration = Duration::from_millis(100);
 /// The poll timeout while the consumer has no position yet. The measurement begins with the poll that returns the first records.
 const POLL_WITHOUT_POSITION: Duration = Duration::from_millis(10);
-/// The pause after an error that will not clear up immediately.
+/// The backoff after an error that will not clear up immediately.
 const ERROR_BACKOFF: Duration = Duration::from_millis(250);
 
 /// The verifiers of all subscriptions.
@@ -211,7 +211,7 @@ impl ReadingLane {
     fn report_positions(&self, consumer: &Consumer, reported: usize) -> usize {
         let assignment = consumer.assignment();
         let now = assignment.iter().filter(|p| consumer.position(p).is_some()).count();
-        // In this order, the sum never exceeds the actual number.
+        // Subtract first, so that the sum never exceeds the actual number.
         self.recorder.positioned.fetch_sub(reported, Ordering::Relaxed);
         self.recorder.positioned.fetch_add(now, Ordering::Relaxed);
         now

@@ -18,7 +18,7 @@ impl ProducerShare {
         (0..producers).map(move |producer| Self { producer, producers })
     }
 
-    /// Returns the number of the producer's `own`-th record among all records of the run.
+    /// Converts the producer's own record number to the record's number within the whole run.
     pub(super) fn number(self, own: u64) -> u64 {
         own * u64::from(self.producers) + u64::from(self.producer)
     }

@@ -5,8 +5,8 @@
 //!                                      └───────► abort ──► its records must not be read, and their numbers are reused
 //! ```
 //!
-//! In a verified run, one transaction in ten is aborted on purpose. Since record numbers are reused, those of all committed records have no
-//! gaps, and a missing or duplicate number means that something is wrong.
+//! In a verified run, one transaction in ten is aborted on purpose. Its record numbers are reused, so the committed
+//! records are numbered without gaps, and a missing or duplicate number means that something is wrong.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -52,7 +52,7 @@ enum Ended {
     Committed,
     /// Aborted on purpose, or because of this error.
     Aborted(Option<Error>),
-    /// The outcome is unknown, and the producer can write no more.
+    /// The outcome is unknown, and the producer can no longer write.
     Unknown(Error),
 }
 
@@ -102,7 +102,7 @@ impl Transactions {
         NumberSet::below(self.committed)
     }
 
-    /// Ends the open transaction. Returns `false` if the producer can write no more. Blocks the thread.
+    /// Ends the open transaction. Returns `false` if the producer can no longer write. Blocks the thread.
     pub(super) fn end(
         &mut self,
         producer: &Arc<Producer>,
@@ -112,7 +112,7 @@ impl Transactions {
     ) -> bool {
         let Some(open) = self.open.take() else { return true };
         let commits = !self.is_aborted() && !open.is_spoiled;
-        // This runs on the producer's own thread. Otherwise, each step would wake up this one.
+        // Run this on the producer's I/O thread. Otherwise, each step would have to wake the driver thread.
         let task = runtime.spawn(end(Arc::clone(producer), commits));
         let ended = runtime.block_on(task).unwrap_or(Ended::Unknown(Error::Closed));
         let took = control.elapsed().saturating_sub(open.began);

@@ -5,9 +5,9 @@
 //!  wait until due ─► make ─► try_post ─►  queues ─► sockets ─► watch ─► recorder
 //! ```
 //!
-//! The driver is a thread rather than a task, because a runtime's timer is only accurate to a millisecond, unlike the kernel's, and because
-//! a record costs less than a task switch. The producers' own tasks share a single thread, since tasks that wake each other across cores
-//! wait longer for that than for the broker.
+//! The driver is a thread rather than a task for two reasons: a runtime's timer is only accurate to a millisecond,
+//! unlike the kernel's, and a task switch costs more than writing a record. The producers' own tasks share a single
+//! thread, because a wake-up across cores takes longer than the broker's response.
 
 use std::sync::Arc;
 use std::thread::{Builder, JoinHandle};

@@ -1,4 +1,4 @@
-//! Events: the JSON lines with which Kafka's system tests follow a verifiable client.
+//! Events: the JSON lines that Kafka's system tests read to track a verifiable client.
 
 use cli::kafka_scripts::Screen;
 use serde_json::{Value, json};

@@ -33,8 +33,8 @@ pub(super) const fn max_messages(help: &'static str) -> Arg {
     Arg::value(&["--max-messages"], "MAX-MESSAGES", help).of(Type::Integer).defaults_to("-1")
 }
 
-/// Returns the job for a command line, or the exit code if there is nothing to do. `properties` fails if the command line is wrong, and
-/// `job` if the client cannot be created.
+/// Returns the job for a command line, or the exit code if there is nothing to do. `properties` fails if the command
+/// line is invalid, and `job` fails if the client cannot be created.
 pub(super) fn begin<J>(
     words: &[String],
     parser: &Parser,

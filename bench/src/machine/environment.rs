@@ -74,7 +74,7 @@ impl Environment {
     /// Adds the properties of the cluster.
     ///
     /// # Errors
-    /// If the cluster does not return its brokers. A broker that does not reveal its configuration is not an error.
+    /// If the cluster does not return its brokers. It is not an error if a broker's configuration cannot be read.
     pub async fn with_cluster(
         mut self,
         cluster: &Cluster,

@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_nearest_mount_counts() {
+    fn the_innermost_mount_is_used() {
         let mounts = "/dev/a / ext4 rw,relatime 0 0\ntmpfs /data tmpfs rw 0 0\n/dev/b /data xfs rw,noatime 0 0\n";
         let at = |path: &str| file_system(mounts, Path::new(path));
         assert_eq!(at("/data/kafka").as_deref(), Some("xfs (rw,noatime)"));

@@ -1,7 +1,7 @@
 //! The machine on which a run takes place.
 //!
 //! Figures are worthless without their environment: [`Environment`] contains what a reader must know to trust or reproduce them.
-//! [`BrokerProcess`] is the broker's process, if it runs on the same machine. Its resource usage belongs next to the clients' measurements.
+//! [`BrokerProcess`] is the broker's process, if it runs on the same machine. Results include its resource usage as well as the clients'.
 
 mod broker_process;
 mod environment;

@@ -1,7 +1,7 @@
 //! Measurements: the records written and read in some period, and their latencies.
 //!
-//! Each lane of a run fills a [`Stats`], which the monitor regularly replaces with an empty one. There are four times for each record, each
-//! in a histogram with three digits from 1 µs to ten minutes:
+//! Each lane of a run fills a [`Stats`], which the monitor regularly replaces with an empty one. Each record has four
+//! latencies, and each latency has a histogram with three significant digits, from 1 µs to ten minutes:
 //!
 //! ```text
 //!   due ── delay ──► handed to the client ── service ──► acknowledged
@@ -9,8 +9,8 @@
 //!    └───────────── end to end ─────────────────────────────► read
 //! ```
 //!
-//! In a closed loop, a record is due when it is handed over. There is no delay then, service and response time are the same, and only the
-//! response time is stored.
+//! In a closed loop, a record is due when it is handed over. The delay is then zero and the service time equals the
+//! response time, so only the response time is stored.
 
 mod digest;
 mod interval;

@@ -100,7 +100,7 @@ consumerConfig: |
     }
 
     #[test]
-    fn a_driver_for_something_else_is_refused() {
+    fn a_driver_for_another_system_is_rejected() {
         assert!(Driver::read("driverClass: x.PulsarBenchmarkDriver\n").is_err());
     }
 }

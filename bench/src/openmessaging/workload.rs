@@ -124,7 +124,7 @@ impl OmbWorkload {
     /// Parses a workload file, with the values in `set` instead of its own. Also returns the keys that this tool ignores.
     ///
     /// # Errors
-    /// If the text is not a workload file, or its values make no sense.
+    /// If the text is not a workload file, or its values are invalid.
     pub fn read(text: &str, set: &[(String, String)]) -> Result<(Self, Vec<String>), InvalidFile> {
         let (workload, unknown_keys): (Self, _) = parse(text, KNOWN, set)?;
         workload.check()?;

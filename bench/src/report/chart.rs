@@ -136,7 +136,7 @@ impl Chart {
     }
 }
 
-/// The quantiles that have a line over time.
+/// The quantiles that are plotted over time.
 const CHARTED_QUANTILES: [f64; 4] = [0.50, 0.95, 0.99, 0.999];
 /// The percentiles that the latency distribution shows.
 const PERCENTS: [f64; 8] = [0.0, 50.0, 75.0, 90.0, 95.0, 99.0, 99.9, 99.99];

@@ -31,7 +31,7 @@ impl Scale {
         ((number - self.min) / (self.max - self.min)).clamp(0.0, 1.0)
     }
 
-    /// Returns round numbers at equal distances.
+    /// Returns the ticks: evenly spaced round numbers.
     pub(super) fn marks(self) -> Vec<f64> {
         let step = step((self.max - self.min) / 4.0);
         let first = (self.min / step).ceil() as i64;

@@ -209,7 +209,7 @@ fn aggregated(name: &str) -> String {
     format!("aggregated{}{rest}", first.to_uppercase())
 }
 
-/// Returns the curve of all quantiles: each percentage, and the latency that this share did not exceed.
+/// Returns the latency distribution: each percentile with its latency.
 fn quantiles(latencies: &Latencies, per_ms: f64) -> Value {
     let histogram = latencies.histogram();
     let points = histogram.iter_quantiles(5).map(|point| {

@@ -111,7 +111,7 @@ fn write_head(file: &mut impl Write) -> std::io::Result<()> {
         .map(drop)
 }
 
-/// Writes an entry. The library's writer borrows its file permanently, so each entry gets its own writer, whose header is omitted.
+/// Writes an entry. The library's writer borrows the file for its lifetime, so each entry gets its own writer, without a header.
 fn write_entry(
     file: &mut impl Write,
     Period { began, ended }: Period,

@@ -10,7 +10,7 @@ use crate::latency::Latencies;
 use crate::machine::{BrokerProcess, Usage};
 use crate::measure::{Digest, QUANTILES, Tally, Total};
 
-/// Prints Kafka's last line, followed by a table of all latencies and the resources that the run used.
+/// Prints the summary line of Kafka's tool, followed by a table of all latencies and the resources that the run used.
 pub(crate) fn print_summary(
     out: &mut (dyn Write + Send),
     outcome: &Outcome,
@@ -78,7 +78,7 @@ fn print_phases(out: &mut (dyn Write + Send), phases: &[(String, Total)]) -> io:
     table.print(out)
 }
 
-/// Formats a share such as `0.999` as `99.9th`.
+/// Formats a quantile such as `0.999` as `99.9th`.
 pub(crate) fn percent(share: f64) -> String {
     let text = format!("{:.2}", share * 100.0);
     format!("{}th", text.trim_end_matches('0').trim_end_matches('.'))
@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn percents_have_no_more_digits_than_they_need() {
+    fn percentiles_have_no_more_digits_than_they_need() {
         let all: Vec<String> = QUANTILES.iter().map(|(_, share)| percent(*share)).collect();
         assert_eq!(all, ["50th", "75th", "90th", "95th", "99th", "99.9th", "99.99th"]);
     }

@@ -35,7 +35,7 @@ pub struct ProducerKey {
 /// The records seen from each producer.
 #[derive(Clone, Debug, Default)]
 pub struct Verifier {
-    /// The run whose records count. `None` if those of every run count.
+    /// The run whose records are verified; `None` for all runs.
     run: Option<u64>,
     producers: BTreeMap<ProducerKey, ProducerHistory>,
     corrupt: u64,
@@ -57,7 +57,7 @@ struct ProducerHistory {
 /// The findings of a verifier.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Verdict {
-    /// The number of different records with a valid seal.
+    /// The number of distinct records with a valid seal.
     pub verified: u64,
     /// The number of missing records. It is unknown if only a part was read.
     pub lost: Option<u64>,
@@ -154,7 +154,7 @@ impl Verifier {
         self.producers.entry(producer_key).or_default().written = Some(numbers.clone());
     }
 
-    /// Returns the verdict if everything was read. If its writes are unknown, a producer is assumed to have left no gaps.
+    /// Returns the verdict, assuming that everything was read. A producer whose writes are unknown is assumed to have left no gaps.
     pub fn verdict(&self) -> Verdict {
         let lost = Some(self.producers.values().map(ProducerHistory::lost).sum());
         let Self { corrupt, aborted, foreign, .. } = *self;

@@ -1,4 +1,4 @@
-//! Sets of record numbers, stored as ranges, which are few as long as few numbers are missing.
+//! Sets of record numbers, stored as ranges. This is compact as long as few numbers are missing.
 
 use std::collections::BTreeMap;
 

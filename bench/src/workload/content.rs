@@ -1,8 +1,8 @@
 //! Content: the bytes in values.
 //!
-//! Random bytes are expensive to generate, and make no difference to a broker's network. So a few megabytes are generated once, and values
-//! are slices of them. They do make a difference to compression: the entropy determines how well values can be compressed, or a file
-//! provides real ones.
+//! Random bytes are expensive to generate, and the content does not affect a broker's network load. So a few megabytes
+//! are generated once, and values are slices of them. The content does affect compression: the entropy determines how
+//! well generated values compress. Alternatively, a file can provide real values.
 
 use std::io;
 use std::path::Path;
@@ -22,14 +22,14 @@ pub enum Content {
         /// The share of random bytes.
         entropy: f64,
     },
-    /// One of these at random. The workload's sizes do not apply.
+    /// One of these values, chosen at random. The workload's sizes do not apply.
     Given(Vec<Bytes>),
 }
 
 /// The data from which values are taken. Clones share the bytes, so more producers need no more memory.
 #[derive(Clone, Debug)]
 pub enum Pool {
-    /// Consecutive slices of these bytes. At the end, they begin again at another position.
+    /// Consecutive slices of these bytes. After reaching the end, slicing restarts at a different position.
     Generated {
         /// The bytes.
         all: Bytes,
@@ -112,7 +112,7 @@ mod tests {
         for (entropy, least, most) in [(0.0, 1.0, 1.0), (0.5, 0.45, 0.55), (1.0, 0.0, 0.01)] {
             let Pool::Generated { all: bytes, .. } = (Content::Generated { entropy }).pool(100, 1)
             else {
-                panic!("it is made")
+                panic!("the pool is not generated")
             };
             let same = bytes.iter().filter(|byte| **byte == b'x').count();
             let share = same as f64 / bytes.len() as f64;

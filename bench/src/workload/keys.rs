@@ -20,7 +20,7 @@ pub enum Keys {
     Cycle(u64),
     /// This number of keys, all equally likely.
     Random(u64),
-    /// This number of keys, the n-th with a likelihood proportional to 1/n: a few keys have most of the records.
+    /// This number of keys, the n-th with a probability proportional to 1/n: a few keys get most of the records.
     Zipf(u64),
 }
 

@@ -1,7 +1,7 @@
 //! A workload: the records to send, without their rate and destination.
 //!
-//! Everything depends on the seed: two runs of the same workload send the same records, and so do the runs against two brokers that are
-//! compared.
+//! The seed determines all records: two runs of the same workload send the same records, so their results can be
+//! compared across brokers.
 
 mod content;
 mod keys;
@@ -118,7 +118,7 @@ mod tests {
     fn given_values_determine_the_mean_size() {
         let content = Content::Given(vec![Bytes::from_static(b"ten bytes."), Bytes::new()]);
         assert_eq!(Workload { content, ..workload(1) }.mean_size(), 5.0);
-        assert_eq!(workload(1).mean_size(), 1005.0, "and otherwise their sizes do");
+        assert_eq!(workload(1).mean_size(), 1005.0, "otherwise the size range does");
     }
 
     #[test]

@@ -9,9 +9,9 @@ use rand_distr::Zipf;
 
 use crate::quantity::Bytes;
 
-/// The distance between sizes that follow Zipf's law, which is also the most frequent size.
+/// The step between Zipf-distributed sizes. It is also the smallest and most frequent size.
 const STEP: usize = 64;
-/// The default for the largest of these sizes.
+/// The default maximum of Zipf-distributed sizes.
 const ZIPF_MAX: usize = 64 << 10;
 
 /// A distribution of sizes, in bytes.
@@ -21,8 +21,8 @@ pub enum Sizes {
     Fixed(usize),
     /// All sizes between these two are equally likely.
     Between(usize, usize),
-    /// Mostly small and occasionally large, as events and documents are: the n-th multiple of 64 bytes has a likelihood proportional to
-    /// 1/n, up to this size.
+    /// Mostly small and occasionally large, like events and documents: the n-th multiple of 64 bytes has a probability
+    /// proportional to 1/n, up to this size.
     Zipf(usize),
 }
 

@@ -1,7 +1,7 @@
 //! The gate: authorizes a request before its handler runs.
 //!
 //! Items that the client may not access are removed from the request, so the handler never sees them, and their error is the same
-//! whether they exist or not. A response that lists resources is reduced to those that the client may see.
+//! whether they exist or not. A response that lists resources is filtered to those that the client may see.
 
 use protocol::message::RequestBody;
 

@@ -1,4 +1,4 @@
-//! Access to a node's broker for its controller listener.
+//! Gives a node's controller listener access to the node's broker.
 
 use std::sync::{Arc, OnceLock, Weak};
 
@@ -9,8 +9,8 @@ use super::{Dispatcher, Peer, RawResponse};
 use crate::node::Broker;
 use crate::node::audit::Interface;
 
-/// The broker that serves admin requests. It exists once its node has joined a cluster, and is dropped with the
-/// node. Raft messages do not need it, or the cluster could never form. Clones share the broker.
+/// The broker that serves admin requests. It exists once its node has joined a cluster, and is dropped with
+/// the node. Raft messages must not depend on it, or the cluster could never form. Clones share the broker.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BrokerHandle(Arc<OnceLock<Weak<Broker>>>);
 

@@ -23,8 +23,8 @@ pub(super) trait Api:
 {
     /// The versions that are served.
     const VERSIONS: RangeInclusive<i16>;
-    /// The maximum number of elements in all lists of a request together. An element takes a few bytes, but its result may take
-    /// a thousand times as many. The default is enough for all partitions of a broker and their topics.
+    /// The maximum total number of elements in the lists of a request. An element takes a few bytes, but its result
+    /// may take a thousand times as many. The default is enough for all partitions of a broker and their topics.
     const ITEMS_MAX: usize = 120_000;
     /// True if controller listeners serve the API too, for administrators (KIP-919).
     const ON_CONTROLLERS: bool = false;

@@ -5,7 +5,7 @@ use protocol::StrBytes;
 use crate::controller::{Ask, Refusal};
 use crate::node::Broker;
 
-/// Submits the items that have not been refused yet to the controller. Returns an outcome for each item, in the order of `asked`.
+/// Submits to the controller the items that have not been refused yet. Returns an outcome for each item, in the order of `asked`.
 pub(super) async fn decide<T, A, R>(
     broker: &Broker,
     asked: Vec<Result<T, Refusal>>,

@@ -1,4 +1,4 @@
-//! The meter of a request: charges it to the client's quotas, and determines how long the client is throttled.
+//! Request metering: charges a request to the client's quotas, and determines how long the client is throttled.
 
 use std::sync::Arc;
 

@@ -34,7 +34,7 @@ pub(super) const CLUSTER: Operations = Operations(
 );
 
 impl Operations {
-    /// The value if the client did not request the operations.
+    /// The value to return if the client did not request the authorized operations.
     pub(super) const NOT_REQUESTED: Self = Self(i32::MIN);
 
     /// Returns the operations if the client has requested them.

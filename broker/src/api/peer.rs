@@ -69,7 +69,7 @@ pub(crate) struct Peer {
     pub(crate) listener: Arc<str>,
     /// The type of node behind that listener.
     pub(crate) endpoint_type: EndpointType,
-    /// Counts the connection for its client library, if the client has named it in ApiVersions (KIP-511).
+    /// Counts the connection in the metrics of its client library, if the client has named one in ApiVersions (KIP-511).
     pub(crate) software: Option<SoftwareGuard>,
     /// The state of its login.
     pub(crate) login: Login,
@@ -135,12 +135,12 @@ impl Peer {
         self.login.session().is_some() || self.tls_principal.get().is_some()
     }
 
-    /// Returns the peer for a listener that requires SASL.
+    /// Marks the peer as connected to a listener that requires SASL.
     pub(crate) fn requiring_login(self, auth: Arc<ListenerAuth>) -> Self {
         Self { login: Login::required(auth), ..self }
     }
 
-    /// Returns the peer for a controller listener.
+    /// Marks the peer as connected to a controller listener.
     pub(crate) fn on_controller_listener(self) -> Self {
         Self { endpoint_type: EndpointType::Controllers, ..self }
     }

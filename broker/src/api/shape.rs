@@ -167,7 +167,7 @@ pub(super) fn push<T: Default>(list: &mut Vec<T>) -> &mut T {
     list.last_mut().expect("just pushed")
 }
 
-/// Returns a filter that passes each name once, so that a response has one result for it.
+/// Returns a filter that accepts each name only once, so that a response has one result per name.
 pub(super) fn once<T, K: Eq + Hash>(name: impl Fn(&T) -> K) -> impl FnMut(&T) -> bool {
     let mut seen = HashSet::new();
     move |item| seen.insert(name(item))

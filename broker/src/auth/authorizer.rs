@@ -74,7 +74,7 @@ impl Authorizer {
             || has_acls() && self.allows(acls, requester, Operation::ClusterAction, cluster)
     }
 
-    /// Returns whether `requester` may do this to at least one possible resource of this type. A deny entry for all resources wins.
+    /// Returns whether `requester` may perform the operation on at least one possible resource of this type. A wildcard deny entry wins.
     pub fn allows_any(
         &self,
         acls: &Acls,

@@ -18,7 +18,7 @@ pub(crate) fn secret(key: &Secret, id: &str) -> Vec<u8> {
 #[derive(Debug, Default)]
 pub(crate) struct TokenIndex {
     indexed: Tokens,
-    /// The token ids by a digest of their secrets, so that the duration of a search reveals nothing about a secret.
+    /// Token ids, keyed by a digest of their secrets, so that the duration of a lookup reveals nothing about a secret.
     ids: BTreeMap<Vec<u8>, Arc<str>>,
 }
 

@@ -156,7 +156,7 @@ impl Login {
         Ok(())
     }
 
-    /// Returns the mechanism of the exchange that is in progress, and the user that the client claims to be with this token.
+    /// Returns the mechanism of the exchange in progress, and the user name that the client claims in this token.
     pub fn claim(&self, token: &[u8]) -> Option<(Mechanism, Option<String>)> {
         let Self::Pending { chosen: Some((_, mechanism, exchange)), .. } = self else {
             return None;

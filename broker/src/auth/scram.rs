@@ -136,8 +136,8 @@ impl Challenged {
     }
 }
 
-/// Returns the credential reported for an unknown user. It matches no password. It is the same each time, like a real one,
-/// because it is derived from a secret that every broker has: the key of an existing user.
+/// Returns a decoy credential for an unknown user, which matches no password. Like a real credential it is the
+/// same each time, because it is derived from a secret that every broker has: the key of an existing user.
 pub(super) fn decoy(hash: ScramHash, user: &str, users: &Users) -> ScramCredential {
     let any_credential = users.iter().flat_map(|(_, credentials)| credentials.values()).next();
     let secret = any_credential.map_or(&[][..], |credential| &credential.keys.server);

@@ -21,7 +21,7 @@ pub struct Session {
     until: Option<Instant>,
 }
 
-/// The credential that a session depends on. The session ends when it is gone.
+/// The credential that a session depends on. The session ends when the credential is removed or expires.
 #[derive(Clone, Debug)]
 pub(super) enum Credential {
     /// A password in the configuration, which stays valid until the broker restarts.

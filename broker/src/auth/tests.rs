@@ -112,7 +112,7 @@ fn scram_accepts_only_the_right_password() {
     assert!(!proves("adam", "apple"), "an unknown user gets a challenge too");
 }
 
-/// Returns whether `eve` can log in with the right password when her client repeats the nonce as `nonce_for` returns it.
+/// Returns whether `eve` can authenticate with the right password if her client echoes the nonce as transformed by `nonce_for`.
 fn repeats(nonce_for: impl Fn(&str) -> String) -> bool {
     let (mut login, hash) = (pending(), ScramHash::Sha256);
     assert_eq!(login.choose("SCRAM-SHA-256", Framing::Requests), Ok(()));

@@ -1,4 +1,4 @@
-//! `sapwood generate`: writes files for the programs that monitor a broker, for the metrics of this binary.
+//! `sapwood generate`: writes configuration files for monitoring tools, matching the metrics that this binary exports.
 //!
 //! The files from `packaging/` are embedded in the binary. A test checks them against a running broker.
 

@@ -120,7 +120,7 @@ topic_keys! {
     /// The cleanup policy for old records. `delete` deletes segments that exceed the retention time or size; `compact` keeps the latest
     /// record of each key. Both can be combined. If the list is empty, all records are kept.
     cleanup_policy: CleanupPolicy = "cleanup.policy", Check::Among(CleanupPolicy::TEXTS), from("log.cleanup.policy", |broker| broker.log.cleanup_policy);
-    /// The time that records are kept, in milliseconds; −1 for no limit. A segment is deleted when its newest record exceeds it.
+    /// The time that records are kept, in milliseconds; −1 for no limit. A segment is deleted once its newest record is older.
     retention_ms: i64 = "retention.ms", at_least(-1), from("log.retention.ms", |broker| broker.log.retention_ms());
     /// The maximum size of a partition before its oldest segments are deleted, in bytes; −1 for no limit. The limit applies to each
     /// partition, not to the whole topic.
@@ -165,14 +165,14 @@ topic_keys! {
     /// availability.
     unclean_leader_election_enable: bool = "unclean.leader.election.enable", Check::Any, from("unclean.leader.election.enable", |broker| broker.replication.unclean_leader_election_enable);
     /// If false, records with `acks=all` are acknowledged when they are on disk. If true, they are acknowledged when all in-sync replicas
-    /// have them, as in Kafka: a power failure that hits all of these replicas at once can lose acknowledged records of up to a minute, or
-    /// of half a second if `flush.ms` or `flush.messages` is set. Sapwood-specific.
+    /// have them, as in Kafka: a power failure that hits all of these replicas at once can lose up to a minute of acknowledged records, or
+    /// half a second if `flush.ms` or `flush.messages` is set. Sapwood-specific.
     write_caching: bool = "write.caching", Check::Any, from("log.write.caching", |broker| broker.log.write_caching);
-    /// The number of records after which Kafka flushes a partition. Sapwood flushes every half second instead; with `write.caching`, only
-    /// if this key or `flush.ms` is set.
+    /// The number of records after which Kafka flushes a partition. Sapwood flushes every half second instead; with `write.caching`, it
+    /// does so only if this key or `flush.ms` is set.
     flush_messages: i64 = "flush.messages", at_least(1), from("log.flush.interval.messages", |broker| broker.log.flush_interval_messages);
-    /// The time after which Kafka flushes a partition, in milliseconds. Sapwood flushes every half second instead; with `write.caching`,
-    /// only if this key or `flush.messages` is set.
+    /// The time after which Kafka flushes a partition, in milliseconds. Sapwood flushes every half second instead; with `write.caching`, it
+    /// does so only if this key or `flush.messages` is set.
     flush_ms: i64 = "flush.ms", at_least(0), from("log.flush.interval.ms", |broker| broker.log.flush_ms());
     /// The time that the files of a deleted segment are kept for current readers, in milliseconds.
     file_delete_delay_ms: i64 = "file.delete.delay.ms", at_least(0), from("log.segment.delete.delay.ms", |broker| broker.log.segment_delete_delay_ms);
@@ -181,7 +181,7 @@ topic_keys! {
     delete_retention_ms: i64 = "delete.retention.ms", at_least(0), from("log.cleaner.delete.retention.ms", |broker| broker.log.cleaner_delete_retention_ms);
     /// The minimum time that a record remains uncompacted, in milliseconds.
     min_compaction_lag_ms: i64 = "min.compaction.lag.ms", at_least(0), from("log.cleaner.min.compaction.lag.ms", |broker| broker.log.cleaner_min_compaction_lag_ms);
-    /// The maximum time that a record remains uncompacted, in milliseconds. The active segment is closed early enough for that.
+    /// The maximum time that a record remains uncompacted, in milliseconds. The active segment is rolled in time to meet it.
     max_compaction_lag_ms: i64 = "max.compaction.lag.ms", at_least(1), from("log.cleaner.max.compaction.lag.ms", |broker| broker.log.cleaner_max_compaction_lag_ms);
     /// The minimum ratio of uncompacted data to the size of a log before it is compacted again.
     min_cleanable_dirty_ratio: f64 = "min.cleanable.dirty.ratio", Check::Fraction(0.0, 1.0), from("log.cleaner.min.cleanable.ratio", |broker| broker.log.cleaner_min_cleanable_ratio);

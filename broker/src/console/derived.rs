@@ -23,7 +23,7 @@ const QUANTILES: [(&str, f64); 6] = [
     ("0.999", 0.999),
 ];
 
-/// Histograms by API: the number of requests up to each bound in seconds.
+/// Histograms by API: each bucket bound in seconds, with its cumulative request count.
 type Durations = BTreeMap<String, Vec<(f64, u64)>>;
 
 /// Earlier values, to calculate differences from.

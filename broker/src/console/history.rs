@@ -1,6 +1,6 @@
 //! The last hour of traffic, for the charts.
 //!
-//! Counters are sampled every [`SAMPLE_INTERVAL`]. The difference to the last sample is the current rate, and the mean of
+//! Counters are sampled every [`SAMPLE_INTERVAL`]. The difference from the last sample is the current rate, and the mean of
 //! [`SAMPLES_PER_POINT`] samples is a point of the chart. A topic has points from its first traffic until it has been idle for
 //! an hour. At most [`TOPICS_MAX`] topics have points.
 

@@ -125,7 +125,7 @@ async fn accept(socket: TcpListener, tls: Option<Arc<ServerTls>>, console: Conso
     }
 }
 
-/// Closes a connection if the limit is reached: the oldest one of the address that has the most. `open` is ordered by age.
+/// At the limit, closes the oldest connection of the address with the most connections. `open` is ordered by age.
 fn make_room(open: &mut Vec<(IpAddr, JoinHandle<()>)>) {
     open.retain(|(_, task)| !task.is_finished());
     if open.len() < CONNECTIONS_MAX {

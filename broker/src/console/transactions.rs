@@ -1,7 +1,7 @@
 //! Open transactions: those that this broker coordinates, and those that block consumers.
 //!
-//! A `read_committed` consumer cannot read past the first record of an open transaction. Coordinators end the transactions that they know.
-//! One that its coordinator does not know hangs forever, and is only visible on the leader of the partition (KIP-664).
+//! A `read_committed` consumer cannot read past the first record of an open transaction. A coordinator ends only the
+//! transactions it knows about. Any other transaction hangs forever, and is visible only on the partition leader (KIP-664).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

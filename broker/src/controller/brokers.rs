@@ -9,7 +9,7 @@
 //!
 //! An active broker reports when its disks are not writable. It then leads only if no other replica can ([`super::leaders`]).
 //!
-//! A single broker may register as active at once, since it has no leader to catch up with.
+//! A standalone broker may register as active at once, since it has no leader to catch up with.
 
 use std::sync::Arc;
 
@@ -42,7 +42,7 @@ pub struct RegisterBroker {
     pub endpoints: Vec<Endpoint>,
     /// `broker.rack`.
     pub rack: Option<Arc<str>>,
-    /// True if it must catch up before it may lead. Only a single broker registers with false.
+    /// True if it must catch up before it may lead. Only a standalone broker registers with false.
     pub fenced: bool,
 }
 
@@ -242,7 +242,7 @@ impl Controller {
         Status { fenced, shutting_down, read_only }
     }
 
-    /// Fences a broker whose process has ended. The epoch check protects a process that has registered since.
+    /// Fences a broker whose process has ended. The epoch check prevents fencing a newer process of that broker.
     pub(super) fn fence_dead_broker(
         &mut self,
         request: BrokerGone,
@@ -254,7 +254,7 @@ impl Controller {
         Ok(())
     }
 
-    /// Fences the brokers whose session has expired. A single broker sends no heartbeats and is never fenced, as no other could replace it.
+    /// Fences the brokers whose session has expired. A standalone broker sends no heartbeats and is never fenced: nothing could replace it.
     pub(super) fn fence_expired_brokers(&mut self, now: Now, draft: &mut Draft) {
         let has_others = draft.image().brokers().len() > 1;
         for id in self.sessions.expire(now.instant).into_iter().filter(|_| has_others) {

@@ -25,7 +25,7 @@ impl Draft {
         Self { image: image.clone(), records: Vec::new(), rules, live, unproven }
     }
 
-    /// Records that a message from this broker has just proved it alive.
+    /// Notes that this broker is alive, because a message from it has just arrived.
     pub(super) fn heard_of(&mut self, id: NodeId) {
         self.live.insert(id);
     }

@@ -1,4 +1,4 @@
-//! Duplicates: items that a request contains more than once. All of them are rejected, since the intended one is unknown.
+//! Duplicates: items that a request contains more than once. Every occurrence is rejected, since it is unclear which was meant.
 
 use std::collections::BTreeSet;
 

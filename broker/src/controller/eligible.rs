@@ -2,7 +2,7 @@
 //!
 //! While the ISR is smaller than `min.insync.replicas`, nothing is acknowledged to `acks=all` and the high watermark does not
 //! advance. A replica that leaves the ISR at that point keeps every committed record. The leader learns the eligible replicas
-//! from the same record that removes them from the ISR, so brokers with different configurations cannot disagree.
+//! from the same record that removes them from the ISR, so brokers cannot disagree about them, even if configured differently.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use super::draft::Draft;
 use crate::config::required_in_sync;
 use crate::metadata::{Partition, PartitionChangeRecord};
 
-/// The next replicas of a partition.
+/// The replicas of a partition after a change.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Next<'a> {
     pub(super) isr: &'a [NodeId],

@@ -18,7 +18,7 @@ pub struct ReplicasFailed {
     pub partitions: Vec<(TopicId, PartitionIndex)>,
 }
 
-/// A report of a starting broker that some of its replicas lack records: a disk was replaced or restored from a backup, or
+/// A report from a starting broker that some of its replicas lack records: a disk was replaced or restored from a backup, or
 /// directories are missing. It is sent before the broker is unfenced, so that these replicas never count as complete.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplicasLost {

@@ -161,7 +161,7 @@ fn check_known(node: &str, known: &[KnownFeature], name: &str, level: i16) -> Re
             levels.start(),
             levels.end()
         )),
-        // Level 0 means that the feature is off, which an old node supports.
+        // Level 0 means that the feature is off, which even an old node supports.
         None if level == 0 => Ok(()),
         None => {
             let names: Vec<&str> = known.iter().map(|known| &*known.name).collect();

@@ -10,7 +10,7 @@
 //! 2. keeps its leader if that is alive and in sync. Otherwise the first live replica of the ISR leads, and failing that the first live
 //!    [eligible](super::eligible) one. Brokers whose disks are not writable
 //!    ([`Broker::takes_records`](crate::metadata::Broker::takes_records)) come last;
-//! 3. bumps its leader epoch if the leader is another broker, or the same one in a new process. A killed process may have
+//! 3. bumps its leader epoch if the leader has changed, or is the same broker in a new process. A killed process may have
 //!    lost records that were read but not yet on disk; the new epoch tells consumers and followers (KIP-101, KIP-320).
 
 use std::sync::Arc;
@@ -67,7 +67,7 @@ pub(super) fn settle(event: ClusterEvent, draft: &mut Draft) {
             if let Some(change) = change {
                 draft.add(change.record(topic.id, index, partition));
             }
-            // A reassignment may have waited for a replica to be alive again.
+            // A reassignment may have been waiting for this replica to come back.
             if !partition.reassignment.is_none() {
                 completion::finish(topic.id, index, draft);
             }

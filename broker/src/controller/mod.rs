@@ -144,7 +144,7 @@ pub struct Controller {
     image: Image,
     sessions: Sessions,
     unreachable: reachability::Reports,
-    /// Reassignments that end with the next heartbeat of one of their new replicas.
+    /// Reassignments that complete as soon as one of their new replicas sends a heartbeat.
     unproven: BTreeSet<(TopicId, PartitionIndex)>,
     /// When to balance leaders next.
     balance_at: Option<Instant>,

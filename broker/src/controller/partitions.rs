@@ -33,7 +33,7 @@ pub struct MorePartitions {
     pub assignments: Option<Vec<Vec<NodeId>>>,
 }
 
-/// A leader's proposal of new ISRs.
+/// A leader's proposal to change the ISRs of its partitions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AlterPartition {
     /// The leader.

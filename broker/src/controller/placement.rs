@@ -1,8 +1,8 @@
 //! Placement: chooses the brokers of a partition if the request does not.
 //!
-//! Brokers are arranged in a row so that racks alternate. The leader of each partition is one position after that of the
-//! previous one, so leaders spread evenly. The other replicas are taken from the positions after the leader, starting with
-//! racks that have none yet (KIP-36). With each round they start one position further on, so that the same brokers are not
+//! Brokers are arranged in a row so that racks alternate. Each partition's leader is one position after the previous
+//! partition's, so leaders spread evenly. The other replicas are taken from the positions after the leader, starting with
+//! racks without a replica (KIP-36). With each round they start one position further on, so that the same brokers are not
 //! always paired. The topic id determines the first position, so that small topics do not all start on one broker.
 
 use std::collections::{BTreeMap, VecDeque};

@@ -1,7 +1,7 @@
 //! Reachability: the brokers that other brokers cannot connect to. Soft state, lost when the active controller changes.
 //!
 //! A broker with a wrong advertised address still sends heartbeats, but no follower can fetch from it. If a majority of the other
-//! brokers report it, it is treated like a broker that cannot write: it leads only what no other replica can lead.
+//! brokers report it, it is treated like a broker that cannot write: it leads a partition only if no other replica can.
 //!
 //! A broker that cannot reach most of the others is probably at fault itself, or the fault is one that all share, such as an expired
 //! certificate. Its report is ignored, because removing all brokers from the ISRs would stop the writes that still succeed.

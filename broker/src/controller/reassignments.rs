@@ -4,7 +4,7 @@
 //! in one change, and another replica leads if the leader was among them. At least `min.insync.replicas` of the remaining
 //! replicas must be in sync then, or acknowledged records would be on fewer disks than their producers were promised.
 //!
-//! A broker that has just lost its disk still has a session and is still in the ISR. So before complete replicas are deleted,
+//! A broker that has just lost its disk still has a session and is still in the ISR. So before up-to-date replicas are deleted,
 //! one of the remaining replicas must prove that it is alive, with a heartbeat or by taking part in an ISR proposal.
 //!
 //! # A removed replica loses its identity
@@ -102,7 +102,7 @@ fn grow(topic: &str, factor: i16, draft: &mut Draft) {
     }
 }
 
-/// Rejects a change of the replication factor, compared with the state after the current reassignment.
+/// Rejects a reassignment that changes the replication factor. Replicas that are already being removed are not counted.
 fn check_factor(request: &Reassign, draft: &Draft) -> Result<(), Refusal> {
     let topic = topics::find(&TopicRef::Name(request.topic.clone()), draft)?;
     let (Some(partition), Some(target)) = (topic.partition(request.partition), &request.replicas)
@@ -147,7 +147,7 @@ fn reassign(request: Reassign, draft: &mut Draft) -> Result<(), Refusal> {
     if under_way.is_none() && *target == *partition.replicas {
         return Ok(());
     }
-    // A complete replica may be the only one that is left, even if it was just being added.
+    // A replica that was being added may be the only one left with all the records.
     let stays = |id: &NodeId| settled.contains(id) || is_complete(partition, *id);
     let leaves = |id: &NodeId| !target.contains(id) && stays(id);
     let removing: Vec<NodeId> = partition.replicas.iter().copied().filter(leaves).collect();

@@ -24,7 +24,7 @@ impl Refusal {
     }
 }
 
-/// Reports a request that got no reply as an error for each of its items.
+/// Converts a missing reply to an error, which is reported for each item of the request.
 impl From<SubmitError> for Refusal {
     fn from(error: SubmitError) -> Self {
         Self::new(error.code(), error.to_string())

@@ -60,7 +60,7 @@ numbered! {
     24: BrokersUnreachable => ();
     /// Replicas are offline although their broker is alive (KIP-112).
     15: ReplicasFailed => Result<(), Refusal>;
-    /// A starting broker lacks records of some of its replicas.
+    /// A starting broker reports that some of its replicas lack records.
     22: ReplicasLost => Result<(), Refusal>;
     /// Elects leaders that may lack records, for partitions without a leader. Each item is a partition with its outcome.
     23: UncleanElections => Vec<Election>;
@@ -76,7 +76,7 @@ numbered! {
     20: ChangeToken => Result<i64, Refusal>;
     /// CreateAcls (KIP-140).
     17: CreateAcls => Vec<Result<(), Refusal>>;
-    /// DeleteAcls. Each item has the entries that a filter has deleted.
+    /// DeleteAcls. Each item lists the entries that one filter deleted.
     18: DeleteAcls => Vec<Vec<(ResourcePattern, AclEntry)>>;
 }
 

@@ -12,7 +12,7 @@ use crate::metadata::Brokers;
 #[derive(Clone, Debug)]
 pub struct Sessions {
     timeout: Duration,
-    /// The broker in the controller's own process. A single broker sends no heartbeats, so its session starts with the first one.
+    /// The broker in the controller's own process. Its session starts only with its first heartbeat, as a standalone broker sends none.
     local: Option<NodeId>,
     expiry: BTreeMap<NodeId, Instant>,
     begun: bool,
@@ -33,7 +33,7 @@ impl Sessions {
 
     /// Starts the sessions under a new controller. Does nothing after the first call. Returns whether this was the first call.
     /// Every broker that is not fenced gets a full session, because its last heartbeats went to the previous controller. If
-    /// that controller's node is silent, its session counts from its last message, but at least half of it remains.
+    /// that controller's node is silent, its session starts at its last message, but at least half a session always remains.
     pub fn begin(&mut self, now: Instant, brokers: &Brokers) -> bool {
         let begins = !std::mem::replace(&mut self.begun, true);
         if begins {

@@ -32,7 +32,7 @@ pub struct NewTopic {
     pub id: TopicId,
     /// The number of partitions; −1 for the default, or for the number of assignments.
     pub partitions: i32,
-    /// The replication factor; −1 likewise.
+    /// The replication factor; −1 for the default, or if the replicas are assigned manually.
     pub replication_factor: i16,
     /// The replicas of each partition; empty if the controller chooses.
     pub assignments: Vec<(PartitionIndex, Vec<NodeId>)>,

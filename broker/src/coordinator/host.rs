@@ -96,7 +96,7 @@ impl<M: PartitionMachine> Host<M> {
         Ok(())
     }
 
-    /// Adds the outputs to `released` that can be released because the log is acknowledged. Replies that have waited for too long
+    /// Adds to `released` the outputs whose records have been acknowledged. Replies that have waited for too long
     /// are refused: their records are not on disk, and the client retries.
     pub(super) fn release(
         &mut self,
@@ -179,7 +179,7 @@ mod tests {
     use super::*;
     use crate::group::{GroupId, Record};
 
-    /// A group with very many offsets could not be deleted: its log refused a batch with all the tombstones.
+    /// Regression: a group with many offsets could not be deleted: its log refused a batch with all the tombstones.
     #[test]
     fn a_decision_that_is_too_large_for_one_batch_is_split() {
         let forgotten = |partition| Record::Offset {

@@ -79,7 +79,7 @@ pub trait PartitionMachine:
     /// Returns the ticket that this output answers. Returns `None` if it is not a reply.
     fn reply_ticket(output: &Self::Output) -> Option<Ticket>;
 
-    /// Returns the reply with `error` to an input that never reached a machine, if a client waits for one.
+    /// Returns the error reply to an input that never reached a machine, if a client is waiting for one.
     fn refusal(input: Self::Input, error: ErrorCode) -> Option<Self::Output>;
 
     /// Replaces a successful output with `error`. Returns `None` if the output is dropped instead.

@@ -1,4 +1,4 @@
-//! A classic group that has members, or is about to.
+//! A classic group that has members or pending member ids.
 //!
 //! This is soft state. It starts from the stored metadata and runs ahead of it while the group rebalances. The two
 //! match again when the leader's assignment is recorded, and when the last member is gone. The transitions are in the
@@ -30,7 +30,7 @@ pub(super) struct ClassicGroup {
     pub(super) state: GroupState,
     /// When the group entered its state.
     pub(super) since: TimestampMs,
-    /// Ahead of the stored generation from the end of the joins until the assignment is recorded.
+    /// Ahead of the stored generation from the end of the join phase until the assignment is recorded.
     pub(super) generation: Generation,
     /// The protocol type of the members. An empty group keeps that of its last members.
     pub(super) protocol_type: Option<Arc<str>>,
@@ -221,8 +221,8 @@ pub(super) fn refuse_sync(context: &mut Context<'_>, ticket: Ticket, error: Erro
     context.reply_now(ticket, Reply::SyncGroup(SyncGroupReply::refused(error)));
 }
 
-/// The delay in which an empty group waits for more members after its first (KIP-134). Each round in which a member
-/// joins is followed by another, until the longest rebalance timeout is used up.
+/// The delay in which an empty group waits for more members after its first (KIP-134). Each round in which a member joins
+/// is followed by another round, until the longest rebalance timeout is used up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct InitialDelay {
     /// The length of the current round.

@@ -20,7 +20,7 @@ pub struct GroupConfig {
     /// `group.consumer.assignors`: the default assignor of the consumer protocol; see `known_assignor`.
     pub consumer_assignor: &'static str,
     /// The time for which a new member's JoinGroup may be parked before the member is removed. Such a member cannot send heartbeats yet,
-    /// and a client that timed out and rejoined would leave a ghost behind that stalls the rebalance.
+    /// and a client that timed out and rejoined would leave a stale member behind that stalls the rebalance.
     pub new_member_join_timeout: Duration,
     /// The maximum number of pending member ids of one group (KIP-394). Beyond it, the oldest one is dropped; its
     /// client, if it is still running, requests another.

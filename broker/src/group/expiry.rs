@@ -3,7 +3,7 @@
 //! | group | offsets that expire | their retention starts with |
 //! |---|---|---|
 //! | never had members | all | the commit |
-//! | is empty | all | the end of the last membership, or the commit if that was later |
+//! | is empty | all | the departure of the last member, or the commit if that was later |
 //! | is stable, and we can read its subscriptions | in topics that no member subscribes to | the commit |
 //! | uses the consumer protocol | in topics that no member subscribes to | the commit |
 //! | used the consumer protocol, and is empty | all | the first sweep that found it empty, or the commit if that was later |
@@ -28,7 +28,7 @@ use super::timers::Timer;
 use crate::machine::{Now, Out};
 
 impl Coordinator {
-    /// Deletes offsets in deleted topics, and those that have expired at `date`. Without a date, none expires.
+    /// Deletes offsets in deleted topics, and those that have expired at `date`. If `date` is `None`, no offset expires.
     /// Tombstones that do not fit into one batch are left to another sweep, which follows at once.
     pub(super) fn sweep(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
         if let Some(date) = date {

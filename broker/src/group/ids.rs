@@ -27,7 +27,7 @@ impl GroupId {
 pub struct Generation(pub i32);
 
 impl Generation {
-    /// The value that requests and responses use for none: a commit by a client that is not a member, a refused join.
+    /// The "no generation" value, used in a commit from a non-member and in the response to a rejected join.
     pub const NONE: Self = Self(-1);
 
     /// Returns the next generation. After `i32::MAX` it starts over at 1, so that it never becomes "none".

@@ -1,7 +1,7 @@
 //! The inputs of the coordinator, and the outputs that answer them.
 //!
 //! This file lists the requests, with the group id and the error response of each. A request is refused if it reached no coordinator
-//! ([`Request::refused`]), if the records behind its reply were not stored ([`Reply::refused`]), or if the coordinator is
+//! ([`Request::refused`]), if the records that its reply depends on were not stored ([`Reply::refused`]), or if the coordinator is
 //! dropped while the request is parked ([`Coordinator::abandon`](super::Coordinator::abandon)).
 
 use protocol::ErrorCode;
@@ -101,7 +101,7 @@ impl Request {
         self.without_effect().refused(error)
     }
 
-    /// Returns the response that has no data and reports no effect. It contains all names of the request.
+    /// Returns an empty response, which only repeats the names from the request.
     fn without_effect(self) -> Reply {
         let error = ErrorCode::None;
         match self {
@@ -252,7 +252,7 @@ mod tests {
         assert_eq!(errors, [ErrorCode::CoordinatorLoadInProgress; 2]);
     }
 
-    /// The offset must not be returned, because the records behind it were not stored.
+    /// The offset must not be returned, because the records that contain it were not stored.
     #[test]
     fn an_offset_that_was_not_stored_is_not_returned_and_all_consumers_retry() {
         let kept =

@@ -129,9 +129,9 @@ impl ClassicGroup {
         let is_unchanged =
             self.members.get(id).is_some_and(|member| member.protocols == request.protocols);
         let is_answered = match self.state {
-            // It seems to have missed the response to its join.
+            // The member has probably missed its JoinGroup response.
             GroupState::CompletingRebalance => is_unchanged,
-            // A follower may be late. A leader that joins a stable group wants to assign again, because the topics have changed.
+            // A follower may be late. A leader rejoins a stable group to compute a new assignment, because the topics have changed.
             GroupState::Stable => is_unchanged && !self.members.is_leader(id),
             GroupState::PreparingRebalance | GroupState::Empty | GroupState::Dead => false,
         };
@@ -204,7 +204,7 @@ impl ClassicGroup {
         let reply = if skips {
             JoinGroupReply { skip_assignment: is_leader, ..joined }
         } else {
-            // An older client that learns that it is the leader would assign again. It is told the previous leader's
+            // An older client would compute a new assignment if it learned that it is the leader. It is told the previous leader's
             // id, and so acts as a follower (KIP-814).
             JoinGroupReply { leader, members: Vec::new(), ..joined }
         };

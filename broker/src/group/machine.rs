@@ -32,7 +32,7 @@ pub struct Coordinator {
     pub(super) timers: Timers,
     /// Soft: deleted topics whose offsets are still stored.
     pub(super) deleted_topics: BTreeSet<TopicName>,
-    /// Soft: the metadata that each group of the consumer protocol has seen last, and its unconfirmed assignments.
+    /// Soft: the metadata that each group of the consumer protocol last saw, and its unconfirmed assignments.
     pub(super) soft_state: BTreeMap<GroupId, SoftState>,
     /// Soft: when a sweep first found a group of the consumer protocol empty. The records do not say when its last member left.
     pub(super) empty_since: BTreeMap<GroupId, TimestampMs>,
@@ -148,8 +148,8 @@ impl Coordinator {
         self.live.values().flat_map(ClassicGroup::parked)
     }
 
-    /// Drops the coordinator, and answers every parked join and sync with `error`. The host has to refuse the responses
-    /// that it still holds back.
+    /// Drops the coordinator, and answers every parked join and sync with `error`. The host must fail the responses that it
+    /// is still holding back.
     pub fn abandon(self, error: ErrorCode) -> Vec<Output> {
         let members = self.live.values().flat_map(|group| group.members.iter());
         let refused = members.flat_map(|member| {
@@ -356,7 +356,7 @@ impl Coordinator {
     }
 }
 
-/// Sends a success once its records are committed, and a refusal at once.
+/// Sends a successful reply once its records are committed, and an error at once.
 fn send_reply<T>(
     ticket: Ticket,
     reply: Result<T, T>,

@@ -66,12 +66,12 @@ impl Member {
         }
     }
 
-    /// Returns whether the user has given it an instance id, so that it survives restarts of its client.
+    /// Returns whether the member has an instance id, so that its membership survives client restarts.
     pub(super) fn is_static(&self) -> bool {
         self.instance_id.is_some()
     }
 
-    /// Returns whether it is silent because it waits for our response.
+    /// Returns whether the member is waiting for a response, and so cannot send heartbeats.
     pub(super) fn awaits_response(&self) -> bool {
         !self.is_new && (self.join.is_some() || self.sync.is_some())
     }

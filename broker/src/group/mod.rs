@@ -41,11 +41,11 @@
 //! - **A generation starts before it is recorded.** The responses to the joins contain generation n + 1 while the
 //!   record has n; n + 1 is recorded with the leader's assignment. If the coordinator fails in between, the next one
 //!   finds the group Stable in n: it fences the syncs and heartbeats for n + 1 with ILLEGAL_GENERATION, the members
-//!   rejoin, and n + 1 starts a second time. That is safe because no member owns partitions in n + 1 before the
-//!   record: commits are refused (REBALANCE_IN_PROGRESS), and assignments are sent only once it is committed. Kafka
-//!   does the same; recording the joins as well would cost a flush per rebalance and gain nothing.
+//!   rejoin, and n + 1 starts a second time. That is safe because no member owns partitions in n + 1 until it is recorded:
+//!   commits are refused (REBALANCE_IN_PROGRESS), and assignments are sent only once it is committed. Kafka does the same;
+//!   recording the joins as well would cost a flush per rebalance and gain nothing.
 //! - **The group becomes Stable at once**, with the record; the assignments are sent when the record is committed.
-//! - **The end of the last membership is recorded at once**, as an empty generation: it starts the offset retention.
+//! - **The departure of the last member is recorded at once**, as an empty generation: it starts the offset retention.
 //! - **A static member's new id is recorded at once** (KAFKA-10284).
 //! - **After a replay**, a group with members is Stable, and every member gets a full session timeout. Parked requests
 //!   do not survive the old machine: [`Coordinator::abandon`] answers them, and clients retry.

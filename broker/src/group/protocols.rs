@@ -33,8 +33,8 @@ impl Support {
         self.0.get(protocol).copied().unwrap_or(0) == members
     }
 
-    /// Returns the protocol that most voters prefer, among those that all `members` support. Each votes for the first
-    /// one of them in its list; a tie goes to the first in alphabetical order. Returns `None` if they have none in common.
+    /// Returns the protocol that most voters prefer, among those that all `members` support. Each voter picks the first such
+    /// protocol in its list; a tie goes to the first in alphabetical order. Returns `None` if they have none in common.
     pub(super) fn elect<'a>(
         &self,
         voters: impl Iterator<Item = &'a [Protocol]>,

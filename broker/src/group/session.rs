@@ -36,7 +36,7 @@ impl ClassicGroup {
             return self.try_complete_joins(context);
         }
         // A member with a parked join or sync cannot send heartbeats; the response restarts its session. But a new one has no id for
-        // heartbeats yet. It may have rejoined under another id, and left a ghost behind (KAFKA-9752).
+        // heartbeats yet. It may have rejoined under another id, and left this member behind (KAFKA-9752).
         if self.members.get(id).is_none_or(|member| member.awaits_response()) {
             return;
         }

@@ -11,7 +11,7 @@ use crate::machine::Producer;
 /// A group and a partition, for which there may be an offset.
 pub(super) type Position = (GroupId, TopicName, PartitionIndex);
 
-/// All staged offsets. Every commit looks for those that it overrides, so the lookup does not scan the transactions of other groups.
+/// All staged offsets. Every commit looks up the ones that it overrides, so they are indexed by group to avoid a scan.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Staged {
     /// By group, then by partition. No inner map is empty.

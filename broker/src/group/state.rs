@@ -18,7 +18,7 @@ pub enum GroupState {
 }
 
 impl GroupState {
-    /// Returns Kafka's name of the state, as used in responses.
+    /// Returns Kafka's name for the state, as used in responses.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Empty => "Empty",

@@ -1,8 +1,8 @@
 //! Subscriptions of the protocol type `consumer`: the topics that a member wants, as it tells its leader.
 //!
-//! Subscriptions are for clients only, with one exception: offsets in topics that a stable group no longer subscribes
-//! to expire (KIP-211), and offsets in topics that it does subscribe to must not be deleted (KIP-496). So we read the
-//! list of topics, with which all versions begin, and nothing else.
+//! Subscriptions are opaque to the broker, with one exception: a stable group's offsets expire in topics that it no longer
+//! subscribes to (KIP-211), and its offsets in subscribed topics must not be deleted (KIP-496). So we read the list of
+//! topics, with which all versions begin, and nothing else.
 
 use std::collections::BTreeSet;
 

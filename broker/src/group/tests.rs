@@ -1,4 +1,4 @@
-//! Tests of the whole coordinator with numbers and sizes, which are hard to write as a script. The scripts are in the tests crate.
+//! Tests of the whole coordinator with large groups and records, which are hard to script. The scripts are in the tests crate.
 
 use std::time::Duration;
 

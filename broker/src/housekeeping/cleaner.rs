@@ -7,7 +7,7 @@
 //!
 //! The compaction itself is in `storage::compact`. This module selects the logs, limits the number of rounds and their speed, and handles
 //! errors. No round starts while the clock cannot be trusted, because tombstones are deleted by their age. A log with a damaged batch is
-//! not compacted until the [scrubber](super::scrubber) has repaired it: rewriting it would make the damage final.
+//! not compacted until the [scrubber](super::scrubber) has repaired it: rewriting it would make the damage permanent.
 
 use std::cell::Cell;
 use std::collections::HashSet;
@@ -101,7 +101,7 @@ impl Cleaner {
         self.taken.lock().insert(log).then_some(Reserved { cleaner: self, log })
     }
 
-    /// Ends all rounds soon. Segments that they have already rewritten stay in place.
+    /// Asks all rounds to stop. Segments that they have already rewritten stay in place.
     pub(crate) fn stop(&self) {
         self.stopping.store(true, Ordering::Relaxed);
     }
@@ -147,7 +147,7 @@ async fn next_job(cleaner: &Arc<Cleaner>) -> Option<Job> {
 }
 
 impl Cleaner {
-    /// Selects the log that needs a round most, and marks it as taken.
+    /// Selects the log that most needs compaction, and marks it as taken.
     fn dirtiest(&self) -> Option<Job> {
         if !self.broker.peers.clock_check.is_trusted(self.broker.platform.clock.now()) {
             return None;
@@ -409,7 +409,7 @@ mod tests {
         let dir = TempDir::new().expect("a directory");
         let folder = dir.path().join("settings-0");
         let hosted = written(&folder);
-        let partition = hosted.lock().expect("it is there");
+        let partition = hosted.lock().expect("the lock is not poisoned");
         let compaction = partition.log().compaction(partition.log().end_offset());
         drop(partition);
         let policy = Policy { dirty_ratio_min: 0.0, lag_ms_min: 0, lag_ms_max: i64::MAX };

@@ -30,13 +30,13 @@ use crate::node::hosted::Hosted;
 /// The maximum time that an append stays unsynced if no producer waits for it.
 const LAZY_SYNC: Duration = Duration::from_millis(500);
 
-/// The interval at which quiet logs release what they do not need.
+/// The interval at which idle logs release the memory and files that they do not need.
 const COOLING: Duration = Duration::from_secs(30);
 
 /// The maximum number of producers that one partition tracks. Ids cost a client nothing, so there has to be a limit.
 const PRODUCERS_MAX: usize = 100_000;
 
-/// The interval between the generations of a log dir. After a crash, a restored copy is detected if it is over two generations old.
+/// The interval between log dir generations. After a crash, a restored copy is detected if it is more than two generations old.
 const GENERATION: Duration = Duration::from_secs(5);
 
 /// The interval at which the free space is checked.
@@ -59,7 +59,7 @@ impl Broker {
         }
     }
 
-    /// Releases space that was allocated ahead of the appends, because other logs need it when a disk runs low.
+    /// Releases preallocated space, because other logs need it when a disk runs low.
     fn give_back_space(&self, log_dir: usize) {
         for hosted in self.partitions.registry.partitions_in(log_dir) {
             let Ok(mut partition) = hosted.lock() else { continue };

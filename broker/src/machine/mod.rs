@@ -10,7 +10,7 @@
 //! [`Machine::handle`] may read all state, but may only change *soft* state (timers, parked tickets, connections).
 //! *Hard* state, which must survive a restart, changes only in [`Machine::apply`]. A host applies records to the
 //! working state as soon as `handle` returns them, so that the next decision sees them. It releases the reply when they
-//! are committed. If it loses the log, it drops the machine and replays the log.
+//! are committed. If it loses leadership, it drops the machine and replays the log.
 //!
 //! # The four laws
 //!

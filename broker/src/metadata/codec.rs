@@ -103,7 +103,7 @@ impl<'a> Reader<'a> {
         Ok(bytes.try_into().expect("bytes() returns exactly N bytes"))
     }
 
-    /// Reads the count of items that take at least a byte each, so that there cannot be more items than bytes.
+    /// Reads an item count. Each item takes at least one byte, so the count must not exceed the remaining bytes.
     pub(super) fn count(&mut self) -> Result<usize, CodecError> {
         let count = self.varint()?;
         match usize::try_from(count) {

@@ -1,6 +1,6 @@
 //! A diff: the changes between two images.
 //!
-//! The comparison skips everything with the same pointer, so its cost depends on the changes only. There are no delta
+//! The comparison skips everything that both images share, so its cost depends only on the changes. There are no delta
 //! types that could diverge from the records: two images are enough, however many records lie between them.
 
 use std::sync::Arc;

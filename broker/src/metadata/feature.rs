@@ -11,8 +11,8 @@ use std::sync::Arc;
 
 use super::codec::{CodecError, Field, Reader};
 
-/// Determines which records may be written, and in which layouts. The levels are Kafka's, which clients and tools
-/// translate: 30 is `4.3-IV0`, 33 is `4.4-IV2`.
+/// Determines which records may be written, and in which layouts. The levels are Kafka's, and clients and tools map them to
+/// names: 30 is `4.3-IV0`, 33 is `4.4-IV2`.
 pub const METADATA_VERSION: &str = "metadata.version";
 
 /// Determines how clients handle transactions: from level 2, ending a transaction bumps the epoch, and
@@ -73,7 +73,7 @@ impl MetadataVersion {
     ///
     /// # Panics
     ///
-    /// Panics if the level allows none: the controller must not emit such a record.
+    /// Panics if this level allows no layout: the controller must not emit such a record.
     pub(super) fn newest(self, since: &[i16]) -> u8 {
         let newest = since.iter().rposition(|level| *level <= self.0);
         let newest = newest.expect("the cluster's level supports this record");

@@ -97,7 +97,7 @@ impl<K: Ord + Clone, V: Clone> ChunkedMap<K, V> {
         })
     }
 
-    /// Returns the last entry that is not beyond `bound`.
+    /// Returns the last entry within the upper bound `bound`.
     pub fn last_below(&self, bound: &Bound<K>) -> Option<(&K, &V)> {
         let (chunk, at) = match bound {
             Bound::Unbounded => (self.chunks.len(), 0),

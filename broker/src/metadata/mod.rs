@@ -2,8 +2,8 @@
 //!
 //! The active controller writes its decisions as [`Record`]s: facts such as "topic `logs` exists" or "broker 3 leads
 //! partition 7 from epoch 5 on". The Raft log delivers them to every broker, in the same order. Each broker applies them
-//! to an [`Image`], an immutable state of the cluster, and shares it as an `Arc`: a request uses one image for as long
-//! as it takes, and never sees half of a change.
+//! to an [`Image`], an immutable state of the cluster, and shares it as an `Arc`: a request uses one image from start to
+//! finish, and never sees half of a change.
 //!
 //! ```text
 //! Controller::handle ─► [Record] ─► Raft log ─► Image::apply ─► Arc<Image> ─► Diff::between ─► plan ─► actions

@@ -79,7 +79,7 @@ impl QuotaKey {
     }
 }
 
-/// A limit, stored as the bits of the number, so that limits can be compared.
+/// A limit, stored as the bits of an `f64` so that it can implement `Eq`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Quota(u64);
 

@@ -167,7 +167,7 @@ records! {
     Config(ConfigRecord) = 7, since [30] {
         /// The resource that is configured.
         resource: ConfigResource,
-        /// Kafka's name of the key.
+        /// The key, as Kafka names it.
         key: Arc<str>,
         /// `None` removes the key, so that the next lower level applies again.
         value: Option<Arc<str>>,
@@ -177,7 +177,7 @@ records! {
     Broker(BrokerRecord) = 8, since [30] {
         /// `node.id`.
         id: NodeId,
-        /// The broker epoch. It is higher than all earlier ones, and so identifies requests of an earlier process.
+        /// The broker epoch. It is higher than all earlier ones, so requests from an earlier process can be fenced.
         epoch: i64,
         /// A random id of the process, which distinguishes a repeated registration from a second process.
         incarnation: Uuid,
@@ -211,7 +211,7 @@ records! {
         id: NodeId,
     }
 
-    /// The highest broker epoch that was ever assigned. Only in snapshots, if none of the remaining registrations has it.
+    /// The highest broker epoch that was ever assigned. Written only to snapshots, and only if no registered broker has it.
     BrokerEpochs(BrokerEpochsRecord) = 11, since [30] {
         /// The epoch.
         last: i64,

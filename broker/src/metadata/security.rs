@@ -34,7 +34,7 @@ pub struct DelegationToken {
     pub owner: Arc<str>,
     /// The principal that requested the token.
     pub requester: Arc<str>,
-    /// The principals that may renew the token, in addition to these two.
+    /// The principals that may renew the token, besides the owner and the requester.
     pub renewers: Vec<Arc<str>>,
     /// The issue time, in milliseconds since 1970.
     pub issued: i64,

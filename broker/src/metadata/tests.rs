@@ -137,7 +137,7 @@ fn right() -> Record {
     .into()
 }
 
-/// The same, without the records that remove what others have added.
+/// Like `one_of_each`, but without the removal records.
 pub(crate) fn one_of_each_that_stays() -> Vec<Record> {
     let takes_away =
         |record: &Record| matches!(record, Record::RemoveBroker(_) | Record::RemoveTopic(_));

@@ -25,7 +25,7 @@ pub(crate) enum Closed {
     /// The received bytes are not a frame that we accept.
     #[error(transparent)]
     Frame(#[from] FrameError),
-    /// A handler closed it: the bytes are not a request, or the client must see its error as a broken connection.
+    /// A handler closed it: the bytes are not a valid request, or a disconnect is the only way to report an error to the client.
     #[error("{0}")]
     Refused(String),
     /// No request for `connections.max.idle.ms`.

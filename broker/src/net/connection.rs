@@ -48,15 +48,15 @@ const BYTES_PER_SECOND_MIN: f64 = 16.0 * 1024.0;
 /// The size of a receive buffer that is not charged to the budget.
 const FREE_ALLOWANCE: usize = 16 << 10;
 
-/// The time for which a larger buffer is kept for the next request. The requests of a client mostly
-/// have the same size, and newly allocated memory costs a page fault for each page.
+/// How long a larger buffer is kept for the next request. A client's requests tend to have similar
+/// sizes, and newly allocated memory costs a page fault for each page.
 const BUFFER_KEPT: Duration = Duration::from_secs(1);
 
-/// The time for which a connection is served while others wait for the same thread. A busy one
-/// would otherwise keep it for a tenth of a second.
+/// How long a connection is served while others wait for the same thread. A busy connection would
+/// otherwise hold the thread for a tenth of a second.
 const TIME_SLICE: Duration = Duration::from_micros(300);
 
-/// The connection of one client, over any stream of bytes in both directions.
+/// The connection of one client, over any bidirectional byte stream.
 pub(crate) struct Connection<S> {
     stream: S,
     requests: Box<dyn RequestHandler + Send>,
@@ -376,7 +376,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         }
     }
 
-    /// Returns whether the client is waiting for the broker. Such a client is not idle, unlike one that does not read its responses.
+    /// Returns whether the client is waiting for the broker, and so is not idle. A client that does not read its responses is idle.
     fn is_waiting(&self) -> bool {
         !self.in_flight.is_empty() && self.outbox.len() < OUTBOX_MAX
     }

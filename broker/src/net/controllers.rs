@@ -107,7 +107,7 @@ mod tests {
         let stream = Stream::new(served.client);
         let address = Address::new("controller", 9093);
         let line = Connection::raw(stream, address, ConnectionOptions::default());
-        let response = line.exchange(RAFT_API, 0, vec![0xff]).await.expect("it answers");
+        let response = line.exchange(RAFT_API, 0, vec![0xff]).await.expect("a response");
         let why = String::from_utf8_lossy(&response);
         assert!(why.contains("a controller message has version 255"), "{why}");
         let asked = line.exchange(3, 8, Vec::new()).await;

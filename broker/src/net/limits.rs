@@ -15,8 +15,8 @@ pub(crate) struct Limits {
     pub(crate) idle: Duration,
     /// The time for the first request to arrive while connection slots are scarce: `connection.first.request.timeout.ms`.
     pub(crate) first_request: Duration,
-    /// The time for any request to arrive once it has begun, in addition to its transfer time, while slots or memory are
-    /// scarce: `connection.stall.timeout.ms`.
+    /// The time allowed for the rest of a partly received request to arrive, on top of its transfer
+    /// time, while slots or memory are scarce: `connection.stall.timeout.ms`.
     pub(crate) request: Duration,
 }
 

@@ -137,7 +137,7 @@ impl Reservation {
         self.is_held() && is_scarce(self.pool.used.load(Ordering::Relaxed), self.pool.limit)
     }
 
-    /// Exceeds the limit, if the connection has begun a request and no other one exceeds it.
+    /// Lets this connection exceed the limit, if it has begun a request and no other connection is over the limit.
     fn overdraw(&mut self, more: usize) -> bool {
         let may = || !self.pool.is_overdrawn.swap(true, Ordering::AcqRel);
         if self.taken == 0 || !(self.overdraws || may()) {
@@ -197,7 +197,7 @@ mod tests {
         let mut shares = [(); 3].map(|()| authenticated(&budget));
         let [first, second, late] = &mut shares;
         assert!(first.poll_resize(50, &mut cx) && second.poll_resize(50, &mut cx));
-        assert!(!late.poll_resize(1, &mut cx), "a reservation without memory can wait");
+        assert!(!late.poll_resize(1, &mut cx), "an empty reservation must wait");
         assert!(first.poll_resize(80, &mut cx));
         assert!(!second.poll_resize(80, &mut cx), "one at a time");
         assert!(first.poll_resize(90, &mut cx), "until it is complete");

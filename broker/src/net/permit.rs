@@ -15,7 +15,7 @@ pub(crate) struct ConnectionLimits {
     pub(crate) total: usize,
     /// `max.connections.per.ip`, or the override for the address in question.
     pub(crate) per_ip: usize,
-    /// The number of file descriptors that are available for connections: those that the logs may use are not included.
+    /// The number of file descriptors available for connections, excluding those reserved for the logs.
     pub(crate) descriptors: usize,
 }
 
@@ -118,9 +118,9 @@ mod tests {
     #[test]
     fn slots_run_out_when_less_than_an_eighth_is_left() {
         let counts = counts(16, usize::MAX);
-        let permits: Vec<_> = (0..14).map(|_| counts.enter(HOME).expect("room")).collect();
+        let permits: Vec<_> = (0..14).map(|_| counts.enter(HOME).expect("a free slot")).collect();
         assert!(!permits[0].is_contended());
-        let _one_more = counts.enter(HOME).expect("room");
+        let _one_more = counts.enter(HOME).expect("a free slot");
         assert!(permits[0].is_contended());
     }
 }

@@ -106,8 +106,8 @@ impl Rule {
     }
 }
 
-/// Translates a replacement from Java's syntax. There, a backslash quotes the next character, and the number after `$` has as many
-/// digits as still name one of the `groups`. Kafka takes a reference to a missing group literally.
+/// Translates a replacement from Java's syntax, in which a backslash escapes the next character, and `$` takes the longest
+/// run of digits that still refers to one of the `groups`. Kafka treats a reference to a missing group as literal text.
 fn replacement(java: &str, groups: usize) -> String {
     let special = Regex::new(r"\\(.)|\$([0-9]+)").expect("a valid pattern");
     let translate = |found: &Captures<'_>| {
@@ -192,7 +192,7 @@ mod tests {
             assert_eq!(rules.name(name), expected);
         }
         assert_eq!(Rules::parse("").expect("an empty list").name("CN=a"), "CN=a");
-        assert_eq!(Rules::parse(r"RULE:CN=(.)\/(.)/$2x/").expect("right").name("CN=a/b"), "bx");
+        assert_eq!(Rules::parse(r"RULE:CN=(.)\/(.)/$2x/").expect("valid").name("CN=a/b"), "bx");
         for wrong in ["RULE:a", "RULE:a/b/x", "RULE:(/b/", "a", "DEFAULT DEFAULT"] {
             assert!(Rules::parse(wrong).is_err(), "{wrong}");
         }

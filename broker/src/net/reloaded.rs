@@ -17,7 +17,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The modification time and the size of a file, which tell whether it was replaced.
 type Stamp = (SystemTime, u64);
 
-/// The value that was loaded from the files, and the expiry of the certificate among them, if that is to be logged.
+/// The value loaded from the files, and the expiry of their certificate if warnings about it should be logged.
 pub(super) type Loaded<T> = Result<(T, Option<Expiry>), TlsError>;
 
 /// The current value. Existing connections keep the value that they started with.
@@ -51,7 +51,7 @@ impl<T: Clone> Reloaded<T> {
         self.current.lock().expiry.as_ref().map(|expiry| expiry.ends)
     }
 
-    /// Returns the value for the current files, or for the previous ones if these cannot be used.
+    /// Returns the value from the current files, or the previous value if the current files are unusable.
     pub(super) fn get(&self) -> T {
         let mut current = self.current.lock();
         if current.checked_at.elapsed() >= CHECK_INTERVAL {

@@ -47,7 +47,7 @@ pub(crate) struct FairScheduler(Mutex<State>);
 
 #[derive(Debug)]
 struct State {
-    /// The number of connections that can still be served at once. Others only wait while it is 0.
+    /// The number of free slots. Connections have to wait only while it is 0.
     free: usize,
     waiting: BTreeMap<Tenant, VecDeque<Arc<Member>>>,
     /// The tenant that had the last turn.
@@ -61,7 +61,7 @@ impl FairScheduler {
         Arc::new(Self(Mutex::new(State { free: served_max, waiting, last })))
     }
 
-    /// Serves a member that has work, or lets it wait for its turn.
+    /// Serves a connection that has work, or queues it until its turn.
     fn enter(&self, member: Arc<Member>) {
         let mut state = self.0.lock();
         if state.free == 0 {

@@ -26,7 +26,7 @@ const WAITING_MAX: usize = 10_000;
 /// The maximum time that a stopping broker waits for the last lines.
 const LAST_WAIT: Duration = Duration::from_secs(2);
 
-/// The operation of a login, which is always logged.
+/// The operation name for logins, which are always logged.
 pub(crate) const LOGIN: &str = "LOGIN";
 
 #[derive(Debug)]
@@ -94,7 +94,7 @@ impl fmt::Display for Interface {
     }
 }
 
-/// An operation that a client has performed, or was not allowed to.
+/// An operation that a client has performed or has been denied.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Event<'a> {
     pub(crate) client: &'a Client,
@@ -234,7 +234,7 @@ mod tests {
         audit.note(at(9), event);
         audit.note(at(9), Event { is_allowed: true, operation: "READ", ..event });
         audit.note(at(9), Event { is_allowed: true, ..event });
-        let mut waiting = audit.take_waiting().expect("the first call gets them");
+        let mut waiting = audit.take_waiting().expect("the first call returns the queue");
         let lines: Vec<String> = std::iter::from_fn(|| waiting.try_recv().ok()).collect();
         let left_out: Vec<bool> =
             lines.iter().map(|line| line.contains("left_out_before")).collect();

@@ -1,4 +1,4 @@
-//! Writes the checkpoints with the offsets of every partition, so that a restart only reads later records.
+//! Writes the checkpoints with the offsets of every partition, so that a restart reads only the records after them.
 
 use protocol::ids::Offset;
 use tracing::warn;
@@ -60,7 +60,7 @@ impl Broker {
         true
     }
 
-    /// Records that a checkpoint has the new log start offset. The leader may wait for that, to answer a DeleteRecords request.
+    /// Records that the new log start offset is checkpointed. The leader may be waiting for this to answer a DeleteRecords request.
     fn start_written(&self, hosted: &Hosted, start: Offset) {
         let Ok(mut partition) = hosted.lock() else { return };
         partition.start_written(start);

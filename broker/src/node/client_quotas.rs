@@ -1,4 +1,4 @@
-//! Client quotas: how much clients have used of this broker in excess of their quotas (KIP-13).
+//! Client quotas: tracks how far clients have exceeded their quotas on this broker (KIP-13).
 //!
 //! A client that exceeds a quota is throttled until its average rate is back within the quota. It gets its response first
 //! and waits afterwards, so that it does not mistake the delay for an unresponsive broker (KIP-219).
@@ -167,7 +167,7 @@ mod tests {
         assert_eq!(admit(1, 104), Ok(()));
     }
 
-    /// The sweep settled every throttle at one byte per second, so the excess of all clients only grew.
+    /// Regression test: the sweep drained every throttle at one byte per second, so no client's excess ever shrank.
     #[test]
     fn idle_client_ids_are_evicted_and_do_not_affect_other_clients() {
         let clients = ClientQuotas::default();

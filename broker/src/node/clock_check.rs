@@ -9,8 +9,8 @@
 //!
 //! The time of the majority advances with the monotonic clock, so a wall clock that jumps is no longer trusted from that moment on.
 //!
-//! The readings in a comparison are some seconds apart. If one clock jumps just after the same error was corrected on another node, they
-//! seem to agree, although they never did. So a new majority only counts once it has lasted for [`SETTLING`], or if it is unanimous.
+//! The readings in a comparison are a few seconds apart. If one clock jumps just after the same error was corrected on another node,
+//! the two seem to agree, although they never did. So a new majority counts only if it is unanimous or has lasted for [`SETTLING`].
 //!
 //! While its own clock is wrong, a node also timestamps new records and commits with the majority's time
 //! ([`ClockCheck::correct`]): with a timestamp in the past, they would expire at once on a node whose clock is right.
@@ -24,10 +24,10 @@ use protocol::ids::TimestampMs;
 use crate::machine::{Instant, Now};
 use crate::raft::ClocksCompared;
 
-/// The maximum difference of a trusted clock. Synchronized clocks differ by milliseconds, and a delayed message can add seconds.
+/// The maximum skew of a trusted clock. Synchronized clocks differ by milliseconds, and a delayed message can add seconds.
 pub(crate) const SKEW_MAX: Duration = Duration::from_secs(120);
 
-/// The time after which a comparison has no more readings from before a clock was set.
+/// How long it takes, after a clock is set, until comparisons no longer include its earlier readings.
 const SETTLING: Duration = Duration::from_secs(20);
 
 /// The number of clocks that are trusted without [`SETTLING`] if no other clock contradicts them.
@@ -69,7 +69,7 @@ struct Comparison {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Majority {
     None,
-    /// Most clocks have agreed on the time since then, but outdated readings may be among them.
+    /// A majority of clocks has agreed since this instant, but some of the readings may be outdated.
     Since(Instant),
     Settled,
 }
@@ -107,7 +107,7 @@ impl ClockCheck {
         }
     }
 
-    /// Records that there was no other clock, this many times. A node that has compared its clock before keeps the result.
+    /// Records `times` comparisons that found no other clock. A node that has compared its clock before keeps the earlier result.
     fn found_none(&self, times: u32) {
         let mut state = self.state.lock();
         if let State::Unknown { unheard } = *state {
@@ -183,7 +183,7 @@ impl ClockCheck {
 }
 
 impl State {
-    /// Returns how far a majority for this time has settled, given the previous comparison.
+    /// Returns the state of the majority that agrees on `time`, given the previous comparison.
     fn majority(self, now: Now, time: TimestampMs, is_unanimous: bool) -> Majority {
         let before = match self {
             Self::Unknown { .. } | Self::Alone => Majority::Since(now.instant),
@@ -248,7 +248,7 @@ mod tests {
         assert!(!trusts(&[-WEEK_MS, -WEEK_MS + 900]), "this node's clock is wrong");
         assert!(trusts(&[1, 2, WEEK_MS, -WEEK_MS]) && !trusts(&[WEEK_MS, WEEK_MS, WEEK_MS, 0]));
         assert!(!trusts(&[WEEK_MS]) && !trusts(&[-WEEK_MS]), "two clocks have no majority");
-        assert!(!trusts(&[0, WEEK_MS, WEEK_MS]), "neither have two against two");
+        assert!(!trusts(&[0, WEEK_MS, WEEK_MS]), "two against two is no majority");
         assert!(trusts(&[119_000]) && !trusts(&[121_000]));
     }
 
@@ -265,7 +265,7 @@ mod tests {
         assert!(!check.is_trusted(at(3, WEEK_MS)), "the others have left, but were right");
     }
 
-    /// A leader whose clock was a week behind dated new records so far back that other brokers deleted them.
+    /// A leader whose clock was a week behind gave new records such old timestamps that other brokers deleted them.
     #[test]
     fn timestamps_follow_the_clocks_of_the_majority() {
         let check = ClockCheck::default();
@@ -280,7 +280,7 @@ mod tests {
         assert!(!dated(7, WEEK_MS), "two clocks have no majority");
     }
 
-    /// Found by a seed: the last reading of a clock that was just corrected confirmed a leader's wrong one, and records expired.
+    /// Found in simulation: a stale reading from a just-corrected clock confirmed a leader's wrong clock, and records expired.
     #[test]
     fn an_outdated_reading_does_not_confirm_a_wrong_clock() {
         let (running, restarted) = (ClockCheck::default(), ClockCheck::default());

@@ -1,4 +1,4 @@
-//! The coordinators of one kind on this broker: one for each partition of their topic that it leads.
+//! The coordinators of one kind on this broker: one for each partition of their internal topic that the broker leads.
 //!
 //! The logic of a coordinator is in [`coordinator`](crate::coordinator). This module drives it: it has the
 //! lock, the task that runs when the partition has acknowledged more or a timer has expired, and the channels
@@ -77,7 +77,7 @@ pub(super) struct RunningCoordinator<M: PartitionMachine> {
 struct State<M: PartitionMachine> {
     term: CoordinatorTerm<M>,
     reply_senders: BTreeMap<Ticket, oneshot::Sender<M::Output>>,
-    /// The offset whose acknowledgement the coordinator waits for, and its waiter at the partition.
+    /// The offset that the coordinator needs acknowledged, and the waiter that it has parked on the partition.
     watched: Option<(Offset, WaiterId)>,
 }
 
@@ -278,7 +278,7 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Passes on a request with the channel for its reply, or a notification.
+    /// Passes the coordinator either a request, with its reply channel, or a notification.
     pub(super) fn handle(
         self: &Arc<Self>,
         clock: Clock,
@@ -333,7 +333,7 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         let mut partition = self.hosted.lock().ok();
         let result = act(&mut state.term, partition.as_deref_mut(), &mut outputs);
         if let (Some(end), Some(partition)) = (state.term.waits_for(), &mut partition) {
-            // If it was notified for another reason, register again: too few replicas may be in sync now, and others may join.
+            // Park again if the waiter was woken for another reason: too few replicas may be in sync now, but more may join later.
             let is_watched =
                 |(up_to, parked): (Offset, _)| up_to >= end && partition.has_parked(parked);
             if !state.watched.is_some_and(is_watched) {
@@ -410,7 +410,7 @@ mod tests {
     async fn a_coordinator_is_notified_when_its_partition_acknowledges_again() {
         let (dir, clock) = (TempDir::new().expect("a directory"), Clock::system());
         let hosted = hosted(&dir);
-        let partition = || hosted.lock().expect("it is there");
+        let partition = || hosted.lock().expect("the lock is not poisoned");
         let lead = |partition_epoch, has_eligible| {
             let alone = Leadership::alone(NodeId(1), LeaderEpoch(0));
             let given = Leadership { partition_epoch, has_eligible, ..alone };

@@ -83,8 +83,8 @@ impl Broker {
         }
     }
 
-    /// Returns the topic for committed offsets. It is compacted and kept forever, has as many partitions as are configured
-    /// for groups, and no more replicas than there are brokers, so that a single broker needs no other settings.
+    /// Returns the topic for committed offsets. It is compacted and kept forever, and has the configured number of partitions.
+    /// Its replication factor is capped at the number of brokers, so that a single broker needs no extra settings.
     fn offsets_topic(&self) -> NewTopic {
         let groups = &self.config().groups;
         let partitions = groups.offsets_topic_num_partitions;
@@ -98,8 +98,8 @@ impl Broker {
         )
     }
 
-    /// Returns the topic for transactions. Its records are few, but losing one could undo a
-    /// decision: they must be on several replicas, if there are several.
+    /// Returns the topic for transaction state. It has few records, but losing one could undo a
+    /// commit or abort decision, so it must be replicated if the cluster has several brokers.
     fn transactions_topic(&self) -> NewTopic {
         let transactions = &self.config().transactions;
         let mut topic = self.coordinators_topic(
@@ -149,7 +149,7 @@ impl Broker {
     }
 }
 
-/// Formats topics for a line in the log: the first names, and the number of the others.
+/// Formats topics for a log line: the first few names, and a count of the rest.
 fn listed<T: fmt::Display>(topics: impl ExactSizeIterator<Item = T>) -> String {
     let others = topics.len().saturating_sub(NAMED_MAX);
     let named: Vec<String> = topics.take(NAMED_MAX).map(|topic| topic.to_string()).collect();

@@ -1,4 +1,4 @@
-//! The limit on file descriptors of this process: half of them are for the logs, half for connections.
+//! The file descriptor limit of this process: half of the descriptors are for the logs, half for connections.
 
 use storage::files::Budget;
 

@@ -54,7 +54,7 @@ pub(crate) struct DiskSpace {
 struct LogDir {
     path: PathBuf,
     enough: AtomicBool,
-    /// The start of a write to [`PROBE_FILE`] that has not ended yet.
+    /// The start time of the write to [`PROBE_FILE`] that is in progress, if any.
     probe_started: Mutex<Option<Instant>>,
 }
 

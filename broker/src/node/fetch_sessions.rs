@@ -1,7 +1,7 @@
 //! Fetch sessions: a client names its partitions once, and then only what changes (KIP-227).
 //!
 //! A full fetch with epoch 0 creates a session. Incremental fetches continue it, each with the next epoch.
-//! It ends with a fetch with epoch −1, by eviction, or with the broker. The cache has a fixed number of
+//! It ends on a fetch with epoch −1, on eviction, or when the broker stops. The cache has a fixed number of
 //! slots (`max.incremental.fetch.session.cache.slots`). When it is full, a new session evicts the one that
 //! was idle longest if it has been idle for [`EVICTABLE_AFTER`]. Otherwise the new client gets no session.
 //!
@@ -60,7 +60,7 @@ pub(crate) struct Session {
     first: usize,
     /// The number of times that partitions were added after the session was created.
     additions: u64,
-    /// The waker of a waiting fetch, which does not know of partitions that are added.
+    /// The waker of a parked fetch, which would otherwise not notice newly added partitions.
     parked: Option<Waker>,
 }
 
@@ -82,8 +82,8 @@ impl Session {
         let Some((index, _, (wanted, last))) = self.partitions.get_full_mut(key) else {
             return true;
         };
-        // A follower that asks for deleted records has missed the new log start offset, and would ask forever.
-        // The same goes for a follower whose log starts earlier, which a DeleteRecords request waits for.
+        // A follower that asks for deleted records has missed the new log start offset, and would ask forever. A follower
+        // whose log starts earlier has missed it too, and a DeleteRecords request may be waiting for that follower.
         let first = wanted.start.map_or(wanted.from, |start| start.min(wanted.from));
         let is_behind = first.get() < sent_state.log_start_offset;
         let must_send =
@@ -131,7 +131,7 @@ impl Session {
             self.parked.take().into_iter().for_each(Waker::wake);
         }
         if !forgotten.is_empty() {
-            // In one pass: removing a single one would move all partitions after it.
+            // Remove them in one pass: each separate removal would shift all later partitions.
             let forgotten: HashSet<&Key> = forgotten.iter().collect();
             self.partitions.retain(|key, _| !forgotten.contains(key));
         }
@@ -160,7 +160,7 @@ pub(crate) struct SessionRequest {
     pub(crate) wanted: Vec<(Key, PartitionRequest)>,
     pub(crate) forgotten: Vec<Key>,
     pub(crate) principal: Arc<str>,
-    /// False if no session may keep the wanted partitions. The client then gets no session, or loses its current one.
+    /// False if the requested partitions must not be cached in a session. The client then gets no session, or loses its current one.
     pub(crate) may_keep: bool,
     /// True for a follower, which always gets a session.
     pub(crate) is_replica: bool,
@@ -317,7 +317,7 @@ mod tests {
         assert_eq!(session.lock().wanted(), [wanted(0, 6), wanted(2, 0)]);
     }
 
-    /// A new partition had to wait for a fetch that did not know of it: for a follower, half a second without replication.
+    /// A new partition had to wait for a parked fetch that did not include it, which delayed its replication by half a second.
     #[test]
     fn a_waiting_fetch_wakes_for_partitions_that_were_added_before_it_parked() {
         let sessions = Sessions::new(10, Random::seeded(1));

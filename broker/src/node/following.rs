@@ -1,7 +1,7 @@
 //! The partitions that this broker follows, by leader.
 //!
 //! A fetcher for each leader ([`replication`](crate::replication)) replicates them. This module tells it what has changed
-//! since it last asked: which partitions were added or removed, and which have more on disk than their leader knows.
+//! since it last asked: which partitions were added or removed, and which have synced more than their leader knows about.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -72,7 +72,7 @@ impl Following {
         self.sources.lock().values().for_each(|source| source.forget(hosted));
     }
 
-    /// Records that more of a partition is on disk than its leader knows.
+    /// Records that a partition has synced more than its leader knows about.
     pub(crate) fn has_synced(&self, leader: NodeId, hosted: &Hosted) {
         if let Some(source) = self.sources.lock().get(&leader) {
             source.note(hosted.key());
@@ -156,7 +156,7 @@ impl Source {
         FetchChanges { changed: changed.collect(), gone: std::mem::take(gone) }
     }
 
-    /// Reports everything again, because the leader has forgotten it or has received nothing yet.
+    /// Reports all partitions again, because the leader has lost the fetch session or has not received anything yet.
     pub(crate) fn begin_again(&self) {
         let mut state = self.state.lock();
         let State { followed, changed, gone } = &mut *state;

@@ -73,7 +73,7 @@ impl Hosted {
         })
     }
 
-    /// Locks the partition. The lock is held for a copy in memory or an index lookup, never across an await.
+    /// Locks the partition. The lock is held only for a memory copy or an index lookup, never across an await.
     ///
     /// Fails if a thread has panicked under the lock, since that may have left the partition half changed.
     pub(crate) fn lock(&self) -> Result<MutexGuard<'_, Partition>, ErrorCode> {
@@ -334,7 +334,7 @@ pub(super) mod tests {
         };
         let files = OpenFiles::new(AnyDisk::default(), Budget::default());
         let folder = dir.path().join(id.to_string());
-        std::fs::create_dir(&folder).expect("a folder");
+        std::fs::create_dir(&folder).expect("a directory");
         let opened = Log::open(&files, &folder, LogConfig::default(), opening);
         let (log, _) = opened.expect("an empty log");
         let mut partition = Partition::new(id.clone(), TopicId::ZERO, log);
@@ -346,7 +346,7 @@ pub(super) mod tests {
     }
 
     /// A log dir went offline when a topic was deleted during the first sync of one of its logs:
-    /// the sync did not find the directory, which was mistaken for a disk failure.
+    /// the sync did not find the directory, and that error was mistaken for a disk failure.
     #[tokio::test]
     async fn retiring_a_partition_waits_for_its_sync() {
         let dir = TempDir::new().expect("a directory");
@@ -355,7 +355,7 @@ pub(super) mod tests {
         batch.append(TimestampMs(0), None, Some(b"x"), &[]);
         let batch = batch.build(Offset::ZERO).expect("a batch");
         {
-            let mut partition = hosted.lock().expect("it is there");
+            let mut partition = hosted.lock().expect("the lock is not poisoned");
             let appended =
                 partition.append(vec![batch], TimestampMs(0), Origin::Client { verified: false });
             appended.expect("it is written");
@@ -364,9 +364,9 @@ pub(super) mod tests {
         let guard = hosted.begin_sync().await;
         let task = hosted.lock().ok().and_then(|partition| partition.unflushed());
         let mut retired = pin!(hosted.retire());
-        assert!(futures::poll!(&mut retired).is_pending(), "the sync goes on");
+        assert!(futures::poll!(&mut retired).is_pending(), "the sync is still running");
         let flushed = task.expect("there is something to sync").run();
-        drop(flushed.expect("the folder is still there"));
+        drop(flushed.expect("the directory still exists"));
         drop(guard);
         retired.await;
         assert_eq!(hosted.lock().err(), Some(ErrorCode::UnknownTopicOrPartition));

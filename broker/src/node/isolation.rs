@@ -1,12 +1,12 @@
 //! Tracks when other nodes were last heard from, to detect that this broker is cut off from all of them.
 //!
-//! The controllers fence a broker that has been silent for a session, and elect other leaders for its partitions. A broker that the
+//! The controllers fence a broker after a session timeout of silence, and elect other leaders for its partitions. A broker that the
 //! network has cut off is not notified. It notices that no controller answers its heartbeats, and that no replica fetches from it. Records
 //! that it appends then reach no replica, and a client that is connected to no other broker would never learn of the new leaders.
 //!
-//! But if the silent machines are dead, this broker is the only one that can be read. So it alternates: for one session it
-//! redirects its clients to the other brokers, and for the next three it serves those that come back. It names no successor: a
-//! client that was given the right one would not know the new leader epoch, and the old epoch could lead it back here.
+//! But if the silent machines are dead, clients can read only from this broker. So it alternates: for one session timeout it
+//! redirects its clients to the other brokers, and for the next three it serves those that come back. It names no successor:
+//! even with the right one, a client would not know the new leader epoch, and the old epoch could lead it back here.
 //!
 //! A process that has ended is easier to detect: its port refuses connections. While all other
 //! brokers refuse them, none can lead, so this broker is alone and not cut off.
@@ -20,7 +20,7 @@ use protocol::ids::NodeId;
 use crate::machine::Instant;
 use crate::partition::Silence;
 
-/// The number of sessions in a cycle. In the first one, clients are redirected to other brokers.
+/// The number of session timeouts in a cycle. During the first one, clients are redirected to other brokers.
 const CYCLE_SESSIONS: u128 = 4;
 
 #[derive(Debug, Default)]
@@ -58,7 +58,7 @@ impl IsolationDetector {
         self.0.lock().unanswered_since.is_some_and(|since| now >= since.after(session))
     }
 
-    /// Returns how long this broker has been cut off, not counting the session that the controllers wait too.
+    /// Returns how long this broker has been cut off, excluding the session timeout that the controllers wait before they fence it.
     pub(crate) fn lost_for(&self, now: Instant, session: Duration) -> Option<Duration> {
         let heard = self.0.lock();
         let fetched_at = heard.fetched_at.values().copied().max().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! A limit on the denials and failed logins that are logged, so that one client can neither flood a log nor hide the others.
+//! Limits how many denials and failed logins are logged, so that one client can neither flood a log nor crowd out other clients.
 
 use std::collections::HashMap;
 use std::net::IpAddr;

@@ -132,8 +132,8 @@ impl Partitions {
         self.disk_space.has_space(hosted.log_dir) || hosted.id.topic.is_internal()
     }
 
-    /// Returns which records each log dir accepts, in the order of the configuration. A dir that is full or hangs is only
-    /// closed while another one accepts records: a broker with no writable dir tells the controller so, and keeps its place in the ISR.
+    /// Returns which records each log dir accepts, in configuration order. A full or hung dir is closed to writes only if another
+    /// dir still accepts records. A broker with no writable dir reports that to the controller instead, and stays in the ISR.
     pub(crate) fn write_modes(&self) -> Vec<WriteMode> {
         let takes_records = self.takes_records();
         let mode = |number| match number {

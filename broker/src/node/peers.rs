@@ -42,7 +42,7 @@ pub(crate) struct Peers {
     /// Compares this node's clock with those of the others.
     pub(crate) clock_check: Arc<ClockCheck>,
     /// One connection for each broker and API that was used recently. Responses leave in order, and the response to adding partitions
-    /// to a transaction may wait until markers are written. On the same connection, the markers would wait for themselves.
+    /// to a transaction may wait until markers are written. Sending those markers on the same connection would deadlock.
     connections: Mutex<BTreeMap<(NodeId, i16), Arc<Connection>>>,
     /// The epochs of the brokers to which the latest connection attempt has succeeded.
     reached: Mutex<BTreeMap<NodeId, i64>>,
@@ -78,7 +78,7 @@ impl Peers {
         self.isolation.lost_for(self.clock.instant(), self.session()).is_some()
     }
 
-    /// Returns whether the controllers have been silent for a session.
+    /// Returns whether the controllers have been silent for a session timeout.
     pub(crate) fn is_unanswered(&self) -> bool {
         self.isolation.is_unanswered(self.clock.instant(), self.session())
     }
@@ -88,7 +88,7 @@ impl Peers {
         let config = self.config();
         let session = config.node.broker_session_timeout;
         // A follower always has a fetch pending, which is answered after `replica.fetch.wait.max.ms`
-        // at the latest. On a slow network the session is longer, and so is this time.
+        // at the latest. A slow network needs a longer session timeout, and this limit grows with it.
         let fetches = 2 * config.replication.replica_fetch_wait_max + SILENCE_MIN;
         let silence_max = fetches.max(session / 3);
         self.isolation.silence(self.clock.instant(), silence_max, session)
@@ -124,7 +124,7 @@ impl Peers {
         Some(connection)
     }
 
-    /// Tries to connect to a broker, unless the latest attempt to reach this process of it has succeeded. Returns the failure.
+    /// Tries to connect to a broker, unless the latest attempt in this broker epoch succeeded. Returns the error, if any.
     pub(crate) async fn probe(&self, to: NodeId, epoch: i64) -> Option<client::Error> {
         if self.reached.lock().get(&to) == Some(&epoch) {
             return None;

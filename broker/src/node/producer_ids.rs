@@ -9,7 +9,7 @@ use tokio::sync::Mutex;
 use crate::controller::{AllocateProducerIds, ProducerIdBlock};
 use crate::raft::RaftHost;
 
-/// The block of this broker.
+/// This broker's current block of producer ids.
 #[derive(Debug)]
 pub(crate) struct ProducerIds {
     controller: Arc<RaftHost>,

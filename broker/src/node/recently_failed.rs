@@ -1,8 +1,8 @@
 //! The brokers that seem to have just died.
 //!
-//! A client whose leader dies asks another broker for the new leader within a millisecond, but the controllers need about
-//! ten milliseconds to elect it. A client that gets the dead leader again only asks once more when its own timer expires:
-//! after up to a second in librdkafka. So a response that would name such a broker waits until there is a successor.
+//! A client whose leader dies asks another broker for the new leader within a millisecond, but the controllers need about ten
+//! milliseconds to elect one. If the response names the dead leader again, the client does not retry until its own timer expires,
+//! which takes up to a second in librdkafka. So a response that would name such a broker waits until there is a successor.
 //!
 //! A dead broker also stays in the list of brokers for a while, fenced or not. If it is missing there, librdkafka removes
 //! it while it moves partitions to the new leader, loses track of them, and needs another second to find them again.
@@ -16,8 +16,8 @@ use protocol::ids::NodeId;
 use crate::machine::Instant;
 use crate::metadata::Image;
 
-/// The time for which a broker is suspected. If its process has ended, the controllers find out
-/// sooner. If only a connection has ended, no response is delayed for longer.
+/// How long a broker is suspected. If its process has exited, the controllers find out sooner. If
+/// only a connection was lost, this bounds the delay of responses.
 pub(crate) const SUSPICION: Duration = Duration::from_secs(1);
 
 /// The time for which a dead broker is still listed. Clients have moved on by then.

@@ -1,4 +1,4 @@
-//! The state of replication that request handlers and the tasks in [`replication`](crate::replication) share.
+//! The replication state shared by request handlers and the tasks in [`replication`](crate::replication).
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

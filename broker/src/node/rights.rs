@@ -30,7 +30,7 @@ struct Checker {
 pub(crate) enum Denial {
     /// The client lacks this permission.
     Unauthorized(Operation, ResourceType),
-    /// This broker does not know the topic's name, so it cannot authorize the request.
+    /// This broker cannot resolve the topic id to a name, so it cannot authorize the request.
     UnknownTopicId,
     /// Another item of the request is denied, and they succeed or fail together.
     NotAttempted,
@@ -66,7 +66,7 @@ impl Rights {
         self.record(operation, resource, name, self.decide(operation, resource, name))
     }
 
-    /// Like [`Self::require`], but the operation `on_cluster` is sufficient too.
+    /// Like [`Self::require`], but also accepts permission for `on_cluster` on the cluster.
     pub(crate) fn require_or_cluster(
         &self,
         operation: Operation,

@@ -34,7 +34,7 @@ pub(crate) const COMPACTED_BATCH_MAX: usize = 256 << 20;
 
 /// Returns the configuration for the log of a partition.
 pub(crate) fn log_config(topic: &TopicConfig, id: &TopicPartition) -> LogConfig {
-    let size = |bytes: usize| u32::try_from(bytes).expect("Kafka's limit has 31 bits");
+    let size = |bytes: usize| u32::try_from(bytes).expect("Kafka's limit fits in 31 bits");
     // A record is not compacted until its segment has been rolled.
     let segment_ms = match topic.cleanup_policy.compact {
         true => topic.segment_ms.min(topic.max_compaction_lag_ms),

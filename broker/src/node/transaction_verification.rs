@@ -1,4 +1,4 @@
-//! Adds partitions to a transaction, or verifies that it includes them, at its coordinator on any broker (KIP-890).
+//! Asks a transaction's coordinator, on any broker, to add partitions to the transaction or verify that it has them (KIP-890).
 
 use std::collections::BTreeSet;
 
@@ -20,8 +20,8 @@ use crate::txn::{AddPartitions, VerifyPartitions};
 const BROKER_VERSION: i16 = 4;
 
 impl Broker {
-    /// Makes sure that the coordinator of a transaction includes these partitions, so that it ends the transaction
-    /// there. `adds` is true if the producer leaves it to the brokers to add them (`transaction.version` 2).
+    /// Makes sure that the transaction's coordinator knows these partitions, so that it writes markers to them when the
+    /// transaction ends. `adds` is true if the producer leaves it to the brokers to add them (`transaction.version` 2).
     pub(crate) async fn add_or_verify_transaction(
         &self,
         asked: VerifyPartitions,

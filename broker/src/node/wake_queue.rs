@@ -17,8 +17,8 @@ use tokio::net::unix::pipe;
 #[derive(Debug)]
 pub(crate) struct WakeQueue {
     due: Mutex<Vec<Waker>>,
-    /// Not tokio's own sender, which does not write before its driver has polled the pipe once.
-    /// `None` if there is only one thread, so that tasks are woken at once.
+    /// A raw descriptor, because tokio's sender does not write until its driver has polled the pipe
+    /// once. `None` if there is only one thread, in which case tasks are woken at once.
     sender: Option<OwnedFd>,
 }
 

@@ -11,7 +11,7 @@
 //! - *The log has no records of its producer.* Then the producer may start with any sequence (KIP-360), and a later
 //!   batch would be appended before this one.
 //!
-//! After a change of leader, the missing batch may still be on its way back from the previous leader: a client sends
+//! After a change of leader, the previous leader's rejection of the missing batch may still be in flight: a client sends
 //! each batch to the broker that it believes to be the leader, and may learn of the first failure after the later
 //! batches have arrived here. So for a while, out-of-order batches get a retriable error.
 
@@ -145,14 +145,14 @@ impl DeferredBatches {
         }
     }
 
-    /// Returns whether the missing batch may still be on its way back from the previous leader.
+    /// Returns whether the client may still resend the missing batch here, after it has failed on the previous leader.
     pub(super) fn may_still_arrive(&self, rejected: &Rejected, now: TimestampMs) -> bool {
         let Takeover::Since(since) = self.takeover else { return false };
         let is_recent = now.get().saturating_sub(since.get()) < TAKEN_OVER_MAX_MS;
         is_recent && matches!(rejected, Rejected::OutOfOrder { last, found, .. } if found > last)
     }
 
-    /// Returns whether these batches would be appended before a rejected one, because no record of their producer is `known`.
+    /// Returns whether these batches would be appended before a rejected one, because `known` has no state for their producer.
     pub(super) fn overtakes(
         &self,
         first: Option<First>,
@@ -268,7 +268,7 @@ mod tests {
         assert!(!deferred.explains(&rejected(7, 4, 9)));
     }
 
-    /// Producers that never came back filled the maps permanently.
+    /// Regression: producers that never came back filled the maps permanently.
     #[test]
     fn abandoned_entries_make_room_for_new_producers() {
         let mut deferred = DeferredBatches::default();

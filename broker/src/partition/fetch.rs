@@ -62,7 +62,7 @@ pub struct FetchLimits {
     pub bytes_max: usize,
     /// The reader.
     pub reader: Reader,
-    /// True if followers serve this reader too (KIP-392).
+    /// True if this reader may also fetch from followers (KIP-392).
     pub followers_serve: bool,
 }
 

@@ -6,7 +6,7 @@
 //!                                    └─► a later start  truncate_to_leader()   the leader's log starts beyond our end
 //! ```
 //!
-//! Responses of a leader from an earlier epoch are rejected, because the current leader's log may differ.
+//! Responses from the leader of an earlier epoch are rejected, because the current leader's log may differ.
 
 use std::io;
 
@@ -30,7 +30,7 @@ pub struct Following {
 /// The part of its log that a follower truncates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Truncation {
-    /// Truncate to the end offset of this epoch, the largest in the leader's log that is not above our last one.
+    /// Truncate to the end offset of this epoch: the leader's largest epoch that does not exceed our last epoch.
     Diverging(LeaderEpoch, Offset),
     /// Discard the whole log: the leader's log starts at this offset, beyond our end.
     StartAt(Offset),

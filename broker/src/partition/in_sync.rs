@@ -1,8 +1,8 @@
 //! The in-sync replicas: what a leader learns from its followers, and which changes it proposes to the controller (KIP-497).
 //!
-//! A proposal without a response is repeated. A rejection of the repeated one does not say what became of the first, which may be
-//! committed or still on its way. So the joining replicas keep counting, and the leader proposes the same change without them. That
-//! bumps the partition epoch, which fences the first proposal.
+//! A proposal that gets no response is retried. A rejection of the retry does not reveal the fate of the first attempt, which may be
+//! committed or still in flight. So the joining replicas still count as in sync, and the leader proposes the same change
+//! without them. That bumps the partition epoch, which fences the first proposal.
 
 use std::time::Duration;
 
@@ -60,7 +60,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         now: Instant,
     ) -> Result<bool, ErrorCode> {
         self.leader()?.check_epoch(wanted.leader_epoch)?;
-        // Records after the divergence do not count.
+        // Records after the point of divergence are not progress.
         if self.divergence(wanted).is_some() {
             return Ok(false);
         }

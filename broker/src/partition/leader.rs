@@ -58,7 +58,7 @@ pub struct Leader {
     eligible_synced: Offset,
     /// The log start that they are known to have on disk.
     eligible_start: Offset,
-    /// The highest offset that was acknowledged. The progress of the followers can regress, for example if one loses its disk.
+    /// The highest offset that was acknowledged. A follower's progress can go backwards, for example if one loses its disk.
     pub(super) acknowledged: Offset,
     pub(super) replicas: Replicas,
 }
@@ -139,7 +139,7 @@ impl Leader {
             && can_shrink
     }
 
-    /// Returns whether other replicas could have been elected if the controllers have fenced this broker.
+    /// Returns whether another replica could be elected if the controller fenced this broker.
     pub fn can_be_replaced(&self) -> bool {
         self.has_eligible || self.replicas.in_sync().len() > 1
     }

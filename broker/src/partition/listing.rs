@@ -25,7 +25,7 @@ pub enum OffsetSpec {
 pub enum Listing<D: Disk> {
     /// The result is known.
     Known(Listed),
-    /// The log has to be searched. Results at or beyond `below` do not count.
+    /// The log has to be searched. Results at or beyond `below` are ignored.
     Search {
         /// The search, which may read the disk.
         search: TimestampSearch<D>,

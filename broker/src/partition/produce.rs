@@ -1,6 +1,6 @@
 //! Producing: decides when a client's records count as written.
 //!
-//! `acks=all` takes more than an append. Before it, enough replicas must be in sync and likely to stay so. After it, the
+//! `acks=all` takes more than an append. Beforehand, enough replicas must be in sync and likely to stay so. Afterwards, the
 //! records must reach all of them and, unless the topic sets `write.caching`, their disks. [`Partition::produce`] checks
 //! the first condition and parks the waiter for the second, under one lock; [`Partition::outcome`] returns the result.
 //!

@@ -1,7 +1,7 @@
 //! The producers whose transactions have ended here most recently.
 //!
-//! Before an append, the broker asks the coordinator whether the transaction is ongoing. If its marker is written before its
-//! records, these would open another transaction, which nothing ends (KIP-890). So the append checks again, under its lock.
+//! Before an append, the broker asks the coordinator whether the transaction is ongoing. If the marker were written first,
+//! the records would open a hanging transaction (KIP-890). So the append checks again, under its lock.
 
 use std::collections::VecDeque;
 
@@ -9,7 +9,7 @@ use protocol::ids::{LeaderEpoch, ProducerId};
 
 use crate::machine::MarkerCursor;
 
-/// The number of producers remembered. The coordinator answers long before so many more transactions have ended.
+/// The number of producers remembered. The coordinator responds long before this many further transactions can end.
 const REMEMBERED_MAX: usize = 1024;
 
 /// See the module documentation.

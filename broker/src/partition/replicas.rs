@@ -65,7 +65,7 @@ struct Follower {
     progress: Progress,
     /// The last time at which the follower had everything.
     caught_up: Instant,
-    /// The leader's log end offset at some time. A follower that reaches it had everything at that time.
+    /// A sample of the leader's log end offset, with its time. A follower that reaches it counts as caught up as of that time.
     mark: Option<(Offset, Instant)>,
 }
 
@@ -145,7 +145,7 @@ impl Replicas {
     ) -> bool {
         let Some(follower) = self.followers.get_mut(&id) else { return false };
         if Some(broker_epoch) < follower.broker_epoch {
-            // A late request of a previous process.
+            // A delayed request from the broker's previous process.
             return true;
         }
         if Some(broker_epoch) > follower.broker_epoch {
@@ -166,7 +166,7 @@ impl Replicas {
         !self.counts(id) && self.followers.get(&id).is_some_and(|one| one.may_join(position))
     }
 
-    /// Returns the candidate that a consumer can read from: the most advanced in-sync replica, if it has reached `from`.
+    /// Returns the candidate that a consumer can read from: the most up-to-date in-sync replica, if it has reached `from`.
     pub fn readable_at(&self, candidates: &[NodeId], from: Offset) -> Option<NodeId> {
         let in_sync = self.in_sync.iter().filter(|id| candidates.contains(id));
         let progress = |id: &NodeId| Some((self.followers.get(id)?.progress.end, *id));
@@ -278,7 +278,7 @@ impl Follower {
         self.progress.end.min(self.progress.synced) >= end
     }
 
-    /// Returns whether this replica alone would keep everything visible or acknowledged, and would not bring deleted records back.
+    /// Returns whether this replica has every visible or acknowledged record, and would not bring deleted records back.
     fn may_join(&self, position: &LeaderPosition) -> bool {
         let Progress { end, synced, start } = self.progress;
         let has_fetched = self.broker_epoch.is_some();

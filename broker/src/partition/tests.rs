@@ -221,7 +221,7 @@ fn a_new_producer_must_resend_the_batch_that_was_rejected_without_a_leader() {
     assert_eq!(produce(&mut partition, 1, 3), Ok(Offset(1)));
 }
 
-/// Regression: while a batch was on its way back from the old leader, librdkafka started a new epoch and resent stored records.
+/// Regression: while the old leader's rejection was still in flight, librdkafka started a new epoch and resent stored records.
 #[test]
 fn a_missing_batch_may_still_arrive_after_a_change_of_leader() {
     let mut partition = led(0);

@@ -20,7 +20,7 @@ pub struct Clock {
 enum Wall {
     /// The system's clock, which may jump.
     System,
-    /// A clock that had this time at the start, and follows the monotonic clock. Its error is in milliseconds.
+    /// A clock that begins at `start` and follows the monotonic clock, offset by `error` milliseconds.
     Simulated { start: TimestampMs, error: &'static AtomicI64 },
 }
 

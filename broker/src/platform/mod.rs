@@ -28,7 +28,7 @@ pub struct Platform {
     pub clock: Clock,
     /// Generates unique ids and seeds.
     pub random: Random,
-    /// Run operations that block on a disk.
+    /// Runs operations that block on a disk.
     pub workers: Workers,
     /// The file system.
     pub disk: AnyDisk,

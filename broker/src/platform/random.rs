@@ -22,7 +22,7 @@ impl Random {
         Self(Some(Arc::new(Mutex::new(SmallRng::seed_from_u64(seed)))))
     }
 
-    /// Returns a source of the same kind, whose use does not change the numbers of this one.
+    /// Returns an independent source of the same kind. Drawing from it does not affect this source's sequence.
     pub fn fork(&self) -> Self {
         Self(self.0.as_ref().map(|seeded| Arc::new(Mutex::new(seeded.lock().clone()))))
     }

@@ -1,4 +1,4 @@
-//! Vital tasks: if one of them fails, the process must stop, since it would keep its role without doing its work.
+//! Vital tasks: if one of them fails, the process must stop. Otherwise the node would keep its role without doing its work.
 
 use std::panic::{AssertUnwindSafe, resume_unwind};
 
@@ -55,7 +55,7 @@ mod tests {
         let vital = Vital::default();
         vital.run("this", async {}).await.expect("it has ended");
         assert_eq!(vital.failed().now_or_never(), None);
-        let part = tokio::spawn(async { panic!("as it should") });
+        let part = tokio::spawn(async { panic!("deliberate panic") });
         let that = async { pass_on(part.await.expect_err("it panics")) };
         vital.run("that", that).await.expect("it is caught");
         assert_eq!(vital.failed().await, "that");

@@ -59,7 +59,7 @@ impl Workers {
         done
     }
 
-    /// Runs an operation on the current thread. If it `is_long`, another thread takes over the other tasks of this one.
+    /// Runs an operation on the current thread. If `is_long` is true, this thread's other tasks move to another thread.
     pub fn block_in_place_if<T>(&self, is_long: bool, work: impl FnOnce() -> T) -> T {
         match is_long && !self.are_simulated() {
             true => tokio::task::block_in_place(work),

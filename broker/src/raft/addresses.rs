@@ -1,6 +1,6 @@
 //! The addresses of the quorum's members.
 //!
-//! They are in the log. But if the configuration has the controllers with their ids (`controller.quorum.voters`), it takes
+//! The log stores them. But if the configuration lists the controllers with their ids (`controller.quorum.voters`), it takes
 //! precedence: all of them may have moved while they were stopped, and they must find each other before they can change the log.
 
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! Compares the wall clocks of the nodes through the active controller.
 //!
 //! Every node sends its clock reading to the active controller, which replies with the other clocks' offsets from its
-//! own. Messages may be delayed by seconds, so the difference only reveals clocks that are minutes off.
+//! own. Messages may be delayed by seconds, so the comparison only detects clocks that are off by minutes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -96,7 +96,7 @@ mod tests {
         assert_eq!(hear(12, 4, 0), [700], "node 3 was silent for too long");
     }
 
-    /// The active controller compared its clock with old readings after it had jumped, and deleted records that seemed to be old.
+    /// Regression: after its clock had jumped, the active controller relied on old readings, and deleted records that seemed expired.
     #[test]
     fn a_jump_of_our_clock_shows_in_old_readings() {
         let clocks = Clocks::default();

@@ -75,7 +75,7 @@ fn is_known(named: &ConfiguredController, members: &QuorumInfo) -> bool {
 /// Returns the reason why a member must not serve: a controller in its configuration belongs to another cluster.
 ///
 /// If the log has another controller with that id, a machine of another cluster has taken over its address. That must not stop
-/// a healthy majority, so a voter only logs a warning. A node without a vote fails if it reaches no member of its own cluster.
+/// a healthy majority, so a voter only logs a warning. An observer fails only if it can reach no member of its own cluster.
 fn foreign_controller(
     me: &Introduction,
     members: &QuorumInfo,
@@ -101,7 +101,7 @@ fn foreign_controller(
     None
 }
 
-/// Returns the reason if both belong to a cluster, but not to the same one.
+/// Returns an error message if the two nodes belong to different clusters.
 pub(super) fn belongs_elsewhere(
     me: &Introduction,
     other: &Introduction,
@@ -132,7 +132,7 @@ mod tests {
         }
     }
 
-    /// Returns the verdict of a member of a cluster with these voters about another controller in its configuration.
+    /// Runs the check against another configured controller, as a member of a cluster with these voters.
     fn met(voters: &[i32], other: &Introduction, ours_answers: bool) -> Option<String> {
         let of_ours = |id| introduction(id, "ours");
         let voter = |id: &i32| ReplicaInfo::unheard(NodeId(*id), of_ours(*id).directory_id);

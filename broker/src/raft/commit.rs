@@ -1,4 +1,4 @@
-//! Commits the active controller's proposals as entries on a quorum.
+//! Commits the active controller's proposals as Raft entries, replicated to a quorum.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -50,8 +50,8 @@ pub(super) async fn commit<D: Disk>(
     Outcome::Done
 }
 
-/// Confirms with a quorum that this node leads, and waits until everything committed so far is applied. This is free
-/// for a single voter.
+/// Confirms with a quorum that this node leads, and waits until everything committed so far is applied. This costs nothing
+/// if there is only one voter.
 pub(super) async fn confirm<D: Disk>(raft: Raft<D>) -> Outcome {
     match raft.ensure_linearizable(ReadPolicy::ReadIndex).await {
         Ok(_) => Outcome::Done,
@@ -81,7 +81,7 @@ impl From<RaftError<Types, LinearizableReadError<Types>>> for Outcome {
     }
 }
 
-/// Transfers the leadership to the most advanced voter, so that the others need not wait for a timeout.
+/// Transfers the leadership to the most up-to-date voter, so that the others need not wait for a timeout.
 pub(super) async fn hand_over<D: Disk>(raft: &Raft<D>) {
     let mut metrics = raft.metrics();
     let now = metrics.borrow().clone();

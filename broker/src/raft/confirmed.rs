@@ -9,7 +9,7 @@
 //! __cluster_metadata-0/confirmed      one line per member: directory.id, term, leader's directory.id, entries
 //! ```
 //!
-//! The file preserves this across restarts. It is written rarely and may lag: an older state of a member is still correct.
+//! The file preserves this across restarts. It is written rarely and may lag: the check is still safe with an older state.
 
 use std::collections::BTreeMap;
 use std::io;

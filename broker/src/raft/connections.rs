@@ -5,7 +5,7 @@
 //!
 //! A broken cable causes no error. The kernel retransmits lost data with exponential backoff, and a connection that was
 //! silent for a minute may stay silent for another minute after the cable is repaired. So a connection without a
-//! response for [`SILENCE_MAX`] is replaced by a new one, which is retried at short intervals.
+//! response for [`SILENCE_MAX`] is replaced, and failed attempts to connect are retried at short intervals.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -98,7 +98,7 @@ impl ControllerConnections {
     }
 }
 
-/// A message without a response yet. If it is dropped, the connection counts as silent.
+/// A message that awaits its response. Dropping it marks the connection as silent.
 struct Awaited<'a> {
     connections: &'a ControllerConnections,
     key: &'a (Address, Lane),

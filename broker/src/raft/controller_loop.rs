@@ -35,7 +35,7 @@ const WAITING_MAX: usize = 4_096;
 /// The size of the entries that stay in the log after a snapshot, if another node may need them.
 const KEPT_BYTES: usize = 4 << 20;
 
-/// The delay before a node that transfers the leadership checks whether it still leads: the other node may be gone.
+/// The delay after starting a leadership transfer before this node checks whether it still leads: the successor may be gone.
 const HAND_OVER_CHECK_DELAY: Duration = Duration::from_millis(50);
 
 /// The maximum time that a shutdown waits for a hung disk.
@@ -74,7 +74,7 @@ pub(super) struct ControllerLoop<D: Disk> {
 
 /// The role of this node for the metadata.
 enum Role {
-    /// Another node leads, or none.
+    /// Another node leads, or there is no leader.
     Standby,
     /// This node leads in this term, but has not applied all entries of earlier terms yet.
     CatchingUp(u64),
@@ -246,7 +246,7 @@ impl<D: Disk> ControllerLoop<D> {
         self.snapshot_and_purge(metrics).await
     }
 
-    /// Triggers a snapshot when one is due, and purges the entries that are in one.
+    /// Triggers a snapshot when one is due, and purges the entries that a snapshot covers.
     async fn snapshot_and_purge(&mut self, metrics: &Metrics) -> Result<(), String> {
         let trigger = self.parts.raft.trigger();
         if self.snapshots.is_due(self.parts.state_machine.unsaved_bytes()) {

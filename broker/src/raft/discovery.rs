@@ -3,9 +3,9 @@
 //! The log identifies its members by directory ids, which a configuration cannot contain before the directories exist.
 //! So a node that is not a member yet asks the controllers in its configuration who they are.
 //!
-//! - Some have a log: the cluster exists, and the node asks to join it ([`super::membership`]). It never creates one
-//!   then: a node that has lost its disk would otherwise start another cluster under the same name.
-//! - All have answered, and none has a log: the one with the lowest id writes the first entry, which lists them all, and the
+//! - If any has a log, the cluster exists, and the node asks to join it ([`super::membership`]). It must not create one: a
+//!   node that has lost its disk would otherwise start another cluster under the same name.
+//! - If all have answered and none has a log, the one with the lowest id writes the first entry, which lists them all, and the
 //!   others copy it. If two nodes did this, they might list different directories, since a disk may be replaced in between.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -126,7 +126,7 @@ impl RaftHost {
         while let (Ok(Some((member, votes))), Ok(me)) =
             (self.local.membership_entry().await, self.local.introduction().await)
         {
-            // Controllers with ids in the configuration are found through it, not through the log.
+            // If the configuration lists a controller with its id, the address comes from there, not from the log.
             let is_named = options.controllers.iter().any(|named| named.id == Some(me.node_id));
             let has_moved = member.endpoints != me.endpoints && !is_named;
             let is_current = !has_moved && member.features == me.features;
@@ -196,7 +196,7 @@ impl RaftHost {
         named: &ConfiguredController,
     ) -> Result<Introduction, String> {
         let me = self.local.introduction().await?;
-        // A single node with an authorizer would refuse its own anonymous connection.
+        // A standalone node with an authorizer would refuse its own anonymous connection.
         if named.endpoints.iter().any(|at| is_own(at, &me.endpoints)) {
             return Ok(me);
         }

@@ -1,7 +1,7 @@
 //! A health check for the disk of the metadata log while this node leads.
 //!
 //! A hung disk reports no error, and Raft's heartbeats do not use it. Without this check the node would lead forever
-//! and nothing could be decided, not even that others take over this broker's partitions.
+//! and could commit nothing, not even the failover of this broker's partitions.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use super::commit::hand_over;
 use super::state_machine::Raft;
 use super::writer::Writer;
 
-/// Runs while this node leads others in this term. `limit` is the disk's timeout, the same as that of a broker's session.
+/// Runs while this node leads in this term and has followers. `limit` is the disk timeout, equal to the broker session timeout.
 pub(super) async fn watch<D: Disk>(raft: Raft<D>, writer: Writer, term: u64, limit: Duration) {
     let metrics = raft.metrics();
     let leads_others = || {

@@ -31,7 +31,7 @@ const PROBE_DELAYS: [Duration; 5] = [
     Duration::from_millis(1_000),
 ];
 
-/// The delay between two nodes standing for election. Simultaneous candidates would split the vote.
+/// The delay that staggers the nodes' elections. Simultaneous candidates would split the vote.
 const ELECTION_STAGGER: Duration = Duration::from_millis(100);
 
 /// See the module documentation. Clones share their state.

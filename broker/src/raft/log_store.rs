@@ -46,7 +46,7 @@ impl LogStore {
     }
 
     /// Returns the entry up to which the log may be purged once a snapshot that ends with `last` is on disk. The newest
-    /// entries stay, up to `kept_bytes`, so that a node that was away for a moment needs no snapshot.
+    /// entries stay, up to `kept_bytes`, so that a node that was briefly offline needs no snapshot.
     pub(super) fn purgeable(&self, last: u64, kept_bytes: usize) -> Option<u64> {
         let contents = self.contents.lock();
         let mut kept = 0;

@@ -125,7 +125,7 @@ mod tests {
         assert_eq!((sent.expect("it is answered"), next), (b"yes".to_vec(), None));
     }
 
-    /// A broker without the controller role needed ten seconds to restart, because the controller waited for its previous process.
+    /// Regression: a broker-only node took ten seconds to restart, because the controller waited for its previous process.
     #[tokio::test(start_paused = true)]
     async fn a_message_fails_at_once_if_the_member_restarts_after_fetching_it() {
         let mailboxes = Mailboxes::default();

@@ -1,6 +1,6 @@
 //! The membership: how nodes join and leave the quorum. Only the active controller can change it.
 //!
-//! A new node first gets the whole log, without a vote. A node that returns with an empty disk is a new member, because
+//! A new node first copies the whole log as an observer. A node that returns with an empty disk is a new member, because
 //! it no longer knows what it has voted for or acknowledged under its old identity. It replaces the old member in a
 //! single change, which a majority must accept.
 
@@ -23,7 +23,7 @@ use crate::machine::Instant;
 use crate::metadata::KnownFeature;
 use crate::platform::Clock;
 
-/// A node that was heard from within this time is alive, and keeps its place.
+/// A node that was heard from within this time is considered alive, and cannot be replaced.
 pub(super) const HEARD_WITHIN: Duration = Duration::from_secs(3);
 
 /// The time after which a request to become a voter expires. Waiting nodes repeat their request more often than this.
@@ -32,7 +32,7 @@ const CANDIDACY_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time after which the active controller completes a pending change of voters by itself.
 const CHANGE_MAX: Duration = Duration::from_secs(3);
 
-/// The nodes that become voters once that leaves an odd number of voters, and when they last asked.
+/// The nodes that wait to become voters, and when they last asked. They are promoted once that makes the number of voters odd.
 #[derive(Debug)]
 pub(super) struct VoterCandidates {
     pub(super) clock: Clock,
@@ -196,7 +196,7 @@ pub(super) fn known_features(metrics: &Metrics) -> Vec<(NodeId, Vec<KnownFeature
     others.map(|(_, member)| (member.node_id, member.features.clone())).collect()
 }
 
-/// Returns whether a change of voters is pending. Until it is complete, entries need a majority of the old voters and of the new ones.
+/// Returns whether a change of voters is pending. Until it is complete, entries need majorities of both the old and the new voters.
 pub(super) fn is_changing(metrics: &Metrics) -> bool {
     metrics.membership_config.membership().get_joint_config().len() > 1
 }

@@ -50,7 +50,7 @@ pub(super) enum Message {
     Join(Joining),
     /// Asks to remove a member. Needs no directory id.
     Leave(Leaving),
-    /// Fetches a relayed message, for a member that cannot be connected to. Includes the answer to the last one. Needs no directory id.
+    /// Fetches a relayed message, for a member that accepts no connections. Includes the answer to the previous one. Needs no directory id.
     Fetch(Fetch),
     /// Asks the leader for the progress of the quorum's members.
     Describe,
@@ -100,7 +100,7 @@ pub(super) struct Fetch {
     pub(super) answered: Option<RelayedMessage>,
 }
 
-/// A message to a member that cannot be connected to, or its answer.
+/// A message to a member that accepts no connections, or the answer to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct RelayedMessage {
     pub(super) number: u64,
@@ -193,7 +193,7 @@ pub(super) enum Answer {
     Submitted(Submitted),
     /// To `Introduce`.
     Introduced(Introduction),
-    /// To `Describe`: the quorum as known here.
+    /// To `Describe`: this node's view of the quorum.
     Described(QuorumInfo),
     /// To `Recall`.
     Remembers(Remembered),

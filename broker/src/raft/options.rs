@@ -43,7 +43,7 @@ pub struct RaftOptions {
 }
 
 impl RaftOptions {
-    /// Returns the options of a single node, with Kafka's default sizes.
+    /// Returns the options of a standalone node, with Kafka's default sizes.
     pub fn alone(log_dir: impl Into<PathBuf>, directory_id: DirectoryId, node_id: NodeId) -> Self {
         Self {
             log_dir: log_dir.into(),

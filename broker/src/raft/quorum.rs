@@ -17,10 +17,10 @@ use crate::metadata::codec::{CodecError, Field, Reader, structs};
 type Instant = <Runtime as AsyncRuntime>::Instant;
 
 /// The maximum time without a response from a majority before this node stops acting as the active controller. After that the
-/// majority has elected another one, which fences the brokers that only this node hears.
+/// majority has elected another one, which fences the brokers that can reach only this node.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
 
-/// The maximum age of a timestamp. Older ones are sent as a month old.
+/// The maximum age of a timestamp. Greater ages are capped at one month when they are sent.
 const AGE_MAX_MS: u64 = 30 * 24 * 60 * 60 * 1_000;
 
 /// The state of the quorum, as returned by DescribeQuorum.

@@ -195,7 +195,7 @@ impl Quorum {
         }
     }
 
-    /// Creates topics, each through another member, whose image must have the topic after the reply.
+    /// Creates topics, each through a different member, whose image must contain the topic after the reply.
     async fn create(&self, names: impl IntoIterator<Item = String>) {
         let hosts = self.hosts();
         for (name, host) in names.into_iter().zip(hosts.iter().cycle()) {
@@ -268,7 +268,7 @@ async fn refusal(quorum: &mut Quorum, id: i32, disk: MemDisk) -> String {
     host.stopped().await.expect_err("it must not join the quorum")
 }
 
-/// Such a member could vote twice in a term, or elect a leader that lacks entries which it had acknowledged.
+/// A member with a stale disk could vote twice in a term, or elect a leader that lacks entries which it had acknowledged.
 #[tokio::test(start_paused = true)]
 async fn a_member_with_an_old_copy_of_its_disk_stops_with_an_error() {
     for seed in 0..5 {

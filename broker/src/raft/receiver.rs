@@ -168,7 +168,7 @@ impl<D: Disk> LocalMember for Receiver<D> {
     fn introduction(&self) -> BoxFuture<'_, Result<Introduction, String>> {
         async move {
             let has_log = self.raft.is_initialized().await.map_err(error_text)?;
-            // After a start, the image is empty until a leader reports the committed entries.
+            // After startup, the image is empty until a leader reports the committed entries.
             let in_image = self.images.borrow().cluster_id().map(Arc::from);
             let cluster_id = in_image.or_else(|| self.cluster_id.clone());
             let (node_id, directory_id) = (self.node_id, self.me);
@@ -180,7 +180,7 @@ impl<D: Disk> LocalMember for Receiver<D> {
 
     fn membership_entry(&self) -> BoxFuture<'_, Result<Option<(Member, bool)>, String>> {
         async move {
-            // Once Raft responds, it has read its log.
+            // Wait for Raft to respond: by then it has read its log.
             self.raft.is_initialized().await.map_err(error_text)?;
             let metrics = self.raft.metrics();
             let metrics = metrics.borrow();

@@ -11,7 +11,7 @@
 //! ```
 //!
 //! A snapshot is written under a temporary name, synced and renamed, and the directory is synced, before the old one is
-//! removed. So there is always a complete one, if one is needed. An unreadable snapshot is never skipped silently,
+//! removed. So a complete snapshot exists whenever one is needed. An unreadable snapshot is never skipped silently,
 //! since the entries that it replaced may be gone.
 //!
 //! All of this blocks on the disk, and a large image takes a while to write or read. It must run on
@@ -189,7 +189,7 @@ impl<D: Disk> Snapshots<D> {
         Arc::clone(&self.saved)
     }
 
-    /// Returns the newest snapshot. It stays readable after it was replaced.
+    /// Returns the newest snapshot. It stays readable after it has been replaced.
     pub(super) fn newest(&self) -> io::Result<Option<Snapshot>> {
         let _open = self.open.lock();
         let Some(meta) = self.saved.lock().clone() else {

@@ -97,7 +97,7 @@ impl StaleDiskCheck {
         for (at, answer) in controllers.into_iter().zip(answers) {
             match answer {
                 Some(Answer::Remembers(remembered)) => self.compare(remembered)?,
-                // Its release does not know this message.
+                // The other controller's release does not support this message.
                 Some(_) => {}
                 None => silent.push(at),
             }

@@ -122,7 +122,7 @@ impl RaftHost {
     }
 }
 
-/// Runs a node's metadata log, from opening it until its directory may be opened again.
+/// Opens a node's metadata log and runs it. When this returns, the directory may be opened again.
 async fn open_and_run<D: Disk>(disk: D, options: RaftOptions, deps: Deps, started: Started) {
     match open(disk, &options, deps).await {
         Ok((host, controller)) => {
@@ -201,12 +201,12 @@ fn config() -> Config {
         enable_tick: false,
         enable_heartbeat: false,
         enable_elect: false,
-        // A node that was away must not disrupt the leader when it returns.
+        // A node that was offline must not disrupt the leader when it returns.
         enable_pre_vote: Some(true),
         // Each run has its own term. A leader that continued in the old one could reuse the ids of entries that a power
         // failure had removed from its log.
         enable_leader_restore: Some(false),
-        // Both are triggered by size, which openraft does not see.
+        // Snapshots and purges are triggered by size in bytes, which openraft does not track.
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: u64::MAX,
         ..Config::default()

@@ -240,7 +240,7 @@ async fn a_start_waits_a_minute_for_the_disk_to_store_a_vote() {
     assert!(refused.to_string().contains("the disk did not store a vote within 60s"), "{refused}");
 }
 
-/// Such a controller does not know whether others have decided something else meanwhile.
+/// A controller without a quorum cannot know whether the others have changed the metadata in the meantime.
 #[tokio::test(start_paused = true)]
 async fn a_controller_without_a_quorum_does_not_answer_from_stale_metadata() {
     let disk = MemDisk::new();

@@ -56,7 +56,7 @@ impl fmt::Display for Batch {
 pub struct Member {
     /// `node.id`.
     pub node_id: NodeId,
-    /// The addresses of its controller listener; empty for a single broker, which has none.
+    /// The addresses of its controller listener; empty for a standalone broker, which has none.
     pub endpoints: Vec<Endpoint>,
     /// The features that its release supports (KIP-584); empty if it has not reported them yet.
     pub features: Vec<KnownFeature>,
@@ -74,8 +74,8 @@ pub(super) fn error_text(error: impl ToString) -> String {
     error.to_string()
 }
 
-/// The state of a member's disk. Later states compare greater: votes never go back, and a log only gets shorter when
-/// another leader is followed.
+/// The state of a member's disk. Later states compare greater: votes never go back, and a log only shrinks when the member
+/// follows a new leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Confirmed {
     /// The term of the latest vote.

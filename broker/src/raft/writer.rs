@@ -35,7 +35,7 @@ enum Task {
 
 /// The recipient of a write's result.
 pub(super) enum Done {
-    /// None. Later writes are only durable together with these records.
+    /// No recipient. These records become durable no later than any subsequent write.
     Ignore,
     /// openraft, for entries.
     Entries(IOFlushed<Types>),
@@ -130,7 +130,7 @@ impl Writer {
     }
 }
 
-/// The requests that arrived while the last round was written.
+/// The requests that arrived while the previous round was being written.
 #[derive(Default)]
 struct Round {
     records: Vec<JournalRecord>,
@@ -202,7 +202,7 @@ impl Round {
         }
         journal.iter().for_each(|journal| room.store(journal.room(), Ordering::Relaxed));
         if let (Ok(()), Some(journal)) = (&outcome, &journal) {
-            // Must precede the replies: other nodes must never know of more than this state.
+            // Must precede the replies: other nodes must never learn of a state that is ahead of this one.
             *synced.lock() = journal.state();
         }
         written.into_iter().for_each(|done| done.tell(&outcome));

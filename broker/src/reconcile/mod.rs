@@ -126,7 +126,7 @@ impl Planner<'_> {
         actions: &mut Vec<Action>,
     ) {
         let is_ours = topic.partitions.iter().any(|each| each.replicas.contains(&self.me));
-        // The configuration of a topic that this one has replaced is removed with its partitions.
+        // If the topic was recreated, the old topic's configuration is removed with its partitions.
         let same =
             |local: &&LocalTopic| local.partitions.values().all(|each| each.topic_id == topic.id);
         let has = local.filter(same).map_or_else(Arc::default, |local| local.config.clone());
@@ -171,7 +171,7 @@ impl Planner<'_> {
         });
     }
 
-    /// Plans the coordinators whose state is in this topic, if it is such a topic.
+    /// Plans the coordinators whose state is stored in this topic, if there are any.
     fn plan_coordinators(&self, name: &TopicName, actions: &mut Vec<Action>) {
         let Some(kind) = CoordinatorKind::of_topic(name) else {
             return;

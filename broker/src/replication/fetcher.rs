@@ -76,7 +76,7 @@ impl Fetcher {
         }
     }
 
-    /// Returns whether a log dir accepts any partition copied from here. A leader creates no session for a fetch without partitions.
+    /// Returns whether any partition followed from this leader is writable. A leader creates no session for a fetch without partitions.
     fn has_room_for_any(&self) -> bool {
         let write_modes = self.broker.partitions.write_modes();
         self.source.any(|hosted| write_modes[hosted.log_dir].accepts(&hosted.id.topic))

@@ -1,6 +1,6 @@
 //! ISR changes: leaders propose them, and the controller decides (KIP-497).
 //!
-//! A leader proposes a follower as soon as it has caught up and the metadata admits its broker; a follower of an idle
+//! A leader proposes a follower once it has caught up and the metadata allows its broker to join: a follower of an idle
 //! partition does not report again. It proposes to remove a follower as soon as the metadata shows that its broker is
 //! fenced, stopping or restarted, and checks for lagging ones twice per `replica.lag.time.max.ms`. If the controller's
 //! response is lost, the leader repeats the proposal until it gets one, because the high watermark depends on it.
@@ -132,7 +132,7 @@ async fn submit(broker: &Broker, mut proposed: Vec<Proposed>) -> Retries {
     for (one, outcome) in proposed.into_iter().zip(outcomes) {
         let partition = &one.hosted.id;
         match outcome {
-            // The change arrives with the metadata.
+            // The new ISR takes effect with the next metadata image.
             Ok(state) => info!(%partition, in_sync = ?state.isr, "the ISR of a partition changed"),
             Err(refusal) => {
                 debug!(%partition, %refusal, "the controller rejected an ISR change");

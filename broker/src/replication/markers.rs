@@ -52,7 +52,7 @@ type DeliveryKey = (PartitionIndex, TransactionalId);
 /// Runs until it is aborted, which also aborts its deliveries.
 pub(crate) async fn run(broker: Arc<Broker>, mut outbox: Outbox<Output>) {
     let mut deliveries = JoinSet::new();
-    // The deliveries in progress, each with the one to start next.
+    // The deliveries in progress, each with the delivery that is queued behind it.
     let mut in_flight: BTreeMap<DeliveryKey, Option<Delivery>> = BTreeMap::new();
     loop {
         let next = tokio::select! {

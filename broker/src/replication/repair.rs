@@ -1,7 +1,7 @@
 //! Segment repair: rewrites a sealed segment that the disk has damaged, with the records of another replica.
 //!
 //! A follower asks its leader as a consumer would, so that its reported progress does not change. A leader asks an
-//! in-sync follower, which serves only replicas.
+//! in-sync follower, which serves such fetches only to other replicas.
 
 use std::sync::Arc;
 

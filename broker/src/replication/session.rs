@@ -64,7 +64,7 @@ pub(super) struct Session {
     /// The keys of the paused partitions. Their progress is not reported either.
     paused_keys: HashSet<Key>,
     forgotten: Vec<Key>,
-    /// The records that each log dir accepted at the last fetch.
+    /// The write mode of each log dir at the last fetch.
     write_modes: Vec<WriteMode>,
 }
 

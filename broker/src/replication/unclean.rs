@@ -1,6 +1,6 @@
 //! Unclean elections: a partition without a leader gets one that may lack records.
 //!
-//! While no replica of the ISR is alive, an operator may prefer losing records to waiting, and so may the topic
+//! While no replica of the ISR is alive, an operator may prefer losing records to waiting, or a topic may opt in to this
 //! (`unclean.leader.election.enable`). For such topics, brokers start the election themselves.
 
 use std::sync::Arc;

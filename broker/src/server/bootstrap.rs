@@ -34,7 +34,7 @@ pub(crate) struct BootstrapMetadata {
 }
 
 impl BootstrapMetadata {
-    /// Parses the users, one per text. The error is the first invalid text.
+    /// Parses one user from each string. The error is the first invalid string.
     pub(crate) fn new(texts: &[String], levels: Vec<(String, i16)>) -> Result<Self, String> {
         let mut users: BTreeMap<String, UserChange> = BTreeMap::new();
         for text in texts {

@@ -1,4 +1,4 @@
-//! Checks the certificates of a configuration, for a start and for `check-config`.
+//! Checks the certificates of a configuration, at startup and for `check-config`.
 
 use std::sync::Arc;
 
@@ -27,7 +27,7 @@ fn problems(config: &BrokerConfig) -> Vec<Problem> {
     if let Some(Err(error)) = config.http_tls.as_ref().map(tls::check) {
         problems.push(unusable("http.listener", &error));
     }
-    // The problems of a listener's files are reported once.
+    // Report each problem with a listener's files only once.
     let tcp: Arc<dyn Connector> = Arc::new(Tcp);
     if !problems.iter().any(|problem| problem.severity == Severity::Error) {
         for (peers, settings) in [
@@ -46,8 +46,8 @@ fn unusable(subject: &str, error: &TlsError) -> Problem {
     Problem::error(what, error.to_string(), "Correct the file or the ssl.* settings")
 }
 
-/// Checks that the certificate can be used, and that it names the host that peers connect to. If it does not, other nodes would reject
-/// this one, which is an error. For clients it is a warning, because they have rules and settings of their own.
+/// Checks that the certificate is usable and names the host that peers connect to. A mismatch is an error if other nodes use the
+/// listener, since they would reject this node. For clients it is only a warning, because they have their own verification settings.
 fn of_listener(config: &BrokerConfig, listener: &Listener) -> Option<Problem> {
     let (cluster, settings) = (&config.cluster, listener.tls.as_ref()?);
     let certificate = match tls::check(settings) {

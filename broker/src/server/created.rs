@@ -14,7 +14,7 @@ pub(super) struct Created {
 }
 
 impl Created {
-    /// Returns an empty list, which knows how many partitions the broker already has.
+    /// Returns an empty list, with counts initialized from the partitions that the broker already has.
     pub(super) fn beside(broker: &Broker) -> Self {
         let mut used = BTreeMap::new();
         let hosted = broker.partitions.registry.partitions();

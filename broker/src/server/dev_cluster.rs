@@ -18,10 +18,10 @@ use super::dev::DevOptions;
 use super::logging::{VARIABLE, usual_levels};
 use super::signals::StopSignals;
 
-/// The distance between a broker's port for clients and its controller port.
+/// The offset from a broker's client port to its controller port.
 const TO_CONTROLLER_PORT: u16 = 1_000;
 
-/// The time for which a killed broker stays dead, so that there is something to see.
+/// How long a killed broker stays down, so that the user can watch the failover.
 const DEAD_FOR: Duration = Duration::from_secs(10);
 
 /// The interval at which the processes are checked.

@@ -19,7 +19,7 @@ use crate::platform::watch;
 /// The pause after a heartbeat that had no response, or has not unfenced the broker.
 const SOON: Duration = Duration::from_millis(100);
 
-/// The maximum time that a stopping broker waits for other brokers to take over. Without a majority of controllers, this never happens.
+/// The maximum time that a stopping broker waits for other brokers to take over. Without a majority of controllers, they never do.
 const HAND_OVER_MAX: Duration = Duration::from_secs(5);
 
 /// The maximum time that the controller may take to report on the handover. It may be about to stop itself.
@@ -81,7 +81,7 @@ async fn send_heartbeats(
     }
 }
 
-/// The conditions that were logged: one line when they begin, and one when they end.
+/// The conditions that have been logged. Each is logged once when it begins, and once when it ends.
 #[derive(Default)]
 struct Logged {
     read_only: bool,
@@ -168,7 +168,7 @@ pub(super) async fn hand_over(broker: &Broker) {
     }
 }
 
-/// Returns whether any other broker can take over. If all of them stop together, the last ones have none.
+/// Returns whether any other broker can take over. If all brokers stop together, the last ones have no successor.
 fn has_successor(broker: &Broker) -> bool {
     let image = broker.image();
     let others = image.brokers().iter().filter(|other| other.id != broker.node_id);

@@ -1,5 +1,5 @@
-//! The listeners: all of them are bound before anything is opened. Controllers are served as soon
-//! as the metadata log is open, clients once the partitions are.
+//! The listeners. All are bound before the log dirs are opened. Controllers are served as soon as
+//! the metadata log is open, and clients as soon as the partitions are open.
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -119,8 +119,8 @@ pub(super) fn serve_clients(
     tasks
 }
 
-/// Starts to serve other controllers, brokers that look for one, and administrators. They have
-/// separate limits for memory and connections, which clients cannot use up.
+/// Starts serving other controllers, brokers that are looking for a controller, and administrators.
+/// They have separate limits for memory and connections, which clients cannot use up.
 pub(super) fn serve_controllers(
     node: &OpenedNode,
     bound: Vec<Bound>,
@@ -167,7 +167,7 @@ fn for_controllers(node: &OpenedNode) -> HandlerFactory {
     })
 }
 
-/// A listener without a socket: it serves the streams that it is given, like a listener with a socket serves its connections.
+/// A listener without a socket. It serves the streams that it is given as if they were accepted connections.
 pub struct StreamListener {
     shared: Shared,
     connections: Connections,
@@ -175,7 +175,7 @@ pub struct StreamListener {
 }
 
 impl StreamListener {
-    /// Creates a listener with this name, with which one of the node's endpoints must be registered.
+    /// Creates a listener. The node must have registered an endpoint with this name.
     pub fn new(node: &Node, name: &str) -> Self {
         let broker = &node.broker;
         Self::with(
@@ -278,8 +278,8 @@ impl SharedResources {
             request: network.connection_stall_timeout,
         };
         let budget = MemoryBudget::new(network.queued_max_request_bytes, Arc::clone(metrics));
-        // As many connections are served at once as there are threads: with fewer, all would wait
-        // while those few wait for pages of a memory map.
+        // Serve one connection per thread at a time. With fewer, a few connections stalled on page
+        // faults in a memory map would block all the others.
         let scheduler = FairScheduler::new(Handle::current().metrics().num_workers());
         let accept_delay = at_once();
         Self { metrics: Arc::clone(metrics), limits, budget, scheduler, counts, accept_delay }

@@ -3,7 +3,7 @@
 //! Replicas in the ISR and eligible replicas (KIP-966) are assumed to have every acknowledged record, whether their brokers are up
 //! or not. A disk that was replaced or restored from an older copy, or a directory that was deleted, silently breaks that promise: the
 //! broker would create an empty log and could be elected, and the good replicas would be truncated to match it. So the broker
-//! reports it while it is still fenced, and nothing can put it back into an ISR before it has copied the records again.
+//! reports the loss while it is still fenced, and the replica cannot rejoin the ISR until it has copied the records again.
 
 use std::io;
 use std::sync::Arc;
@@ -46,8 +46,8 @@ impl Reconciler {
         lost
     }
 
-    /// Makes sure that a checkpoint lists a log before it gets records. Otherwise, a start could not tell a deleted directory from one that
-    /// was never created. One write lists all new logs of the dir.
+    /// Makes sure that a checkpoint lists a log before records are appended to it. Otherwise, a restart could
+    /// not tell a deleted directory from one that was never created. One write lists all new logs of the dir.
     pub(super) fn list(&mut self, hosted: &Hosted) -> Result<(), String> {
         let unlisted = self.unlisted.entry(hosted.log_dir).or_default();
         if unlisted.contains(&hosted.id) {
@@ -66,7 +66,7 @@ impl Reconciler {
         let local = self.local.topics.get(&id.topic);
         let local = local.and_then(|local| local.partitions.get(&index));
         if local.is_none_or(|local| local.topic_id != topic) {
-            // An unlisted log never had records. If a deleted topic left a directory with this name, the entry belongs to that one.
+            // An unlisted log never had records. If a deleted topic left a directory with this name, the entry refers to that topic.
             let is_listed = (0..logs.dirs().len()).any(|log_dir| logs.lists(log_dir, id));
             return !logs.are_intact() || is_listed && local.is_none();
         }
@@ -89,7 +89,7 @@ pub(super) async fn report(
 ) -> Result<(), StartError> {
     if !lost.is_empty() {
         log_losses(&lost);
-        // A single broker has no controller that could let another one lead.
+        // In a single-node cluster, the controller has no other broker to elect.
         if !broker.controller.is_alone() {
             report_losses(broker, registration, &lost).await?;
         }

@@ -42,8 +42,8 @@ const FLUSHERS: usize = 4;
 /// The epoch of a node that is not a broker.
 const NOT_REGISTERED: i64 = -1;
 
-/// A node whose log dirs and metadata log are open. Its controller responds to others, but is not
-/// part of a cluster yet, or has not heard from it since this start.
+/// A node whose log dirs and metadata log are open. Its controller responds to other controllers,
+/// but has not joined a cluster yet, or has not heard from the cluster since startup.
 #[derive(Debug)]
 pub struct OpenedNode {
     platform: Platform,
@@ -56,7 +56,7 @@ pub struct OpenedNode {
 }
 
 impl OpenedNode {
-    /// Opens the log dirs and the metadata log. Other controllers reach this one at `controllers_at`, which is empty if they cannot.
+    /// Opens the log dirs and the metadata log. Other controllers reach this one at `controllers_at`, which is empty if it is unreachable.
     pub async fn open(
         platform: Platform,
         settings: Settings,
@@ -140,7 +140,7 @@ pub struct Node {
     pub(super) broker: Arc<Broker>,
     background: Vec<JoinHandle<()>>,
     cleaner: Arc<Cleaner>,
-    /// Each is notified when a flusher has ended.
+    /// One receiver per flusher, notified when that flusher exits.
     flushers: Vec<Shared<oneshot::Receiver<()>>>,
     vital: Vital,
     /// True once clients are served.
@@ -215,7 +215,7 @@ impl Node {
         &self.broker
     }
 
-    /// Waits until a part has failed that the broker cannot run without.
+    /// Waits until an essential part of the broker fails.
     pub async fn failed(&self) -> StartError {
         let metadata = self.broker.controller.stopped();
         let flushers = try_join_all(self.flushers.iter().cloned());
@@ -241,7 +241,7 @@ impl Node {
             let _ = task.await;
         }
         let broker = self.broker;
-        // A change in progress continues although its task is gone, and must be waited for: it may load another coordinator.
+        // A change in progress outlives its task. Wait for it, because it may load another coordinator.
         let _ = broker.blocking(|broker| *broker.partitions.may_change.lock() = false).await;
         broker.coordinators.groups.unload_all();
         broker.coordinators.transactions.unload_all();
@@ -292,7 +292,7 @@ async fn open_controller(
     let options = RaftOptions {
         cluster_id: logs.cluster_id().map(Arc::from),
         snapshot_bytes: config.controller.metadata_log_max_record_bytes_between_snapshots as u64,
-        // If other controllers are named, all of them found the cluster together.
+        // If other controllers are configured, they all bootstrap the cluster together.
         founders: founders(config, &identity, metadata.initial.as_ref()),
         endpoints: identity.endpoints,
         addresses: addresses(config),

@@ -78,7 +78,7 @@ impl Reconciler {
             let opened = opened.with_high_watermark(high_watermark);
             hosted.push((Hosted::new(opened, log_dir, metrics), config));
         }
-        // Checkpoints must always see a log as either hosted or unopened: in the latter case they keep its offsets.
+        // A checkpoint must always see a log as either hosted or unopened. It keeps the offsets of an unopened log.
         let dirs: BTreeSet<usize> = hosted.iter().map(|(hosted, _)| hosted.log_dir).collect();
         let _guards: Vec<_> =
             dirs.into_iter().map(|dir| self.broker.partitions.logs.lock_checkpoints(dir)).collect();
@@ -88,7 +88,7 @@ impl Reconciler {
             .for_each(|(hosted, _)| self.broker.partitions.logs.forget_unopened(&hosted.id));
     }
 
-    /// Retries the logs that could not be opened. If this takes long it is done rarely, since new topics have to wait for it.
+    /// Retries the logs that could not be opened. The longer a retry takes, the later the next one runs, since it delays new topics.
     pub(super) fn open_again(&mut self, image: &Image) {
         let (began, found) =
             (self.broker.platform.clock.instant(), self.broker.partitions.logs.to_open_again());

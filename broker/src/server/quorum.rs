@@ -22,7 +22,7 @@ pub(super) async fn join_quorum(
         return Ok(());
     }
     let arrival = Arc::new(arrival);
-    // Other nodes cannot connect to one that is only a broker, so it fetches its messages. Both tasks end with the host.
+    // Other nodes cannot connect to a broker-only node, so it fetches its Raft messages instead. Both tasks end with the host.
     if !config.node.process_roles.controller {
         let (controller, arrival) = (Arc::clone(controller), Arc::clone(&arrival));
         tokio::spawn(async move { controller.fetch_relayed_messages(&arrival).await });
@@ -55,7 +55,7 @@ pub(super) fn named(config: &BrokerConfig) -> Vec<ConfiguredController> {
     config.cluster.bootstrap.iter().map(found).collect()
 }
 
-/// Returns the controllers with which this node founds a new cluster without asking others. If there are none, it [asks](join_quorum).
+/// Returns the controllers with which this node bootstraps a new cluster directly. If there are none, it [asks to join](join_quorum).
 pub(super) fn founders(
     config: &BrokerConfig,
     identity: &NodeIdentity,
@@ -89,7 +89,7 @@ pub(super) struct NodeIdentity {
     pub(super) endpoints: Vec<Endpoint>,
 }
 
-/// Returns the endpoints of the controllers that the configuration names with their ids.
+/// Returns the endpoints of the controllers that are configured with an id.
 pub(super) fn addresses(config: &BrokerConfig) -> BTreeMap<NodeId, Arc<[Endpoint]>> {
     let named = config.cluster.voters.iter();
     named.map(|voter| (voter.id, endpoint(config, &voter.address))).collect()

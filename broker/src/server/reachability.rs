@@ -1,6 +1,6 @@
 //! Checks that this broker can connect to the other brokers, and reports to the controller those that it cannot reach.
 //!
-//! Each process of another broker is probed once, and again after any connection attempt has failed. A healthy cluster sends nothing.
+//! Each broker is probed once per broker epoch, and again after any connection attempt has failed. A healthy cluster sends nothing.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -28,7 +28,7 @@ use crate::reconcile::{
     self, Action, CoordinatorKind, Local, LocalPartition, LocalTopic, Origin, Role,
 };
 
-/// The maximum wait for a partition's lock, which is normally held only for a copy in memory. A longer wait means
+/// The maximum wait for a partition's lock, which is normally held only for a memory copy. A longer wait means
 /// that an append to a hung disk holds it.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -39,7 +39,7 @@ const RETRY: Duration = Duration::from_secs(5);
 pub(super) struct Reconciler {
     pub(super) broker: Arc<Broker>,
     pub(super) local: Local,
-    /// The image that `local` corresponds to, except for failures.
+    /// The image that `local` reflects, apart from actions that have failed.
     image: Arc<Image>,
     /// The failures of the last pass. Each is logged once, however often it is retried.
     failures: HashSet<String>,
@@ -75,7 +75,7 @@ impl Reconciler {
         self.carry_out(image, actions).await
     }
 
-    /// Follows the images until the broker stops.
+    /// Applies each new metadata image until the broker stops.
     pub(super) async fn run(mut self) {
         let mut images = self.broker.controller.subscribe();
         loop {
@@ -227,7 +227,7 @@ impl Reconciler {
         let config = self.broker.resolve_topic(image, &id.topic);
         let now = self.broker.platform.clock.wall();
         let logs = &self.broker.partitions.logs;
-        // First the dirs that accept records, and among these the one with the fewest partitions.
+        // Prefer the dirs that accept records, and among these the one with the fewest partitions.
         let write_modes = self.broker.partitions.write_modes();
         let rank = |number: usize| (write_modes[number] != WriteMode::All, created.in_dir(number));
         let made = logs.create(id, topic_id, log_config(&config, id), now, rank);
@@ -300,7 +300,7 @@ impl Reconciler {
         }
     }
 
-    /// Locks a partition, unless its disk hangs. In that case the pass does not wait for others in the same log dir.
+    /// Locks a partition, unless its disk hangs. In that case the pass stops waiting for other partitions in the same log dir.
     pub(super) fn lock<'a>(
         &mut self,
         hosted: &'a Hosted,
@@ -317,7 +317,7 @@ impl Reconciler {
         }
     }
 
-    /// Returns the partition of the topic with this id, not of another one with its name.
+    /// Returns the partition only if its topic has this id. Another topic with the same name does not match.
     pub(super) fn hosted_of(&self, id: &TopicPartition, topic_id: TopicId) -> Option<Arc<Hosted>> {
         let topics = self.broker.partitions.registry.topics();
         topics.by_id(topic_id)?.partition(id.partition).cloned()

@@ -39,8 +39,8 @@ pub(super) fn registration(
     }
 }
 
-/// Registers this process. Its epoch fences late requests from earlier processes of this node. A process with the same
-/// `node.id` and other disks may be on a machine that was just replaced: it is dead if it is silent for a `session`.
+/// Registers this process. Its epoch fences late requests from earlier processes of this node. If the `node.id` is registered
+/// with other disks, that machine may just have been replaced: its process counts as dead after `session` of silence.
 pub(super) async fn register(
     controller: &RaftHost,
     registration: &RegisterBroker,
@@ -74,7 +74,7 @@ pub(super) async fn register(
     }
 }
 
-/// Returns the name of this machine, for listeners that do not say how they are reached.
+/// Returns the host name of this machine, for listeners that have no advertised host.
 pub(super) fn host_name() -> String {
     let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     let name = name.trim();

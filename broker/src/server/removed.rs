@@ -21,7 +21,7 @@ impl Reconciler {
             if let Some(hosted) = self.hosted_of(id, topic_id) {
                 self.broker.replication.following.forget(&hosted);
             }
-            // Not earlier: a directory that could not be renamed is retried.
+            // Unregister the partition only now, so that a failed rename is retried.
             self.broker.partitions.registry.remove(id, topic_id);
             self.broker.partitions.logs.forget_unopened(id);
             self.unlisted.entry(number).or_default().remove(id);

@@ -22,7 +22,7 @@ pub(super) struct Running {
     /// The HTTP port is served until this is dropped.
     shutdown: watch::Sender<bool>,
     listeners: Vec<JoinHandle<()>>,
-    /// Other controllers are served until this one has stopped.
+    /// Other controllers are served until this node's controller has stopped.
     for_controllers: watch::Sender<bool>,
     /// The task that records the data for the console's pages.
     console: Option<JoinHandle<()>>,
@@ -33,7 +33,7 @@ impl Running {
     pub(super) async fn start(settings: Settings) -> Result<Self, StartError> {
         let platform = Platform::system();
         let (clock, config) = (platform.clock, settings.broker().clone());
-        // Bound before anything is opened: two brokers with the same port must not fight over the log dirs first.
+        // Bind first, so that a second broker with the same port fails before it touches the log dirs.
         let bound = bind_all(&config).await?;
         let shutdown = watch::Sender::new(false);
         let console = monitoring::serve_console(&config, &shutdown).await?;
@@ -75,7 +75,7 @@ impl Running {
         self.http_address
     }
 
-    /// Waits until a part has failed that the broker cannot run without.
+    /// Waits until an essential part of the broker fails.
     pub(super) async fn failed(&self) -> StartError {
         self.node.failed().await
     }

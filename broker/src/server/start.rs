@@ -143,7 +143,7 @@ fn runtime() -> io::Result<tokio::runtime::Runtime> {
         .build()
 }
 
-/// Tells the Kerberos library where its keys are. It expects that in the environment; Kafka's configuration has it in a line of JAAS.
+/// Tells the Kerberos library where the keytab is. The library reads the path from the environment, but Kafka configures it in JAAS.
 #[cfg(feature = "gssapi")]
 #[expect(unsafe_code, reason = "changes the environment")]
 fn name_keytab(settings: &Settings) {
@@ -174,7 +174,7 @@ fn run_to_end<E: Display>(task: impl Future<Output = Result<(), E>>) -> ExitCode
         Err(error) => return fail(exit::FAILED, &format!("cannot start threads: {error}")),
     };
     let ended = cli::block_on(&runtime, task);
-    // After a clean stop there is nothing left to wait for, and a start that was interrupted must not be waited for.
+    // After a clean shutdown there is nothing left to wait for, and an interrupted startup must not delay the exit.
     runtime.shutdown_background();
     match ended {
         Ok(()) => ExitCode::SUCCESS,
@@ -191,7 +191,7 @@ async fn run_until_asked<T>(
     supervisor::starting();
     let running = tokio::select! {
         running = Running::start(settings) => running?,
-        // A start may be interrupted at any step: the next one continues with what is on disk.
+        // Startup may be interrupted at any step: the next start continues from the state on disk.
         why = stop.recv() => {
             supervisor::stopping(why);
             return Ok(());

@@ -29,7 +29,7 @@ pub(super) fn stopping(why: &str) {
 ///
 /// Each notification proves that the timer has fired, and that a worker has run a task that was spawned
 /// for it. A runtime whose workers all hang in a handler sends none, and is killed and restarted. Disks
-/// do not matter: a slow disk is no reason to kill a broker, since recovery would demand even more of it.
+/// are not checked: a slow disk is no reason to kill a broker, since recovery would put even more load on that disk.
 pub(super) fn watchdog() -> Option<JoinHandle<()>> {
     let limit = sd_notify::watchdog_enabled()?;
     Some(tokio::spawn(beat_every(limit / 3)))

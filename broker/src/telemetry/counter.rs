@@ -4,10 +4,10 @@
 
 use std::sync::atomic::{AtomicI64, AtomicU64, AtomicUsize, Ordering};
 
-/// The number of shards of a [`Sharded`] counter: more than the threads that usually count at the same moment.
+/// The number of shards in a [`Sharded`] counter. It exceeds the usual number of threads that update a counter concurrently.
 const SHARDS: usize = 8;
 
-/// A counter for rare events, or for events that few threads count at once, such as those of a topic.
+/// A counter with little contention: for rare events, or for those that few threads count concurrently, such as per-topic events.
 #[derive(Debug, Default)]
 pub struct Counter(AtomicU64);
 
@@ -65,8 +65,8 @@ impl Drop for GaugeGuard<'_> {
     }
 }
 
-/// A counter for events that every thread counts with every request. Threads rarely share a cache line, so that the cost of
-/// counting does not grow with the number of cores.
+/// A counter that every thread updates on every request. Threads rarely share a cache line, so the cost of an update
+/// does not grow with the number of cores.
 #[derive(Debug, Default)]
 pub struct Sharded([Shard; SHARDS]);
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 /// The bound of the first bucket, as a power of two, in microseconds.
 const FIRST_POWER: u32 = 6;
-/// The number of buckets with a bound. Longer durations go to one more bucket.
+/// The number of buckets with a finite bound. Longer durations go to an extra overflow bucket.
 const BUCKETS: usize = 21;
 
 /// Counts durations by length.
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_bucket_counts_all() {
+    fn the_last_bucket_counts_all_durations() {
         let histogram = Histogram::default();
         for micros in [10, 100, 1_000_000, 1_000_000_000] {
             histogram.record(Duration::from_micros(micros));

@@ -105,7 +105,7 @@ type Apply = Box<dyn Fn(Targets) + Send + Sync>;
 
 /// The log levels of the process.
 pub struct Loggers {
-    /// The levels at start.
+    /// The levels at startup.
     base: Targets,
     set: Mutex<BTreeMap<&'static str, Level>>,
     apply: Apply,

@@ -94,7 +94,7 @@ impl Page {
         self.compat.contains(&compat)
     }
 
-    /// Adds samples under their aliases only, for sums that readers of the native names calculate themselves.
+    /// Adds samples under their aliases only. Use it for totals that users of the native names compute in their queries.
     pub(super) fn aliases_only(&mut self, write: impl FnOnce(&mut Self)) {
         self.is_native = false;
         write(self);

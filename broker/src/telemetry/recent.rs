@@ -1,7 +1,7 @@
 //! Calculates the change over the last few minutes, for metrics that are not counters.
 //!
-//! Reading such a metric periodically stores its current value. Differences are relative to the oldest stored
-//! value. The measured code therefore does no extra work, and nothing is stored if the metric is not read.
+//! Reading such a metric stores a sample of its current value, at most once per step. Differences are relative to the
+//! oldest sample. The measured code therefore does no extra work, and nothing is stored if the metric is not read.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -13,13 +13,13 @@ const WINDOW: Duration = Duration::from_secs(300);
 /// The minimum time between two stored values.
 const STEP: Duration = Duration::from_secs(30);
 
-/// The stored values of the last minutes with their times, oldest first.
+/// The samples of the last few minutes with their times, oldest first.
 #[derive(Debug, Default)]
 pub struct Recent<T>(Mutex<VecDeque<(Duration, T)>>);
 
 impl<T: Clone + Default> Recent<T> {
-    /// Returns an earlier value and its age, and stores `now` if the last sample is old enough. `at` is the time since the start, when
-    /// the value was the default of `T`.
+    /// Returns an earlier value and its age, and stores `now` if the last sample is old enough. `at` is the time since
+    /// startup. The value at startup is taken to be `T::default()`.
     pub fn since(&self, at: Duration, now: &T) -> (Duration, T) {
         let mut samples = self.0.lock();
         // Keep only one value from before the window.

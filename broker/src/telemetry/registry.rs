@@ -9,7 +9,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 /// The maximum number of names. Further ones share the unnamed metrics, so that a client that keeps creating topics
-/// cannot fill up the memory.
+/// cannot exhaust the broker's memory.
 const NAMES_MAX: usize = 20_000;
 
 /// The metrics by name.

@@ -7,7 +7,7 @@ pub enum MetricKind {
     Counter,
     /// A value that can go up and down.
     Gauge,
-    /// The number of durations by length.
+    /// The distribution of durations, in buckets.
     Histogram,
     /// Quantiles of recent values. Native metrics do not use it, because quantiles cannot be summed over brokers.
     Summary,

@@ -32,7 +32,7 @@ counted! {
     bytes_rejected: Counter = "sapwood_topic_bytes_rejected_total", jmx("kafka_server_brokertopicmetrics_bytesrejected_total");
     /// Produce requests, counted once per partition.
     produce_requests: Counter = "sapwood_topic_produce_requests_total", jmx("kafka_server_brokertopicmetrics_totalproducerequests_total");
-    /// Fetch requests of consumers, counted once per partition.
+    /// Fetch requests from consumers, counted once per partition.
     fetch_requests: Counter = "sapwood_topic_fetch_requests_total", jmx("kafka_server_brokertopicmetrics_totalfetchrequests_total");
     /// Produce requests that failed, counted once per partition.
     failed_produce_requests: Counter = "sapwood_topic_failed_produce_requests_total", jmx("kafka_server_brokertopicmetrics_failedproducerequests_total");
@@ -154,9 +154,9 @@ observed! {
     /// Log directories that are offline.
     DIRS_OFFLINE: Gauge [] = "sapwood_log_dirs_offline", jmx("kafka_log_logmanager_offlinelogdirectorycount");
 
-    /// The time by which this node's clock is ahead of the other nodes; negative if it is behind, 0 if there are no other nodes.
+    /// The time by which this node's clock is ahead of the other nodes' clocks; negative if it is behind, 0 if there are no other nodes.
     CLOCK_AHEAD: Gauge [] = "sapwood_clock_ahead_seconds";
-    /// 1 if this node has stopped deleting records by age because its clock differs from the other nodes by minutes, otherwise 0.
+    /// 1 if this node has stopped deleting records by age because its clock differs from the others by minutes, otherwise 0.
     CLOCK_WRONG: Gauge [] = "sapwood_clock_wrong";
 
     /// 1 if this node is the active controller, otherwise 0.
@@ -206,7 +206,7 @@ observed! {
     GROUP_MEMBERS: Gauge ["group"] = "sapwood_group_members", exporter_as("kafka_consumergroup_members", &["consumergroup"]);
     /// The committed offset of a consumer group in a partition.
     GROUP_OFFSET: Gauge ["group", "topic", "partition"] = "sapwood_group_committed_offset", exporter_as("kafka_consumergroup_current_offset", &["consumergroup", "topic", "partition"]);
-    /// The lag of a consumer group in a partition: the number of records from its committed offset to the high watermark, without those
+    /// The lag of a consumer group in a partition: the number of records from its committed offset to the high watermark, excluding those
     /// that retention has deleted.
     GROUP_LAG: Gauge ["group", "topic", "partition"] = "sapwood_group_lag", exporter_as("kafka_consumergroup_lag", &["consumergroup", "topic", "partition"]);
     /// The sum of a consumer group's committed offsets in the partitions of a topic.
@@ -229,7 +229,7 @@ observed! {
     /// Threads that serve clients: they read requests, process them and send responses.
     SERVING_THREADS: Gauge [] = "sapwood_network_threads";
 
-    /// Bytes that the process has read from disk, without reads from the page cache.
+    /// Bytes that the process has read from disk, excluding reads from the page cache.
     DISK_READ: Counter [] = "sapwood_disk_read_bytes_total", jmx_untyped("kafka_server_kafkaserver_linux_disk_read_bytes");
     /// Bytes that the process has written to disk.
     DISK_WRITTEN: Counter [] = "sapwood_disk_written_bytes_total", jmx_untyped("kafka_server_kafkaserver_linux_disk_write_bytes");

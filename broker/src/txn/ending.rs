@@ -64,7 +64,7 @@ impl Coordinator {
         }
     }
 
-    /// Returns the response for a producer that has missed it, or whose transaction the coordinator has aborted. Otherwise returns `None`.
+    /// Returns the response to a retried EndTxn, or to one for a transaction that the coordinator has aborted. Otherwise returns `None`.
     fn handle_retried_end(&self, request: &EndTransaction) -> Option<Result<Producer, ErrorCode>> {
         let known = self.stored.get(&request.id)?;
         if request.next.is_none() || known.ended_by != Some(request.producer) {
@@ -153,7 +153,7 @@ impl Coordinator {
         };
         self.timers.cancel(&Timer::Markers(id.clone()));
         if self.waiting.contains_key(&id) {
-            // They are handled after this record is applied.
+            // The waiting requests are handled after this record is applied.
             self.timers.set(Timer::Waiting(id.clone()), now.instant);
         }
         out.record(Record { id, value: Some(value) });

@@ -181,7 +181,7 @@ impl Request {
 }
 
 impl Reply {
-    /// Replaces a successful reply with `error`, because the records behind it were not stored.
+    /// Replaces a successful reply with `error`, because the records that it depends on were not stored.
     pub fn refused(self, error: ErrorCode) -> Self {
         match self {
             Self::InitProducer(_) => Self::InitProducer(Err(error)),

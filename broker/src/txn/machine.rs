@@ -325,7 +325,7 @@ impl Coordinator {
         }
     }
 
-    /// Deletes the ids that have not been used for `transactional.id.expiration.ms` at `date`. Without a date, none is deleted.
+    /// Deletes the ids that have not been used for `transactional.id.expiration.ms` at `date`. If `date` is `None`, none is deleted.
     fn sweep(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
         self.timers.set(Timer::Sweep, now.instant.after(self.config.sweep_interval));
         let Some(date) = date else { return };

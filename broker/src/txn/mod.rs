@@ -35,9 +35,9 @@
 //! Hard state is the content of the records: one [`Transaction`] per id. Soft state: timers, waiting requests, and each producer's previous
 //! epoch. A producer that has missed the response with its next epoch may ask for it again (KIP-360).
 //!
-//! Once a decision is on disk, it is answered and its markers are written ([`Output::Markers`]), which the writer confirms with
-//! [`Input::Written`]. They are requested again after a replay, or if that takes too long. Until then, duplicates are harmless, because the
-//! id has no other transaction. Later, they could end the next one: the writer checks [`Coordinator::awaits_markers`] first.
+//! Once a decision is on disk, the producer gets its response and the markers are requested ([`Output::Markers`]), again after a
+//! replay or a timeout, until the writer confirms them with [`Input::Written`]. Until then, duplicates are harmless, because the id
+//! has no other transaction. A later duplicate could end the next one, so the writer checks [`Coordinator::awaits_markers`] first.
 
 mod config;
 mod ending;

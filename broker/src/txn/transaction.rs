@@ -26,7 +26,7 @@ impl State {
     pub const NAMES: [&'static str; 6] =
         ["Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"];
 
-    /// Returns Kafka's name of the state.
+    /// Returns Kafka's name for the state.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Empty => "Empty",
@@ -56,7 +56,7 @@ pub struct Transaction {
     pub started: TimestampMs,
     /// When this state was written.
     pub updated: TimestampMs,
-    /// The producer that ended the transaction, or should have, and continues under the next epoch: requests with the
+    /// The producer whose transaction ended, by request or by an abort. It continues under the next epoch: requests with the
     /// old epoch are rejected (KIP-890). `None` if the epoch does not change, as in older versions.
     pub ended_by: Option<Producer>,
     /// The producer id to continue with once the markers are written, if the current one has exhausted its epochs.

@@ -51,7 +51,7 @@ pub struct BrokerArgs {
 }
 
 impl BrokerArgs {
-    /// Returns the cluster, which connects when a connection is first needed.
+    /// Returns a client for the cluster. It connects on first use.
     pub fn cluster(&self) -> Result<Cluster, Failure> {
         self.cluster_of(EndpointType::Brokers)
     }
@@ -78,7 +78,7 @@ impl BrokerArgs {
         Ok(Admin::new(self.cluster()?))
     }
 
-    /// Returns an admin client for the controllers at these addresses, which only serve administrators.
+    /// Returns an admin client for the controllers at these addresses. Controllers only serve admin requests.
     pub(super) fn admin_of_controllers(&self, controllers: &str) -> Result<Admin, Failure> {
         let named = Self { brokers: Some(controllers.to_owned()), ..self.clone() };
         Ok(Admin::new(named.cluster_of(EndpointType::Controllers)?))

@@ -19,7 +19,7 @@ pub(super) struct ConfirmArgs {
 
 impl ConfirmArgs {
     /// Asks the user to confirm a destructive operation. Without a terminal (in a script, a pipe, or a command over
-    /// ssh) the user cannot refuse, so `--yes` is required.
+    /// ssh) there is no way to ask, so `--yes` is required.
     pub(super) fn ask(self, what: &str) -> Result<(), Failure> {
         if self.yes {
             return Ok(());

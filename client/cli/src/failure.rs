@@ -160,7 +160,7 @@ impl From<InvalidSetting> for Failure {
 }
 
 impl From<io::Error> for Failure {
-    /// Converts an error of standard output. It is not a failure if the reader closed the pipe, as `head` does.
+    /// Converts an error from writing to standard output. It is not a failure if the reader closed the pipe, as `head` does.
     fn from(error: io::Error) -> Self {
         match error.kind() {
             io::ErrorKind::BrokenPipe => Self::new("", Exit::Done),
@@ -182,7 +182,7 @@ impl fmt::Display for Failure {
     }
 }
 
-/// The outcome of a command on several items. It prints failures as they occur, and ends with the first one.
+/// The outcome of a command that handles several items. The command returns the first failure, and later ones are printed as they occur.
 #[derive(Debug, Default)]
 pub(super) struct Outcome {
     first: Option<Failure>,

@@ -27,7 +27,7 @@ pub(crate) struct Profile {
     /// The bootstrap brokers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) brokers: Option<String>,
-    /// Client settings, by their names in either client.
+    /// Client settings, named as in either the Java client or librdkafka.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) settings: BTreeMap<String, String>,
 }

@@ -40,7 +40,7 @@ pub fn is_quiet() -> bool {
     chosen().quiet
 }
 
-/// Returns whether to show progress: standard error is a terminal, and not quiet.
+/// Returns whether to show progress: standard error is a terminal, and quiet mode is off.
 pub fn shows_progress() -> bool {
     !is_quiet() && io::stderr().is_terminal()
 }
@@ -65,7 +65,7 @@ pub fn note(text: impl Display) {
     }
 }
 
-/// Returns the colours for help and usage errors, which are printed before the arguments have been parsed.
+/// Returns the colour choice for help and usage errors, which are printed before the arguments have been parsed.
 pub fn color_of(arguments: impl Iterator<Item = OsString>) -> ColorChoice {
     let mut arguments = arguments.map_while(|argument| {
         Some(argument.to_string_lossy().into_owned()).filter(|argument| argument != "--")

@@ -25,8 +25,8 @@ impl WatchArgs {
         self.watch
     }
 
-    /// Repeats `command` until it breaks or standard output is closed. A failure is printed and does not end the loop, since
-    /// the cluster may be available again the next time.
+    /// Repeats `command` until it returns `Break` or standard output is closed. A failure is printed and does not end
+    /// the loop, since the cluster may be available again the next time.
     pub(super) async fn repeat(
         self,
         out: &mut (dyn Write + Send),

@@ -27,7 +27,7 @@ pub struct Acl {
     pub permission: Permission,
 }
 
-/// The entries that a filter selects by their resource name.
+/// The way in which a filter matches resource names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum PatternFilter {
     /// Entries with exactly this name, with any pattern type.

@@ -152,7 +152,7 @@ impl Admin {
         each.pop().map_or(Ok(Vec::new()), |(_, described)| described)
     }
 
-    /// Changes entries of one resource, either all or none.
+    /// Changes entries of one resource atomically.
     pub async fn alter_configs(
         &self,
         resource: &Resource,

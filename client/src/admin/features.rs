@@ -77,7 +77,7 @@ impl Admin {
         Ok(Features { known, epoch })
     }
 
-    /// Changes the levels of features, either all or none. Every node must support the new levels.
+    /// Changes feature levels atomically. Every node must support the new levels.
     pub async fn update_features(
         &self,
         changes: &[FeatureChange],

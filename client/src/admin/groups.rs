@@ -238,7 +238,7 @@ fn description(group: &DescribedGroup, coordinator: NodeId) -> Result<GroupDescr
 }
 
 fn member(member: &DescribedGroupMember) -> GroupMember {
-    // Only consumers store an assignment in a format that we can parse. Members of other groups have none to show.
+    // Only consumers store an assignment in a format that we can parse. Other groups are reported without assignments.
     let assignment = group_protocol::Assignment::decode(&member.member_assignment);
     GroupMember {
         member_id: member.member_id.to_string(),

@@ -1,7 +1,7 @@
 //! Hanging transactions: open in a partition, with no coordinator that will end them (KIP-664).
 //!
 //! A hanging transaction blocks consumers that read committed records until it is aborted. A coordinator ends every transaction
-//! that it knows, so one hangs if no coordinator knows its producer id, or if its coordinator does not list that partition.
+//! that it knows, so a transaction hangs if no coordinator knows its producer id, or if its coordinator does not list that partition.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -67,8 +67,8 @@ impl Admin {
         .await
     }
 
-    /// Returns the active controller. The Metadata response does not reveal it: in a cluster with a quorum, each broker names itself
-    /// there, since any broker forwards requests to the controller (KIP-590).
+    /// Returns the active controller. The Metadata response does not reveal it: in a KRaft cluster it names a broker instead,
+    /// since any broker forwards requests to the controller (KIP-590).
     pub async fn active_controller(&self) -> Result<Option<NodeId>, Error> {
         match self.quorum().await {
             Err(Error::Unsupported { .. }) => Ok(self.cluster.view().controller),

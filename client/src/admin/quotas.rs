@@ -44,7 +44,7 @@ impl Admin {
         Ok(entries.collect())
     }
 
-    /// Changes quotas of an entity, either all or none. `None` removes a quota.
+    /// Changes an entity's quotas atomically. `None` removes a quota.
     pub async fn alter_quotas(
         &self,
         entity: &QuotaEntity,

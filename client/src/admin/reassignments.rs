@@ -14,7 +14,7 @@ use protocol::messages::{
 use super::{Admin, Each, broker_id, text};
 use crate::error::Error;
 
-/// The number of partitions per request, which controllers limit.
+/// The number of partitions per request. Controllers reject requests that are too large.
 const PARTITIONS_MAX: usize = 1_000;
 
 /// The new replicas of a partition, with the preferred leader first; `None` cancels the reassignment in progress.
@@ -130,7 +130,7 @@ impl Admin {
     }
 }
 
-/// The partition named in a response, or `None` if the topic name is invalid: it was not requested.
+/// The partition named in a response, or `None` if the topic name is invalid, and so cannot have been requested.
 pub(super) fn named(topic: &str, partition: i32) -> Option<TopicPartition> {
     let topic = TopicName::new(topic).ok()?;
     Some(TopicPartition { topic, partition: PartitionIndex(partition) })

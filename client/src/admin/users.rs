@@ -56,7 +56,7 @@ impl Admin {
         Ok(results.collect())
     }
 
-    /// Changes a user's credentials, either all or none.
+    /// Changes a user's credentials atomically.
     pub async fn alter_user(&self, user: &str, changes: &[CredentialChange]) -> Result<(), Error> {
         let mut request = AlterUserScramCredentialsRequest::default();
         for change in changes {

@@ -1,8 +1,8 @@
 //! A cluster: the connections to its brokers, and its metadata.
 //!
-//! Producers, consumers and the admin client get their connections from a [`Cluster`]. It connects to one of the
-//! bootstrap addresses, learns the brokers from it, and connects to each when it is first needed. A closed connection
-//! is replaced by the next call that needs it.
+//! Producers, consumers and the admin client get their connections from a [`Cluster`]. It connects to one of the bootstrap
+//! addresses, discovers the brokers, and connects to each when it is first needed. A closed connection is replaced by the next
+//! call that needs it.
 //!
 //! A broker may have several connections, one for each [`Lane`]: it answers the requests of a connection in order, so a
 //! fetch that waits for records must not block a heartbeat. For the same reason each consumer has its own lanes for
@@ -283,7 +283,7 @@ impl Cluster {
     }
 }
 
-/// Runs work that others may wait for in its own task. A caller may keep a future without polling it (a consumer does
+/// Spawns a task for work that other callers may wait for. A caller may keep a future without polling it (a consumer does
 /// not poll its fetches during a commit). If that future held the lock for connecting, the commit would wait forever.
 async fn detached<T: Send + 'static>(
     work: impl Future<Output = Result<T, Error>> + Send + 'static,

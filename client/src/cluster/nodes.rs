@@ -25,7 +25,7 @@ pub(super) struct Nodes {
     open: BTreeMap<(NodeId, Lane), Connection>,
     /// The connection to a bootstrap address, until its broker id is known.
     bootstrap: Option<Connection>,
-    /// The bootstrap address that answered last, to explain failures of others.
+    /// The bootstrap address that answered last, for error messages about other addresses.
     answered: Option<Address>,
     /// The advertised addresses that have been reached. If one fails now, its broker may come back.
     reached: BTreeSet<Address>,

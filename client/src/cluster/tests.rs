@@ -214,7 +214,7 @@ async fn a_broker_that_advertises_a_dead_address_is_explained() {
 /// Regression test (found by simulation): all brokers were fenced while a consumer connected to one of them,
 /// and the consumer failed permanently.
 #[tokio::test(start_paused = true)]
-async fn a_bootstrap_address_is_not_wrong_because_the_view_has_no_brokers() {
+async fn a_view_without_brokers_does_not_imply_a_wrong_advertised_address() {
     let (cluster, _) = cluster(honest());
     cluster.bootstrap().await.expect("the broker answers");
     let refused =
@@ -243,13 +243,13 @@ async fn finding_a_coordinator_is_retried_and_the_result_is_cached() {
     assert!(cluster.shared.coordinators.lock().is_empty());
 }
 
-/// The first response says that there is no such classic group. When the second was lost, an active group was reported as dead.
+/// Regression test: the first response found no classic group, the second was lost, and an active group was reported as dead.
 #[tokio::test(start_paused = true)]
 async fn a_lost_group_description_is_requested_again() {
     let drops_at = Some(ApiKey::ConsumerGroupDescribe);
     let (cluster, _) = cluster(Behaviour { drops: 1, drops_at, ..honest() });
     let described = Admin::new(cluster).describe_groups(&["g"]).await.expect("one result");
-    let (_, group) = described.first().expect("one was asked for");
+    let (_, group) = described.first().expect("one was requested");
     assert_eq!(group.as_ref().map(|group| group.state.as_str()), Ok("Stable"));
 }
 

@@ -1,4 +1,4 @@
-//! Requests of APIs that Kafka does not have.
+//! Requests for APIs outside the Kafka protocol.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::{Connection, Outgoing, Waiting};
 use crate::error::Error;
 
 impl Connection {
-    /// Sends a request of an API that is not Kafka's, and returns the body of the response. Only the framing and the
+    /// Sends a request for a non-Kafka API, and returns the body of the response. Only the framing and the
     /// headers are Kafka's; both sides must agree on the bodies.
     pub async fn exchange(
         &self,

@@ -13,7 +13,7 @@
 //! When a connection ends, all pending callers get the same error, and later calls fail immediately. A request that
 //! times out also ends it, since the requests behind it would be stuck too.
 //!
-//! Reconnecting is up to [`crate::cluster`], and TLS to the stream ([`crate::tls`]).
+//! [`crate::cluster`] handles reconnecting, and the stream handles TLS ([`crate::tls`]).
 
 mod exchange;
 pub mod handshake;
@@ -266,7 +266,7 @@ impl Connection {
         Ok((correlation, chunks))
     }
 
-    /// Waits until the unanswered requests leave room for these bytes. A request larger than the limit waits for all of the room.
+    /// Waits until the unanswered requests leave room for these bytes. A request larger than the limit waits until none is in flight.
     async fn room_for(&self, chunks: &[Bytes]) -> Result<OwnedSemaphorePermit, Error> {
         let bytes: usize = chunks.iter().map(Bytes::len).sum();
         let share = bytes.min(self.shared.options.in_flight_bytes_max);
@@ -275,7 +275,7 @@ impl Connection {
         let after = self.shared.options.request_timeout;
         match tokio::time::timeout(after, room).await {
             Ok(room) => room.map_err(|_| self.shared.why_ended()),
-            // No response has arrived for a whole request timeout. Report it here: this caller may be the only one that awaits them.
+            // No response has arrived for a whole request timeout. Report it here, since no other caller may be waiting.
             Err(_) => {
                 let doing = format!("waiting for a response from {}", self.shared.address);
                 let error = Error::TimedOut { doing, after };

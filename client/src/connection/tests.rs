@@ -258,7 +258,7 @@ async fn a_peer_that_does_not_speak_kafkas_protocol_is_reported() {
         let (opening, mut script) = open(ConnectionOptions::default());
         script.request().await.expect("the handshake");
         script.stream.write_all(garbage).await.expect("the client reads");
-        let error = opening.await.expect("no panic").expect_err("that is no answer");
+        let error = opening.await.expect("no panic").expect_err("not a Kafka response");
         assert!(matches!(error, Error::Malformed { .. }), "{error:?}");
         assert!(error.advice().is_some());
     }

@@ -50,7 +50,7 @@ impl Consumer {
                 for partition in partitions {
                     let doing = || format!("commit the offsets of group \"{group}\"");
                     match Error::check(partition.error_code, None, doing) {
-                        // A deleted topic does not come back with a retry. The other topics are committed.
+                        // Retrying does not help for a deleted topic. The offsets of the other topics are committed.
                         Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => {
                             gone = Some(error);
                         }

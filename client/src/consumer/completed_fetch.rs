@@ -44,7 +44,7 @@ pub(super) struct CompletedFetch {
 #[derive(Debug)]
 struct OpenBatch {
     records: Records,
-    /// The offset after the batch. After compaction it may be higher than that of the last record plus one.
+    /// The offset after the batch. After compaction it may be higher than the last record's offset plus one.
     end: Offset,
     epoch: LeaderEpoch,
     timestamp_type: TimestampType,

@@ -41,7 +41,7 @@ use crate::wire::millis;
 
 /// The protocol type of consumers.
 const CONSUMER: &str = "consumer";
-/// The time that the coordinator gets in addition to the rebalance timeout.
+/// The extra time to wait for the coordinator beyond the rebalance timeout.
 const JOIN_SLACK: Duration = Duration::from_secs(5);
 
 /// The consumer's side of the task.
@@ -381,7 +381,7 @@ impl Task {
         self.cluster.forget_coordinator(CoordinatorType::Group, &self.group);
     }
 
-    /// Connects to the same coordinator that receives the commits. A stale coordinator could keep this member in a group by itself.
+    /// Connects to the coordinator that receives the commits. A stale one could keep this member in a separate, one-member group.
     async fn connection(&mut self) -> Result<Connection, Error> {
         let coordinator = self.cluster.coordinator_of(CoordinatorType::Group, &self.group).await?;
         self.coordinator = Some(coordinator);

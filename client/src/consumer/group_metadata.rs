@@ -1,4 +1,4 @@
-//! The identity of a group member, with which others can commit on its behalf.
+//! The identity of a group member, which lets a producer commit offsets on its behalf.
 
 /// The identity of a group member.
 #[derive(Clone, Debug, PartialEq, Eq)]

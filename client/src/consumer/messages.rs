@@ -24,7 +24,7 @@ pub(super) enum Command {
 pub(super) enum Event {
     /// The consumer has a new assignment.
     Assigned { identity: Identity, partitions: Vec<TopicPartition>, leads: bool },
-    /// The group rebalances. The consumer must revoke partitions if necessary, and rejoin.
+    /// The group is rebalancing. The consumer must revoke partitions if necessary, and rejoin.
     Rebalancing,
     /// The group has removed this member, which has lost its partitions and must rejoin.
     Lost(Error),

@@ -136,7 +136,7 @@ impl Consumer {
     }
 
     /// Waits up to `max_wait` for records, which are in order within each partition. The result is empty if none arrive in time.
-    /// Each call marks the records of the previous one as processed.
+    /// Each call marks the records from the previous call as processed.
     ///
     /// Errors concern the consumer as a whole or the first partition that fails; temporary failures are not reported.
     /// The consumer can be polled again after any error.
@@ -213,20 +213,20 @@ impl Consumer {
         self.positions.get(partition)?.end
     }
 
-    /// Continues at this offset of a partition. Does nothing if the partition is not assigned.
+    /// Seeks to this offset in a partition. Does nothing if the partition is not assigned.
     pub fn seek(&mut self, partition: &TopicPartition, offset: Offset) {
         let epoch = LeaderEpoch::NONE;
         self.positions.place(partition, Position::At { offset, epoch });
     }
 
-    /// Continues at a record that was read earlier. If it has been lost (KIP-320), continues where its leader epoch
+    /// Seeks to a record that was read earlier. If it has been lost (KIP-320), resumes where its leader epoch
     /// ends, so that records written in its place are not skipped.
     pub fn read_again(&mut self, record: &Record) {
         let position = Position::At { offset: record.offset, epoch: record.leader_epoch };
         self.positions.place(&record.partition, position);
     }
 
-    /// Continues at the start or end of a partition, or at a timestamp.
+    /// Seeks to the start or end of a partition, or to a timestamp.
     pub fn seek_to(&mut self, partition: &TopicPartition, at: OffsetAt) {
         // A pending response may be for an earlier call.
         self.pending.places = PendingRequest::default();
@@ -250,7 +250,7 @@ impl Consumer {
     /// Commits if automatic commits are enabled, and leaves the group. Without this call, the group waits for the
     /// member until `session_timeout`, unless the runtime lives long enough to send the LeaveGroup request.
     ///
-    /// Errors: those of [`Consumer::commit`], except if the group rebalances or has removed this member. In that case
+    /// Errors: those of [`Consumer::commit`], unless the group is rebalancing or has removed this member. In that case
     /// other members may read some records again, which every group must be prepared for.
     pub async fn close(mut self) -> Result<(), Error> {
         let committed = match self.options.auto_commit {
@@ -334,7 +334,7 @@ impl Consumer {
             return Some(event);
         }
         match std::mem::take(&mut self.is_outdated) {
-            // Handle it like a rebalance by the coordinator. Rejoining will cause one.
+            // Treat the change as if the coordinator had started a rebalance. Rejoining will trigger one.
             true => Some(Event::Rebalancing),
             false => membership.events.try_recv().ok(),
         }

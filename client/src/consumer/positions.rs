@@ -30,7 +30,7 @@ pub(super) enum Position {
 pub(super) struct Slot {
     pub(super) position: Position,
     pub(super) paused: bool,
-    /// The time before which it must not be fetched, after a failure.
+    /// The earliest time at which to fetch again after a failure.
     pub(super) not_before: Option<Instant>,
     /// The end of the partition as of the last fetch: the high watermark, or the last stable offset.
     pub(super) end: Option<Offset>,

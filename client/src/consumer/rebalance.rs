@@ -18,7 +18,7 @@ pub trait RebalanceListener: Send {
         let _ = partitions;
     }
 
-    /// Called after partitions have been revoked, while no other member has them. Records that polls returned count as
+    /// Called after partitions have been revoked, before any other member gets them. Records that polls returned count as
     /// processed, and are committed if automatic commits are enabled.
     fn revoked(&mut self, partitions: &[TopicPartition]) {
         let _ = partitions;

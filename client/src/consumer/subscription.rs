@@ -85,8 +85,8 @@ impl Subscribed {
         }
     }
 
-    /// Returns whether the group has to rebalance: other topics match the pattern, or this member is the leader and a
-    /// topic has been added, deleted or extended.
+    /// Returns whether the group has to rebalance: other topics match the pattern, or this member is the leader and a topic has
+    /// been created, deleted or given more partitions.
     fn is_outdated(&self, now: &TopicCounts, leads: bool) -> bool {
         match self {
             Self::Nothing => false,

@@ -1,9 +1,9 @@
 //! Validation: checking whether a new leader's log contains the records that were read (KIP-320).
 //!
-//! A log can lose records that consumers have read: records that only the leader had when its power failed, or that
-//! were missing on a replica in an unclean election. New records then take their offsets, and a consumer that continued
-//! at its position would miss them. Leader epochs reveal this. Before fetching from a new leader, the consumer asks for
-//! the end offset of the epoch of the last record that it read. If that is before its position, it continues there.
+//! A log can lose records that consumers have read: records that only the leader had when it lost power, or that the winner of an
+//! unclean leader election lacked. New records then take their offsets, and a consumer that continued at its position would miss
+//! them. Leader epochs reveal this. Before fetching from a new leader, the consumer asks for the end offset of the epoch of the
+//! last record that it read. If that is before its position, it continues there.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ use crate::offsets::{self, EpochEnd, OffsetAt, ReadEpoch};
 
 impl Slot {
     /// Returns the epoch to validate against a leader before fetching from it, or `None` if its log is known to contain
-    /// the records that were read. A leader keeps its own records for as long as it leads.
+    /// the records that were read. A leader never truncates its own records while it leads.
     pub(super) fn to_validate(&self, leader: LeaderEpoch) -> Option<ReadEpoch> {
         let Position::At { epoch: read, .. } = self.position else { return None };
         let is_due = read != LeaderEpoch::NONE && leader > read.max(self.validated);

@@ -23,9 +23,9 @@ use crate::wire::by_topic;
 pub struct CommittedOffset {
     /// The offset of the next record to read: one more than that of the last processed record.
     pub offset: Offset,
-    /// The leader epoch of the last processed record, with which consumers detect truncation (KIP-320).
+    /// The leader epoch of the last processed record, which consumers use to detect truncation (KIP-320).
     pub leader_epoch: LeaderEpoch,
-    /// The metadata of the application.
+    /// Application-defined metadata.
     pub metadata: String,
 }
 
@@ -39,7 +39,7 @@ impl CommittedOffset {
 /// The committed offsets of a group. Partitions without one are missing.
 pub type Committed = BTreeMap<TopicPartition, CommittedOffset>;
 
-/// All committed offsets of a group. `None` is an invalid one: brokers also store −1 and −2, which some clients commit
+/// All committed offsets of a group. `None` marks an invalid offset: brokers also store −1 and −2, which some clients commit
 /// for partitions that they have not read.
 pub type GroupOffsets = BTreeMap<TopicPartition, Option<CommittedOffset>>;
 

@@ -1,4 +1,4 @@
-//! End offsets of leader epochs, with which consumers detect truncation (KIP-101, KIP-320).
+//! End offsets of leader epochs, which consumers use to detect truncation (KIP-101, KIP-320).
 
 use std::collections::BTreeMap;
 

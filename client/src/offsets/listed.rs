@@ -42,7 +42,7 @@ impl OffsetAt {
 /// A leader's response for one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ListedOffset {
-    /// The offset, or `None` if no record has such a late timestamp.
+    /// The offset, or `None` if no record is that recent.
     pub offset: Option<Offset>,
     /// The timestamp of the record at that offset, if the request was for a timestamp.
     pub timestamp: Option<TimestampMs>,

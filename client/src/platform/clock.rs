@@ -6,7 +6,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use protocol::ids::TimestampMs;
 
-/// A source of the current date. Clones share it.
+/// A source of wall-clock time. Clones share it.
 #[derive(Clone)]
 pub struct Clock(Option<Arc<dyn Fn() -> TimestampMs + Send + Sync>>);
 

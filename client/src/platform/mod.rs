@@ -1,6 +1,6 @@
 //! The platform: the client's access to the outside world.
 //!
-//! It provides streams to brokers, the date and randomness. All other time comes from tokio's clock. So the same client
+//! It provides streams to brokers, wall-clock time and randomness. All other time comes from tokio's clock. So the same client
 //! runs over sockets and in a simulation, where streams are in-memory pipes, the clock jumps from event to event, and a
 //! seed determines all random choices, which makes every run reproducible.
 
@@ -23,7 +23,7 @@ use std::sync::Arc;
 pub struct Platform {
     /// Opens the streams of connections.
     pub connector: Arc<dyn Connector>,
-    /// The current date, for records without a timestamp.
+    /// The wall clock, for records without a timestamp.
     pub clock: Clock,
     /// The randomness for retries, and for records without a key.
     pub random: Random,

@@ -32,7 +32,7 @@ pub(super) struct Stamp {
 enum Body {
     /// It accepts more records.
     Open(BatchBuilder),
-    /// Encoded with a header and checksum, for the stamp that it had at the time.
+    /// Encoded with a header and checksum, using the stamp that the batch had at the time.
     Closed(RecordBatch, Option<Stamp>),
     /// Encoding failed.
     Lost,
@@ -42,7 +42,7 @@ enum Body {
 #[derive(Debug)]
 pub(super) struct Batch {
     pub(super) partition: TopicPartition,
-    /// The batch number, which grows within the partition in the order in which the records were given.
+    /// The batch number, which increases within the partition in the order in which records were appended.
     pub(super) number: u64,
     /// The time of its first record.
     pub(super) opened: Instant,

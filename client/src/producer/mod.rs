@@ -53,7 +53,7 @@ pub use protocol::batch::{Compression, Header};
 pub use record::Record;
 pub use watch::{Note, Settled, Watcher};
 
-/// The number of batches per partition for which brokers detect duplicates (KIP-98).
+/// The number of recent batches per partition that brokers check for duplicates (KIP-98).
 const IDEMPOTENT_IN_FLIGHT_MAX: usize = 5;
 
 /// A producer. Its methods take `&self`: share it in an `Arc` between tasks.
@@ -371,7 +371,7 @@ impl State {
     }
 }
 
-/// While this exists, batches are sent without waiting until they are full.
+/// While this guard exists, batches are sent even if they are not full.
 struct FlushGuard<'a> {
     shared: &'a Shared,
 }

@@ -194,7 +194,7 @@ impl Queue {
         self.last_error = None;
     }
 
-    /// Returns a batch to the queue. `lost_track`: the broker has lost or no longer accepts the sequence.
+    /// Requeues a batch. `lost_track` means that the broker has lost or no longer accepts the sequence.
     pub(super) fn requeue(
         &mut self,
         now: Instant,
@@ -215,7 +215,7 @@ impl Queue {
         self.waiting.insert(place, batch);
     }
 
-    /// Handles a batch that has failed permanently. `certain`: the broker confirmed that it did not write it.
+    /// Handles a batch that has failed permanently. `certain` means that the broker confirmed that it was not written.
     pub(super) fn fail_batch(&mut self, batch: &Batch, certain: bool) {
         self.remove_in_flight(batch);
         self.forget(batch, certain);
@@ -234,7 +234,7 @@ impl Queue {
         flying || waiting
     }
 
-    /// Removes waiting batches whose time limit has passed, and returns them with the reason.
+    /// Removes waiting batches whose deadline has passed, and returns them with the reason.
     pub(super) fn expire(&mut self, now: Instant, limits: &Limits) -> Vec<(Batch, Error)> {
         let mut expired = Vec::new();
         while let Some(head) = self.waiting.front() {
@@ -252,7 +252,7 @@ impl Queue {
         expired
     }
 
-    /// Returns the time limit of the first batch, or `None` while batches are in flight: their return triggers a new check anyway.
+    /// Returns the deadline of the first batch, or `None` while batches are in flight: their responses trigger a new check anyway.
     pub(super) fn expires_at(&self, limits: &Limits) -> Option<Instant> {
         let head = self.waiting.front().filter(|_| !self.has_in_flight());
         head.map(|head| head.opened + limits.delivery_timeout)
@@ -443,7 +443,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_producer_may_have_one_batch_in_flight_and_a_known_one_five() {
+    fn only_one_batch_is_in_flight_until_the_broker_knows_the_producer() {
         // Regression test: on a new topic, the first batch failed with UNKNOWN_TOPIC_OR_PARTITION and the second was written first.
         let mut story = Story::new();
         for _ in 0..7 {
@@ -491,7 +491,7 @@ mod tests {
 
     /// Regression test (found by simulation): the leader wrote a batch and died, and a former leader reported a gap.
     #[test]
-    fn a_batch_that_may_be_written_keeps_its_sequence() {
+    fn a_batch_that_may_have_been_written_keeps_its_sequence() {
         let mut story = Story::established();
         drop(story.append());
         let batch = story.take_all().pop().expect("taken");

@@ -41,7 +41,7 @@ pub fn decode(bytes: &[u8]) -> String {
     }
 }
 
-/// Parses a whole file. A repeated key is returned each time; the last one counts.
+/// Parses a whole file. A repeated key is returned each time; the last one wins.
 pub fn parse(text: &str) -> Result<Vec<Property>, MalformedEscape> {
     // Some editors begin a file with a byte-order mark.
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
@@ -80,7 +80,7 @@ fn natural_lines(text: &str) -> impl Iterator<Item = &str> {
     text.split('\n').flat_map(|line| line.strip_suffix('\r').unwrap_or(line).split('\r'))
 }
 
-/// Returns whether the line ends with an odd number of backslashes. In an even number, all are escaped.
+/// Returns whether the line ends with an odd number of backslashes. An even number consists only of escaped backslashes.
 fn is_continued(line: &str) -> bool {
     line.bytes().rev().take_while(|byte| *byte == b'\\').count() % 2 == 1
 }
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn a_property_knows_the_line_on_which_it_begins() {
+    fn each_property_records_its_first_line_number() {
         let properties = parse("# one\na=\\\nb\n\nc=d").expect("well formed");
         assert_eq!(properties.iter().map(|property| property.line).collect::<Vec<_>>(), [2, 5]);
     }

@@ -9,7 +9,7 @@ use super::{MalformedEscape, decode, parse};
 pub struct Properties(BTreeMap<String, String>);
 
 impl Properties {
-    /// Parses the bytes of a file. For a repeated key, the last value counts.
+    /// Parses the bytes of a file. For a repeated key, the last value wins.
     pub fn parse(bytes: &[u8]) -> Result<Self, MalformedEscape> {
         let all = parse(&decode(bytes))?;
         Ok(Self(all.into_iter().map(|property| (property.key, property.value)).collect()))
@@ -36,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_value_of_a_key_counts() {
+    fn the_last_value_of_a_key_wins() {
         let properties = Properties::parse(b"a=1\nb : 2\na 9\n").expect("well formed");
         assert_eq!(properties.iter().collect::<Vec<_>>(), [("a", "9"), ("b", "2")]);
         assert_eq!(properties.get("c"), None);

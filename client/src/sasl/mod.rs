@@ -108,7 +108,7 @@ pub(crate) async fn log_in(
 /// The broker's response to a token.
 struct AuthResponse {
     token: Bytes,
-    /// The session lifetime, if authentication has succeeded and it is limited.
+    /// The session lifetime, if authentication has succeeded and the session expires.
     lifetime: Option<Duration>,
 }
 

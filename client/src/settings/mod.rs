@@ -29,7 +29,7 @@ use crate::properties;
 pub use invalid_value::{Choice, Integer, InvalidValue, Unit, Width};
 use table::{Effect, Setting};
 
-/// Validated settings, by the names of the Java client.
+/// Validated settings, keyed by their names in the Java client.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Settings {
     values: BTreeMap<&'static str, String>,
@@ -129,7 +129,7 @@ impl Settings {
         Ok(())
     }
 
-    /// Returns the value of a key, by the name of the Java client.
+    /// Returns the value of a key, by its name in the Java client.
     pub fn get(&self, name: &str) -> Option<&str> {
         self.values.get(name).map(String::as_str)
     }
@@ -193,7 +193,7 @@ mod tests {
     use crate::producer::Acks;
 
     #[test]
-    fn both_clients_names_set_the_same_thing() {
+    fn java_and_librdkafka_names_set_the_same_option() {
         for key in ["acks", "request.required.acks"] {
             let mut settings = Settings::default();
             settings.set(key, "1").expect("a setting");
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistyped_key_is_an_error_that_names_the_nearest() {
+    fn a_mistyped_key_is_an_error_with_a_suggestion() {
         let Err(InvalidSetting::Unknown { nearest, .. }) = Settings::default().set("link.ms", "5")
         else {
             panic!("no such key")

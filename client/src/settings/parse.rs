@@ -7,17 +7,17 @@ use crate::consumer::{Assignor, Isolation};
 use crate::offsets::OffsetAt;
 use crate::producer::{Acks, Compression};
 
-/// Parses a number of milliseconds, from 0.
+/// Parses a non-negative number of milliseconds.
 pub(super) fn millis(text: &str) -> Result<Duration, InvalidValue> {
     duration(text, Width::Int, 0)
 }
 
-/// Parses a number of milliseconds, from 1.
+/// Parses a positive number of milliseconds.
 pub(super) fn millis_from_one(text: &str) -> Result<Duration, InvalidValue> {
     duration(text, Width::Int, 1)
 }
 
-/// Parses a 64-bit number of milliseconds, from 0.
+/// Parses a non-negative 64-bit number of milliseconds.
 pub(super) fn long_millis(text: &str) -> Result<Duration, InvalidValue> {
     duration(text, Width::Long, 0)
 }
@@ -27,7 +27,7 @@ pub(super) fn count(text: &str) -> Result<usize, InvalidValue> {
     Integer { unit: Unit::Count, width: Width::Int, least: 0 }.of(text).map(size)
 }
 
-/// Parses a count, from 1.
+/// Parses a positive count.
 pub(super) fn count_from_one(text: &str) -> Result<usize, InvalidValue> {
     Integer { unit: Unit::Count, width: Width::Int, least: 1 }.of(text).map(size)
 }
@@ -52,7 +52,7 @@ fn duration(text: &str, width: Width, least: i64) -> Result<Duration, InvalidVal
     Integer { unit: Unit::Milliseconds, width, least }.of(text).map(Duration::from_millis)
 }
 
-/// Converts a number, limited to the address space.
+/// Converts a number to `usize`, saturating at the maximum.
 fn size(count: u64) -> usize {
     usize::try_from(count).unwrap_or(usize::MAX)
 }
@@ -111,7 +111,7 @@ pub(super) fn reset(text: &str) -> Result<Option<OffsetAt>, InvalidValue> {
     }
 }
 
-/// Parses a list of assignors, by their names in the protocol or the class names of Java.
+/// Parses a list of assignors, by their names in the protocol or their Java class names.
 pub(super) fn assignors(text: &str) -> Result<Vec<Assignor>, InvalidValue> {
     let one = |name: &str| {
         let class = name.rsplit('.').next().unwrap_or(name);

@@ -60,7 +60,7 @@ impl Settings {
         Ok(Login::of_user(mechanism, user))
     }
 
-    /// Returns the source of tokens. Older clients have the client id and secret in the JAAS line.
+    /// Returns the source of tokens. Older clients put the client id and secret in the JAAS line.
     fn tokens(&self, jaas: &Jaas) -> Result<Tokens, InvalidSetting> {
         const URL: &str = "sasl.oauthbearer.token.endpoint.url";
         let url = self.get(URL).unwrap_or_default();

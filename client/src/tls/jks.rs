@@ -1,7 +1,7 @@
 //! JKS: the default key store format before Java 9, which newer versions still support.
 //!
-//! The store has a digest that includes its password, and each key is encrypted with a stream of digests of its own
-//! password. Neither is secure by today's standards: treat a readable file like a readable key.
+//! The store has a digest that includes its password, and each key is encrypted with a keystream derived from the key's password.
+//! Neither is secure by today's standards: anyone who can read the file can be assumed to have the key.
 
 use aws_lc_rs::digest::{Context, SHA1_FOR_LEGACY_USE_ONLY, SHA1_OUTPUT_LEN};
 use pkcs8::der::asn1::{AnyRef, OctetStringRef};

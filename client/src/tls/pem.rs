@@ -88,7 +88,7 @@ mod tests {
                        -----BEGIN PRIVATE KEY-----\nBQY=\n-----END PRIVATE KEY-----\n";
 
     #[test]
-    fn a_text_may_contain_a_certificate_and_its_key() {
+    fn one_pem_string_may_contain_a_certificate_and_its_key() {
         assert_eq!(certificates(TWO), Ok(vec![vec![1, 2, 3, 4].into()]));
         assert_eq!(private_key(TWO, None), Ok(Some(PrivateKeyDer::Pkcs8(vec![5, 6].into()))));
     }

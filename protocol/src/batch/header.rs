@@ -60,8 +60,8 @@ pub mod at {
     pub const RECORD_COUNT: usize = 57;
 }
 
-/// The decoded header of a batch. It has the values from the data. Whether they are valid in a batch from a client is
-/// checked by [`validate`](super::validate).
+/// The decoded header of a batch. It holds the values as received. [`validate`](super::validate) checks that they are valid in a
+/// batch from a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BatchHeader {
     /// The offset of the first record, which compaction may have removed.
@@ -262,7 +262,7 @@ impl Attributes {
         }
     }
 
-    /// Returns these attributes with another source of the timestamps.
+    /// Returns these attributes with another timestamp type.
     pub const fn with_timestamp_type(self, kind: TimestampType) -> Self {
         self.with(Self::LOG_APPEND_TIME, matches!(kind, TimestampType::LogAppendTime))
     }
@@ -292,7 +292,7 @@ impl Attributes {
         self.0 & Self::DELETE_HORIZON != 0
     }
 
-    /// Returns these attributes with the flag for that time set or cleared.
+    /// Returns these attributes with the delete horizon flag set or cleared.
     pub const fn with_delete_horizon(self, on: bool) -> Self {
         self.with(Self::DELETE_HORIZON, on)
     }

@@ -55,7 +55,7 @@ pub struct Rules {
     pub timestamp_type: TimestampType,
     /// `message.timestamp.before.max.ms`: the maximum age of a record's timestamp.
     pub timestamp_before_max_ms: i64,
-    /// `message.timestamp.after.max.ms`: the maximum time that a record's timestamp can be in the future.
+    /// `message.timestamp.after.max.ms`: how far in the future a record's timestamp may be.
     pub timestamp_after_max_ms: i64,
     /// The broker's current time.
     pub now: TimestampMs,

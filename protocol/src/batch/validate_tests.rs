@@ -121,7 +121,7 @@ fn headers_that_contradict_themselves_are_invalid_records() {
     assert_eq!(
         code(changed(&good(), counts_agree), &rules()),
         ErrorCode::InvalidRecord,
-        "a record too few"
+        "one record short"
     );
 }
 
@@ -161,7 +161,7 @@ fn timestamps_out_of_range_are_reported_before_missing_keys() {
 }
 
 #[test]
-fn the_default_range_has_no_lower_end() {
+fn the_default_range_has_no_lower_bound() {
     let bytes = batch_with(BatchOptions::default(), &[None; 2], &[0, i64::MIN / 2]);
     assert!(produced(bytes, &rules()).is_ok());
 }
@@ -177,7 +177,7 @@ fn only_the_first_hundred_errors_are_listed() {
 #[test]
 fn an_invalid_record_is_rejected_with_every_codec() {
     for codec in Compression::ALL {
-        let inner = b"\x0e\x00\x00\x00\x01\x0aab\x00"; // The value claims five bytes of two.
+        let inner = b"\x0e\x00\x00\x00\x01\x0aab\x00"; // Value length 5, but only 2 bytes.
         let packed = super::super::compression::compress(codec, None, inner).expect("small");
         let header = RecordBatch::parse(good()).expect("whole").header;
         let header = BatchHeader {
@@ -324,7 +324,7 @@ proptest! {
     }
 }
 
-/// Such a timestamp used to stop every reader that calculated it, and compaction.
+/// Regression test: such a timestamp stopped compaction, and every reader that calculated it.
 #[test]
 fn a_timestamp_that_overflows_is_refused() {
     let batch = batch_with(BatchOptions::default(), &[None, None], &[NOW.0, NOW.0 - 1]);

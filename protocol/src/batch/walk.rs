@@ -167,7 +167,7 @@ fn unsigned(mut byte: impl FnMut() -> Result<u8, Stop>, len_max: u32) -> Result<
     Err(RecordProblem::Number.into())
 }
 
-/// The data of a record. Fields cannot exceed its end.
+/// The data of a record. Fields cannot extend past its end.
 struct Body<'a, I> {
     input: &'a mut I,
     left: &'a mut usize,

@@ -6,7 +6,7 @@
 //! their declared length. A body that passes can always be decoded, which avoids the expensive errors of the codec. The guard only reads
 //! lengths and skips records: a produce request of a megabyte takes a dozen steps.
 //!
-//! Even a valid count can be expensive: an array of empty structs needs three bytes for each on the wire, and a hundred in memory. So the
+//! Even a valid count can be expensive: an empty struct in an array takes three bytes on the wire, and a hundred in memory. So the
 //! guard also adds up the memory that decoding would allocate, and rejects bodies that need more than 36 times their size. Together with
 //! the header, a frame never needs more than 40 times its size. A test checks this with a counting allocator and mutated frames of every
 //! API and version. Regular messages need far less, because their strings are not empty.
@@ -182,7 +182,7 @@ impl Walk<'_> {
 
     fn inline(&mut self, fields: &'static [Field], nullable: bool) -> Step<()> {
         if nullable {
-            // The codec treats all values except 1 as null, but Java only negative ones. Accept only values that both agree on.
+            // The codec treats any value except 1 as null; Java treats only negative values as null. Accept only values that both agree on.
             match self.take()? {
                 [1] => {}
                 [0xff] => return Ok(()),

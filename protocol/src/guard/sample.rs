@@ -180,7 +180,7 @@ impl Sample<'_> {
         }
     }
 
-    /// Returns the output of `write` separately.
+    /// Runs `write`, and returns its output instead of appending it.
     fn apart(&mut self, write: impl FnOnce(&mut Self)) -> Vec<u8> {
         let before = std::mem::take(&mut self.out);
         write(self);

@@ -183,8 +183,8 @@ fn a_frame_never_costs_more_than_forty_times_its_size() {
     }
     let mut costs = Costs { random: Random(3), passed: 0, refused: 0, highest: 0.0 };
     visit_all(&mut costs);
-    assert!(costs.passed > 10_000, "{} passed: the damage is too coarse", costs.passed);
-    assert!(costs.refused > 10_000, "{} were refused: the damage is too fine", costs.refused);
+    assert!(costs.passed > 10_000, "{} passed: the mutations are too severe", costs.passed);
+    assert!(costs.refused > 10_000, "{} were refused: the mutations are too mild", costs.refused);
     assert!(costs.highest > 10.0, "the highest cost is {}: the test is too weak", costs.highest);
 }
 
@@ -274,7 +274,7 @@ fn a_tagged_field_with_a_wrong_length_is_rejected() {
 }
 
 #[test]
-fn negative_lengths_below_null_are_refused() {
+fn lengths_below_minus_one_are_rejected() {
     // FindCoordinator 0, with a key of length −2, and then with a null key, which is not allowed.
     let error = check(ApiKey::FindCoordinator, 0, &[0xff, 0xfe]).expect_err("the length is wrong");
     assert_eq!(error.problem, GuardProblem::Length { declared: -2, left: 0 });

@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shared_bytes_keep_their_memory_and_the_frame_its_order() {
+    fn shared_bytes_are_not_copied_and_stay_in_order() {
         let large = Bytes::from(vec![7; 4096]);
         let small = Bytes::from_static(b"small");
         let mut writer = ChunkWriter::new(vec![small.clone(), large.clone()]);

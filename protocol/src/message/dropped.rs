@@ -1,9 +1,9 @@
-//! Request versions that Kafka has dropped. They are only answered with UNSUPPORTED_VERSION.
+//! Request versions that Kafka has dropped. The response to them is always UNSUPPORTED_VERSION.
 //!
-//! Clients that do not negotiate versions still send them. Closing the connection would tell them nothing, and they would
-//! reconnect at once; but they report an error for a partition. All these formats have the same structure, so each needs
-//! only one row: the fields before the topics and in each partition of the request, and the fields of each partition in the
-//! response. Versions newer than those of the codec have no row, because their formats are unknown.
+//! Clients that do not negotiate versions still send them. If the broker closed the connection, they would silently reconnect at
+//! once, but they do report a partition error. All these formats have the same structure, so each needs only one row: the fields
+//! before the topics and in each partition of the request, and the fields of each partition in the response. Versions newer than
+//! those of the codec have no row, because their formats are unknown.
 
 use bytes::{BufMut, Bytes, BytesMut};
 

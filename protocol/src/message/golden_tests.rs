@@ -28,7 +28,7 @@ struct Golden {
 impl Golden {
     fn read(line: &'static str) -> Self {
         let mut words = line.split(' ');
-        let mut next = || words.next().expect("four words a line");
+        let mut next = || words.next().expect("four words per line");
         let is_request = next() == "request";
         let (api, version, hex) = (next(), next().parse().expect("a number"), next());
         let digit = |at| u8::from_str_radix(&hex[at..at + 2], 16).expect("hex");
@@ -107,7 +107,7 @@ fn batches_of_real_producers_are_accepted_in_every_codec() {
         let batch = &produced(records.clone(), &rules).expect("a client sent it").batch;
         assert_eq!(batch.bytes(), &records, "nothing had to be corrected");
         codecs.insert((golden.version, batch.header().compression().name()));
-        let record = batch.records().expect("unpacks").next().expect("one at least");
+        let record = batch.records().expect("unpacks").next().expect("at least one");
         let record = record.expect("whole");
         idempotent += usize::from(batch.header().has_producer_id());
         if golden.version == 7 && batch.header().has_producer_id() {

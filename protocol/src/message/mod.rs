@@ -65,7 +65,7 @@ fn write_by_crate<T: Encodable>(
     body.encode(out, version).map_err(|error| error.to_string())
 }
 
-/// Implements [`Wire::read`] and [`Wire::write`] with the crate's codec. Versions after `$last` have the format of that version.
+/// Implements [`Wire::read`] and [`Wire::write`] with the crate's codec. Versions after `$last` use the same format as `$last`.
 macro_rules! crate_codec {
     ($(up to $last:expr)?) => {
         fn read(body: &mut Bytes, version: i16) -> Result<Self, String> {

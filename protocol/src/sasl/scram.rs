@@ -20,7 +20,7 @@ use super::User;
 /// The header of the client's first message: no channel binding, and no separate authorization identity.
 const GS2_HEADER: &str = "n,,";
 
-/// The end of the first message for a delegation token instead of a user (KIP-48).
+/// The suffix of the first message when the client authenticates with a delegation token (KIP-48).
 pub const TOKEN_AUTH: &str = ",tokenauth=true";
 
 /// The maximum number of iterations that a server may request. More would occupy a processor for seconds.

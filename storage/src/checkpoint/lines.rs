@@ -8,8 +8,8 @@
 //! ```
 //!
 //! Only the count reveals a file that was cut short between two lines, and only the line feed after the last entry reveals a cut within
-//! that entry. Both are required here: a number that lost its last digits is worse than no number. (Kafka requires the count, and accepts a
-//! missing line feed.)
+//! that entry. Both are required here: a number that has lost its last digits is worse than no number. (Kafka requires the count,
+//! and accepts a missing line feed.)
 
 use std::fmt::{Display, Write};
 

@@ -80,7 +80,7 @@ pub fn to_text(offsets: &Offsets) -> String {
     )
 }
 
-/// Parses the content of a checkpoint file. If a partition is listed twice, the later line counts, as in Kafka.
+/// Parses the content of a checkpoint file. If a partition is listed twice, the later line wins, as in Kafka.
 ///
 /// # Errors
 /// [`Malformed`], even if only one line is invalid: the damage is probably not limited to that line.

@@ -9,7 +9,7 @@
 //! offset_map  read the dirty part: key ─► offset of its last record
 //! retain      choose the batches and records to keep, given that map
 //! rewrite     write the records kept from each group of segments to <base>.log.cleaned
-//! swap        replace the group with that file, safe from a crash at any point
+//! swap        replace the group with that file, in a crash-safe way
 //! ```
 //!
 //! Besides the last record of each key, a round keeps:

@@ -196,7 +196,7 @@ fn rewritten(
             .with_delete_horizon(horizon.is_some() || delete_horizon(header).is_some()),
         base_timestamp,
         max_timestamp: largest.unwrap_or(header.max_timestamp),
-        record_count: i32::try_from(kept.len()).expect("fewer than there were"),
+        record_count: i32::try_from(kept.len()).expect("the count cannot grow"),
         ..*header
     };
     Ok(sealed(header, &packed))
@@ -205,7 +205,7 @@ fn rewritten(
 /// Serializes a batch, and sets its length and CRC.
 fn sealed(mut header: BatchHeader, records: &[u8]) -> Vec<u8> {
     let length = records.len() + HEADER_LEN - LOG_OVERHEAD;
-    header.batch_length = i32::try_from(length).expect("a batch that fitted still fits");
+    header.batch_length = i32::try_from(length).expect("a batch that fit still fits");
     let mut bytes = header.to_bytes().to_vec();
     bytes.extend_from_slice(records);
     let crc = crc32c(bytes.get(at::ATTRIBUTES..).unwrap_or_default());
@@ -219,12 +219,12 @@ fn write(to: &mut Vec<u8>, record: &RawRecord<'_>, timestamp_delta: i64) {
     varint::write_i64(&mut body, timestamp_delta);
     varint::write_i32(&mut body, record.offset_delta);
     for field in [record.key, record.value] {
-        let len = field.map_or(-1, |field| i32::try_from(field.len()).expect("it fitted before"));
+        let len = field.map_or(-1, |field| i32::try_from(field.len()).expect("it fit before"));
         varint::write_i32(&mut body, len);
         body.extend_from_slice(field.unwrap_or_default());
     }
     varint::write_i32(&mut body, record.header_count);
     body.extend_from_slice(record.headers);
-    varint::write_i32(to, i32::try_from(body.len()).expect("it fitted before"));
+    varint::write_i32(to, i32::try_from(body.len()).expect("it fit before"));
     to.extend_from_slice(&body);
 }

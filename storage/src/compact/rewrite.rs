@@ -53,7 +53,7 @@ pub struct Rules {
 pub struct Pace<'a>(&'a dyn Fn(u64) -> ControlFlow<()>);
 
 impl<'a> Pace<'a> {
-    /// Creates a pace from a callback.
+    /// Wraps a callback.
     pub fn new(ask: &'a dyn Fn(u64) -> ControlFlow<()>) -> Self {
         Self(ask)
     }
@@ -104,7 +104,7 @@ pub struct Round<'a, D: Disk> {
 /// The reason why a round ended early. Segments that were already swapped in stay, and the log remains valid.
 #[derive(Debug, thiserror::Error)]
 pub enum CompactError {
-    /// The disk failed. A failed sync is final for the log dir; a full disk is temporary.
+    /// The disk failed. A failed sync is fatal for the log dir; a full disk is temporary.
     #[error(transparent)]
     Io(#[from] io::Error),
     /// A batch is damaged, or its format cannot be compacted. The log is not compacted until this is resolved.

@@ -1,4 +1,4 @@
-//! A swap: replaces a group of segments with the rewritten segment, safe from a crash at any point.
+//! A swap: replaces a group of segments with the rewritten segment. It is crash-safe at every step.
 //!
 //! Each step is durable before the next begins:
 //!

@@ -170,7 +170,7 @@ impl World {
         self.producers.iter().map(|(id, state)| (id, word(state))).collect()
     }
 
-    /// Runs one round from `from`, and returns where the next round would start. Fails if the disk does.
+    /// Runs one round starting at `from`, and returns where the next round would start. Fails on a disk error.
     fn round(
         &mut self,
         from: Offset,
@@ -218,7 +218,7 @@ impl World {
         let mut all = Vec::new();
         let mut next = Offset::ZERO;
         for base in bases.into_iter().map(Offset) {
-            assert_eq!(base, next, "segments lie end to end");
+            assert_eq!(base, next, "segments are contiguous");
             let file = self.disk.open(&live_path(dir(), base), OpenMode::Read).expect("there");
             let size = file.size().expect("readable");
             let mut batches = Batches::new(Arc::new(file), 0, size);
@@ -404,7 +404,7 @@ fn a_damaged_batch_stops_the_round_without_changes() {
     assert_eq!(world.committed(), before);
 }
 
-/// The file used to stay until the next start, and kept the disk full.
+/// Regression test: the file stayed until the next startup, and kept the disk full.
 #[test]
 fn a_failed_round_removes_its_files() {
     for fault in [Fault::Allocate, Fault::Write, Fault::Sync, Fault::SyncDir] {

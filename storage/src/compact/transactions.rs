@@ -18,14 +18,14 @@ pub(super) struct Transactions {
     committed: BTreeSet<ProducerId>,
 }
 
-/// The reason to keep a marker.
+/// The reason for keeping or dropping a marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum MarkerUse {
     /// The log still has records of its transaction.
     Needed,
     /// As [`MarkerUse::Needed`], but the transaction was aborted and must stay in the transaction index.
     NeededForAbort(AbortedTransaction),
-    /// No record of its transaction is left. The marker is dropped after the same time as a tombstone.
+    /// No record of its transaction is left. The marker is retained for as long as a tombstone.
     Spent,
 }
 

@@ -52,7 +52,7 @@ fn names_in<D: Disk>(disk: &D, dir: &Path) -> io::Result<Vec<String>> {
     Ok(entries.into_iter().map(|entry| entry.name).collect())
 }
 
-/// Returns whether a comment is the date that `java.util.Properties` writes above the lines: `#Sat Nov 21 14:06:32 UTC 2026`.
+/// Returns whether a comment is the date that `java.util.Properties` writes above the entries: `#Sat Nov 21 14:06:32 UTC 2026`.
 fn is_written_by_java(properties: &str) -> bool {
     let is_date = |comment: &str| {
         let fields: Vec<&str> = comment.split(' ').collect();

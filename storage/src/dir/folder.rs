@@ -18,7 +18,7 @@ const CLUSTER_METADATA: &str = "__cluster_metadata";
 pub enum Folder {
     /// `<topic>-<partition>`: a partition's log.
     Partition(TopicPartition),
-    /// `<topic>-<partition>.<32 digits>-delete`: its topic was deleted. The next start continues to remove it.
+    /// `<topic>-<partition>.<32 digits>-delete`: its topic was deleted. Removal resumes at the next startup.
     Deleting(String),
     /// `<topic>-<partition>.<32 digits>-stray`: no topic claims it. It is left alone.
     Stray(String),
@@ -64,7 +64,7 @@ impl Folder {
     }
 }
 
-/// Parses `<topic>-<partition>`. Only the canonical form is valid: `a-01` and `a-+1` would be further names for the same partition.
+/// Parses `<topic>-<partition>`. Only the canonical form is valid: `a-01` and `a-+1` would be aliases of the same partition.
 fn parse_partition(name: &str) -> Option<TopicPartition> {
     let (topic, digits) = name.rsplit_once('-')?;
     let partition: i32 = digits.parse().ok()?;

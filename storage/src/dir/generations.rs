@@ -7,8 +7,8 @@
 //!
 //! A snapshot that was taken while the broker ran names the right [process](super::Process), but lacks the records that came later. So
 //! each dir regularly increments a counter of its own, and stores it with the counters that the other dirs have made durable. If a dir's
-//! counter is lower than the value that another dir has stored for it, the dir has gone back in time. A dir that is full or hangs only
-//! stops counting.
+//! counter is lower than the value that another dir has stored for it, the dir has gone back in time. A full or hung dir merely
+//! stops incrementing its counter.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,7 +20,7 @@ use crate::disk::Disk;
 /// The name of the file in each log dir.
 const FILE_NAME: &str = "sapwood-generations";
 
-/// The amount added to the counter of a missing dir. It equals months of counting, more than the dir can be ahead of its stored value.
+/// The amount added to the counter of a missing dir. It is months' worth of increments, so the dir's own counter cannot be higher.
 const MISSING_DIR_INCREMENT: u64 = 1_000_000;
 
 /// The highest generation that each log dir is known to have reached.
@@ -36,7 +36,7 @@ impl Generations {
         }
     }
 
-    /// Advances the generations of the dirs that are not among these, so that a disk that was replaced counts as outdated if it returns.
+    /// Advances the generations of all dirs not in `present`, so that a replaced disk counts as outdated if it is mounted again.
     pub fn outdate_others<D: Disk>(&mut self, present: &[&LogDir<D>]) {
         let is_present = |id| present.iter().any(|dir| dir.identity.directory_id == Some(id));
         for (_, generation) in self.0.iter_mut().filter(|(id, _)| !is_present(**id)) {

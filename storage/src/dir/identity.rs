@@ -38,7 +38,7 @@ pub struct DirectoryId(Uuid);
 /// The owner of a log dir, and the dir's own ID.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Identity {
-    /// The cluster. `None` from the dir's first start until its node has founded or joined a cluster.
+    /// The cluster. `None` from the dir's first start until its node has created or joined a cluster.
     pub cluster_id: Option<ClusterId>,
     /// The node.
     pub node_id: NodeId,
@@ -76,7 +76,7 @@ pub enum IdentityError {
         /// The value found.
         found: String,
     },
-    /// The file has another version than KRaft's.
+    /// The file's version is not the one that KRaft uses.
     #[error(
         "meta.properties has version {found:?}, but only version 1 is supported: version 0 is from \
          Apache Kafka with ZooKeeper, whose data cannot be imported (use an empty directory in \

@@ -26,7 +26,7 @@ const LAST_PROCESS_FILE_NAME: &str = "sapwood-last-process";
 pub enum Freshness {
     /// Nothing is missing.
     Current,
-    /// The dir is new, or an operator has given up another dir ([`SIBLINGS_FILE_NAME`] is missing).
+    /// The dir is new, or an operator has accepted the loss of another dir ([`SIBLINGS_FILE_NAME`] is missing).
     Blank,
     /// The dir was restored from an older copy.
     Outdated,

@@ -163,7 +163,7 @@ impl<D: Disk> LogDir<D> {
         })
     }
 
-    /// Assigns the dir to the cluster that its node has founded or joined.
+    /// Assigns the dir to the cluster that its node has created or joined.
     ///
     /// # Errors
     /// [`OpenError::Identity`] if the dir belongs to another cluster.
@@ -253,8 +253,8 @@ impl<D: Disk> LogDir<D> {
         Ok(to)
     }
 
-    /// Deletes a retired directory and its content. This is slow: do not call it on a thread that serves requests. After a crash, the next
-    /// start continues with the files that are left.
+    /// Deletes a retired directory and its content. This is slow: do not call it on a thread that serves requests. After a crash,
+    /// the next startup deletes the remaining files.
     ///
     /// # Panics
     /// If the directory is a partition that was not retired.
@@ -316,7 +316,7 @@ fn identify<D: Disk>(disk: &D, path: &Path, owner: &Owner) -> Result<Identity, O
         write_identity(disk, path, &identity)?;
         return Ok(identity);
     };
-    // A dir gets its cluster ID before its first partition, so this file has lost a line.
+    // A dir gets its cluster ID before its first partition, so a line must be missing from this file.
     let is_partition = |name: &str| matches!(Folder::parse(name), Some(Folder::Partition(_)));
     if stored.cluster_id.is_none() && entries.iter().any(|entry| is_partition(&entry.name)) {
         return Err(refused(IdentityError::Missing { key: "cluster.id" }));

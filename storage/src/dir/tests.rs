@@ -38,7 +38,7 @@ fn an_empty_dir_is_formatted_and_keeps_its_identity() {
     let cluster_id = ClusterId::new("ours").expect("legal");
     let alone = Owner { cluster_id: None, ..owner(1) };
     let mut first = open(&disk, &alone).expect("formats");
-    assert_eq!(first.identity().cluster_id, None, "its node has not found or founded one yet");
+    assert_eq!(first.identity().cluster_id, None, "its node has no cluster yet");
     first.join(&cluster_id).expect("it belongs to none");
     first.join(&cluster_id).expect("it belongs to this one");
     let other = ClusterId::new("other").expect("legal");
@@ -100,7 +100,7 @@ fn locks_of_java_programs_and_of_sapwood_exclude_each_other() {
 fn tree(dir: &Path) -> BTreeMap<PathBuf, (SystemTime, Vec<u8>)> {
     let mut found = BTreeMap::new();
     for entry in std::fs::read_dir(dir).expect("the folder").flatten() {
-        let (path, info) = (entry.path(), entry.metadata().expect("it is there"));
+        let (path, info) = (entry.path(), entry.metadata().expect("it exists"));
         let content = if info.is_dir() { Vec::new() } else { std::fs::read(&path).expect("reads") };
         found.insert(path.clone(), (info.modified().expect("a time"), content));
         if info.is_dir() {
@@ -123,7 +123,7 @@ fn dirs_of_apache_kafka_are_rejected_and_not_changed() {
         let dir = fixtures.join(dir);
         let before = tree(&dir);
         // Use the dir's own identity, as an operator would to keep using the data.
-        let identity = Identity::read(&OsDisk, &dir).expect("reads").expect("it is there");
+        let identity = Identity::read(&OsDisk, &dir).expect("reads").expect("it exists");
         let Identity { node_id, cluster_id, .. } = identity.expect("it is whole");
         let owner = Owner { node_id, cluster_id, ..owner(1) };
         let refused = LogDir::open(&OsDisk, &dir, &owner).expect_err("it is Kafka's").to_string();
@@ -165,7 +165,7 @@ fn a_dir_with_logs_but_without_identity_is_never_formatted() {
         "{refused}"
     );
     let left = disk.list(Path::new(DIR)).expect("the folder");
-    assert_eq!(left.len(), 1, "not even a lock file is made: {left:?}");
+    assert_eq!(left.len(), 1, "no lock file is created: {left:?}");
     disk.remove_dir(&Path::new(DIR).join("apache_logs-0")).expect("empty");
     disk.create_dir(&Path::new(DIR).join("lost+found")).expect("room");
     open(&disk, &owner(1)).expect("a fresh file system is empty");
@@ -176,7 +176,7 @@ fn a_dir_with_partitions_belongs_to_a_cluster_or_is_damaged() {
     let disk = MemDisk::new();
     let alone = Owner { cluster_id: None, ..owner(1) };
     drop(open(&disk, &alone).expect("formats"));
-    // The power was cut while the node founded its cluster.
+    // The power was cut while the node was creating its cluster.
     disk.create_dir(&Path::new(DIR).join("__cluster_metadata-0")).expect("room");
     let dir = open(&disk, &alone).expect("there is no partition yet");
     dir.create_partition(&partition("apache_logs", 0)).expect("room");
@@ -272,7 +272,7 @@ fn start(dirs: &[&LogDir<MemDisk>], has_metadata: bool) -> Result<(), SiblingsEr
 }
 
 #[test]
-fn a_start_without_the_metadata_log_is_refused_once_there_was_one() {
+fn startup_is_refused_if_the_metadata_log_has_gone_missing() {
     let disk = MemDisk::new();
     let a = open_at(&disk, "/a", 1);
     check_siblings(&[&a], false).expect("a first start, which ended before it had one");
@@ -296,7 +296,7 @@ fn a_start_without_one_of_the_dirs_is_refused_until_its_loss_is_accepted() {
     let fresh = open_at(&disk, "/new", 4);
     assert!(start(&[&a, &fresh, &c], true).is_err());
     for dir in ["/a", "/c"] {
-        disk.remove_file(&Path::new(dir).join(SIBLINGS_FILE_NAME)).expect("it is there");
+        disk.remove_file(&Path::new(dir).join(SIBLINGS_FILE_NAME)).expect("it exists");
     }
     start(&[&a, &c], true).expect("its loss was accepted");
     start(&[&a, &b, &c], true).expect("it came back");
@@ -339,11 +339,11 @@ fn a_dir_that_was_restored_from_an_older_copy_is_recognised_until_the_loss_was_r
     assert_eq!(freshness_of(&dir, 4), Freshness::Outdated, "process 4 has never used this copy");
     used_by(&dir, 5, 4);
     assert_eq!(freshness_of(&dir, 5), Freshness::Outdated, "the controller does not know yet");
-    disk.remove_file(Path::new("/a/sapwood-last-process")).expect("it is there");
+    disk.remove_file(Path::new("/a/sapwood-last-process")).expect("it exists");
     assert_eq!(freshness_of(&dir, 5), Freshness::Outdated, "process 5 wrote the file");
 }
 
-/// Found by a seed: a broker did not start while one of its disks was full.
+/// Regression test (found by simulation): a broker did not start while one of its disks was full.
 #[test]
 fn a_process_is_recorded_on_a_full_disk() {
     let disk = MemDisk::new();
@@ -357,14 +357,14 @@ fn a_process_is_recorded_on_a_full_disk() {
 }
 
 #[test]
-fn a_dir_that_an_earlier_release_has_used_in_between_is_current() {
+fn a_dir_last_used_by_an_earlier_release_is_current() {
     let disk = MemDisk::new();
     let dir = open_at(&disk, "/a", 1);
     used_by(&dir, 1, 0);
     dir.note_process(Process { id: process(1), registered: None }, Freshness::Current).expect("ok");
     let earlier = Uuid::new_v4();
     assert_eq!(dir.freshness(Some(earlier)).expect("the disk works"), Freshness::Current);
-    disk.remove_file(Path::new("/a/sapwood-last-process")).expect("it is there");
+    disk.remove_file(Path::new("/a/sapwood-last-process")).expect("it exists");
     assert_eq!(dir.freshness(Some(earlier)).expect("the disk works"), Freshness::Current);
 }
 
@@ -385,11 +385,11 @@ fn a_dir_is_behind_its_sibling_only_if_it_was_restored() {
 }
 
 #[test]
-fn an_older_copy_is_recognized_even_if_another_dir_was_given_up() {
+fn an_older_copy_is_recognized_even_if_another_dir_was_abandoned() {
     let disk = MemDisk::new();
     let dir = open_at(&disk, "/a", 1);
     used_by(&dir, 2, 1);
-    disk.remove_file(&dir.path().join(SIBLINGS_FILE_NAME)).expect("it is there");
+    disk.remove_file(&dir.path().join(SIBLINGS_FILE_NAME)).expect("it exists");
     assert_eq!(freshness_of(&dir, 2), Freshness::Blank);
     assert_eq!(freshness_of(&dir, 3), Freshness::Outdated);
 }

@@ -91,7 +91,7 @@ pub trait Disk: Clone + fmt::Debug + Send + Sync + 'static {
     fn remove_file(&self, path: &Path) -> io::Result<()>;
     /// Removes an empty directory.
     fn remove_dir(&self, path: &Path) -> io::Result<()>;
-    /// Makes the names in a directory durable. An error is final, unless [no descriptor was free](is_out_of_descriptors) for the directory.
+    /// Makes the names in a directory durable. An error is fatal, unless [no descriptor was free](is_out_of_descriptors) for the directory.
     fn sync_dir(&self, dir: &Path) -> io::Result<()>;
     /// Returns the number of bytes that can still be allocated.
     fn free_bytes(&self, dir: &Path) -> io::Result<u64>;
@@ -110,7 +110,7 @@ pub trait DiskFile: fmt::Debug + Send + Sync + 'static {
     fn read_at(&self, into: &mut [u8], at: u64) -> io::Result<usize>;
     /// Like `read_at`, but returns `None` if it would have to wait for a device.
     fn read_resident_at(&self, into: &mut [u8], at: u64) -> io::Result<Option<usize>>;
-    /// Writes all parts one after the other, and extends the file if necessary. After an error, an unknown part of the data is written.
+    /// Writes all parts one after the other, and extends the file if necessary. After an error, any part of the data may have been written.
     fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()>;
     /// Makes the file at least `len` bytes long and allocates space for all of it, so that later writes within this length cannot fail for
     /// lack of space. After an error, the file has its old length.
@@ -120,7 +120,7 @@ pub trait DiskFile: fmt::Debug + Send + Sync + 'static {
     fn set_len(&self, len: u64) -> io::Result<()>;
     /// Zeros a range within the file, and keeps it allocated.
     fn zero(&self, range: Range<u64>) -> io::Result<()>;
-    /// Makes the content and the length durable. An error is final.
+    /// Makes the content and the length durable. An error is fatal.
     fn sync(&self) -> io::Result<()>;
     /// Drops the clean pages of a range from the page cache, so that the next read shows what is on the device. This is a hint; pages of a
     /// map stay until they are [released](DiskMap::release).
@@ -151,14 +151,14 @@ pub trait DiskMap: fmt::Debug + Send + Sync + 'static {
     fn slice(self: Arc<Self>, range: Range<u64>) -> Bytes;
     /// Returns whether the whole range is in memory.
     fn is_resident(&self, range: Range<u64>) -> bool;
-    /// Adds pages that will be written next to the page table, as far as they are allocated. A hint.
+    /// Prefaults the pages that are about to be written, within the allocated space. This is only a hint.
     fn populate(&self, range: Range<u64>);
     /// Removes pages from the page table, so that the page cache may drop them. They come back when they are accessed.
     fn release(&self, range: Range<u64>);
 }
 
 /// Returns whether a failed open, allocation or write ran out of something that may be available again later: space, a quota, or
-/// descriptors. The disk is healthy then. Do not call this for the error of a sync, which is always final.
+/// descriptors. The disk is healthy then. Do not call this for the error of a sync, which is always fatal.
 pub fn has_run_out(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
         || is_out_of_descriptors(error)
@@ -214,7 +214,7 @@ pub enum WriteFileError {
     /// The file could not be created, written or renamed. This [may be temporary](has_run_out).
     #[error(transparent)]
     Write(io::Error),
-    /// The file could not be synced. This is final.
+    /// The file could not be synced. This is fatal.
     #[error(transparent)]
     Sync(io::Error),
 }

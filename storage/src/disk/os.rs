@@ -117,7 +117,7 @@ impl DiskFile for OsFile {
                 Ok(0) => break,
                 Ok(read) => done += read,
                 Err(Errno::INTR) => {}
-                // Not in memory, or the file system cannot tell, which must be treated the same.
+                // Either the data is not in memory, or the file system cannot tell. Treat both cases the same.
                 Err(Errno::AGAIN | Errno::OPNOTSUPP) => return Ok(None),
                 Err(error) => return Err(error.into()),
             }

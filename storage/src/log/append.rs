@@ -105,7 +105,7 @@ impl<D: Disk> Log<D> {
     /// Appends a producer's batches, either all or none. They must have been validated.
     ///
     /// # Panics
-    /// If there are no batches, or the epoch is below that of the latest record: the partition let a deposed leader write.
+    /// If there are no batches, or the epoch is below that of the latest record: the partition let a fenced leader write.
     #[expect(clippy::needless_pass_by_value, reason = "the log takes ownership of the batches")]
     pub fn append_leader(
         &mut self,
@@ -113,7 +113,7 @@ impl<D: Disk> Log<D> {
         append: LeaderAppend,
     ) -> Result<Appended, AppendError> {
         assert!(!batches.is_empty(), "an append has a batch");
-        assert!(append.epoch >= self.latest_epoch(), "a deposed leader does not append");
+        assert!(append.epoch >= self.latest_epoch(), "a fenced leader does not append");
         self.refuse_if_failed()?;
         let stamped = self.stamp(&batches, &append);
         self.check_sizes(&stamped)?;
@@ -244,7 +244,7 @@ impl<D: Disk> Log<D> {
             self.roll(self.offsets.end)?;
         }
         if self.active.size() == 0 && !self.active.reaches(first, last) {
-            // A running flush would otherwise mark the new segment as synced, because its base is lower.
+            // Count this as a truncation, or a flush in progress would mistake the new segment for a synced one.
             *self.unsynced.truncations() += 1;
             let replaced = self.replace_newest(first);
             replaced.map_err(|error| self.space_error(error))?;

@@ -23,7 +23,7 @@ pub enum CloseError {
 }
 
 impl<D: Disk> Log<D> {
-    /// Syncs the log, releases the space allocated ahead, and writes the indexes and the producer snapshot. Returns the offset for the
+    /// Syncs the log, releases preallocated space, and writes the indexes and the producer snapshot. Returns the offset for the
     /// recovery-point checkpoint. This blocks, but costs nothing if nothing was written. A closed log can be read, but not written.
     pub fn close(&mut self) -> Result<Offset, CloseError> {
         if self.is_failed() {

@@ -18,7 +18,7 @@ pub struct LogConfig {
     pub roll_jitter_ms: i64,
     /// `retention.ms`: the age after which records may be deleted. −1: never.
     pub retention_ms: i64,
-    /// `retention.bytes`: the size to which the log may be reduced. −1: unlimited.
+    /// `retention.bytes`: the size above which old segments may be deleted. −1: unlimited.
     pub retention_bytes: i64,
     /// `index.interval.bytes`: the distance between index entries.
     pub index_interval_bytes: u32,

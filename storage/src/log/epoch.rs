@@ -1,6 +1,6 @@
 //! The leader epochs of a log: the offset at which each epoch began.
 //!
-//! A follower that returns must find the offset up to which its log and the leader's are identical. The high watermark cannot provide this
+//! A follower that rejoins must find the offset up to which its log and the leader's are identical. The high watermark cannot provide this
 //! (KIP-101: truncating to it loses committed records, or keeps records that differ from the leader's). The epochs can, because each epoch
 //! had one leader, and therefore one sequence of records. So each replica stores the first offset of every epoch, in the file
 //! `leader-epoch-checkpoint` next to the log.
@@ -229,7 +229,7 @@ mod tests {
     #[test]
     fn the_file_is_only_written_after_changes() {
         let mut cache = cache(&[(1, 0)]);
-        assert!(!cache.assign(LeaderEpoch(1), Offset(5)), "the epoch goes on");
+        assert!(!cache.assign(LeaderEpoch(1), Offset(5)), "the epoch continues");
         assert!(cache.assign(LeaderEpoch(2), Offset(6)));
         assert!(!cache.truncate_from_end(Offset(7)));
         assert!(cache.truncate_from_end(Offset(6)));

@@ -46,7 +46,7 @@ pub struct FlushTask<D: Disk> {
 #[must_use = "it must be passed to the log"]
 pub struct Flushed {
     up_to: Offset,
-    /// The base of the segment that was active: all segments sealed before it are on disk. A count of segments would not work, because
+    /// The base offset of the then active segment: all segments sealed before it are on disk. A count of segments would not work, because
     /// retention removes segments while a flush runs.
     newest: Offset,
     truncations: u64,
@@ -154,7 +154,7 @@ impl<D: Disk> Unsynced<D> {
         self.changes += 1;
     }
 
-    /// Notes that an epoch began.
+    /// Notes that a new leader epoch has begun.
     pub(super) fn epochs(&mut self) {
         self.epochs = true;
         self.changes += 1;

@@ -21,7 +21,7 @@
 //! - `start ≤ end`, `flushed ≤ end` ([`LogOffsets`]); the segments' bases ascend, and the newest segment is the active one.
 //! - Everything below [`Log::flushed_offset`] survives a power cut: content, lengths, names, and leader epochs.
 //! - After a power cut, the log ends at the end of a batch, at or after `flushed_offset`, and contains nothing after a hole.
-//! - A failed sync is final, and a failed write fences the log: from then on it rejects appends ([`Log::is_failed`]).
+//! - A failed sync is fatal, and a failed write fences the log: from then on it rejects appends ([`Log::is_failed`]).
 //!
 //! # Not included
 //!
@@ -108,10 +108,10 @@ struct Sealed<D: Disk> {
     size: u64,
 }
 
-/// The maximum number of sealed segments that one call of [`Log::cool`] visits, so that the call stays short in a log with many.
+/// The maximum number of sealed segments that one call of [`Log::cool`] visits, so that it stays fast in a large log.
 const COOLED_AT_ONCE: usize = 1000;
 
-/// The work of the next flush, besides the data of the active segment.
+/// Pending work for the next flush, apart from syncing the active segment.
 #[derive(Debug)]
 struct Unsynced<D: Disk> {
     /// The segments sealed since the last flush, and those whose indexes a reader had to rebuild.
@@ -240,7 +240,7 @@ impl<D: Disk> Log<D> {
         }
     }
 
-    /// Releases the space allocated ahead, for when the disk runs low. This blocks, but does not sync.
+    /// Releases preallocated space, for use when the disk is nearly full. This blocks, but does not sync.
     pub fn release_preallocated(&mut self) -> std::io::Result<()> {
         if self.is_failed() { Ok(()) } else { self.active.trim() }
     }

@@ -136,7 +136,7 @@ impl<D: Disk> Loader<'_, D> {
         log.load_producers(&listing.snapshots, self.opening)?;
         if start > end {
             // The log start offset lies beyond the end, so no record is left. No other checkpoint exceeds this offset, except possibly the
-            // recovery point, which the report covers.
+            // recovery point, and that case is reported as lost records.
             log.truncate_fully_and_start_at(start, |_| Ok(())).map_err(io::Error::other)?;
         }
         log.lost = self.lost(first, end);
@@ -144,7 +144,7 @@ impl<D: Disk> Loader<'_, D> {
         Ok((log, report))
     }
 
-    /// Returns the records that the checkpoints imply but the files do not have. The files begin at `first` and end at `end`.
+    /// Returns the range of records that the checkpoints cover but the files lack. The files begin at `first` and end at `end`.
     fn lost(&self, first: Offset, end: Offset) -> Option<Lost> {
         let Opening { clean_shutdown, recovery_point, log_start_offset: start, .. } = *self.opening;
         let behind = Lost { from: end.max(start), up_to: recovery_point };
@@ -169,7 +169,7 @@ impl<D: Disk> Log<D> {
             self.disk().remove_file(&self.dir.join(file_name(**snapshot)))?;
         }
         if !beyond.is_empty() {
-            // Otherwise, one could reappear after the log has grown past it with other records.
+            // Without this sync, a removed snapshot could reappear after the log has grown past it with different records.
             self.disk().sync_dir(&self.dir)?;
         }
         let mut behind = !opening.clean_shutdown;

@@ -75,7 +75,7 @@ struct Search<D: Disk> {
 const SEGMENTS_SEARCHED: usize = 16;
 /// The minimum size of a read for which a sealed segment is mapped.
 const MAPPED_FROM: u64 = 64 << 10;
-/// The amount of data behind a reader of old records that stays in memory, for others that read the same.
+/// The number of bytes kept in memory behind a reader of old records, for other readers of the same range.
 const KEPT_BEHIND: u64 = 16 << 20;
 /// The amount of older data that is dropped from memory. It is larger than a single read.
 const DROPPED_BEHIND: u64 = 64 << 20;
@@ -246,8 +246,8 @@ impl<D: Disk> Located<D> {
         Ok(bytes.into())
     }
 
-    /// Drops the data behind this reader from the page cache if memory is short. A reader of data that was not in memory reads old records,
-    /// most likely once. Otherwise, the page cache would drop recent records that other clients read.
+    /// Drops the data behind this reader from the page cache if memory is short. Data that had to be loaded is old and unlikely
+    /// to be read again. Keeping it would evict recent records that other clients need.
     fn make_room(&self, file: &D::File) {
         let end = self.range.start.saturating_sub(KEPT_BEHIND);
         if end == 0 || !self.segment.disk().is_memory_short() {

@@ -4,9 +4,9 @@
 //! batch before that point. From there on, every batch is checked ([`scan`](super::scan)), and the log is truncated at the first hole: no
 //! later record was acknowledged, because an acknowledgement also waits for all earlier records.
 //!
-//! A gap in the offsets between two segments may be a hole or the result of compaction. The file of the earlier segment tells which: it is
-//! truncated to its size in the same step in which the whole segment becomes durable, so if the data fills the file, nothing was lost. An
-//! empty segment after a gap is neither: it is left over from an interrupted attempt to replace the others.
+//! A gap in the offsets between two segments may be a hole or the result of compaction. The earlier segment's file shows which:
+//! its unused space is trimmed in the same step that makes the whole segment durable, so if the data fills the file, nothing was
+//! lost. An empty segment after a gap is neither: it is left over from an interrupted attempt to replace the others.
 //!
 //! The newest segments are removed first, so that a crash in between leaves a log with the same hole. The remaining data is synced before
 //! the log is opened: if only the process crashed, it may exist only in the page cache. Where the disk allows it, the cached pages
@@ -165,7 +165,7 @@ impl<D: Disk> Loader<'_, D> {
         let mut epochs = EpochCache::default();
         for found in segments.iter().take(first + 1) {
             let mut walk = Walk::new(&found.segment, 0, found.len, Access::Blocking);
-            // Any damage here is in the last of them, and the scan deals with it.
+            // Any damage here is in the last of these segments, and the scan handles it.
             while let Ok(Some(batch)) = walk.next() {
                 note_epoch(&mut epochs, &batch);
             }

@@ -81,7 +81,7 @@ impl<D: Disk> SealedSegment<D> {
         self.view.end
     }
 
-    /// Starts to read the segment. This blocks. Data that is in memory for other readers stays there, and is not read from the disk.
+    /// Starts to read the segment. This blocks. Pages that are cached for other readers are neither evicted nor reread from disk.
     pub fn inspect(&self) -> Result<Inspection<D::File>, Damage> {
         let file = self.view.segment.log().file()?;
         let is_in_use = file.read_resident_at(&mut [0], 0)?.is_some();
@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn batches_of_other_offsets_are_rejected() {
+    fn batches_with_the_wrong_offsets_are_rejected() {
         let (_, log) = written();
         let segment = log.sealed_segments().remove(1);
         let mut repair = segment.repair().expect("there is room");

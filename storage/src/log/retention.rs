@@ -41,7 +41,7 @@ pub struct Retained<D: Disk> {
 pub struct Removal<D: Disk> {
     disk: D,
     paths: Vec<PathBuf>,
-    /// The time left for current readers (`file.delete.delay.ms`).
+    /// The grace period for current readers (`file.delete.delay.ms`).
     pub delay: Duration,
 }
 
@@ -59,7 +59,7 @@ impl<D: Disk> Removal<D> {
 /// The reasons for which a segment may be deleted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Reasons {
-    /// Its age at this time, the size of the log, and the start offset.
+    /// The segment's age at this time, the size of the log, and the start offset.
     All(TimestampMs),
     /// The size of the log and the start offset.
     SizeAndStart,
@@ -192,7 +192,7 @@ impl<D: Disk> Log<D> {
             match self.disk().rename(&live, &deleted) {
                 Ok(()) => paths.push(deleted),
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                // The directory has no room for a longer name. Readers that have not opened the file yet plan their read again.
+                // The directory has no room for a longer name. Readers that have not opened the file yet retry their read.
                 Err(error) if has_run_out(&error) => self.disk().remove_file(&live)?,
                 Err(error) => return Err(error),
             }
@@ -201,7 +201,7 @@ impl<D: Disk> Log<D> {
     }
 }
 
-/// Returns the largest timestamp of a sealed segment, or a substitute.
+/// Returns the largest timestamp of a sealed segment, or a fallback if it has none.
 fn youngest<D: Disk>(view: &View<D>) -> io::Result<TimestampMs> {
     let largest = match view.largest().map_err(io::Error::from) {
         Err(error) if has_run_out(&error) => return Err(error),
@@ -215,7 +215,7 @@ fn youngest<D: Disk>(view: &View<D>) -> io::Result<TimestampMs> {
     or_last_write(largest, &view.segment)
 }
 
-/// Records without a timestamp (−1) are dated by the last write to their segment's file, rather than to before 1970.
+/// Records without a timestamp (−1) use the modification time of their segment's file, rather than a date before 1970.
 fn or_last_write<D: Disk>(
     largest: Option<TimestampMs>,
     segment: &Segment<D>,

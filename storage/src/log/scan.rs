@@ -1,8 +1,8 @@
 //! A scan: reads whole batches, and checks each of them before it is trusted.
 //!
 //! A batch is part of the log if its checksum is correct, its offsets lie after those of the previous batch, and its epoch is not lower.
-//! Offsets may have gaps, which compaction leaves, also in topics that are no longer compacted, and in copies of such logs. A record that
-//! was lost in a power cut leaves a hole instead, since its bytes are missing.
+//! Compaction leaves gaps in the offsets, so they occur even in topics that are no longer compacted, and in copies of such logs.
+//! A record that was lost in a power cut leaves a hole instead, since its bytes are missing.
 
 use std::sync::Arc;
 
@@ -94,7 +94,7 @@ impl Rules {
     }
 }
 
-/// Returns whether this is the format of a later release. A power cut leaves our own format or 0, and formats are signed bytes.
+/// Returns whether this is the format of a later release. After a power cut the magic is ours or 0. It is a signed byte.
 fn is_later(magic: u8) -> bool {
     magic > MAGIC && magic < 0x80
 }

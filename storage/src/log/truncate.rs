@@ -155,7 +155,7 @@ impl<D: Disk> Log<D> {
             while self.active.base() > at.segment {
                 self.drop_newest()?;
             }
-            // Otherwise, they could reappear after a segment that ends earlier, and hide this from a recovery that begins with them.
+            // Without this sync, the removed segments could reappear, and a recovery that starts in them would miss the gap.
             self.disk().sync_dir(&self.dir)?;
         }
         self.active.truncate(at.end, at.position)?;

@@ -19,8 +19,8 @@
 //! same state.
 //!
 //! Transactions are tracked only as far as the log needs them: the start of each open one determines the last stable offset, and the
-//! aborted ones are written to the `.txnindex`. The transaction coordinator decides whether a transaction may continue, and [`Origin`]
-//! conveys this.
+//! aborted ones are written to the `.txnindex`. The transaction coordinator decides whether a transaction may continue, and
+//! [`Origin`] carries that decision.
 //!
 //! Not included: InitProducerId assigns the epochs, and the log writes and reads the files of [`Producers::snapshot`].
 
@@ -58,7 +58,7 @@ pub struct Producers {
     saved: Saved,
 }
 
-/// The limits on the number of tracked producers, and on the time that they are tracked.
+/// Limits on how many producers are tracked, and for how long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
     /// `producer.id.expiration.ms`: the time after which an idle producer is forgotten. Its next batch may have any sequence, like that of
@@ -141,8 +141,8 @@ impl Producers {
         }
     }
 
-    /// Forgets producers that were idle for too long. If there are still too many, forgets the oldest until 90 % of the limit remain.
-    /// Producers with an open transaction stay. Returns the number of forgotten producers.
+    /// Forgets producers that were idle for too long. If there are still too many, evicts the oldest, down to 90% of the limit.
+    /// Producers with an open transaction stay. Returns the number of producers removed.
     pub fn forget(&mut self, now: TimestampMs, limits: &Limits) -> usize {
         let before = self.producers.len();
         let silent = |state: &ProducerState| {

@@ -17,7 +17,7 @@
 //!   transaction began at i64   −1: none is open
 //! ```
 //!
-//! Kafka writes one row per producer, and so remembers one batch instead of five across a restart: a client that repeats an earlier one
+//! Kafka writes one row per producer, and so remembers one batch instead of five across a restart: a client that retries an earlier one
 //! then gets an out-of-order error. We write a row for each of the last five batches, oldest first. Kafka's reader lets a later row replace
 //! an earlier one with the same ID, and so sees what Kafka would have written; ours collects them. (`docs/decisions/producer-snapshots.md`)
 //!
@@ -40,7 +40,7 @@ const COUNT_AT: usize = 6;
 const ROWS_AT: usize = 10;
 const ROW_LEN: usize = 46;
 
-/// A snapshot to be written to the file with the name [`file_name`] of its end, by atomic replacement.
+/// A snapshot to be written by atomic replacement. [`file_name`] derives the file's name from the end offset.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Snapshot {
     /// The snapshot covers every batch below this offset.

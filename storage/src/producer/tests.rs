@@ -50,7 +50,7 @@ fn after(batches: &[ProducedBatch]) -> Producers {
     producers
 }
 
-/// Returns a client's response for a batch: the offsets of a duplicate, or an error code.
+/// Returns the response that a client would get for a batch: the offsets of a duplicate, or an error code.
 fn ask(
     producers: &Producers,
     origin: Origin,
@@ -69,7 +69,7 @@ fn seven() -> Producers {
 }
 
 #[test]
-fn any_of_the_last_five_batches_is_a_duplicate_with_its_first_offsets() {
+fn a_retry_of_any_of_the_last_five_batches_gets_the_original_offsets() {
     let producers = seven();
     for n in 2..7 {
         let again = ask(&producers, CLIENT, data(1, 0, n * 10, 10, 70));
@@ -78,7 +78,7 @@ fn any_of_the_last_five_batches_is_a_duplicate_with_its_first_offsets() {
 }
 
 #[test]
-fn a_batch_older_than_five_is_out_of_order() {
+fn a_batch_older_than_the_last_five_is_out_of_order() {
     let refused = Err(ErrorCode::OutOfOrderSequenceNumber);
     assert_eq!(ask(&seven(), CLIENT, data(1, 0, 10, 10, 70)), refused);
 }
@@ -266,7 +266,7 @@ fn above_the_limit_the_oldest_tenth_of_producers_expires() {
 }
 
 #[test]
-fn a_start_takes_the_newest_snapshot_within_the_log() {
+fn startup_loads_the_newest_snapshot_within_the_log() {
     let found = [Offset(0), Offset(10), Offset(20), Offset(30)];
     assert_eq!(candidates(&found, Offset(10), Offset(29)), [Offset(20)]);
     assert_eq!(candidates(&found, Offset(0), Offset(30)), [Offset(30), Offset(20), Offset(10)]);

@@ -1,4 +1,4 @@
-//! Reads the batches of a segment's file as a whole and in order, a megabyte at a time.
+//! Reads whole batches from a segment's file in order, a megabyte at a time.
 //!
 //! This is for callers that must see every byte: recovery, compaction, and tools that inspect files in an unknown state. Data that is not a
 //! batch is reported and not skipped, because nothing after it can be found.
@@ -42,7 +42,7 @@ pub enum Piece {
         /// The batch.
         batch: RecordBatch,
     },
-    /// Zeros up to the end: space that was allocated ahead.
+    /// Zeros up to the end: preallocated space.
     Zeros {
         /// The number of bytes.
         length: u64,
@@ -154,7 +154,7 @@ impl<F: DiskFile> Batches<F> {
         let mut chunk = vec![0; usize::try_from(wanted).map_err(io::Error::other)?];
         let read = self.file.read_at(&mut chunk, position)?;
         chunk.truncate(read);
-        // A running broker may release space that it had allocated ahead.
+        // A running broker may release space that it had preallocated.
         if read < length {
             self.end = position + read as u64;
         }

@@ -31,7 +31,7 @@ impl Indexer {
         self.since_entry += batch.header.size_in_bytes() as u64;
     }
 
-    /// Continues after entries that are known to be correct, with the batch of the last one.
+    /// Resumes after entries that are known to be correct, starting at the last entry's batch.
     pub(crate) fn resume(&mut self, offsets: Vec<OffsetEntry>, times: Vec<TimeEntry>) {
         self.largest = times.last().copied();
         (self.offsets, self.times) = (offsets, times);
@@ -61,7 +61,7 @@ impl Indexer {
     }
 }
 
-/// Returns the larger of a timestamp and a batch's largest one. If they are equal, returns the earlier one.
+/// Returns the entry for the batch's max timestamp if that exceeds `largest`. Otherwise, returns `largest`.
 pub(crate) fn larger(largest: Option<TimeEntry>, batch: &PositionedHeader) -> Option<TimeEntry> {
     let header = &batch.header;
     let found = TimeEntry { timestamp: header.max_timestamp, offset: header.last_offset() };

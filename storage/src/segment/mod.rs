@@ -10,9 +10,9 @@
 //!
 //! # Space
 //!
-//! The active segment's file is longer than its data: it is allocated ahead in steps that double, so that an append is a copy into memory
+//! The active segment's file is longer than its data: it is preallocated in steps that double, so that an append is a copy into memory
 //! that cannot fail, and a sync writes data and no metadata. The space after the data is zeros. A batch never begins with zeros (its magic
-//! is 2), so a segment ends where zeros begin. The surplus is cut off when the segment is sealed or closed.
+//! is 2), so a segment ends where zeros begin. The unused space is trimmed when the segment is sealed or closed.
 //!
 //! # Indexes
 //!
@@ -82,7 +82,7 @@ enum Surplus {
 
 /// The number of entries that are worth a write: a page of the offset index, for two megabytes of data.
 const ENTRIES_SAVED_TOGETHER: usize = 512;
-/// A segment without an index is read from its start if it is not larger than this.
+/// A segment up to this size needs no index: it is scanned from its start.
 const UNINDEXED_MAX: u64 = 1 << 20;
 
 impl<D: Disk> Segment<D> {
@@ -107,8 +107,8 @@ impl<D: Disk> Segment<D> {
         })
     }
 
-    /// Creates a segment that was found with a file of `len` bytes, and with these numbers of index entries. If an index is missing
-    /// although there should be one, an entry is assumed, so that the first search finds the index incomplete and rebuilds it.
+    /// Creates a segment that was found with a file of `len` bytes, and with these numbers of index entries. A missing index that
+    /// should exist is treated as having one entry, so that the first search finds it incomplete and rebuilds it.
     pub(crate) fn existing(
         files: &OpenFiles<D>,
         dir: &Arc<Path>,
@@ -160,7 +160,7 @@ impl<D: Disk> Segment<D> {
         }
     }
 
-    /// Seals the segment with this size. The surplus can then be released with [`Segment::trim`].
+    /// Seals the segment with this size. The unused space can then be released with [`Segment::trim`].
     pub(crate) fn seal(&self, size: u64, largest: Option<TimeEntry>) {
         *lock(&self.surplus) = Surplus::Uncut(size);
         *lock(&self.largest) = largest;

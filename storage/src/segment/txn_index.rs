@@ -12,15 +12,15 @@
 //! The last field can end a search early: it is the start of the first transaction that had no marker yet when this one ended, or the
 //! offset after this marker. All transactions that are listed later begin at or after it.
 //!
-//! Unlike the other indexes, this one is trusted: a missing file means that nothing was aborted. It can be rebuilt by replaying the
-//! producers of its segment, and must be durable before the recovery point moves past the segment's markers.
+//! Unlike the other indexes, this one is trusted: a missing file means that nothing was aborted. It can be rebuilt by replaying
+//! the batches of its segment, and must be durable before the recovery point moves past the segment's markers.
 
 use protocol::control::Outcome;
 use protocol::ids::{Offset, ProducerId};
 
 use crate::producer::CompletedTransaction;
 
-/// An aborted transaction, whose records do not count.
+/// An aborted transaction, whose records read-committed consumers skip.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AbortedTransaction {
     /// The producer. Consumers drop its records from `first_offset` up to its next marker.
@@ -284,7 +284,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn over_any_segments_a_search_finds_exactly_the_aborted_records(
+        fn a_search_across_segments_finds_exactly_the_aborted_records(
             log in prop::collection::vec((0..4i64, prop::option::weighted(0.3, any::<bool>())), 1..60),
             segment in 1..20i64,
             (from, length) in (0..60i64, 0..60i64),

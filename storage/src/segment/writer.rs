@@ -40,7 +40,7 @@ pub(crate) struct Writer<D: Disk> {
     size: u64,
     /// The file's length. Everything from `size` on is zeros.
     allocated: u64,
-    /// The number of bytes to allocate ahead next time.
+    /// The number of bytes to preallocate next time.
     step: u64,
     /// Held while there is unsynced data, so that the file stays open.
     file: Option<Arc<D::File>>,
@@ -81,7 +81,7 @@ const MAPPED_FROM: u32 = 16;
 const LARGE: usize = 64 << 10;
 /// The number of batches whose positions are stored.
 const RECENT: usize = 64;
-/// The distance to which pages are populated ahead of the appends.
+/// The number of bytes to prefault ahead of the append position.
 const POPULATED_AHEAD: u64 = 4 << 20;
 
 impl<D: Disk> Writer<D> {
@@ -243,7 +243,7 @@ impl<D: Disk> Writer<D> {
 
     fn push_largest(&mut self) {
         let mut times = self.segment.times();
-        // If a reader found the index damaged, it has rebuilt it, and the index ends with the largest timestamp at that time.
+        // A reader may have rebuilt a damaged index, which then ends with the largest timestamp as of the rebuild.
         let last = times.last().or(self.last_time_entry);
         if let Some(largest) = self.largest.filter(|largest| may_follow(*largest, last.as_ref())) {
             times.push(largest);
@@ -276,7 +276,7 @@ impl<D: Disk> Writer<D> {
         Some(Prefault { map, from: self.size })
     }
 
-    /// Completes the indexes and releases the file, since nothing more will be appended. A task cuts off the surplus later. Returns the
+    /// Completes the indexes and releases the file, since nothing more will be appended. A task trims the unused space later. Returns the
     /// file if it is unsynced.
     pub(crate) fn seal(&mut self) -> Option<Arc<D::File>> {
         self.push_largest();
@@ -286,7 +286,7 @@ impl<D: Disk> Writer<D> {
         self.file.take()
     }
 
-    /// Returns the length to which the file may be truncated: the end of the data, or of what slices of an abandoned map still cover.
+    /// Returns the length to which the file may be truncated: the end of the data, or further if an abandoned map is still in use.
     fn end_kept(&self) -> u64 {
         match &self.abandoned {
             Some((map, end)) if map.strong_count() > 0 => self.size.max(*end),
@@ -299,7 +299,7 @@ impl<D: Disk> Writer<D> {
         self.file = None;
     }
 
-    /// Releases everything that an idle segment does not need, except for unsynced data.
+    /// Releases everything that an idle segment does not need. Unsynced data is kept.
     pub(crate) fn cool(&mut self, synced: bool) {
         let busy = std::mem::take(&mut self.appends) > 0;
         if !busy && synced {
@@ -315,7 +315,7 @@ impl<D: Disk> Writer<D> {
         self.file = file;
     }
 
-    /// Completes the time index, and durably releases the surplus. Returns whether there are index entries to save. This blocks.
+    /// Completes the time index, and durably releases the unused space. Returns whether there are index entries to save. This blocks.
     pub(crate) fn finish(&mut self) -> io::Result<bool> {
         self.push_largest();
         if self.surplus() > 0 {
@@ -325,7 +325,7 @@ impl<D: Disk> Writer<D> {
         Ok(self.segment.offsets().unsaved() + self.segment.times().unsaved() > 0)
     }
 
-    /// Cuts off the surplus of the file. This blocks.
+    /// Trims the unused space at the end of the file. This blocks.
     pub(crate) fn trim(&mut self) -> io::Result<()> {
         let keep = self.end_kept();
         if keep < self.allocated {

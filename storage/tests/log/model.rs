@@ -21,7 +21,7 @@ pub(crate) struct Entry {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Model {
     pub(crate) start: i64,
-    /// The base of the oldest segment.
+    /// The base offset of the oldest segment.
     pub(crate) first: i64,
     pub(crate) entries: Vec<Entry>,
     pub(crate) flushed: i64,
@@ -72,7 +72,7 @@ impl Model {
     pub(crate) fn check<D: Disk>(&self, log: &Log<D>) {
         assert_eq!(log.end_offset(), Offset(self.end()), "the end");
         assert_eq!(log.start_offset(), Offset(self.start), "the start");
-        assert_eq!(log.flushed_offset(), Offset(self.flushed), "what is durable");
+        assert_eq!(log.flushed_offset(), Offset(self.flushed), "the flushed offset");
         let readable = self.entries.iter().filter(|entry| entry.next() > self.start);
         let found = read_all(log, log.start_offset());
         assert_eq!(found.len(), readable.clone().count(), "the number of batches");
@@ -117,7 +117,7 @@ impl Model {
             }
             _ => assert_eq!(count, 0),
         }
-        assert!(count == 1 && at_least_one || found.len() <= max_bytes, "the limit is kept");
+        assert!(count == 1 && at_least_one || found.len() <= max_bytes, "within the limit");
     }
 
     pub(crate) fn check_timestamp<D: Disk>(&self, log: &Log<D>, wanted: i64) {

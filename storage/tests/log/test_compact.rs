@@ -82,7 +82,7 @@ fn a_compacted_log_reads_and_appends_and_opens_as_before() {
     let (before, end) = (last_of_each(&log).0, log.end_offset());
     let segments = log.segments().count();
     let point = compact(&mut log).expect("no fault").expect("no segment has changed");
-    let active = log.segments().last().expect("there is one").base_offset;
+    let active = log.segments().last().expect("a segment").base_offset;
     assert_eq!(point, active, "all but the newest segment is clean");
     let (after, left) = last_of_each(&log);
     assert_eq!(after, before);

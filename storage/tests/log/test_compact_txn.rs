@@ -243,7 +243,7 @@ proptest! {
     }
 }
 
-/// The search used to take the missing index of a renamed segment for "nothing was aborted".
+/// The search used to interpret the missing index of a renamed segment as "nothing was aborted".
 #[test]
 fn searching_aborted_transactions_in_a_deleted_segment_fails() {
     let mut world = World::new();

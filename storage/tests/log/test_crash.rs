@@ -33,7 +33,7 @@ impl Chance {
 /// The appended batches, and the part of them that must survive.
 #[derive(Default)]
 struct Truth {
-    /// The base of the oldest segment.
+    /// The base offset of the oldest segment.
     first: i64,
     batches: Vec<Stored>,
     flushed: i64,
@@ -67,7 +67,7 @@ struct Run {
     config: LogConfig,
     chance: Chance,
     truth: Truth,
-    /// Makes the records of each life different.
+    /// Makes the records differ after each restart.
     life: u64,
 }
 
@@ -227,7 +227,7 @@ impl Run {
         for (found, known) in found.iter().zip(known) {
             assert_eq!(found.header().base_offset, Offset(known.base));
             assert_eq!(found.header().partition_leader_epoch, LeaderEpoch(known.epoch));
-            assert!(found.bytes()[17..] == known.body[..], "other records at {}", known.base);
+            assert!(found.bytes()[17..] == known.body[..], "wrong records at {}", known.base);
             assert_eq!(log.epochs().epoch_at(Offset(known.base)), Some(LeaderEpoch(known.epoch)));
         }
         let end = log.end_offset().get();
@@ -246,13 +246,13 @@ fn check_producers(log: &Log<MemDisk>, found: &[RecordBatch]) {
     for id in (0..3).map(ProducerId) {
         let last = found.iter().rfind(|batch| batch.header().producer_id == id);
         if let Some(last) = last {
-            let known = log.producers().get(id).expect("it wrote").last_sequence();
+            let known = log.producers().get(id).expect("a known producer").last_sequence();
             assert_eq!(known, last.header().last_sequence(), "of {id:?}");
         }
     }
 }
 
-/// Runs a script with a power cut after `cut` changes, then others with random cuts, and checks each log. Returns the first one's changes.
+/// Runs a script with a power cut after `cut` changes, then more with random cuts, checking each log. Returns the first run's change count.
 fn lives(seed: u64, cut: Option<u64>) -> u64 {
     let mut run = Run::new(seed);
     let (mut log, _) = run.open(0).expect("a new log");
@@ -311,8 +311,8 @@ fn pages_lost_by_a_failed_sync_are_not_served_after_a_restart() {
     assert_eq!(log.end_offset(), end, "what the restart served is still there after the power cut");
 }
 
-/// If data fills its file, the file counts as complete, and a gap after it as the result of compaction. This used to go wrong when a log
-/// was closed, continued into the next segment, and lost the data by which the file had grown.
+/// Recovery treats a file without free space as complete, and attributes a gap after it to compaction. This used to go wrong when a log
+/// was closed, reopened and written into the next segment, and a crash then lost the data appended to the first file.
 #[test]
 fn a_log_that_grows_after_a_clean_start_has_no_gaps() {
     let config = LogConfig { segment_bytes: 1000, ..LogConfig::default() };

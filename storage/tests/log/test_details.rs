@@ -19,7 +19,7 @@ fn names(disk: &MemDisk) -> Vec<String> {
 }
 
 #[test]
-fn an_empty_partition_is_one_empty_file_and_its_identity() {
+fn an_empty_partition_has_only_an_empty_segment_and_its_metadata_file() {
     let disk = mem_disk();
     let mut opening = opening(true, Offset::ZERO);
     opening.topic_id = Some("5ZO1B4OkRGOnYYFpwvmH_w".parse().expect("a topic id"));
@@ -28,7 +28,7 @@ fn an_empty_partition_is_one_empty_file_and_its_identity() {
     assert!(log.unflushed().is_none(), "there is nothing to sync");
     let before = disk.changes();
     log.close().expect("closed");
-    assert_eq!(disk.changes(), before, "closing a quiet log costs nothing");
+    assert_eq!(disk.changes(), before, "closing an idle log writes nothing");
 }
 
 #[test]
@@ -261,7 +261,7 @@ fn names_or_nothing(disk: &MemDisk) -> Vec<String> {
 }
 
 #[test]
-fn cold_bytes_are_not_read_without_waiting() {
+fn a_nonblocking_read_does_not_return_uncached_bytes() {
     let disk = mem_disk();
     let mut log = open(&disk, LogConfig::default());
     append(&mut log, batch(&[1], 100)).expect("appended");
@@ -270,7 +270,7 @@ fn cold_bytes_are_not_read_without_waiting() {
     let plan = log.read(Offset::ZERO, all(Offset(1))).expect("within the log");
     assert!(plan.try_resident().is_none());
     disk.inject(Fault::Read, 1);
-    assert!(plan.load().is_err(), "an unreadable sector is an error of one read");
+    assert!(plan.load().is_err(), "an unreadable sector fails only one read");
     assert!(!plan.load().expect("read").is_empty());
 }
 
@@ -284,7 +284,7 @@ fn offsets_outside_the_log_are_errors() {
         let error = log.read(offset, all(Offset(3))).expect_err("outside");
         assert_eq!(error, ReadError::OutOfRange { offset, start: Offset(1), end: Offset(3) });
     }
-    assert!(!read(&log, Offset(2), all(Offset(3))).is_empty(), "within a batch gives the batch");
+    assert!(!read(&log, Offset(2), all(Offset(3))).is_empty(), "a mid-batch read returns data");
     assert!(log.advance_start(Offset(4)).is_err());
 }
 
@@ -298,16 +298,16 @@ fn segments_roll_and_expire_by_the_time_of_their_records() {
     }
     let bases: Vec<_> = log.segments().map(|segment| segment.base_offset.get()).collect();
     assert_eq!(bases, [0, 2, 4]);
-    let kept = log.retention(TimestampMs(6000), Offset(1)).expect("looked");
+    let kept = log.retention(TimestampMs(6000), Offset(1)).expect("no fault");
     assert_eq!(kept.segments, 0, "above the high watermark nothing is deleted");
-    let gone = log.retention(TimestampMs(6000), Offset(5)).expect("looked");
+    let gone = log.retention(TimestampMs(6000), Offset(5)).expect("no fault");
     assert_eq!((gone.segments, gone.start_offset), (1, Offset(2)));
     let deleted = "00000000000000000000.log.deleted".to_owned();
     assert!(names(&disk).contains(&deleted));
     gone.removal.expect("something to remove").run().expect("removed");
     assert!(!names(&disk).contains(&deleted));
-    let gone = log.retention(TimestampMs(20_000), Offset(5)).expect("looked");
-    assert_eq!((gone.segments, gone.start_offset), (2, Offset(5)), "the newest too");
+    let gone = log.retention(TimestampMs(20_000), Offset(5)).expect("no fault");
+    assert_eq!((gone.segments, gone.start_offset), (2, Offset(5)), "the newest as well");
     assert_eq!(log.size_bytes(), 0);
 }
 
@@ -327,7 +327,7 @@ fn a_follower_deletes_only_what_lies_before_its_leaders_start() {
     }
     let mut delete_before = |start| {
         log.advance_start(Offset(start)).expect("within the log");
-        let deleted = log.delete_before_start(Offset(5)).expect("looked");
+        let deleted = log.delete_before_start(Offset(5)).expect("no fault");
         (deleted.segments, deleted.start_offset.get())
     };
     assert_eq!(delete_before(0), (0, 0));
@@ -344,28 +344,28 @@ fn a_leader_without_a_clock_deletes_by_size() {
     for time in [0, 1500, 3000] {
         append(&mut log, batch(&[time], 10)).expect("appended");
     }
-    assert_eq!(log.retention_by_size(Offset(3)).expect("looked").segments, 0);
+    assert_eq!(log.retention_by_size(Offset(3)).expect("no fault").segments, 0);
     let retention_bytes = i64::try_from(log.size_bytes() / 3).expect("small");
     log.set_config(LogConfig { retention_bytes, ..config });
-    assert_eq!(log.retention_by_size(Offset(3)).expect("looked").segments, 2);
+    assert_eq!(log.retention_by_size(Offset(3)).expect("no fault").segments, 2);
 }
 
 /// As in Kafka. The newest segment used to stay.
 #[test]
-fn a_retention_of_no_bytes_deletes_every_record() {
+fn retention_bytes_of_zero_deletes_every_record() {
     let disk = mem_disk();
     let config = LogConfig { retention_bytes: 0, ..LogConfig::default() };
     let mut log = open(&disk, config);
     append(&mut log, batch(&[1, 2], 10)).expect("appended");
-    assert_eq!(log.retention(TimestampMs(2), Offset(1)).expect("looked").segments, 0);
-    let gone = log.retention(TimestampMs(2), Offset(2)).expect("looked");
+    assert_eq!(log.retention(TimestampMs(2), Offset(1)).expect("no fault").segments, 0);
+    let gone = log.retention(TimestampMs(2), Offset(2)).expect("no fault");
     assert_eq!((gone.segments, gone.start_offset), (1, Offset(2)));
 }
 
 /// A timestamp of −1 used to count as one before 1970: each retention pass rolled and deleted the newest segment, and each record after one
 /// without a timestamp caused a roll, too.
 #[test]
-fn records_without_a_time_are_as_old_as_the_last_write() {
+fn records_without_a_timestamp_are_as_old_as_the_last_write() {
     const WRITTEN: i64 = 1_700_000_000_000;
     let disk = mem_disk();
     disk.set_time(TimestampMs(WRITTEN));
@@ -377,7 +377,7 @@ fn records_without_a_time_are_as_old_as_the_last_write() {
     assert_eq!(log.segments().count(), 1);
     log.truncate_to(Offset(2), |_| Ok(())).expect("cut");
     for (now, segments) in [(WRITTEN + 5000, 0), (WRITTEN + 5001, 1)] {
-        let gone = log.retention(TimestampMs(now), Offset(2)).expect("looked");
+        let gone = log.retention(TimestampMs(now), Offset(2)).expect("no fault");
         assert_eq!(gone.segments, segments);
     }
     assert_eq!(log.start_offset(), Offset(2));
@@ -387,9 +387,9 @@ fn records_without_a_time_are_as_old_as_the_last_write() {
 fn roll_if_due_seals_an_idle_segment() {
     let disk = mem_disk();
     let mut log = open(&disk, LogConfig { segment_ms: 1000, ..LogConfig::default() });
-    assert!(!log.roll_if_due(TimestampMs(5000)).expect("looked"), "it is empty");
+    assert!(!log.roll_if_due(TimestampMs(5000)).expect("no fault"), "it is empty");
     append(&mut log, batch(&[1], 10)).expect("appended");
-    assert!(!log.roll_if_due(TimestampMs(1000)).expect("looked"));
+    assert!(!log.roll_if_due(TimestampMs(1000)).expect("no fault"));
     assert!(log.roll_if_due(TimestampMs(1001)).expect("rolled"));
     assert_eq!(log.segments().count(), 2);
 }

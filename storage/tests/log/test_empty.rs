@@ -47,15 +47,15 @@ fn a_log_without_its_segments_is_unchanged_and_opens_when_they_are_back() {
 
     let before = disk.changes();
     for (dir, clean) in [(DIR, true), (DIR, false), ("data/gone-0", false)] {
-        let refused = try_open(&disk, dir, clean, end).expect_err("nothing is there");
+        let refused = try_open(&disk, dir, clean, end).expect_err("the segments are gone");
         assert!(matches!(refused, OpenError::Gone { up_to } if up_to == end), "{refused}");
     }
-    assert_eq!(disk.changes(), before, "nothing is made, and nothing removed");
+    assert_eq!(disk.changes(), before, "nothing is created or removed");
 
     for (here, there) in bases.iter().map(moved) {
         disk.rename(&there, &here).expect("moved back");
     }
-    assert_eq!(try_open(&disk, DIR, false, end).expect("all is there"), end);
+    assert_eq!(try_open(&disk, DIR, false, end).expect("the segments are back"), end);
 }
 
 /// For a moment, there used to be no segment in the folder.

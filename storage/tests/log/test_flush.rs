@@ -10,8 +10,8 @@ use crate::support::{
     DIR, append, batch, batch_of, flush, mem_disk, open, open_with, opening, read_all,
 };
 
-/// Retention removed a segment from the list of unsynced ones while a flush was syncing it. The flush then used to remove the next one from
-/// the list, which had been filled in the meantime: its records were acknowledged, but never synced.
+/// Retention can remove a segment from the unsynced list while a flush is syncing it. The flush then used to remove the next segment
+/// instead, which had been filled in the meantime: its records were acknowledged, but never synced.
 #[test]
 fn a_segment_filled_during_a_flush_is_synced_by_the_next_one() {
     for seed in 0..16 {
@@ -49,13 +49,13 @@ fn sent(sequence: i32) -> RecordBatch {
 
 /// The snapshot used to count as saved. The log was then closed without another one, and the next startup found no producers.
 #[test]
-fn a_producer_snapshot_without_space_is_written_later() {
+fn a_producer_snapshot_is_written_later_if_the_disk_is_full() {
     let disk = mem_disk();
     let config = LogConfig { segment_ms: 1000, ..LogConfig::default() };
     let mut log = open(&disk, config);
     append(&mut log, sent(0)).expect("appended");
     flush(&mut log);
-    assert!(log.roll_if_due(TimestampMs(5000)).expect("rolled"), "which takes a snapshot");
+    assert!(log.roll_if_due(TimestampMs(5000)).expect("rolled"), "a roll takes a snapshot");
     disk.set_capacity(Some(0));
     flush(&mut log);
     disk.set_capacity(None);

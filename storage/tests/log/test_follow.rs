@@ -51,7 +51,7 @@ fn gaps_left_by_compaction_are_valid_in_any_topic() {
     }
 }
 
-/// Records below the leader's start offset are deleted, but the batch that contains it is complete. It used to be rejected forever.
+/// The leader has deleted the records below its start offset, but sends the whole batch that contains it. Followers used to reject it.
 #[test]
 fn a_new_replica_accepts_the_batch_in_which_its_leaders_log_begins() {
     let disk = mem_disk();
@@ -121,7 +121,7 @@ fn a_batch_far_ahead_gets_its_own_segment() {
     assert_eq!(bases(&log), [FAR, FAR + 1, 2 * FAR, 2 * FAR + 1]);
 }
 
-/// A deposed leader truncates its log while it still responds: a slice of its map may turn into zeros on the way.
+/// A deposed leader may truncate its log while it is sending a response, so part of the mapped data may arrive as zeros.
 #[test]
 fn a_truncated_batch_of_the_leader_is_rejected() {
     let whole = at(0, 2);
@@ -160,5 +160,5 @@ fn checkpoints_are_lowered_before_a_truncation() {
         lowered = Some(end);
         Ok(())
     });
-    assert_eq!((end.expect("cut"), lowered), (Offset(4), Some(Offset(4))), "a batch's beginning");
+    assert_eq!((end.expect("cut"), lowered), (Offset(4), Some(Offset(4))), "a batch boundary");
 }

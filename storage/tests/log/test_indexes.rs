@@ -137,7 +137,7 @@ fn the_newest_index_grows_after_a_reader_has_rebuilt_it() {
     for _ in 0..4 {
         append(&mut log, batch(&[0], 10)).expect("appended");
     }
-    let youngest = log.max_timestamp_offset().run().expect("searched").expect("there is one");
+    let youngest = log.max_timestamp_offset().run().expect("searched").expect("a timestamp");
     assert_eq!(youngest.offset, Offset(1099));
 }
 
@@ -155,11 +155,11 @@ fn a_log_with_a_lost_index_can_be_truncated() {
     let mut log = reopen(&disk, log, || {
         let names = disk.list(Path::new(DIR)).expect("the folder is there");
         for entry in names.iter().filter(|entry| entry.name.ends_with(".index")) {
-            let file = disk.open(&path(&entry.name), OpenMode::Write).expect("it is there");
+            let file = disk.open(&path(&entry.name), OpenMode::Write).expect("the file exists");
             file.zero(0..file.size().expect("a file")).expect("zeroed");
         }
     });
     for end in (1..37).rev().map(|batch| Offset(3 * batch)) {
-        assert_eq!(log.truncate_to(end, |_| Ok(())).expect("it is cut"), end);
+        assert_eq!(log.truncate_to(end, |_| Ok(())).expect("truncated"), end);
     }
 }

@@ -86,7 +86,7 @@ fn open_transactions_and_sequences_are_the_same_from_snapshot_and_from_the_batch
 }
 
 #[test]
-fn a_log_of_kafka_can_be_continued() {
+fn a_log_written_by_kafka_accepts_appends() {
     let (_root, dir) = copy("plain-0");
     let mut log = open(&dir, true, 2);
     let first = log.offset_for_timestamp(TimestampMs(0)).run().expect("searched").expect("found");

@@ -1,4 +1,4 @@
-//! A log on a full disk, or in a process with too many open files: it rejects, waits, or does without, and then continues.
+//! A log on a full disk, or in a process with too many open files: it rejects, postpones or skips the work, and then recovers.
 
 use std::path::Path;
 
@@ -28,7 +28,7 @@ fn close_files(log: &mut Log<MemDisk>) {
     log.cool();
 }
 
-/// The file used to be opened when the first bytes were written, where every error is final, and the log dir went offline.
+/// The file used to be opened during the first write, where every error is fatal, so the log dir went offline.
 #[test]
 fn an_append_without_file_descriptors_can_be_retried() {
     for (batches, fault) in [(1, Fault::Open), (3, Fault::Open), (3, Fault::Name)] {
@@ -36,11 +36,11 @@ fn an_append_without_file_descriptors_can_be_retried() {
         let mut log = written(&disk, small(), batches);
         close_files(&mut log);
         disk.inject(fault, 1);
-        let refused = append(&mut log, batch(&[9], 200)).expect_err("one is needed");
+        let refused = append(&mut log, batch(&[9], 200)).expect_err("no file descriptor");
         assert!(matches!(refused, AppendError::NoSpace(_)), "{refused}");
         assert!(refused.to_string().contains("os error"), "{refused}");
         assert!(!log.is_failed());
-        append(&mut log, batch(&[9], 200)).expect("there is one again");
+        append(&mut log, batch(&[9], 200)).expect("a file descriptor is available");
         assert_eq!(read_all(&log, Offset::ZERO).len() as i64, batches + 1);
     }
 }
@@ -52,7 +52,7 @@ fn a_flush_without_file_descriptors_can_be_retried() {
         let disk = mem_disk();
         let mut log = written(&disk, small(), 1);
         close_files(&mut log);
-        assert!(log.roll_if_due(TimestampMs(5000)).expect("rolled"), "there is a file to cut");
+        assert!(log.roll_if_due(TimestampMs(5000)).expect("rolled"), "a file needs trimming");
         log.append_leader(vec![batch(&[9], 200)], by(1)).expect("appended");
         disk.inject(Fault::Open, nth);
         while let Some(task) = log.unflushed() {
@@ -66,7 +66,7 @@ fn a_flush_without_file_descriptors_can_be_retried() {
         }
         assert_eq!((log.flushed_offset(), log.is_failed()), (Offset(2), false));
     }
-    assert_eq!(refused, 3, "for the file to cut, the epochs, and the folder");
+    assert_eq!(refused, 3, "the file to trim, the epochs, and the directory");
 }
 
 #[test]
@@ -91,7 +91,7 @@ fn a_full_disk_does_not_keep_retention_from_making_room() {
     let disk = mem_disk();
     let mut log = written(&disk, small(), 7);
     disk.inject(Fault::Name, 1);
-    assert!(!log.roll_if_due(TimestampMs(50_000)).expect("looked"), "the newest goes on");
+    assert!(!log.roll_if_due(TimestampMs(50_000)).expect("no fault"), "no room to roll");
     disk.inject(Fault::Name, 1);
     let retained = log.retention(TimestampMs(50_000), Offset(7)).expect("deleted");
     assert_eq!((retained.segments, retained.start_offset), (2, Offset(6)));

@@ -1,4 +1,4 @@
-//! Aborted transactions: the log lists them with the segments of their markers, as Kafka does, whatever happens in between.
+//! Aborted transactions: as in Kafka, each one is indexed in the segment that holds its marker, even after crashes and truncations.
 //!
 //! The batches come from a partition that Kafka 4.3.1 wrote, and so does the expected list.
 
@@ -21,13 +21,13 @@ fn fixture(name: &str) -> Vec<u8> {
 
 fn written() -> Vec<RecordBatch> {
     let files = ["00000000000000000000.log", "00000000000000000002.log"].map(fixture);
-    batches(Bytes::from(files.concat())).map(|batch| batch.expect("Kafka's own")).collect()
+    batches(Bytes::from(files.concat())).map(|batch| batch.expect("valid data")).collect()
 }
 
 /// Returns the aborted transactions whose markers lie before `end`.
 fn expected(end: Offset) -> Vec<AbortedTransaction> {
     let index = TxnIndex::parse(Offset(2), &fixture("00000000000000000002.txnindex"));
-    let mut entries = index.expect("Kafka's own").entries().to_vec();
+    let mut entries = index.expect("valid data").entries().to_vec();
     assert_eq!(entries.len(), 3);
     entries.retain(|entry| entry.marker_offset < end);
     entries
@@ -166,7 +166,7 @@ fn nothing_is_acknowledged_without_space_for_the_transaction_index() {
     let mut log = open(&disk, LogConfig { segment_ms: i64::MAX, ..LogConfig::default() });
     assert!(written().into_iter().all(|batch| follow(&mut log, batch)));
     disk.inject(Fault::Name, 1);
-    let error = log.unflushed().expect("unsynced").run().expect_err("there is no room for a name");
+    let error = log.unflushed().expect("unsynced").run().expect_err("no room for a new file");
     assert!(matches!(error, SyncError::NoSpace { .. }), "{error}");
     assert_eq!(listed(&disk), []);
     flush(&mut log);

@@ -92,7 +92,7 @@ public final class Logstash {
         return settings;
     }
 
-    /** The same with further settings. In the consumer protocol, the broker sets the session timeout and the heartbeat interval. */
+    /** The input's settings with overrides. In the consumer protocol, the broker sets the session timeout and the heartbeat interval. */
     private Properties input(String group, int thread, Map<String, String> changes) {
         Properties settings = input(group, thread);
         settings.putAll(changes);

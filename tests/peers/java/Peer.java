@@ -43,7 +43,7 @@ final class Peer {
         return Integer.parseInt(new String(found.headers().lastHeader("seq").value(), StandardCharsets.UTF_8));
     }
 
-    /** The record of a line, as {@link #check} wants to see it again. */
+    /** Converts a line to a record, in the form that {@link #check} expects to read back. */
     static ProducerRecord<String, String> toRecord(String topic, Line line) {
         ProducerRecord<String, String> record = new ProducerRecord<>(topic, line.key(), line.text());
         record.headers().add("seq", bytes(Integer.toString(line.seq()))).add("app", bytes("web"));
@@ -75,7 +75,7 @@ final class Peer {
     }
 
     /**
-     * The settings of every client: the address of the broker and, for a secured one, those that Logstash's plugin sets for logging in.
+     * The settings of every client: the address of the broker and, for a secured one, those that Logstash's plugin sets to authenticate.
      * They come from the environment variables described in {@code common.py}.
      */
     static Properties client(String bootstrap) {

@@ -49,7 +49,7 @@ public final class KafkaTools {
     private static Capture running;
 
     /**
-     * Catches calls of {@code System.exit} by libraries that some tools use, which bypass Kafka's exit procedures. This takes a
+     * Some tools use libraries that bypass Kafka's exit procedures and call {@code System.exit}. Catching these calls requires a
      * security manager, which newer versions of Java no longer have.
      */
     @SuppressWarnings("removal")

@@ -19,7 +19,7 @@ from confluent_kafka.admin import (
 from common import Patience, Record, check, expect, headers_of, main, share, told, until
 
 LIMIT = 30.0
-# A member learns of a rebalance from the answer to its heartbeat.
+# A member learns of a rebalance from its heartbeat response.
 PROMPT = {"heartbeat.interval.ms": 300}
 
 

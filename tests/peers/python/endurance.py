@@ -33,7 +33,7 @@ PATIENT = {
     # A machine that loses power does not close its connections: time out sooner than after the default minute.
     "socket.timeout.ms": 10000 if POWER_CUTS else 60000,
     "log_level": 2,
-    # More settings from the test, one per line, such as those for logging in.
+    # More settings from the test, one per line, such as those for authentication.
     **dict(line.split("=", 1) for line in os.environ.get("CLIENT_SETTINGS", "").splitlines()),
 }
 
@@ -100,7 +100,7 @@ def read_on(bootstrap, topic, directory, seen):
             if message.error() is not None:
                 continue
             partition, offset = message.partition(), message.offset()
-            # Records may be delivered again, but none may be skipped. The exception is a flaw of librdkafka: when a power
+            # Records may be delivered again, but none may be skipped. The exception is a bug in librdkafka: when a power
             # cut has truncated the end of the log that it has fetched, it seeks to the new end of the old epoch, and drops
             # the records before it that were queued and not yet delivered. The next record is then the first of the new
             # epoch. `verify` finds all of them in the log.

@@ -75,7 +75,7 @@ public final class Streams {
         return (boolean) passed.invoke(result);
     }
 
-    /** Waits until the topics stop growing. Otherwise the driver takes a late result for an open transaction. */
+    /** Waits until the topics stop growing. Otherwise the driver mistakes a late result for an open transaction. */
     private static void awaitRest(Admin admin, Collection<String> topics) throws Exception {
         Map<TopicPartition, Long> before = Map.of();
         int quiet = 0;

@@ -25,7 +25,7 @@ pub struct Example {
     pub language: String,
     /// The lines between the fences.
     pub text: String,
-    /// The way in which it is tested.
+    /// The way the example is tested.
     pub fate: Fate,
     /// The strings that its output must contain.
     pub prints: Vec<String>,

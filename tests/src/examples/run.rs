@@ -33,7 +33,7 @@ impl Runner {
         Ok(Self { broker: address, dir })
     }
 
-    /// Runs an example as the words after its `run:` say, and checks its output.
+    /// Runs an example with the arguments of its `run:` comment, and checks its output.
     pub fn run(&self, example: &Example, how: &str) -> Result<()> {
         let told =
             self.output(example, how).with_context(|| format!("{} ({how})", example.place))?;

@@ -1,7 +1,7 @@
-//! Groups of the consumer protocol obey the laws, and two more: no partition has two readers, and in a quiet group each has one.
+//! Consumer protocol groups obey the laws, and two more: no partition has two readers, and in a stable group each has one.
 //!
 //! The clients remember their assignments. They revoke partitions late, lose replies, fall silent, leave and come back. Meanwhile topics
-//! are created, extended and deleted, which some brokers learn late, and the coordinator is lost and rebuilt.
+//! are created, extended and deleted, some brokers see these changes late, and the coordinator is lost and rebuilt.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -46,7 +46,7 @@ impl Subject for Groups {
 }
 
 const CLIENTS: u8 = 5;
-/// This client joins with the classic protocol, but only a group that has members. If the others leave, the group becomes classic.
+/// This client joins with the classic protocol, but only if the group has members. If the others leave, the group becomes classic.
 const CLASSIC: u8 = 3;
 /// The last topic is deleted at some point.
 const TOPICS: [&str; 3] = ["logs", "more", "gone"];
@@ -81,7 +81,7 @@ struct Client {
     said: Option<PartitionSet>,
     /// The number of starts. Each start gets a new member id.
     starts: u8,
-    /// True if a member of the classic protocol was told to rejoin.
+    /// True if a member that uses the classic protocol was told to rejoin.
     joins_again: bool,
 }
 
@@ -156,7 +156,7 @@ impl Run {
         Ok(())
     }
 
-    /// Commits the partitions that the member reads, which succeeds if its epoch is current.
+    /// Commits offsets for the partitions that the member reads. This succeeds if its epoch is current.
     fn commit(&mut self, client: u8, wait: Duration) -> Result<(), Broken> {
         let known = self.clients[&client].clone();
         let position = |partition| CommitPartition {
@@ -479,7 +479,7 @@ fn a_static_member_keeps_its_instance_id_when_a_heartbeat_omits_it() {
     }
 }
 
-/// Checks that the generated plans cover all refusals.
+/// Checks that the generated plans cover every error.
 #[test]
 fn the_generated_plans_cover_every_error() {
     use proptest::strategy::ValueTree;

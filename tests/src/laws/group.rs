@@ -338,7 +338,7 @@ proptest! {
         prop_assert_eq!(open, abandoned);
     }
 
-    /// Every parked request ends eventually: none waits forever (KAFKA-7610, 9752, 12890).
+    /// Every parked request eventually gets a response: none waits forever (KAFKA-7610, 9752, 12890).
     #[test]
     fn every_parked_request_is_answered_eventually(plan in moves()) {
         let subject = Groups::default();

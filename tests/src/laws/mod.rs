@@ -18,7 +18,7 @@ mod group;
 #[cfg(test)]
 mod txn;
 
-/// A machine, as the laws need it.
+/// A state machine under test, with the operations that the laws need.
 pub trait Subject {
     /// The machine.
     type Machine: Machine<Input: Clone, Output: Debug + PartialEq>;
@@ -78,7 +78,7 @@ impl<S: Subject> Debug for World<'_, S> {
     }
 }
 
-/// The maximum number of consecutive ticks. A machine that wants more at one moment would never stop.
+/// The maximum number of consecutive ticks. A machine that asks for more at the same instant would never stop.
 const TICKS_MAX: usize = 10_000;
 
 impl<'a, S: Subject> World<'a, S> {

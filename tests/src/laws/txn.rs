@@ -256,7 +256,7 @@ proptest! {
         }
     }
 
-    /// The confirmation that an earlier transaction's markers were written may arrive late.
+    /// The acknowledgment of an earlier transaction's markers may arrive late.
     #[test]
     fn a_transaction_completes_only_when_its_own_markers_are_written(plan in moves()) {
         let subject = Transactions::default();
@@ -311,7 +311,7 @@ proptest! {
     }
 }
 
-/// Checks that the generated plans cover every state and every refusal.
+/// Checks that the generated plans cover every state and every error.
 #[test]
 fn the_generated_plans_cover_every_state_and_error() {
     use proptest::strategy::ValueTree;

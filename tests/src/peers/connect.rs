@@ -10,7 +10,7 @@ use std::process::Command;
 use std::time::Duration;
 
 const VERSION: &str = "4.3.1";
-/// A worker scans all its jars before it serves.
+/// A worker scans all its jars before it accepts requests.
 const START_LIMIT: Duration = Duration::from_secs(120);
 
 /// The jars of the workers and of Kafka's own connectors.

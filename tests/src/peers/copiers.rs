@@ -26,7 +26,7 @@ pub struct Copiers {
     /// The command of another copier program, instead of `copier.py`.
     other: Option<MakeCommand>,
     dir: TempDir,
-    /// Empty before there is something to copy.
+    /// Empty until there are records to copy.
     running: Vec<Child>,
 }
 

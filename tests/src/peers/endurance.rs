@@ -14,7 +14,7 @@ const LIMIT: Duration = Duration::from_secs(300);
 /// librdkafka's Python client, as most services use it.
 const PACKAGE: &str = "confluent-kafka==2.16.1";
 
-/// One client with its topic, and the directory for its records of what was acknowledged.
+/// One client with its topic, and the directory in which it logs acknowledgments.
 #[derive(Debug)]
 pub struct Endurance {
     bootstrap: String,
@@ -49,7 +49,7 @@ impl Endurance {
         self
     }
 
-    /// Adds settings of librdkafka (`key=value`).
+    /// Adds librdkafka settings (`key=value`).
     #[must_use]
     pub fn with(mut self, settings: Vec<String>) -> Self {
         self.settings = settings;
@@ -109,7 +109,7 @@ impl Endurance {
         Ok(())
     }
 
-    /// Lets the client send the remaining records, and checks that it saw no faults.
+    /// Lets the client send the remaining records, and checks that it saw no errors.
     pub fn finish(&self, shipping: &mut Child) -> Result<()> {
         fs::write(self.dir.path().join("stop"), "").context("tell the client to stop")?;
         let status = shipping.wait(LIMIT)?;

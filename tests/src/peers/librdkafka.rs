@@ -1,6 +1,6 @@
 //! librdkafka's own test suite, built from the sources that its authors publish for Node.
 //!
-//! The suite needs a broker, and Kafka's scripts in the folder `KAFKA_PATH`. Tests are selected by name. Each must be reported as passed,
+//! The suite needs a broker and Kafka's scripts in `KAFKA_PATH`. Tests are selected by name. Each must be reported as passed,
 //! and must have taken time: in quick mode a test may pass without doing anything.
 
 use super::{commands, install};
@@ -20,7 +20,7 @@ const SOURCES: &str = "node_modules/@confluentinc/kafka-javascript/deps/librdkaf
 /// suite spends most of its time waiting.
 const CONFIGURE: &str =
     "--disable-ssl --disable-gssapi --disable-curl --disable-zstd --disable-optimization";
-/// The folders and targets to build.
+/// The directories and targets to build.
 const BUILT: [(&str, &str); 3] =
     [("src", "librdkafka.a"), ("src-cpp", "librdkafka++.a"), ("tests", "test-runner")];
 /// The suite's slowest tests wait half a minute each for compactions and session timeouts.
@@ -28,7 +28,7 @@ const LIMIT: Duration = Duration::from_secs(600);
 /// The Kafka version that the suite assumes. Below 3.0, the suite calls `kafka-topics.sh` with `--zookeeper`.
 const VERSION: &str = "4.4.0";
 
-/// The suite, and a folder for its `KAFKA_PATH`, in which `bin` holds links to our binary.
+/// The suite, and a directory for its `KAFKA_PATH`, in which `bin` holds links to our binary.
 #[derive(Debug)]
 pub struct Suite {
     runner: PathBuf,

@@ -5,7 +5,7 @@
 //! says which peer runs which scenarios.
 //!
 //! `SAPWOOD_TEST_BROKER` selects the broker under test ([`Broker`]): ours, or Apache Kafka itself. A scenario that fails against Apache
-//! Kafka is a fault of the test, so every suite is run there first.
+//! Kafka indicates a bug in the test, so every suite is run there first.
 
 pub mod apache;
 mod broker;

@@ -16,7 +16,7 @@ const LIMIT: Duration = Duration::from_secs(300);
 const REFUSAL_LIMIT: Duration = Duration::from_secs(60);
 /// The number of records of a scenario: several batches for each partition.
 const LINES: usize = 600;
-/// The number of records of a client that may be refused: Java's client retries for each record, with growing delays.
+/// The number of records for a client that may be denied access: Java's client retries for each record, with growing delays.
 const FEW_LINES: usize = 4;
 
 /// Something that a peer does and checks.
@@ -24,7 +24,7 @@ const FEW_LINES: usize = 4;
 pub enum Scenario {
     /// It must succeed.
     Must(&'static str),
-    /// It needs this API: it must succeed if the broker announces the API, and fail otherwise.
+    /// It needs this API: it must succeed if the broker advertises the API, and fail otherwise.
     Later(&'static str, ApiKey),
 }
 
@@ -154,7 +154,7 @@ fn write_lines(dir: &Path, count: usize) -> Result<PathBuf> {
     Ok(path)
 }
 
-/// Returns the scenarios that must succeed, and those that need an API that the broker does not announce.
+/// Returns the scenarios that must succeed, and those that need an API that the broker does not advertise.
 fn expected(
     scenarios: &[Scenario],
     announced: &[i16],

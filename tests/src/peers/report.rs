@@ -4,7 +4,7 @@ use anyhow::{Result, bail};
 use protocol::ApiKey;
 use std::collections::BTreeMap;
 
-/// The outcome of each scenario by name. `Err` holds the peer's own words.
+/// The outcome of each scenario by name. `Err` holds the peer's error message.
 #[derive(Debug, Default)]
 pub struct Report(BTreeMap<String, Result<(), String>>);
 
@@ -28,7 +28,7 @@ impl Report {
         self.0.remove(name)
     }
 
-    /// Checks that each of `must` has succeeded, and that each of `later` has failed: an API that works must be announced. A scenario that
+    /// Checks that each of `must` has succeeded, and that each of `later` has failed: an API that works must be advertised. A scenario that
     /// the peer did not report has failed.
     pub fn check(&self, must: &[&str], later: &[(&str, ApiKey)]) -> Result<()> {
         let mut faults = Vec::new();

@@ -62,7 +62,7 @@ impl Child {
         }
     }
 
-    /// Sends SIGTERM, and waits for its end.
+    /// Sends SIGTERM, and waits for it to exit.
     pub fn stop(&mut self, limit: Duration) -> Result<ExitStatus> {
         if self.ended().is_none() {
             signal::terminate(self.pid());
@@ -101,7 +101,7 @@ impl Drop for Child {
     }
 }
 
-/// Runs a command to its end, and returns its output. Kills it and fails after `limit`.
+/// Runs a command to completion, and returns its output. Kills it and fails after `limit`.
 pub fn run(name: &str, command: &mut Command, limit: Duration) -> Result<(ExitStatus, String)> {
     let log = tempfile::NamedTempFile::new().context("a file for the output")?;
     let mut child = Child::start(name, command, log.path())?;

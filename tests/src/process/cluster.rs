@@ -19,7 +19,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Starts this many brokers, with a replica of everything on each. Returns when all of them serve.
+    /// Starts this many brokers, with a replica of everything on each. Returns when all of them are serving.
     pub fn start(count: usize) -> Result<Self> {
         Self::start_with(count, |_, _| ())
     }
@@ -72,7 +72,7 @@ impl Cluster {
             Ok(properties)
         });
         let properties = properties.collect::<Result<Vec<_>>>()?;
-        // Start them in parallel: none of them serves before a majority is running.
+        // Start them in parallel: none of them is ready until a majority is running.
         let brokers = std::thread::scope(|scope| {
             let start = |properties| scope.spawn(|| start(properties));
             let starting: Vec<_> = properties.into_iter().map(start).collect();
@@ -116,7 +116,7 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Starts another broker, which finds the controllers by their addresses. Returns when it serves.
+    /// Starts another broker, which finds the controllers by their addresses. Returns when it is serving.
     pub fn join(&mut self, roles: &str) -> Result<()> {
         let mut properties = self.properties(self.brokers.len() + 1, roles)?;
         if !roles.contains("controller") {

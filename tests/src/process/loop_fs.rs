@@ -113,7 +113,7 @@ pub(super) fn may_mount() -> bool {
 
 #[expect(unsafe_code, reason = "cutting the power takes an ioctl")]
 fn ioctl_shutdown(root: &File, flag: &u32) -> libc::c_int {
-    // SAFETY: the descriptor is open for the length of the call, and this ioctl reads one u32 through the pointer.
+    // SAFETY: the descriptor is open for the duration of the call, and this ioctl reads one u32 through the pointer.
     unsafe { libc::ioctl(root.as_raw_fd(), SHUTDOWN, std::ptr::from_ref(flag)) }
 }
 

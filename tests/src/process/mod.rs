@@ -1,4 +1,4 @@
-//! Child processes that a test starts, waits for and signals, and that always end.
+//! Child processes that a test starts, waits for and signals. They never outlive the test.
 //!
 //! The tests in this package run the product as a user would: a real binary, real sockets, real files. A [`Child`] writes its output to a
 //! file, so that it never blocks on a full pipe, and a failing test can show the last lines. It is killed by its own pid when it is

@@ -21,7 +21,7 @@ pub fn wait_until_serving(address: SocketAddr, limit: Duration) -> Result<(), La
     wait::until(&format!("the broker at {address}"), limit, || is_serving(address).then_some(()))
 }
 
-/// Asks the broker for the keys of the APIs that it announces.
+/// Asks the broker for the keys of the APIs that it advertises.
 pub fn announced_apis(address: SocketAddr) -> io::Result<Vec<i16>> {
     let mut stream = TcpStream::connect_timeout(&address, PATIENCE)?;
     stream.set_read_timeout(Some(PATIENCE))?;

@@ -1,4 +1,4 @@
-//! The output of a command: standard output, standard error and exit code, each on its own.
+//! The output of a command: standard output, standard error and exit code, captured separately.
 
 use super::binary;
 use anyhow::{Context, Result, ensure};
@@ -31,7 +31,7 @@ impl Said {
         Self::by(sapwood_command()?.args(arguments))
     }
 
-    /// Runs a command to its end, without input.
+    /// Runs a command to completion, without input.
     pub fn by(command: &mut Command) -> Result<Self> {
         let output =
             command.stdin(Stdio::null()).output().with_context(|| format!("run {command:?}"))?;
@@ -44,7 +44,7 @@ impl Said {
     }
 }
 
-/// Runs `sapwood` with these words against the brokers at `bootstrap`, and returns its output. It must succeed.
+/// Runs `sapwood` with these arguments against the brokers at `bootstrap`, and returns its output. It must succeed.
 pub fn operated(bootstrap: &str, words: &str) -> Result<String> {
     let words: Vec<&str> = words.split(' ').chain(["-b", bootstrap]).collect();
     let said = Said::by_sapwood(&words)?;

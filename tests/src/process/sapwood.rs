@@ -10,9 +10,9 @@ use std::sync::OnceLock;
 use std::time::Duration;
 use tempfile::TempDir;
 
-/// A single broker serves within a second on a quiet machine, but tests may share theirs with compilers.
+/// A single broker starts within a second on an idle machine, but tests may share the machine with compilers.
 const START_LIMIT: Duration = Duration::from_secs(60);
-/// An orderly shutdown closes every log.
+/// The time limit for a graceful shutdown, which closes every log.
 const STOP_LIMIT: Duration = Duration::from_secs(60);
 /// The time limit for a build from scratch on two busy cores.
 const BUILD_LIMIT: Duration = Duration::from_secs(1800);
@@ -125,7 +125,7 @@ impl Sapwood {
         Self::launch(properties, command)
     }
 
-    /// Starts the broker without waiting until it serves. `command` may wrap it in another program, such as strace.
+    /// Starts the broker without waiting until it is serving. `command` may wrap it in another program, such as strace.
     pub fn launch(properties: &Properties, mut command: Command) -> Result<Child> {
         let file = properties.write().context("write server.properties")?;
         // Only the file should configure the broker, and the tests' own switches begin with `SAPWOOD_` too.
@@ -187,7 +187,7 @@ impl Sapwood {
         self.await_serving()
     }
 
-    /// Like [`Sapwood::restart`], with the binary of another release, or with `None` the one under test.
+    /// Like [`Sapwood::restart`], with the binary of another release, or the one under test if `release` is `None`.
     pub fn restart_as(&mut self, release: Option<&Path>) -> Result<()> {
         self.release = release.map(Path::to_owned);
         self.restart()
@@ -204,7 +204,7 @@ impl Sapwood {
         change(&mut self.properties);
     }
 
-    /// Like [`Sapwood::restart`], but does not wait: a broker that reaches no controller does not serve.
+    /// Like [`Sapwood::restart`], but does not wait: a broker that cannot reach a controller never becomes ready.
     pub fn restart_alone(&mut self) -> Result<()> {
         let release = self.release.as_deref();
         self.child = Self::launched(&self.properties, &self.environment, release)?;

@@ -45,7 +45,7 @@ pub fn thaw(pid: u32) {
 #[expect(unsafe_code, reason = "kill(2) has no safe wrapper in std")]
 fn send(pid: u32, signal: libc::c_int) {
     let pid = libc::pid_t::try_from(pid).expect("a pid fits pid_t");
-    assert!(pid > 1, "not a process group or init");
+    assert!(pid > 1, "the pid must not refer to a process group or init");
     // SAFETY: kill(2) touches no memory of ours. The pid belongs to a child that has not been reaped, so it cannot have been given to
     // another process; `Child` ensures this.
     unsafe { libc::kill(pid, signal) };

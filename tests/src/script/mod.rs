@@ -60,7 +60,7 @@ impl Command {
 
 /// Plays the commands of a script.
 pub trait Player {
-    /// Plays one command, and returns its results as lines. An error is a fault of the script.
+    /// Plays one command, and returns its results as lines. An error means that the script is invalid.
     fn play(&mut self, command: &Command) -> Result<Vec<String>, String>;
 }
 

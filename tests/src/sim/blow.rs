@@ -26,7 +26,7 @@ pub(super) enum Blow {
         away: Duration,
         /// If set, the power fails again during the next start, after this many operations.
         again: Option<u64>,
-        /// True if the machine does not respond while it is away. Otherwise it refuses connections.
+        /// True if the machine does not respond while it is down. Otherwise it refuses connections.
         is_silent: bool,
     },
     /// The process is killed after this many more disk operations.
@@ -105,16 +105,16 @@ pub(super) enum Blow {
         is_old: bool,
         away: Duration,
     },
-    /// The folder of a partition is missing when the node comes back.
+    /// The directory of a partition is missing when the node comes back.
     LosePartition {
         nth: usize,
         away: Duration,
     },
-    /// A firewall cuts the victim's followers off, one after the other. Once it is alone in the ISR, it loses the journal topic's folders.
+    /// A firewall cuts the victim's followers off, one after the other. Once it is alone in the ISR, it loses the journal topic's replicas.
     LoseLastReplica {
         gap: Duration,
     },
-    /// Two brokers [take turns leading](super::seesaw), without copying from each other.
+    /// Two brokers [take turns leading](super::seesaw), without replicating from each other.
     Seesaw {
         turns: u32,
     },
@@ -122,7 +122,7 @@ pub(super) enum Blow {
     WrongDate {
         ahead: i64,
         restarts: bool,
-        /// True if another node has the same error until that moment.
+        /// True if another node's clock has the same error until this jump.
         is_inherited: bool,
     },
 }
@@ -241,7 +241,7 @@ const KINDS: &[Kind] = &[
         turns: chance.random_range(2..6),
     }),
     kind("wrong clock", 2, Takes::SeveralNodes, |chance| Blow::WrongDate {
-        // Less than an hour behind. Otherwise the node would reject records of others, because their timestamps are too far in the future.
+        // Stay less than an hour behind, or the node would reject incoming records because their timestamps are too far in the future.
         ahead: one_of(chance, &[-30, 10, 120, 200 * 60]) * 60_000,
         restarts: chance.random(),
         is_inherited: chance.random(),

@@ -13,7 +13,7 @@ use storage::disk::MemDisk;
 use super::check::is_compacted;
 use super::world::World;
 
-/// Returns the recovery points of the partitions that have a folder in the same log dir, unless all records before the point are deleted.
+/// Returns the recovery points of the partitions whose directory is in the same log dir, unless all records before the point are deleted.
 pub(super) fn recovery_points(world: &World, id: NodeId) -> Offsets {
     let (disk, mut points) = (world.disk(id), Offsets::new());
     for dir in world.shape.dirs() {

@@ -60,7 +60,7 @@ impl Found {
         contents(&self.copied)
     }
 
-    /// Returns the copies of each partition of the events. Empty if the run has no copiers.
+    /// Returns the copies of each `events` partition. Empty if the run has no copiers.
     pub(super) fn copies(&self) -> Vec<Copied> {
         let all = events(EVENTS).zip(events(COPIES));
         let each = all.filter_map(|(of, copy)| {
@@ -255,7 +255,7 @@ pub(super) fn groups(plan: &Plan) -> Vec<Group> {
     [classic, subscribers].into_iter().filter(|group| !group.members.is_empty()).collect()
 }
 
-/// Periodically notes the committed offsets of the groups.
+/// Periodically records the committed offsets of the groups.
 async fn watch_commits(
     world: World,
     groups: Vec<Group>,
@@ -276,7 +276,7 @@ async fn watch_commits(
     }
 }
 
-/// Reads the partitions up to their current ends. Notes a broken promise and returns `None` if that fails.
+/// Reads the partitions up to their current ends. Records a broken promise and returns `None` if that fails.
 async fn read(
     world: &World,
     admin: &Admin,
@@ -319,8 +319,8 @@ fn last_records(logs: &Logs) -> Vec<(TopicPartition, Place)> {
     logs.iter().filter_map(|(of, all)| Some((of.clone(), Place::of(all.last()?)))).collect()
 }
 
-/// Returns when the group has committed the last record of each partition of the events. A commit from an earlier leader epoch may be for
-/// records that were lost since.
+/// Returns when the group has committed the last record of each `events` partition. A commit from an earlier leader epoch may be for
+/// records that have since been lost.
 async fn drained(admin: &Admin, group: &str, last: &[(TopicPartition, Place)]) {
     loop {
         let committed = admin.committed_offsets(group).await.unwrap_or_default();
@@ -335,7 +335,7 @@ async fn drained(admin: &Admin, group: &str, last: &[(TopicPartition, Place)]) {
     }
 }
 
-/// Deletes all topics, and checks that their folders disappear from the disks. Stray folders may stay: startup has set them aside because
+/// Deletes all topics, and checks that their directories disappear. Stray directories may remain: startup set them aside because
 /// the metadata does not know their topic, and only an operator can tell whether their records are needed.
 async fn give_back(world: &World, admin: &Admin) {
     let topics = [EVENTS, COPIES, SETTINGS, JOURNAL].map(topic);
@@ -355,7 +355,7 @@ async fn give_back(world: &World, admin: &Admin) {
     }
 }
 
-/// Returns the remaining folders of deleted topics.
+/// Returns the remaining directories of deleted topics.
 fn folders_left(world: &World) -> Vec<String> {
     let dirs = world.disks.iter().flat_map(|disk| world.shape.dirs().map(move |dir| (disk, dir)));
     let entries = dirs.flat_map(|(disk, dir)| disk.list(&dir).unwrap_or_default());

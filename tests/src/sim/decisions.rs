@@ -30,7 +30,7 @@ fn in_sync_min(shape: &Shape, image: &Image, topic: &TopicName) -> usize {
     own.and_then(|value| value.parse().ok()).unwrap_or(shape.in_sync_min)
 }
 
-/// With three changes in between, a replica may have joined the ISR, finished the reassignment, and left again.
+/// Detects a reassignment that ended before a new replica was in sync. Given three changes, the replica may have joined the ISR and left.
 fn has_finished_early(last: &Partition, now: &Partition) -> bool {
     let is_settled = |of: &Partition, id: &NodeId| {
         of.replicas.contains(id) && !of.reassignment.adding.contains(id)

@@ -1,4 +1,4 @@
-//! Faults of log dirs: one or all disks of a node fail or are replaced, or folders disappear from them.
+//! Faults of log dirs: one or all disks of a node fail or are replaced, or partition directories disappear from them.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -63,7 +63,7 @@ pub(super) async fn fail(
     fleet.start().await;
 }
 
-/// Replaces one of several disks as `docs/operating.md` describes, by an empty one or by one with an older copy. The broker may be
+/// Replaces one of several disks as `docs/operating.md` describes, with an empty one or one that has an older copy. The broker may be
 /// unregistered first. Returns whether the disk was replaced.
 pub(super) async fn replace(
     world: &World,
@@ -103,7 +103,7 @@ pub(super) async fn replace(
     true
 }
 
-/// Deletes the folder of a partition while the node is down. Returns false if there is none that the cluster could lose.
+/// Deletes the directory of a partition while the node is down. Returns false if the cluster cannot afford to lose any.
 pub(super) async fn lose_partition(
     world: &World,
     fleet: &mut Fleet,
@@ -125,7 +125,7 @@ pub(super) async fn lose_partition(
     true
 }
 
-/// Lets the followers of the victim fall behind by different amounts, and then deletes its folders of the journal topic. Returns whether it
+/// Lets the followers of the victim fall behind by different amounts, and then deletes its journal topic directories. Returns whether it
 /// did.
 pub(super) async fn lose_last(
     world: &World,
@@ -172,7 +172,7 @@ async fn come_back(fleet: &mut Fleet, is_blackout: bool, away: Duration) {
     fleet.start().await;
 }
 
-/// Returns the folders of the partitions in a log dir.
+/// Returns the partition directories in a log dir.
 fn partitions(disk: &impl Disk, dir: &Path) -> Vec<PathBuf> {
     let entries = disk.list(dir).unwrap_or_default().into_iter();
     let is_partition = |name: &str| {

@@ -48,7 +48,7 @@ struct State {
     partitions: BTreeMap<TopicPartition, Watched>,
     /// The partitions that have lost their last complete replica.
     restarted: BTreeSet<TopicPartition>,
-    /// These, and the partitions whose leader has lost its replica.
+    /// The `restarted` partitions, plus those whose leader has lost its replica.
     at_risk: BTreeSet<TopicPartition>,
     /// The brokers that have lost a disk, each with its broker epoch at that time.
     excused: BTreeMap<NodeId, i64>,
@@ -62,7 +62,7 @@ struct State {
 struct Watched {
     promised: Promised,
     logs: SavedLogs,
-    /// The replicas that kept the current promises when they were last read.
+    /// The replicas that had all the promised data when they were last read.
     complete: BTreeSet<NodeId>,
     /// The metadata at the last check.
     noted: Option<Partition>,
@@ -92,7 +92,7 @@ impl Durability {
         self.changed.notify_one();
     }
 
-    /// Notes a record that was acknowledged with `acks=all`. Its topic may delete it after `until`.
+    /// Registers a record that was acknowledged with `acks=all`. Its topic may delete it after `until`.
     pub(super) fn promise(
         &self,
         partition: &TopicPartition,
@@ -107,7 +107,7 @@ impl Durability {
         self.changed.notify_one();
     }
 
-    /// Notes that a coordinator has returned these offsets as committed.
+    /// Records that a coordinator has returned these offsets as committed.
     pub(super) fn promise_commits(
         &self,
         world: &World,
@@ -161,7 +161,7 @@ impl Durability {
         self.state.lock().at_risk.iter().cloned().collect()
     }
 
-    /// Announces that a broker is going to lose its replicas of one topic, or any. Returns false if that would lose the last complete
+    /// Announces that a broker is going to lose its replicas of one topic or of all. Returns false if that would lose the last complete
     /// replica of a partition.
     ///
     /// The [journal](JOURNAL) is an exception. If it loses its last complete replica, the operator elects an incomplete one, and only the
@@ -177,7 +177,7 @@ impl Durability {
         {
             for (partition, held) in topic.numbered() {
                 let of = TopicPartition { topic: topic.name.clone(), partition };
-                // Its proposal to shrink the ISR to itself may be in flight. The others then stop counting, although they have every
+                // A leader may be proposing to shrink the ISR to itself. The others then become ineligible, although they have every
                 // record.
                 led.extend((held.leader == Some(id)).then(|| of.clone()));
                 let is_whole = |other: &NodeId| *other != id && !excused.contains_key(other);
@@ -217,7 +217,7 @@ impl Durability {
         true
     }
 
-    /// Sets whether a reassignment to a single replica is on its way. No cluster survives the loss of that replica's disk.
+    /// Sets whether a reassignment to a single replica is in flight. No cluster survives the loss of that replica's disk.
     pub(super) fn set_narrowing(&self, is_narrowing: bool) {
         self.state.lock().is_narrowing = is_narrowing;
     }
@@ -227,7 +227,7 @@ impl Durability {
         self.state.lock().is_calm = is_calm;
     }
 
-    /// Checks every replica that counts.
+    /// Checks every in-sync or eligible replica.
     pub(super) fn check(&self, world: &World) {
         self.check_replicas(world, true);
     }

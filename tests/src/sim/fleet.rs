@@ -28,7 +28,7 @@ impl Fleet {
         Self { processes, absent: None, has_lost_a_controller: false }
     }
 
-    /// Starts all stopped nodes at the same time, since a cluster needs a majority to start. Returns whether all of them serve.
+    /// Starts all stopped nodes at the same time, since a cluster needs a majority to start. Returns whether all of them are serving.
     pub(super) async fn start(&mut self) -> bool {
         let absent = self.absent;
         let is_wanted = |process: &&mut Process| !process.runs() && Some(process.id) != absent;
@@ -36,7 +36,7 @@ impl Fleet {
         join_all(stopped.map(Process::start)).await.into_iter().all(|serves| serves)
     }
 
-    /// Lets the nodes run until the deadline. Restarts those that give up, as a supervisor would.
+    /// Lets the nodes run until the deadline. Restarts those that exit, as a supervisor would.
     pub(super) async fn attend(&mut self, until: Instant) {
         loop {
             let giving_up = self.processes.iter().map(|process| Box::pin(process.gives_up()));
@@ -58,7 +58,7 @@ impl Fleet {
         }
     }
 
-    /// Waits until nothing is left of earlier processes.
+    /// Waits until earlier processes have ended and freed their memory.
     pub(super) async fn bury(&mut self) {
         for process in &mut self.processes {
             process.bury().await;

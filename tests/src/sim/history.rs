@@ -16,7 +16,7 @@ use tokio::time::Instant;
 pub struct Mark {
     /// The id of the writer.
     pub writer: u32,
-    /// The number of the record, from 0 in the order of sending.
+    /// The number of the record, counted from 0 in send order.
     pub number: u32,
 }
 
@@ -162,7 +162,7 @@ impl History {
         self.began.elapsed()
     }
 
-    /// Returns whether a broken promise has been noted.
+    /// Returns whether a broken promise has been recorded.
     pub(super) fn has_broken(&self) -> bool {
         self.has_broken.load(Ordering::Relaxed)
     }

@@ -15,7 +15,7 @@ pub(super) struct Metadata(Arc<Mutex<Newest>>);
 
 #[derive(Default)]
 struct Newest {
-    /// The latest process of each node. Earlier ones know nothing newer.
+    /// The latest process of each node. Earlier processes cannot have a newer image.
     hosts: BTreeMap<NodeId, Weak<RaftHost>>,
     /// The newest image. It stays valid while all nodes are down.
     image: Arc<Image>,

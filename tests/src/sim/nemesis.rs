@@ -23,7 +23,7 @@ pub type Struck = std::collections::BTreeMap<&'static str, u32>;
 /// The time limit for a cluster with one missing node to elect all leaders.
 const TAKEOVER: Duration = Duration::from_secs(30);
 
-/// Carries out the faults, each at its time and on its victim. At the end, all nodes serve again on healthy disks.
+/// Carries out the faults, each at its time and on its victim. At the end, all nodes are running again on healthy disks.
 pub(super) async fn rage(world: &World, fleet: &mut Fleet, plan: &Plan) -> Struck {
     let began = Instant::now();
     let mut struck = Struck::new();
@@ -154,7 +154,7 @@ fn strike_network(world: &World, fleet: &Fleet, victim: usize, blow: Blow) -> bo
 /// Shuts a node down, and starts it again.
 async fn restart(fleet: &mut Fleet, victim: usize) {
     let process = &mut fleet.processes[victim];
-    // A shutdown waits for the disk. If that were slow, it would take as long as all its syncs together.
+    // A shutdown waits for the disk. On a slow disk, it would take as long as all its syncs combined.
     process.disk.set_latency(Work::Sync, Duration::ZERO);
     process.stop().await;
     fleet.start().await;
@@ -235,7 +235,7 @@ async fn fail_once(world: &World, fleet: &mut Fleet, victim: usize, fault: Fault
     disk.inject(fault, if is_sync { nth.div_ceil(4) } else { nth });
     fleet.attend(Instant::now() + Duration::from_secs(5)).await;
     fleet.processes[victim].die(Death::Killed);
-    // The data of the failed sync is lost to the next process.
+    // The next process does not see the data of the failed sync.
     world.note(Event::UnsyncedLost);
     disk.clear_faults();
     if is_sync {

@@ -152,7 +152,7 @@ impl Network {
         there.map(|(_, listener)| listener).collect()
     }
 
-    /// Cuts this share of all connections, or of those of one host, even in the middle of a frame. Returns the number of cut connections.
+    /// Cuts this fraction of all connections, or of one host's, even in the middle of a frame. Returns the number of cut connections.
     pub(super) fn cut(&self, of: Option<&str>, share: f64) -> usize {
         let mut state = self.0.lock();
         let links = std::mem::take(&mut state.links);
@@ -166,7 +166,7 @@ impl Network {
         cut.len()
     }
 
-    /// Stalls this share of all connections, each in one direction. Returns their number.
+    /// Stalls this fraction of all connections, each in one direction. Returns their number.
     pub(super) fn stall(&self, share: f64, lasts: Duration) -> usize {
         let State { links, chance, .. } = &mut *self.0.lock();
         let mut count = 0;

@@ -1,7 +1,7 @@
 //! The plan of a run: its clients and its faults, all drawn from the seed.
 //!
-//! Each seed mixes only a few kinds of faults. A bug that takes three failed syncs in a row would never show if syncs failed among a dozen
-//! other faults, and a bug that needs quiet in between would not show either. The same goes for the clients.
+//! Each seed mixes only a few kinds of faults. A bug that takes three failed syncs in a row would never appear among a dozen
+//! other kinds of faults, and a bug that needs a quiet period would not appear either. The same goes for the clients.
 //!
 //! Most runs are short, so that more combinations can be tried in the same time. Some are long enough for sessions,
 //! transactional ids and records to expire.
@@ -177,7 +177,7 @@ fn settings(chance: &mut SmallRng, shape: &Shape) -> Vec<String> {
         ),
     ];
     if shape.roles.len() > 1 {
-        // Short, so that followers fall out of sync within a run, but long enough for a healthy one to copy and sync twice.
+        // Short, so that followers fall out of sync within a run, but long enough for a healthy one to fetch and sync twice.
         let lag = Duration::from_secs(chance.random_range(2..6))
             + 12 * (shape.latency_max + shape.work_max);
         settings.extend([

@@ -33,7 +33,7 @@ const PATIENCE: Duration = Duration::from_secs(600);
 /// outlast the fault by minutes.
 const WAIT_MAX: Duration = Duration::from_secs(15);
 
-/// The time that a supervisor waits before it restarts a process that gave up.
+/// The time that a supervisor waits before it restarts a process that exited.
 pub(super) const REST: Duration = Duration::from_secs(1);
 
 /// The way in which a process ends unexpectedly.
@@ -82,7 +82,7 @@ impl Process {
         }
     }
 
-    /// Starts the broker, and returns whether it serves. It is a broken promise if the start fails although the power was on.
+    /// Starts the broker, and returns whether it is serving. A failed start counts as a broken promise unless the power was cut.
     pub(super) async fn start(&mut self) -> bool {
         self.lives += 1;
         let disk = self.disk.this_life();
@@ -214,13 +214,13 @@ impl Process {
         self.backups = (self.lives, self.world.shape.dirs().filter_map(copy).collect());
     }
 
-    /// Returns the copy of a log dir if the broker was started since. Otherwise it could not tell the copy from the original.
+    /// Returns the copy of a log dir if the broker has restarted since the backup. Otherwise the broker could not tell them apart.
     pub(super) fn backup(&self, dir: &Path) -> Option<FolderCopy> {
         let (life, copies) = &self.backups;
         copies.get(dir).filter(|_| *life < self.lives).cloned()
     }
 
-    /// Sets by how many milliseconds its clock is ahead of the true date. Returns whether that is a change.
+    /// Sets its clock's offset from the true time, in milliseconds. Returns whether the offset changed.
     pub(super) fn set_clock(&self, error: i64) -> bool {
         self.clock_error.swap(error, Ordering::Relaxed) != error
     }

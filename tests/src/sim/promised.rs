@@ -15,7 +15,7 @@ use super::saved::{Fact, SavedLog};
 pub(super) struct Promised {
     /// The records that were acknowledged with `acks=all`.
     pub(super) records: BTreeMap<Offset, Promise>,
-    /// The offset of the last commit that a group coordinator has shown to a client.
+    /// The offset of the last commit that a group coordinator has returned to a client.
     pub(super) commit: Option<Offset>,
     /// The transactions that their coordinator has completed, by producer and start time. Each has a marker here.
     pub(super) markers: BTreeMap<ProducerId, BTreeSet<TimestampMs>>,

@@ -24,7 +24,7 @@ const SYNCING: Duration = Duration::from_secs(20);
 /// The batches of a replica, by base offset.
 type Log = BTreeMap<Offset, Bytes>;
 
-/// Waits until all replicas are in sync and identical, and all their records are visible. Notes a broken promise if that takes too long.
+/// Waits until all replicas are in sync and identical, and all their records are visible. Records a broken promise on timeout.
 pub(super) async fn converge(world: &World, admin: &Admin, patience: Duration) {
     let limit = Instant::now() + patience;
     while let Err(why) = compare_all(world, admin).await {
@@ -48,7 +48,7 @@ async fn compare_all(world: &World, admin: &Admin) -> Result<(), String> {
     out_of_sync(&world.metadata.image()).map_or(Ok(()), Err)
 }
 
-/// Waits until every replica has synced all its records, including those that no request has waited for. Notes a broken promise if that
+/// Waits until every replica has synced all its records, including those that no request has waited for. Records a broken promise if that
 /// takes too long.
 pub(super) async fn sync(world: &World) {
     let limit = Instant::now() + SYNCING;

@@ -13,7 +13,7 @@ use super::plan::Plan;
 use super::world::World;
 use super::{replication, trouble};
 
-/// The longest time that a broker may not know of its successor, because of silent or slow links, or a disk that hangs.
+/// The longest time that a broker can remain unaware of its successor, because of silent or slow links, or a disk that hangs.
 const TAKEOVER: Duration = Duration::from_secs(60);
 
 /// The outcome of a run.
@@ -48,7 +48,7 @@ pub enum Scale {
     Replicas,
 }
 
-/// Runs the world of a seed to its end. Blocks, and needs a thread of its own.
+/// Runs the simulation for a seed to completion. Blocks, and needs a thread of its own.
 pub fn run(seed: u64, scale: Scale) -> Outcome {
     let (outcome, panics) = trouble::watched(|| {
         if scale == Scale::Replicas {

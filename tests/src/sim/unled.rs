@@ -4,7 +4,7 @@ use broker::metadata::Image;
 use protocol::ids::NodeId;
 
 /// Returns the partitions that have no leader `now`, although their leader from `before` the blackout is alive.
-/// Its followers may have left the ISR by a proposal that was in flight.
+/// Only that leader counts, because an in-flight proposal may have removed its followers from the ISR.
 pub(super) fn unled(before: &Image, now: &Image) -> Vec<String> {
     let mut found = Vec::new();
     for topic in now.topics().iter() {

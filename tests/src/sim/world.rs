@@ -69,7 +69,7 @@ impl World {
         self.history.note(event);
     }
 
-    /// Notes that a promise was broken.
+    /// Records that a promise was broken.
     pub(super) fn broken(&self, what: impl Into<String>) {
         self.note(Event::Broken(what.into()));
     }

@@ -7,7 +7,7 @@ use super::Finding;
 use super::rings::has_word;
 use super::source::Source;
 
-/// Each crate by its folder, and the crates of this workspace that it may name.
+/// Each crate by its directory, and the crates of this workspace that it may name.
 const CRATES: &[(&str, &[&str])] = &[
     ("protocol", &[]),
     ("storage", &["protocol"]),

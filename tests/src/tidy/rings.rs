@@ -1,4 +1,4 @@
-//! Checks that the code of rings 1 and 2 is pure and deterministic, by the crates and the parts of `std` that it may use.
+//! Checks that the code of rings 1 and 2 is pure and deterministic, by restricting the crates and the parts of `std` that it may use.
 //!
 //! Ring 1 is pure. Ring 2 does I/O only through an injected disk, and is told the time. That is why both can be replayed and simulated, and
 //! failing runs shrunk; a single read of a clock would make the simulator's seed meaningless. So would iterating over a `HashMap`, whose

@@ -9,7 +9,7 @@ use std::collections::HashMap;
 use super::Finding;
 use super::source::Source;
 
-/// Code that is not written only for this workspace's programs: the client library, and the simulated disk and test helpers.
+/// Code that also has callers outside this workspace's programs: the client library, and the simulated disk and test helpers.
 const FOR_OTHERS: &[&str] = &["client/src/", "storage/src/disk/mem/", "tests/src/"];
 
 /// Finds public functions that no program of the workspace calls.

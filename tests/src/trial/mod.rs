@@ -19,7 +19,7 @@ pub const SESSION: Duration = Duration::from_secs(3);
 pub const FAILOVER_MAX: Duration = Duration::from_secs(20);
 /// The time limit after the last fault until all replicas are in sync.
 pub const HEALED_MAX: Duration = Duration::from_secs(60);
-/// The time in which the broker answers all requests that were already replicated when a fault began.
+/// The time that the broker needs to answer all requests that were already replicated when a fault began.
 const ANSWERED: Duration = Duration::from_millis(500);
 /// The number of acknowledged records that proves that clients have resumed.
 const MORE: usize = 100;
@@ -71,7 +71,7 @@ impl Trial {
         let began = wait::now();
         wait::pause(ANSWERED);
         let more = self.endurance.await_more_within(within, MORE, &mut self.shipping);
-        more.unwrap_or_else(|late| panic!("no progress of the clients: {late:#}"));
+        more.unwrap_or_else(|late| panic!("the clients made no progress: {late:#}"));
         began.elapsed()
     }
 
@@ -107,7 +107,7 @@ impl Trial {
         println!("the cluster is healthy after {:?}", self.await_health());
         let Self { lab, endurance, shipping } = &mut self;
         let finished = lab.clients.run(|| endurance.finish(shipping));
-        finished.expect("the client saw no faults");
+        finished.expect("the client saw no errors");
         lab.clients.run(|| endurance.run("commits")).expect("no acknowledged commit is lost");
         lab.clients.run(|| endurance.verify()).expect("no acknowledged record is lost");
     }

@@ -1,4 +1,4 @@
-//! Producers without idempotence, librdkafka's default: a batch that is appended and then refused is sent again, and stored twice.
+//! Producers without idempotence (librdkafka's default): if a batch is appended but gets an error, the retry stores it a second time.
 
 use sapwood_tests::peers::Endurance;
 use sapwood_tests::process::{Cluster, wait};
@@ -12,8 +12,8 @@ const UNDER_WAY_MAX: usize = 500;
 /// Several times the session timeout of brokers.
 const OUTAGE: Duration = Duration::from_secs(12);
 
-/// Previously, the surviving leader appended each batch, refused it a second later, and received it again: after a minute, the log had
-/// 58,644 copies of 3,848 records.
+/// Previously, the surviving leader appended each batch, returned an error a second later, and received it again. After a minute, the log
+/// had 58,644 copies of 3,848 records.
 #[test]
 fn retries_are_not_appended_while_most_replicas_are_down() {
     let mut cluster = Cluster::start_with(3, impatient).expect("three brokers");

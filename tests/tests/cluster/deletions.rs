@@ -114,7 +114,7 @@ fn a_deletion_is_not_confirmed_while_an_eligible_replica_has_the_records() {
     write(&cluster.brokers[0], 10);
     cluster.brokers[1].stop().expect("a clean shutdown");
     assert_eq!(delete(&cluster.brokers[0], 5, 3_000), (TIMED_OUT, -1));
-    assert_eq!(start(&cluster.brokers[0]), Some(5), "the leader can free the space all the same");
+    assert_eq!(start(&cluster.brokers[0]), Some(5), "the leader can still free the space");
     cluster.brokers[1].restart().expect("the broker restarts");
     assert_eq!(delete(&cluster.brokers[0], 5, 30_000), (0, 5));
 }

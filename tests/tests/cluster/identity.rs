@@ -1,4 +1,4 @@
-//! Nodes whose disks do not match their cluster: one that was restored from an old copy, and three that each were a cluster.
+//! Nodes whose disks do not match their cluster: one restored from an old backup, and three that used to be separate clusters.
 
 use super::{quorum, succeeds_in_time};
 use sapwood_tests::process::{Cluster, Properties, Sapwood, wait};

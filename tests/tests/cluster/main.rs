@@ -23,7 +23,7 @@ use std::fs;
 use std::os::unix::fs::FileExt;
 use std::time::Duration;
 
-/// The number of kills, and of orderly shutdowns.
+/// The number of kills, and of clean shutdowns.
 const KILLS: u32 = 20;
 const STOPS: u32 = 9;
 /// Half the client's socket timeout: a response that never comes must fail the test, not count as a pause.
@@ -114,7 +114,7 @@ fn a_single_broker_grows_into_a_cluster_that_survives_its_loss() {
     endurance.verify().expect("no acknowledged record is lost");
 }
 
-/// Runs `sapwood` with these words against this cluster, and returns its output.
+/// Runs `sapwood` with these arguments against this cluster, and returns its output.
 fn said(cluster: &Cluster, words: &[&str]) -> Said {
     let servers = cluster.bootstrap();
     Said::by_sapwood(&[words, &["--brokers", &servers]].concat()).expect("the command runs")
@@ -135,7 +135,7 @@ fn a_health_check_tells_whether_a_broker_can_be_stopped() {
     succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", "1"]);
     cluster.brokers[2].kill();
     let refused = || said(&cluster, &["cluster", "health", "--can-stop", "1"]);
-    assert_ne!(refused().code, Some(0), "another is missing already");
+    assert_ne!(refused().code, Some(0), "another broker is already down");
     let is_explained = || refused().out.contains("1 of 3 voters would remain").then_some(());
     wait::until("the silence to be noticed", Duration::from_secs(30), is_explained)
         .unwrap_or_else(|late| panic!("{late:?}, {:?}", refused()));
@@ -196,7 +196,7 @@ fn a_broker_can_be_drained_forgotten_and_added_again() {
     does(&cluster, "bench consume -t kept --verify");
 }
 
-/// According to the metadata that it received last, the cluster is healthy.
+/// The isolated broker's last metadata still shows a healthy cluster.
 #[test]
 fn an_isolated_broker_reports_that_it_is_isolated() {
     let cluster = Cluster::start(3).expect("three brokers");
@@ -214,7 +214,7 @@ fn an_isolated_broker_reports_that_it_is_isolated() {
     succeeds_in_time(&cluster, &["cluster", "health"]);
 }
 
-/// Settings with which a silent broker is noticed after three seconds.
+/// Settings that detect an unresponsive broker after three seconds.
 fn impatient(_: usize, properties: &mut Properties) {
     properties.set("broker.session.timeout.ms", "3000").set("broker.heartbeat.interval.ms", "500");
 }
@@ -345,7 +345,7 @@ fn the_replication_factor_can_change_while_a_topic_is_written() {
     assert_eq!(read.code, Some(0), "{read:?} {listed:?}");
 }
 
-/// Settings with which full segments are verified every second.
+/// Settings that verify full segments every second.
 fn often_verified(_: usize, properties: &mut Properties) {
     properties.set("log.segment.bytes", "1048576").set("log.verify.interval.ms", "1000");
 }

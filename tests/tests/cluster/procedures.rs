@@ -48,7 +48,7 @@ fn start_all(cluster: &mut Cluster) {
 fn restore_all(cluster: &mut Cluster) -> Visitor {
     for broker in &mut cluster.brokers {
         stop_and_restore(broker);
-        // A node that has never heard a confirmation has no such file.
+        // The file does not exist on a node that has never received a confirmation.
         let _ =
             fs::remove_file(broker.properties().log_dir().join("__cluster_metadata-0/confirmed"));
     }
@@ -71,7 +71,7 @@ async fn a_single_broker_is_restored_from_its_backup() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_is_restored_from_backups_of_one_moment() {
+async fn a_cluster_is_restored_from_simultaneous_backups() {
     let mut cluster = Cluster::start(3).expect("three brokers");
     let (visitor, topic) = fill(&cluster).await;
     cluster.brokers.iter_mut().for_each(stop_and_back_up);
@@ -97,7 +97,7 @@ async fn a_cluster_is_restored_from_backups_that_were_made_one_after_the_other()
     assert_eq!(count(&visitor, &topic, PARTITIONS).await, 100);
 }
 
-/// The moved directory has the only replica, which would get no leader if it counted as lost.
+/// The moved directory holds the only replica. If that counted as lost, the partition would have no leader.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_moved_data_directory_keeps_its_replicas() {
     let mut cluster = Cluster::start(3).expect("three brokers");

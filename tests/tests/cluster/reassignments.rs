@@ -33,7 +33,7 @@ async fn settle_on(replicas: [i32; 2], visitor: &Visitor, topic: &TopicName) -> 
     let began = wait::now();
     let replicas = nodes(&replicas);
     let moves = partitions_of(topic, PARTITIONS).map(|of| (of, replicas.clone()));
-    visitor.admin().reassign(&moves.collect::<Vec<_>>()).await.expect("it is accepted");
+    visitor.admin().reassign(&moves.collect::<Vec<_>>()).await.expect("it succeeds");
     until(visitor, topic, |leader, isr| {
         isr.len() == 2 && replicas.iter().all(|id| isr.contains(id)) && leader.is_some()
     })

@@ -104,7 +104,7 @@ fn a_cluster_can_be_secured_one_broker_at_a_time() {
         properties
             .set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
             .set("super.users", "User:broker;User:CN=broker;User:ANONYMOUS")
-            // Until there are ACLs.
+            // Needed only until the ACLs have been created.
             .set("allow.everyone.if.no.acl.found", "true");
     });
     let rights = ["--producer", "--consumer", "--topic", "moved", "--group", "*"];

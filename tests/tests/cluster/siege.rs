@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 /// The number of restarts of each broker.
 const ROUNDS: usize = 10;
-/// The time during which leaders are killed, and the interval between two kills.
+/// The duration of the phase in which leaders are killed, and the interval between kills.
 const SIEGE: Duration = Duration::from_secs(600);
 const BETWEEN_KILLS: Duration = Duration::from_secs(5);
 

@@ -73,7 +73,7 @@ fn consumers_continue_after_an_unclean_election_has_lost_records() {
 
     story.cluster.brokers[0].restart().expect("the broker restarts");
     succeeds_in_time(&story.cluster, &["cluster", "health"]);
-    // The broker with more records has truncated them, and has the same log as the other now.
+    // The broker that had more records has truncated them, so both logs are now the same.
     succeeds_in_time(&story.cluster, &["topic", "elect", "t"]);
     story.await_line(&["topic", "describe", "t"], "0 1 ");
     let all = said(&story.cluster, &["topic", "consume", "t", "-o", "start", "-e", "-f", "%v\\n"]);

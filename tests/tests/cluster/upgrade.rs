@@ -7,7 +7,7 @@ use sapwood_tests::process::Cluster;
 /// The number of records copied in transactions before the features are upgraded, and again afterwards.
 const COPIED: u32 = 10_000;
 
-/// Returns whether the cluster has enabled the second version of transactions and the consumer protocol.
+/// Returns whether the cluster has enabled transaction version 2 and the consumer protocol.
 fn has_features(cluster: &Cluster) -> bool {
     let told = said(cluster, &["cluster", "features", "-o", "json"]);
     let features: serde_json::Value = serde_json::from_str(&told.out).expect("JSON");
@@ -43,7 +43,7 @@ fn a_rolling_upgrade_can_be_rolled_back() {
     for (number, (broker, release)) in steps.into_iter().enumerate() {
         succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", &(broker + 1).to_string()]);
         let broker = &mut cluster.brokers[broker];
-        // Some of the brokers crash instead of shutting down in order.
+        // Some of the brokers crash instead of shutting down cleanly.
         match number % 3 {
             2 => broker.kill(),
             _ => drop(broker.stop().expect("a clean shutdown")),
@@ -52,7 +52,7 @@ fn a_rolling_upgrade_can_be_rolled_back() {
         endurance.await_more(300, &mut shipping).expect("records are acknowledged");
     }
     succeeds_in_time(&cluster, &["cluster", "health"]);
-    // Transactions work at once in their first version, and survive broker crashes and the switch to the second.
+    // Transactions work right away with transaction version 1, and survive broker crashes and the switch to version 2.
     let mut copiers = Copiers::of(cluster.bootstrap()).expect("the client");
     copiers.fill(0..COPIED);
     cluster.brokers[0].kill();

@@ -18,7 +18,7 @@ fn franz_go_produces_consumes_in_groups_and_administers() {
     Peer::go("franz-go").expect("the peer").run(&[&CODECS, &scenarios]).expect("franz-go");
 }
 
-/// Groups of both protocols whose members come and go pass records on to each other, with and without transactions. One test is left out:
+/// Groups of both protocols pass records to each other while members join and leave, with and without transactions. One test is skipped:
 /// it expects a pattern to match internal topics, which our broker excludes.
 #[test]
 #[ignore = "slow tier"]

@@ -200,7 +200,7 @@ fn kafkas_formatters_read_a_groups_commits_and_members_from_the_offsets_topic() 
         .into_iter()
         .filter(|(key, _)| key["group"] == "readers")
         .collect();
-    let (key, value) = committed.last().expect("a commit is there");
+    let (key, value) = committed.last().expect("a commit exists");
     assert_eq!(*key, json!({"group": "readers", "topic": "watched", "partition": 0}));
     assert_eq!((&value["offset"], &value["metadata"]), (&json!(3), &json!("")), "{committed:?}");
     let groups: Vec<(Value, Value)> = offsets_topic(&broker, "GroupMetadataMessageFormatter")
@@ -235,7 +235,7 @@ fn kafkas_load_tools_run_and_dump_log_segments_reads_our_files() {
         last.split(',').nth(4).and_then(|field| field.trim().parse().ok()).expect("records read");
     assert!(count >= 20_000, "{read}");
     if let Some(log_dir) = broker.log_dir() {
-        // The tool reports the preallocated end of an active segment as damage, with Apache Kafka too.
+        // The tool reports the preallocated end of an active segment as corrupt, even for Apache Kafka's own files.
         broker.stop().expect("a clean shutdown");
         let partition = log_dir.join("load-0");
         let dump = |file: &str| {
@@ -296,7 +296,7 @@ fn kafkas_tools_show_api_versions_the_quorum_and_offsets() {
     let broker = Broker::start().expect("a broker");
     let versions = tool("org.apache.kafka.tools.BrokerApiVersionsCommand", &broker, &[]);
     for api in ["Produce(0)", "Fetch(1)", "Metadata(3)", "DescribeTopicPartitions(75)"] {
-        assert!(versions.contains(api), "{api} is missing in\n{versions}");
+        assert!(versions.contains(api), "{api} is missing from\n{versions}");
     }
     let quorum =
         tool("org.apache.kafka.tools.MetadataQuorumCommand", &broker, &["describe", "--status"]);

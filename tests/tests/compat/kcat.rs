@@ -1,4 +1,4 @@
-//! Debian's kcat on librdkafka 2.0.2: a common tool of operators, and a client that skips tagged fields with default values incorrectly.
+//! Debian's kcat on librdkafka 2.0.2: a common tool for operators, and a client that mishandles tagged fields with default values.
 
 use sapwood_tests::peers::{Broker, debian::Root};
 use sapwood_tests::process::{AccessLog, Child, ran, wait};

@@ -1,6 +1,6 @@
-//! librdkafka's own test suite, with our broker, and our links in place of Kafka's scripts.
+//! librdkafka's own test suite, run against our broker, with links to our binary in place of Kafka's scripts.
 //!
-//! Left out are tests of features that the broker lacks (share groups), of authentication and TLS, and tests that need a separate program.
+//! This skips tests of features that the broker lacks (share groups), tests of authentication and TLS, and those that need another program.
 
 use sapwood_tests::peers::{Broker, Suite};
 use sapwood_tests::process::Cluster;
@@ -16,7 +16,7 @@ fn broker(auto_create: bool) -> Broker {
     broker.expect("a broker")
 }
 
-/// Returns whether the suite has run our `kafka-topics.sh` with this word.
+/// Returns whether the suite has run our `kafka-topics.sh` with this argument.
 fn has_called(said: &str, word: &str) -> bool {
     let is_call =
         |line: &str| line.contains("Executing: ") && line.contains("/kafka/bin/kafka-topics.sh ");

@@ -100,7 +100,7 @@ fn rsyslog_configured_as_documented_loses_no_line_while_brokers_restart() {
     await_all(&sent);
 }
 
-/// Burrow does not start without a ZooKeeper, although it keeps only the lock of its notifiers there.
+/// Burrow does not start without ZooKeeper, although it uses ZooKeeper only for its notifiers' lock.
 fn start_zookeeper(dir: &Path, port: u16) -> Child {
     let artifacts = [
         "org.apache.zookeeper:zookeeper:3.8.4",
@@ -127,7 +127,7 @@ fn start_zookeeper(dir: &Path, port: u16) -> Child {
     child
 }
 
-/// ZooKeeper's response to the command `srvr`, or an empty text.
+/// ZooKeeper's response to the command `srvr`, or an empty string.
 fn told_by(port: u16) -> String {
     let mut answer = String::new();
     if let Ok(mut stream) = TcpStream::connect(("127.0.0.1", port)) {

@@ -1,4 +1,4 @@
-//! MirrorMaker between two brokers: it is killed, each record is copied exactly once, and groups continue at their offsets.
+//! MirrorMaker between two brokers: even if it is killed, each record is copied exactly once, and groups resume at their offsets.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -25,7 +25,7 @@ fn mirroring(from: &Broker, to: &Broker) -> String {
         "b.exactly.once.source.support=enabled",
         "dedicated.mode.enable.internal.rest=true",
         "sync.group.offsets.enabled=true",
-        // Do every second what is done every minute or every ten minutes by default.
+        // Run the periodic tasks every second, instead of every minute or every ten minutes.
         "refresh.topics.interval.seconds=1",
         "refresh.groups.interval.seconds=1",
         "emit.checkpoints.interval.seconds=1",

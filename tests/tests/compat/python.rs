@@ -39,8 +39,8 @@ fn kafka_python(version: &str, codecs: &[Scenario]) -> anyhow::Result<()> {
     peer.run(&[codecs, &scenarios])
 }
 
-/// The most attempts with the newest kafka-python. Sometimes one of its consumers stops for good after joining, with Apache Kafka 4.3.1
-/// too: in 4 runs of 18.
+/// The maximum number of attempts with the newest kafka-python. Its consumers sometimes hang after joining, even with Apache Kafka 4.3.1
+/// (in 4 of 18 runs).
 const TRIES: usize = 4;
 
 #[test]

@@ -40,8 +40,8 @@ fn kafka_python(version: &str, scenario: &str, stranger: &'static str) {
     logs_in(&Peer::kafka_python(version).expect("the peer"), scenario, MECHANISMS, &words);
 }
 
-/// This client uses the first version of the SASL handshake, which cannot report a refusal: the broker closes the connection, as Kafka
-/// does. Its producer waits for a forbidden topic as for a new one, so the admin client's error is checked.
+/// This client uses SaslHandshake v0, which cannot report an authentication failure: the broker closes the connection, as Kafka does.
+/// Its producer waits for an unauthorized topic as if it were being created, so the test checks the admin client's error instead.
 #[test]
 fn kafka_python_2_0_logs_in() {
     kafka_python("2.0.2", "codec-none", "<authenticating>");

@@ -9,7 +9,7 @@ use uuid::Uuid;
 /// The composition of a crowd.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// Many different things, of which the first exist.
+    /// Many different things, the first of which exist.
     Things,
     /// One existing thing, repeated.
     OneThing,

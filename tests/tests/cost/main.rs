@@ -1,5 +1,5 @@
-//! Limits on the cost of a single request. On a broker with 100 topics, a megabyte of the worst that each API accepts, in every version,
-//! must not delay other clients by a tenth of a second. It may take up to forty times its size in memory, and the same in its response.
+//! Limits on the cost of a single request. On a broker with 100 topics, a worst-case request of one megabyte, in any version of any API,
+//! must delay other clients by less than 100 ms. Its memory use and its response may each be up to forty times its size.
 //!
 //! The requests are in [`recipes`], one for each API. The test fails if the broker announces an API without a recipe, so new APIs cannot be
 //! forgotten. [`unauthorized`] uses the same recipes to check what a user without permissions can learn.

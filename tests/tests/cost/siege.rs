@@ -20,10 +20,10 @@ const MEGABYTE: usize = 1 << 20;
 const DELAY_MAX: Duration = Duration::from_millis(90);
 /// The limit for a request's memory and response size, as a multiple of its own size.
 const TIMES_MAX: u64 = 40;
-/// The limit for a request's processor time in seconds. A request whose work grows with the square of its size takes many, and any other a
-/// quarter at most.
+/// The limit for a request's CPU time, in seconds. A request with quadratic cost takes many seconds, and any other takes at most a
+/// quarter of a second.
 const PROCESSOR_MAX: f64 = 1.0;
-/// On a busy machine, a request takes twice as long now and then. An expensive request takes long every time.
+/// On a busy machine, any request occasionally takes twice as long. An expensive request is slow on every attempt.
 const ATTEMPTS: usize = 5;
 
 /// The client that sends the requests.
@@ -122,7 +122,7 @@ impl Siege {
 }
 
 impl Sender for Siege {
-    /// Sends a megabyte of each kind of crowd in every version that is served. An attacker without rights sends the first and the last.
+    /// Sends a megabyte of each kind of crowd in every supported version. An unprivileged attacker sends only the oldest and the newest.
     fn every<R: RequestBody>(&mut self, request: impl Fn(i16, Crowd<'_>) -> R) {
         let mut versions: Vec<_> = self.advertised.take(R::KEY).collect();
         if self.attacker != Attacker::SuperUser && versions.len() > 2 {
@@ -143,7 +143,7 @@ impl Sender for Siege {
     }
 }
 
-/// Encodes a request that is about this long. Returns `None` if the request does not grow with its `size`.
+/// Encodes a request of about this length. Returns `None` if the request does not grow with its `size`.
 fn of_length(bytes: usize, frame: impl Fn(usize) -> Vec<u8>) -> Option<Vec<u8>> {
     let (few, more) = (frame(8).len(), frame(16).len());
     let each = more.checked_sub(few).filter(|each| *each > 0)?;

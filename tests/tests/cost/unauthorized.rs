@@ -43,7 +43,7 @@ impl Prober<'_> {
 impl Sender for Prober<'_> {
     fn every<R: RequestBody<Response: Debug>>(&mut self, request: impl Fn(i16, Crowd<'_>) -> R) {
         let versions = self.advertised.take(R::KEY);
-        // These APIs belong to the login, and the offset of the metadata log in ApiVersions is public.
+        // These APIs are part of authentication, and the metadata log offset in ApiVersions is public.
         if [ApiKey::ApiVersions, ApiKey::SaslHandshake, ApiKey::SaslAuthenticate].contains(&R::KEY)
         {
             return;
@@ -82,7 +82,7 @@ fn address() -> SocketAddr {
     (Ipv4Addr::LOCALHOST, free_port()).into()
 }
 
-/// If no response changes when topics, groups and transactional ids are created, none reveals a name, a count or a setting of them.
+/// If no response changes when topics, groups and transactional ids are created, then no response reveals their names, number or settings.
 #[test]
 fn a_user_without_permissions_cannot_tell_what_exists() {
     let guarded = address();

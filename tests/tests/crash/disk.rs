@@ -32,7 +32,7 @@ fn a_full_disk_stops_only_writes_and_only_until_space_is_freed() {
     broker.stop().expect("a clean shutdown of the same process");
 }
 
-/// Previously, each thread that met the failure waited for itself, until no threads were left.
+/// Previously, each thread that hit the failure deadlocked on itself, until no threads were left.
 #[tokio::test]
 async fn a_failed_write_takes_only_its_log_dir_offline() {
     let Some(disk) = LoopFs::mount_or_skip(192, "the failing write") else { return };
@@ -108,7 +108,7 @@ fn after_a_failed_sync_nothing_is_acknowledged_and_nothing_acknowledged_is_lost(
     let properties = Properties::alone(dir.path());
     let endurance = Endurance::new(properties.address(), "failing").expect("the client");
     let mut strace = Command::new("strace");
-    // Let the first 200 succeed: they create the log directory, its metadata and the topics.
+    // Let the first 200 syncs succeed: they create the log directory, its metadata and the topics.
     let syncs = "fsync,fdatasync,msync,syncfs,sync_file_range";
     // With -D, the broker is the direct child process, and strace runs beside it.
     strace.args(["-D", "-f", "-qq", "-o"]).arg(dir.path().join("strace.log"));

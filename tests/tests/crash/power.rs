@@ -19,7 +19,7 @@ fn nothing_acknowledged_is_lost_when_the_power_is_cut() {
     let mut shipping = endurance.ship().expect("the client starts");
     for cut in 0..CUTS {
         endurance.await_more(300, &mut shipping).expect("records are acknowledged");
-        // The creation of a topic must be durable too once it is acknowledged.
+        // Topic creation must also be durable once it is acknowledged.
         let other =
             Endurance::new(broker.address(), &format!("made-{cut}")).expect("another client");
         other.run("create").expect("another topic");

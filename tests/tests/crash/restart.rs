@@ -1,4 +1,4 @@
-//! Starting after an orderly shutdown, after a crash, with a torn tail, and on a directory that belongs to another cluster or node.
+//! Starting after a clean shutdown, after a crash, with a torn tail, and on a directory that belongs to another cluster or node.
 
 use client::admin::NewTopic;
 use client::producer::Record;
@@ -200,8 +200,8 @@ async fn a_partition_that_could_not_be_opened_is_not_reported_as_unknown() {
     assert_eq!(answer("never", 0).await, ErrorCode::UnknownTopicOrPartition.code());
 }
 
-/// A consumer at the end of a quiet partition sends this request after a restart. Previously, it took the answer "unknown" for a truncated
-/// log, and reset its position to the end, skipping new records.
+/// A consumer at the end of an idle partition sends this request after a restart. Previously, it mistook the response "unknown" for log
+/// truncation, and reset its position to the end, skipping new records.
 #[tokio::test]
 async fn an_epoch_without_records_ends_at_the_log_end_offset() {
     const LATEST: i64 = -1;
@@ -273,7 +273,7 @@ pub(super) fn contents(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     files
 }
 
-/// A broker that was shut down in order, and its settings.
+/// A broker that was shut down cleanly, and its settings.
 fn stopped() -> (Sapwood, Properties) {
     let mut broker = Sapwood::start().expect("a broker");
     let properties = broker.properties().clone();

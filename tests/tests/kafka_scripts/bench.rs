@@ -197,13 +197,13 @@ impl Bench {
         text.replace("{ac}", &self.controller())
     }
 
-    /// The address of the broker's controller. If only the broker's address is known, returns one on which nothing listens.
+    /// The address of the broker's controller. If only the broker's address is known, returns an address that nothing listens on.
     fn controller(&self) -> String {
         self.broker.controller().unwrap_or("127.0.0.1:1").to_owned()
     }
 }
 
-/// Stops the members in order, so that their group is empty at once.
+/// Stops the members cleanly, so that their group becomes empty immediately.
 fn leave(members: &mut Vec<Child>) -> Result<()> {
     members.drain(..).try_for_each(|mut member| member.stop(LIMIT).map(drop))
 }

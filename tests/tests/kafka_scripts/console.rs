@@ -138,7 +138,7 @@ fn a_producer_stopped_by_a_signal_sends_its_unfinished_batches() {
     ] {
         shell.ran(&format!("sapwood topic create {topic} -p 1"));
         let (mut producer, mut input) = shell.start_with_input(line);
-        // The second record does not fit into the first batch, which is sent. Its own batch would wait for the rest of the minute.
+        // The second record does not fit into the first batch, so that batch is sent. The second batch would linger for a minute.
         let record = "x".repeat(10_000);
         write!(input, "{record}\n{record}\n").expect("write to the pipe");
         wait::until("the first record", LIMIT, || (shell.records(topic) == 1).then_some(()))

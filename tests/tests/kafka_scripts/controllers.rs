@@ -1,4 +1,4 @@
-//! Controllers: the requests of administrators that they serve on their own listener, active or not (KIP-919).
+//! The admin requests that controllers, active or not, serve on their own listener (KIP-919).
 
 use crate::stage::Stage;
 use sapwood_tests::process::{Cluster, Properties, free_port, wait};
@@ -44,7 +44,7 @@ fn each_controller_describes_the_cluster_and_forwards_changes_to_the_active_one(
     assert!(!voters(&stage, &asked).contains("\"id\": 103"));
 }
 
-/// Kafka's controllers announce a new address with UpdateRaftVoter (KIP-853). Ours do not have that API, and use another way.
+/// Kafka's controllers announce a new address with UpdateRaftVoter (KIP-853). Ours lack that API, and use a different mechanism.
 #[test]
 fn a_controller_can_restart_with_another_address() {
     let mut cluster = Cluster::of_one().expect("a broker");

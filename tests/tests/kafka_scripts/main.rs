@@ -1,4 +1,4 @@
-//! Kafka's scripts, as provided by this binary, print the same as Apache Kafka's own tools: line by line, and with the same exit code.
+//! Our versions of Kafka's scripts must match Apache Kafka's own tools: the same output, line by line, and the same exit code.
 //!
 //! The command lines are data, one per row: `tests/scripts/kafka-tools/*.txt`. Each file is run twice against one broker, with Kafka's
 //! tools and with ours, under the same names. Everything that it created is deleted in between. The rows are:
@@ -80,7 +80,7 @@ fn install_shims_links_every_script_and_replaces_files_only_if_forced() {
 }
 
 #[test]
-fn a_class_runs_by_its_name_and_outdated_options_get_a_replacement() {
+fn a_class_runs_by_name_and_replacements_for_outdated_options_are_suggested() {
     let dir = TempDir::new().expect("a directory");
     let path = dir.path().display().to_string();
     assert_eq!(says(sapwood(&["install-shims", &path])).2, Some(0));

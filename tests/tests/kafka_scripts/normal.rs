@@ -15,7 +15,7 @@ pub(super) fn of(ran: &Ran) -> Ran {
         // A member id: the client id and a UUID.
         (r"-[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}", "-UUID"),
         (r"directory\.id=[A-Za-z0-9_-]{22}, ", "directory.id=ID, "),
-        // Measurements of the load tools, in their layout. The counts remain.
+        // The measurements that the load tools print. The layout and the counts are still compared.
         (
             r"[0-9]+\.[0-9]{1,6} records/sec \([0-9]+\.[0-9]{2} MB/sec\), [0-9]+\.[0-9]{2} ms avg latency, [0-9]+\.[0-9]{2} ms max latency, [0-9]+ ms 50th, [0-9]+ ms 95th, [0-9]+ ms 99th, [0-9]+ ms 99\.9th\.",
             "RATES.",

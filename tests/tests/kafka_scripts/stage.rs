@@ -1,4 +1,4 @@
-//! A stage: a cluster of several nodes, and both sets of tools, which must print the same.
+//! A stage: a cluster of several nodes, and both sets of tools, whose output must match.
 
 use crate::normal;
 use crate::row::words;

@@ -180,7 +180,7 @@ fn the_principal_of_a_certificate_is_the_same_as_in_kafka() {
     }
 }
 
-/// The Java client took the alert for the length of a response, and ran out of memory.
+/// The Java client used to mistake the alert for the length of a response, and ran out of memory.
 #[test]
 fn plain_text_on_a_tls_listener_gets_no_alert() {
     let (_broker, address) = start(&Authority::new("ours").expect("an authority"), |_| {});

@@ -1,4 +1,4 @@
-//! The controller listener: only the nodes of the cluster may send it their messages.
+//! The controller listener accepts internal messages only from the nodes of the cluster.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -25,7 +25,7 @@ fn await_denial(audit_log: &Path, principal: &str) {
 
 /// Previously, any connection could submit any change of the metadata, such as an ACL that allows everything.
 #[test]
-fn an_anonymous_connection_gets_no_response_to_a_message_of_nodes() {
+fn an_anonymous_connection_gets_no_response_to_an_internal_message() {
     let dir = tempfile::tempdir().expect("a directory");
     let audit_log = dir.path().join("audit.log");
     let broker = Sapwood::start_with(|properties| {
@@ -45,7 +45,7 @@ fn an_anonymous_connection_gets_no_response_to_a_message_of_nodes() {
 }
 
 #[test]
-fn a_certificate_of_the_same_authority_does_not_make_a_node() {
+fn a_certificate_from_the_same_authority_does_not_authorize_a_node() {
     let authority = Authority::new("ours").expect("an authority");
     let [node, eve] = ["node", "eve"].map(|name| authority.sign(name, &["127.0.0.1"]));
     let [node, eve] = [node, eve].map(|signed| text(&signed.expect("a certificate")));

@@ -77,7 +77,7 @@ fn fetch(topics: &[&'static str]) -> FetchRequest {
     FetchRequest::default().with_session_epoch(0).with_topics(topics.iter().map(topic).collect())
 }
 
-/// Previously, the id was authorized and the name was deleted.
+/// Previously, the broker authorized the topic given by id, but deleted the one given by name.
 #[test]
 fn the_id_of_one_topic_does_not_authorize_deleting_another() {
     let stage = Stage::set();
@@ -225,7 +225,7 @@ fn creating_a_topic_and_seeing_its_configuration_need_their_own_permissions() {
     assert_eq!(described.topics[0].error_code, DENIED, "ada may not create it");
 }
 
-/// Old versions cannot encode a string of more than 32,767 bytes. Previously, the connection that should get one was closed.
+/// Old versions cannot encode a string of more than 32,767 bytes. Previously, the broker closed the connection if a response had one.
 #[test]
 fn long_names_do_not_break_the_responses_of_old_versions() {
     let stage = Stage::set();

@@ -13,14 +13,14 @@ use sapwood_tests::process::{Properties, Said, Sapwood, binary, free_port, ran, 
 
 use super::{LIMIT, librdkafka};
 
-/// Runs `sapwood` with these words, and returns its output. It must succeed.
+/// Runs `sapwood` with these arguments, and returns its output. It must succeed.
 fn sapwood(words: &str) -> String {
     let said = Said::by_sapwood(&words.split(' ').collect::<Vec<_>>()).expect("sapwood runs");
     assert_eq!(said.code, Some(0), "{words}: {said:?}");
     said.out
 }
 
-/// Starts the node of a host with its generated file. The host is a loopback address of its own.
+/// Starts a host's node with its generated file. Each host is a separate loopback address.
 fn start(folder: &Path, host: &str, port: u16) -> Sapwood {
     let open = std::iter::repeat_with(free_port).find(|open| *open != port + 1);
     let address = SocketAddr::new(host.parse().expect("an address"), open.expect("a port"));
@@ -100,7 +100,7 @@ fn a_single_host_can_be_joined_by_another() {
     sapwood(&format!("--command-config {}/admin.properties topic create wide -r 2", text(folder)));
 }
 
-/// The service runs as another user than the command.
+/// The service and the command run as different users.
 #[test]
 fn the_group_of_the_service_can_read_the_files_of_a_broker_but_no_other_secrets() {
     const SERVICE: u32 = 10_001;

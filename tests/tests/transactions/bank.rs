@@ -44,7 +44,7 @@ impl Bank {
 async fn teller(number: u64, visitor: Visitor, ledger: TopicName, bank: Arc<Bank>) {
     let mut dice = StdRng::seed_from_u64(number);
     let mut transfers = 0;
-    // A commit is acknowledged before all its markers are written. They must be once the next transaction is committed.
+    // A commit is acknowledged before all its markers are written. They must exist by the time the next transaction commits.
     let mut promised = None;
     while bank.is_open() {
         let options = ProducerOptions {
@@ -105,8 +105,8 @@ fn text(bytes: Option<&[u8]>) -> String {
     String::from_utf8_lossy(bytes.unwrap_or_default()).into_owned()
 }
 
-/// Reads the ledger while it is written, and must see no transfer before its commit was requested. So a transaction that writes what it has
-/// read cannot be part of a cycle in which each has read what another wrote.
+/// Reads the ledger while it is being written, and must not see a transfer before its commit was requested. This rules out cycles of
+/// transactions in which each one has read what another one wrote.
 async fn watch(visitor: Visitor, ledger: TopicName, bank: Arc<Bank>) -> usize {
     let (reset, isolation) = (Some(OffsetAt::Start), Isolation::ReadCommitted);
     let options = ConsumerOptions { reset, isolation, ..ConsumerOptions::default() };

@@ -34,7 +34,7 @@ fn await_commit(producer: &mut RawProducer) {
     wait::until("the markers to be written", LIMIT, is_committed).expect("in time");
 }
 
-/// Settings with which a silent broker is noticed after three seconds.
+/// Settings that detect an unresponsive broker after three seconds.
 fn impatient(_: usize, properties: &mut Properties) {
     properties.set("broker.session.timeout.ms", "3000").set("broker.heartbeat.interval.ms", "500");
 }

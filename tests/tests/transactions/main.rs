@@ -63,7 +63,7 @@ fn each_record_is_copied_once_by_kafkas_own_copier() {
     copied_once(1, |bootstrap| Copiers::who_run(bootstrap, copier));
 }
 
-/// Settings with which a killed member of the consumer protocol is noticed soon.
+/// Settings that quickly detect a killed member of the consumer protocol.
 fn impatient(_: usize, properties: &mut Properties) {
     properties
         .set("group.consumer.session.timeout.ms", "6000")

@@ -1,4 +1,4 @@
-//! Refused records of a transaction: the records that follow them, and records from other clients.
+//! Rejected writes in a transaction: batches that follow a rejected one, and records from other clients.
 
 use protocol::ErrorCode;
 use protocol::messages::InitProducerIdRequest;

@@ -107,7 +107,7 @@ fn a_run_that_only_reads_lasts_from_its_first_read_to_its_last() {
         }
         monitor.tick(seconds(now));
     }
-    assert!(monitor.control.readers.is_raised(), "ten seconds of silence are enough");
+    assert!(monitor.control.readers.is_raised(), "ten idle seconds are enough");
     monitor.close_interval(&mut NoObserver, true).expect("it cannot fail");
     let outcome = monitor.outcome(End::Done);
     assert_eq!((outcome.total.took, outcome.total.stats.read.records), (seconds(7), 2));

@@ -111,7 +111,7 @@ fn refuse<T>(message: &str) -> Result<T, Stop> {
     Err(Stop::Usage(message.into()))
 }
 
-/// Returns the number that an option was given.
+/// Returns the value of a numeric option.
 pub(super) fn number(parsed: &Parsed, option: Opt) -> Result<i64, Stop> {
     Ok(parsed.value(option)?.and_then(|text| text.parse().ok()).unwrap_or(0))
 }

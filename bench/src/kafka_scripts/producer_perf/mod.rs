@@ -29,7 +29,7 @@ pub(super) const SCRIPT: Script = Script {
     run,
 };
 
-/// The maximum number of records that are in flight or not evaluated yet.
+/// The maximum number of records that are in flight or whose results have not been processed yet.
 const UNSETTLED_MAX: usize = 200_000;
 
 fn run(words: Vec<String>) -> ExitCode {
@@ -212,7 +212,7 @@ impl Load {
     }
 }
 
-/// Waits for each record in turn. If a record is settled before an earlier one of another partition, this is noticed a little late.
+/// Waits for each record in turn. A record that completes before an earlier one in another partition is therefore noticed slightly late.
 async fn settle(
     mut sent: mpsc::Receiver<Sent>,
     warmup: u64,

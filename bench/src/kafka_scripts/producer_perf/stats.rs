@@ -50,7 +50,7 @@ impl Stats {
         }
     }
 
-    /// Stops printing intervals. Only the total is printed then.
+    /// Stops printing intervals, so that only the total is printed.
     pub(super) fn silence(&mut self) {
         self.is_quiet = true;
     }

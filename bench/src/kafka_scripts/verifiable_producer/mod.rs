@@ -1,4 +1,4 @@
-//! `kafka-verifiable-producer`: sends whole numbers, and prints a JSON line for each that was acknowledged or failed.
+//! `kafka-verifiable-producer`: sends increasing integers, and prints a JSON line for each acknowledgement or failure.
 
 mod options;
 

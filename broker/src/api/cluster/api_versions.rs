@@ -1,6 +1,6 @@
 //! ApiVersions (key 18): lists the APIs that this broker serves, derived from the table of APIs.
 //!
-//! Produce is advertised from version 0 although it is served from 3: librdkafka derives the supported record format from
+//! Produce is advertised from version 0, although only 3 and later are served: librdkafka derives the supported record format from
 //! the oldest version (KAFKA-18659). An unknown version of ApiVersions is answered in the oldest format, with error 35
 //! and our range (KIP-511; see the dispatcher).
 //!
@@ -79,7 +79,7 @@ fn with_features(response: ApiVersionsResponse, controller: &RaftHost) -> ApiVer
         .with_finalized_features_epoch(epoch)
 }
 
-/// Checks that this is the node that the client expects. The request names both the cluster and the node, or neither.
+/// Checks that the client has reached the node it expects. The request names both the cluster and the node, or neither.
 fn check_expected_node(
     request: &ApiVersionsRequest,
     cluster_id: &str,

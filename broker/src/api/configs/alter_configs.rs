@@ -58,7 +58,7 @@ impl Api for AlterConfigsRequest {
     }
 }
 
-/// Logs, once per request, the obsolete topic keys that it sets: they are accepted but not stored.
+/// Warns, once per request, about obsolete topic keys: they are accepted but not stored.
 pub(in crate::api) fn warn_of_removed_keys<'a>(keys: impl Iterator<Item = &'a str>) {
     let dropped: BTreeSet<&str> =
         keys.filter(|key| alter::is_removed_key(Target::Topic, key)).collect();

@@ -55,7 +55,7 @@ impl Api for ConsumerGroupDescribeRequest {
 fn redact(rights: &Rights, group: &mut DescribedGroup) {
     rights.narrow(&mut group.authorized_operations, ResourceType::Group, &group.group_id);
     let may_see = |member: &Member| {
-        // A member with a pattern names topics only in its assignments.
+        // If a member subscribes by pattern, topic names appear only in its assignments.
         let assigned = [&member.assignment, &member.target_assignment]
             .into_iter()
             .flat_map(|one| &one.topic_partitions);

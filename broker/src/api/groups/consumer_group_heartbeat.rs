@@ -1,8 +1,8 @@
 //! ConsumerGroupHeartbeat (key 68): a member of the consumer protocol reports its subscription and partitions, and receives
 //! its assignment (KIP-848).
 //!
-//! A regular expression subscribes to the topics whose whole name matches and that the member may describe, except internal
-//! topics. It is resolved here, with the member's permissions, when it is new and when topics have been created or deleted.
+//! A regular expression selects the non-internal topics that match it in full and that the member may describe.
+//! It is resolved here, with the member's permissions, whenever it changes or topics are created or deleted.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -41,8 +41,8 @@ fn leaving(member: &MemberIdentity) -> LeavingMember {
     }
 }
 
-/// Before version 3 the response has the error of the one member. A request can fail as a whole,
-/// without any member in the reply (KAFKA-15755).
+/// Before version 3 the response carries the error of its only member. A request can also fail as a
+/// whole, with no member in the reply (KAFKA-15755).
 fn response(version: i16, reply: &LeaveGroupReply) -> LeaveGroupResponse {
     let response = LeaveGroupResponse::default();
     if version >= 3 {

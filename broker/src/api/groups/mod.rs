@@ -96,7 +96,7 @@ fn find<'a>(image: &'a Image, topic: TopicRef<&str>) -> Result<&'a Arc<Topic>, E
     }
 }
 
-/// Copies a string that must outlive the request, since strings of a request keep its whole frame in memory.
+/// Copies a string that must outlive the request. The original would keep the request's whole frame in memory.
 fn copied<T: for<'a> From<&'a str>>(text: &StrBytes) -> T {
     T::from(text.as_str())
 }

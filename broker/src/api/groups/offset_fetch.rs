@@ -342,8 +342,8 @@ mod tests {
         });
     }
 
-    /// A response without partitions and errors means that nothing is committed: kafka-python
-    /// 2.0.2, which uses version 1, then started at the beginning of every partition.
+    /// A response with no partitions and no error means that nothing is committed, so kafka-python
+    /// 2.0.2, which uses version 1, restarted from the beginning of every partition.
     #[test]
     fn a_loading_coordinator_is_reported_in_every_version() {
         let loading = ErrorCode::CoordinatorLoadInProgress;

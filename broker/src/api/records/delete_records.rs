@@ -67,7 +67,7 @@ struct Pending {
 }
 
 impl Pending {
-    /// Returns the result, or `None` if it is still pending; then the signal is parked at the partition.
+    /// Returns the result. If it is still pending, parks the signal on the partition and returns `None`.
     fn outcome(&mut self, signal: &Arc<Signal>) -> Option<Result<Offset, ErrorCode>> {
         let mut partition = match self.hosted.lock() {
             Ok(partition) => partition,
@@ -145,7 +145,7 @@ fn delete(
     let topics = broker.partitions.registry.topics();
     let topic = TopicRef::Name(topic);
     if topics.topic(topic).is_some_and(|topic| !topic.config.cleanup_policy.delete) {
-        // Deleting from a topic that is only compacted would lose values that compaction must keep.
+        // Deleting from a compact-only topic would lose values that compaction must keep.
         return Err(ErrorCode::PolicyViolation);
     }
     let hosted = broker.find(&topics, topic, index)?;

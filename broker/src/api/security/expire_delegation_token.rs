@@ -25,8 +25,8 @@ impl Api for ExpireDelegationTokenRequest {
     }
 }
 
-/// Sets the lifetime of the token with this secret to `period` milliseconds from now, or expires
-/// it. Restricted to its owner, requester and renewers.
+/// Sets the token with this secret to expire `period` milliseconds from now, or expires it at once.
+/// Only its owner, requester and renewers may do this.
 pub(super) fn set_expiry<R: Send + 'static>(
     call: &Call<'_>,
     secret: &[u8],

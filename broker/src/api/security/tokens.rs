@@ -8,7 +8,7 @@ use crate::api::peer::Peer;
 use crate::controller::ChangeToken;
 use crate::node::Broker;
 
-/// Returns whether the client may use delegation tokens: it must be authenticated, and not by such a token.
+/// Returns whether the client may use the delegation token APIs: it must have authenticated, but not with a delegation token.
 pub(super) fn may_use_tokens(peer: &Peer) -> bool {
     peer.is_authenticated()
         && !peer.login.session().is_some_and(|session| session.uses_delegation_token())

@@ -90,7 +90,7 @@ impl Api for CreateTopicsRequest {
     }
 }
 
-/// Removes the configuration of a new topic, unless the client may describe it. It reveals the broker's settings.
+/// Removes the configuration of a new topic, which reveals the broker's settings, unless the client may describe it.
 fn redact(rights: &Rights, topic: &mut CreatableTopicResult) {
     if topic.error_code == 0
         && !rights.may_see(Operation::DescribeConfigs, ResourceType::Topic, &topic.name)

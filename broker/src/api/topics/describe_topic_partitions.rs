@@ -25,7 +25,7 @@ impl Api for DescribeTopicPartitionsRequest {
             |request| &mut request.topics,
             |rights, topic| rights.require(Operation::Describe, ResourceType::Topic, &topic.name),
         );
-        // To the handler, an empty list means all topics.
+        // The handler would interpret an empty list as all topics.
         let are_all_denied = !lists_all && self.topics.is_empty();
         gate.redact(move |rights, response| {
             if are_all_denied {

@@ -24,7 +24,7 @@ impl Api for ElectLeadersRequest {
     errors!(error_code, replica_election_results.partition_result.error_code);
     needs!(Alter on Cluster);
 
-    /// An election is a change, but it has the same result however often it is requested.
+    /// An election changes state, but it is idempotent, so repeated items can be dropped.
     fn deduplicate(&mut self) {
         if let Some(topics) = &mut self.topic_partitions {
             unique_partitions!(topics, (topic).partitions);

@@ -61,7 +61,7 @@ impl Api for MetadataRequest {
                 },
             );
         }
-        // In version 0, an empty list means all topics to the handler.
+        // In version 0, the handler would interpret an empty list as all topics.
         let are_all_denied = !lists_all && named(self, gate.version).is_none();
         gate.redact(move |rights, response| {
             let may_see =
@@ -193,8 +193,8 @@ fn to_response(
     response
 }
 
-/// Responds like the controllers, which have fenced this broker, so that the client asks another one for the new leaders.
-/// A partition without other in-sync replicas has no new leader: a client that asks only for those is not redirected.
+/// Reports this broker as fenced, as the controllers would, so that the client asks another broker for the new leaders. A
+/// partition with no other in-sync replica has no new leader, so a client that asks only for such partitions is not redirected.
 fn redirect_clients(me: BrokerId, response: &mut MetadataResponse) {
     let partitions = response.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
     let mut is_replaced = false;

@@ -31,7 +31,7 @@ impl Api for AddOffsetsToTxnRequest {
             let added = broker.coordinators.transactions.ask(addition(&request, partition));
             return Stage::waiting(async move { respond(added.await) });
         }
-        // A client that has committed nothing yet has not looked for the group's coordinator, which would have created the topic.
+        // The topic may not exist yet: FindCoordinator creates it, and a client that has never committed has not sent that request.
         Stage::running(async move {
             broker.auto_create(vec![CoordinatorKind::Group.topic()]).await;
             match offsets_partition(&broker, &request) {

@@ -172,8 +172,8 @@ fn to_response(
     AddPartitionsToTxnResponse::default().with_results_by_topic_v3_and_below(results(topics, code))
 }
 
-/// Handles a request from another broker. The coordinator gets it at once: its reply may wait for
-/// markers, but the requests behind it must not wait.
+/// Handles a request from another broker, and passes it to the coordinator at once. The reply may
+/// wait for markers, but must not hold up later requests.
 fn handle_inter_broker(
     broker: &Broker,
     asked: AddPartitionsToTxnTransaction,

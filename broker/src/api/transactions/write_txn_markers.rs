@@ -49,7 +49,7 @@ impl Api for WriteTxnMarkersRequest {
         }
     }
 
-    /// Brokers write markers to end transactions. Administrators do it for hanging transactions (KIP-664).
+    /// Brokers write markers to end transactions. Administrators write them to abort hanging transactions (KIP-664).
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
         gate.rights.require_or_cluster(
             Operation::ClusterAction,

@@ -29,7 +29,7 @@ const TABLES: &[&[Script]] = &[SCRIPTS, bench::kafka_scripts::SCRIPTS, OURS];
 const OURS: &[Script] =
     &[dump_log::SCRIPT, storage_tool::SCRIPT, server_start::SCRIPT, server_stop::SCRIPT];
 
-/// Runs the script that this process was called as, if there is one with that name.
+/// Runs the script whose name this process was invoked with, if there is one.
 pub fn called() -> Option<ExitCode> {
     let mut words = std::env::args_os();
     let name = script_name(&words.next()?)?;

@@ -94,7 +94,7 @@ fn daemon(line: &Arguments) -> io::Result<()> {
         command.args(["--override", pair]);
     }
     command.stdin(Stdio::null()).stdout(out.try_clone()?).stderr(out);
-    // In its own group, the broker does not end with this shell.
+    // A separate process group keeps the broker running when the shell exits.
     command.process_group(0).spawn().map(drop)
 }
 

@@ -94,7 +94,7 @@ impl Selection {
         chosen
     }
 
-    /// Returns whether this broker is selected. A broker whose configuration file is missing or invalid is not.
+    /// Returns whether this broker is selected. Returns `false` if its configuration file is missing or invalid.
     fn selects(&self, broker: &Process) -> bool {
         if *self == Self::default() {
             return true;

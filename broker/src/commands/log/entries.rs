@@ -1,4 +1,4 @@
-//! The entries of an index file, as they are.
+//! The raw entries of an index file.
 
 use std::io;
 use std::path::Path;

@@ -27,7 +27,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn leap_days_and_years_before_1970_are_right() {
+    fn leap_days_and_years_before_1970_are_correct() {
         assert_eq!(utc(TimestampMs(0)), "1970-01-01T00:00:00.000Z");
         assert_eq!(utc(TimestampMs(951_782_400_123)), "2000-02-29T00:00:00.123Z");
         assert_eq!(utc(TimestampMs(1_709_251_199_999)), "2024-02-29T23:59:59.999Z");

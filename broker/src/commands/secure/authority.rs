@@ -18,8 +18,8 @@ pub(super) struct Authority {
 }
 
 impl Authority {
-    /// Creates an authority with a new key, or with the key of an earlier one as PEM. The name is always the same, so the earlier
-    /// certificate also verifies what this authority signs.
+    /// Creates an authority with a new key, or with an existing key in PEM format. The name is always the same, so the
+    /// existing CA certificate also verifies the certificates that this authority signs.
     pub(super) fn new(key: Option<&str>) -> Result<Self, Error> {
         let mut params = params("sapwood authority", &[])?;
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -30,7 +30,7 @@ impl Authority {
         Ok(Self { certificate, issuer: Issuer::new(params, key) })
     }
 
-    /// Returns the certificate with which others can trust this authority, as PEM.
+    /// Returns the CA certificate for clients and brokers to trust, as PEM.
     pub(super) fn certificate(&self) -> String {
         self.certificate.clone()
     }

@@ -79,7 +79,7 @@ impl<'a> ClusterSettings<'a> {
             true => format!("SASL_SSL://{host}:{port},CONTROLLER://{host}:{controllers}"),
             false => format!("SASL_SSL://{host}:{port}"),
         };
-        // Without a host, the broker listens on all interfaces of IPv4.
+        // Without a host, the broker listens on all IPv4 interfaces.
         let all = if host.contains(':') { "[::]" } else { "" };
         let roles = if is_controller { "broker,controller" } else { "broker" };
         let mut lines = format!(
@@ -171,7 +171,7 @@ impl<'a> ClusterSettings<'a> {
     }
 }
 
-/// Formats a host for use before a port: an IPv6 address contains colons itself.
+/// Formats a host for use in `host:port`. An IPv6 address needs brackets, because it contains colons.
 fn in_url(host: &str) -> String {
     if host.contains(':') { format!("[{host}]") } else { host.to_owned() }
 }

@@ -7,7 +7,7 @@ use crate::config::value::{Count, Ms, Secret};
 use super::reasons::NO_TASK_DELAY;
 
 section! {
-    /// A delegation token lets a client authenticate as a certain user for a limited time, with SCRAM (KIP-48), so that a job on many
+    /// A delegation token lets a client authenticate as a given user for a limited time, with SCRAM (KIP-48), so that a job on many
     /// machines does not need the user's password. `kafka-delegation-tokens.sh` creates tokens.
     Delegation, "Delegation tokens";
 

@@ -16,7 +16,7 @@ section! {
     log_dir: Option<Vec<String>> = "log.dir", null, Check::NotEmpty, READ_ONLY;
     /// The directories for partitions, as a comma-separated list. A new partition is created in the directory with the fewest partitions.
     /// If neither `log.dirs` nor `log.dir` is set, the directory is `$XDG_DATA_HOME/sapwood` or `~/.local/share/sapwood`, and
-    /// `/var/lib/sapwood` for a service without a home directory. It is never a temporary directory, which is Kafka's default.
+    /// `/var/lib/sapwood` for a service without a home directory. Unlike in Kafka, the default is never a temporary directory.
     log_dirs: Option<Vec<String>> = "log.dirs", null, Check::Distinct, READ_ONLY;
     /// The maximum size of a segment, in bytes.
     segment_bytes: Count<i32> = "log.segment.bytes", "1073741824", at_least(1_048_576), CLUSTER_WIDE;
@@ -30,8 +30,8 @@ section! {
     roll_jitter_ms: Option<i64> = "log.roll.jitter.ms", null, at_least(0), CLUSTER_WIDE;
     /// The maximum random time that is subtracted from `log.roll.ms`, in hours, if `log.roll.jitter.ms` is not set.
     roll_jitter_hours: i32 = "log.roll.jitter.hours", "0", at_least(0), READ_ONLY;
-    /// The time that records are kept, in milliseconds; −1 for no limit. A segment is deleted when its newest record exceeds it. If it is
-    /// not set, `log.retention.minutes` is used, or else `log.retention.hours`.
+    /// The time that records are kept, in milliseconds; −1 for no limit. A segment is deleted once its newest record is older. If it is not
+    /// set, `log.retention.minutes` is used, or else `log.retention.hours`.
     retention_ms: Option<i64> = "log.retention.ms", null, at_least(-1), CLUSTER_WIDE;
     /// The time that records are kept, in minutes, if `log.retention.ms` is not set.
     retention_minutes: Option<i32> = "log.retention.minutes", null, at_least(-1), READ_ONLY;
@@ -78,12 +78,12 @@ section! {
     /// acknowledged when all in-sync replicas have them, as in Kafka: a power failure that hits all of these replicas at once can lose
     /// acknowledged records. Sapwood-specific.
     write_caching: bool = "log.write.caching", "false", Check::Any, CLUSTER_WIDE;
-    /// The number of records after which Kafka flushes a partition. Sapwood flushes every half second instead; with `log.write.caching`,
-    /// only if this key or `log.flush.interval.ms` is set.
+    /// The number of records after which Kafka flushes a partition. Sapwood flushes every half second instead; with `log.write.caching`, it
+    /// does so only if this key or `log.flush.interval.ms` is set.
     flush_interval_messages: i64 = "log.flush.interval.messages", "9223372036854775807", at_least(1), CLUSTER_WIDE;
     /// The time after which Kafka flushes a partition, in milliseconds. Sapwood flushes every half second instead; with
-    /// `log.write.caching`, only if this key or `log.flush.interval.messages` is set. If it is not set, `log.flush.scheduler.interval.ms`
-    /// is used.
+    /// `log.write.caching`, it does so only if this key or `log.flush.interval.messages` is set. If it is not set,
+    /// `log.flush.scheduler.interval.ms` is used.
     flush_interval_ms: Option<i64> = "log.flush.interval.ms", null, at_least(0), CLUSTER_WIDE;
     /// The value of `log.flush.interval.ms` if that is not set, in milliseconds.
     flush_scheduler_interval_ms: i64 = "log.flush.scheduler.interval.ms", "9223372036854775807", at_least(1), READ_ONLY;

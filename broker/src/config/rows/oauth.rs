@@ -34,8 +34,8 @@ section! {
     sasl_oauthbearer_clock_skew_seconds: i32 = "sasl.oauthbearer.clock.skew.seconds", "30", Check::Any, READ_ONLY;
     /// The claim that contains the user name.
     sasl_oauthbearer_sub_claim_name: String = "sasl.oauthbearer.sub.claim.name", "sub", Check::NotEmpty, READ_ONLY;
-    /// The URL from which this broker gets its own tokens for other brokers: `https://…`, or `file://…` for a file that another program
-    /// keeps up to date.
+    /// The URL from which this broker gets the tokens that it presents to other brokers: `https://…`, or `file://…` for a file that another
+    /// program keeps up to date.
     sasl_oauthbearer_token_endpoint_url: Option<String> = "sasl.oauthbearer.token.endpoint.url", null, Check::NotEmpty, READ_ONLY;
     /// The client ID of this broker at the provider.
     sasl_oauthbearer_client_credentials_client_id: Option<String> = "sasl.oauthbearer.client.credentials.client.id", null, Check::Any, READ_ONLY;
@@ -45,7 +45,7 @@ section! {
     sasl_oauthbearer_scope: Option<String> = "sasl.oauthbearer.scope", null, Check::Any, READ_ONLY;
 
     no_effect {
-        /// The class that validates credentials. Files for Kafka set it to the class that validates tokens with a provider's keys.
+        /// The class that validates credentials. Kafka configurations set it to the class that validates tokens with a provider's keys.
         "sasl.server.callback.handler.class": Class = null, Check::OneOf(VALIDATORS), READ_ONLY, BUILT_IN_VALIDATOR;
     }
 }

@@ -17,7 +17,7 @@ section! {
 
     /// The time after which a follower that has not caught up with the leader is removed from the in-sync replicas, in milliseconds.
     replica_lag_time_max: Ms<i64> = "replica.lag.time.max.ms", "30000", at_least(1), READ_ONLY;
-    /// The maximum time that a leader lets a follower wait for new records, in milliseconds.
+    /// The maximum time that a follower's fetch request waits at the leader for new records, in milliseconds.
     replica_fetch_wait_max: Ms<i32> = "replica.fetch.wait.max.ms", "500", at_least(1), READ_ONLY;
     /// The maximum size of the records that a follower fetches from one partition per request, in bytes.
     replica_fetch_max_bytes: Count<i32> = "replica.fetch.max.bytes", "1048576", at_least(0), READ_ONLY;

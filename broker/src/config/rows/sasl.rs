@@ -9,15 +9,15 @@ section! {
     /// `SCRAM-SHA-512` are created with `sapwood user create`, and can also authenticate with `PLAIN`. Further users for `PLAIN` are set in
     /// the configuration, as in Kafka: `listener.name.<name>.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule
     /// required username="broker" password="…" user_broker="…" user_ada="…";`, with the listener's name in lower case. `username` and
-    /// `password` are the credentials of this broker for other brokers. [Security](security.md#logins) has an example.
+    /// `password` are the credentials that this broker presents to other brokers. [Security](security.md#logins) has an example.
     Sasl, "SASL authentication";
 
     /// The enabled mechanisms: `PLAIN`, `SCRAM-SHA-256`, `SCRAM-SHA-512`, `OAUTHBEARER`, and, in builds with Kerberos, `GSSAPI`, which is
     /// Kafka's default.
     sasl_enabled_mechanisms: Vec<String> = "sasl.enabled.mechanisms", "GSSAPI", Check::Any, READ_ONLY;
     /// The time after which clients must reauthenticate, in milliseconds; 0 for no limit. Clients that support it do so automatically
-    /// (KIP-368); others are disconnected. If the time is set, the session of a client with a token ends when the token expires, if that is
-    /// earlier. `<mechanism>.connections.max.reauth.ms` applies to one mechanism.
+    /// (KIP-368); others are disconnected. A session that uses a token ends when the token expires, at the latest.
+    /// `<mechanism>.connections.max.reauth.ms` applies to one mechanism.
     connections_max_reauth: Ms<i64> = "connections.max.reauth.ms", "0", Check::Any, READ_ONLY;
     /// Users and passwords, in the format of Java's login modules. It is set for a listener and a mechanism:
     /// `listener.name.<name>.<mechanism>.sasl.jaas.config`.

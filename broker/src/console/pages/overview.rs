@@ -15,7 +15,7 @@ use crate::console::transactions::blocking_transactions;
 use crate::node::Broker;
 use crate::node::disk_space::space;
 
-/// The maximum number of topics and groups. Their own pages show all of them.
+/// The maximum number of topics and of groups in the overview. Their own pages show all of them.
 const SHOWN: usize = 10;
 
 pub(super) async fn page(State(console): State<Console>) -> Response {

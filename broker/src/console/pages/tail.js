@@ -1,8 +1,8 @@
-// Keeps the newest records of a topic coming. Everything is put in as text, so a record cannot be more than text.
+// Streams the newest records of a topic into the page. Everything is inserted as text, so a record cannot inject markup.
 "use strict";
 (() => {
   const ROWS_MAX = 200;
-  // A longer address is refused. Then what came meanwhile is left out.
+  // A longer URL would be rejected. Above this length the positions are omitted, and records written in the meantime are skipped.
   const SHOWN_MAX = 16000;
   const table = document.querySelector("table[data-tail]");
   const button = document.querySelector("button[data-tail]");
@@ -60,7 +60,7 @@
     };
   };
 
-  // A page that nobody sees gives its connection back: a browser has six for all pages of a broker.
+  // A hidden page releases its connection: a browser allows only six per broker, across all of its pages.
   document.addEventListener("visibilitychange", () => {
     if (document.hidden && source) {
       stop("paused in the background");

@@ -2,7 +2,7 @@
 //!
 //! Each event contains the records since the last one. If there are more than a person can read, some are skipped, and the
 //! event says how many. Nothing is buffered for slow clients: the next read follows when the last event has been sent.
-//! The id of an event holds the positions after it, so that a browser that reconnects continues where it was.
+//! The id of an event holds the positions after it, so that a browser that reconnects resumes where it left off.
 
 use std::convert::Infallible;
 use std::sync::Arc;

@@ -69,7 +69,7 @@ pub struct ActiveController<T> {
 pub struct LogSpace {
     /// The bytes preallocated after the end of the log.
     pub room: u64,
-    /// The part of them that is reserved for requests that must succeed on a full disk.
+    /// The number of those bytes that are reserved for requests that must succeed on a full disk.
     pub headroom: u64,
 }
 
@@ -87,7 +87,7 @@ pub struct Proposal {
 #[derive(Debug)]
 struct Decided<T> {
     entries: Entries,
-    /// The clients that still wait, with their deadlines.
+    /// The clients that are still waiting, with their deadlines.
     asked: BTreeMap<Ticket, (Instant, T)>,
     answers: Vec<Answer>,
     may_use_headroom: bool,
@@ -235,8 +235,8 @@ impl Proposal {
         self.entries.iter().map(|entry| entry.len() as u64 + FRAMING_BYTES).sum()
     }
 
-    /// Returns whether the log has room for the proposal. A full disk rejects requests that grow the cluster, before
-    /// any part of them is written.
+    /// Returns whether the log has room for the proposal. On a full disk, requests that grow the cluster are rejected
+    /// before any part of them is written.
     pub fn fits(&self, space: LogSpace) -> bool {
         let kept = if self.may_use_headroom { FRAMING_BYTES } else { space.headroom / 2 };
         space.room >= self.bytes() + kept

@@ -195,7 +195,7 @@ fn fence(harness: &mut Harness, id: i32) {
     harness.leaders_react();
 }
 
-/// Regression: three brokers lost power and two returned. The ISR had shrunk to the third, though no leader had written without them.
+/// Regression: three brokers lost power and two returned. The ISR had shrunk to the third, although the two had missed no writes.
 #[test]
 fn when_all_replicas_fail_at_once_the_first_to_return_leads() {
     let mut harness = Harness::with_brokers(&[1, 2, 3]);
@@ -294,7 +294,7 @@ fn elect_preferred(harness: &mut Harness) -> Result<(), Refusal> {
     harness.ask(ElectLeaders { unclean: false, partitions }).remove(0).outcome
 }
 
-/// `replicas` are those that have reported their log ends, best first.
+/// `replicas` lists the replicas that have reported their log end offsets, best first.
 fn elect_unclean(
     harness: &mut Harness,
     replicas: &[i32],
@@ -377,7 +377,7 @@ fn reassign_with(
     harness.ask(AlterReassignments { partitions: vec![one], may_change_factor }).remove(0)
 }
 
-/// Returns three brokers, and a topic that only broker 1 has a replica of.
+/// Returns three brokers, and a topic whose only replica is on broker 1.
 fn kept_by_1() -> Harness {
     let mut harness = Harness::with_brokers(&[1, 2, 3]);
     let mut topic = harness.new_topic("logs", -1, -1);

@@ -161,7 +161,7 @@ fn a_commit_is_answered_once_it_is_on_disk_and_survives_a_change_of_leader() {
     assert_eq!(outcomes(&driver.ask(fetch())), [(ErrorCode::None, 5)]);
 }
 
-/// The client had timed out and aborted. Its offsets came after the marker, and began a transaction that never ended:
+/// Regression: a client timed out and aborted. Its offsets arrived after the marker, and began a transaction that never ended:
 /// readers of committed offsets waited forever.
 #[test]
 fn offsets_are_not_staged_in_a_transaction_that_may_have_ended_since_it_was_verified() {

@@ -3,7 +3,7 @@
 //! | | |
 //! |---|---|
 //! | `uniform` | gives members equal numbers of partitions, and moves as few as possible |
-//! | `range` | gives each member consecutive partitions, the same ones in all topics with the same subscribers, as joins require |
+//! | `range` | gives each member consecutive partitions, co-partitioned across topics with the same subscribers, as stream joins require |
 //!
 //! Where several members qualify, `uniform` prefers one in the rack of a replica (KIP-881), and spreads each topic.
 
@@ -100,14 +100,14 @@ fn kept(subscribers: &[Subscriber<'_>], topic_racks: &TopicRacks) -> Vec<Partiti
     shares.collect()
 }
 
-/// The members that a partition may be taken from. They have at least two partitions more than another subscriber.
+/// The members that may lose a partition. Each has at least two more partitions than some other subscriber.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Donors {
     /// No member: only partitions without an owner are assigned.
     None,
     /// Only the members that have the most partitions of all subscribers.
     MostLoaded,
-    /// All members that have two partitions more than another subscriber.
+    /// All members that have at least two more partitions than some other subscriber.
     Overloaded,
 }
 

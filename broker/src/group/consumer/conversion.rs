@@ -97,7 +97,7 @@ impl ConsumerGroup {
     }
 
     /// Returns the classic group that results when `request` joins, or `None` if the group keeps its protocol. The joining member becomes
-    /// the leader: if this coordinator fails, that member joins the next one, and is told to assign.
+    /// the leader: if this coordinator fails, it rejoins at the next coordinator, and is told to compute the assignment.
     fn as_classic(
         &self,
         config: &GroupConfig,

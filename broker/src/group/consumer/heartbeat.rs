@@ -135,7 +135,7 @@ pub(super) fn no_such_group(id: &GroupId) -> Refused {
     Refused { error: ErrorCode::GroupIdNotFound, message }
 }
 
-/// The client rejoins after this error. GROUP_ID_NOT_FOUND would be fatal, but the group may only have been converted, or have expired.
+/// The client rejoins after this error. GROUP_ID_NOT_FOUND would be fatal, although the group may merely have been converted or expired.
 pub(super) fn no_such_member(id: &MemberId) -> Refused {
     let message = format!("Unknown member {id}: it must rejoin.");
     Refused { error: ErrorCode::UnknownMemberId, message }
@@ -286,7 +286,7 @@ fn stale_pattern(
 }
 
 impl ConsumerHeartbeat {
-    /// Returns whether the request has all fields, as after an error. Then the response has all fields, too.
+    /// Returns whether this is a full request, which clients send after an error. A full request gets a full response.
     fn is_full(&self) -> bool {
         let has_all_fields =
             self.rebalance_timeout.is_some() && self.topics.is_some() && self.owned.is_some();

@@ -65,7 +65,7 @@ impl Coordinator {
         Ok(ConsumerHeartbeatReply { member_id, epoch, assigned: None, stale_pattern: None })
     }
 
-    /// Removes a member that was silent, or has not revoked its partitions, for too long. Returns whether there is such a member.
+    /// Removes a member whose session has expired, or that has not revoked its partitions in time. Returns whether the member existed.
     pub(in crate::group) fn expire_consumer(
         &mut self,
         id: &GroupId,

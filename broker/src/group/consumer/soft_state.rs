@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::group::ids::MemberId;
 use crate::metadata::Image;
 
-/// The metadata that a group has seen last, and the members that may not know their assignments.
+/// The metadata that a group last saw, and the members that may not know their assignments.
 #[derive(Debug, Default)]
 pub(in crate::group) struct SoftState {
     pub(super) image: Arc<Image>,

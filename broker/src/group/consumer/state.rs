@@ -1,4 +1,4 @@
-//! The state of a group of the consumer protocol. It follows from the records.
+//! The state of a group of the consumer protocol. It is derived from the records.
 
 /// The state of a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -16,7 +16,7 @@ pub enum ConsumerGroupState {
 }
 
 impl ConsumerGroupState {
-    /// Returns Kafka's name of the state, as used in responses.
+    /// Returns Kafka's name for the state, as used in responses.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Empty => "Empty",

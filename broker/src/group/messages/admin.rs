@@ -104,7 +104,7 @@ pub struct ListedGroup {
     pub group: GroupId,
     /// The protocol type; empty if the group never had members.
     pub protocol_type: Arc<str>,
-    /// Kafka's name of the group's state.
+    /// Kafka's name for the group's state.
     pub state: &'static str,
     /// The type of the group, as in ListGroups: `classic` or `consumer`.
     pub kind: &'static str,

@@ -28,7 +28,7 @@ pub struct JoinGroup {
     pub session_timeout: Duration,
     /// The rebalance timeout: the others wait this long for the member. Version 0 uses the session timeout.
     pub rebalance_timeout: Duration,
-    /// `consumer`, `connect`…: all members of a group have the same.
+    /// `consumer`, `connect`…: the same for all members of a group.
     pub protocol_type: Arc<str>,
     /// The assignors that the member supports, best first, each with the member's subscription for it.
     pub protocols: Vec<Protocol>,

@@ -113,7 +113,7 @@ pub struct EndStaged {
     pub producer: Producer,
     /// The marker, with the outcome.
     pub marker: EndTransactionMarker,
-    /// True if the offsets were staged under the previous epoch: those under this one belong to a later transaction.
+    /// True if the offsets were staged under the previous epoch: offsets under the marker's epoch belong to a later transaction.
     pub bumps_epoch: bool,
 }
 

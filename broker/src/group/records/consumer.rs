@@ -1,4 +1,4 @@
-//! The records of a group of the consumer protocol (KIP-848). Each fact has its own record, so that a change of one member is small.
+//! The records of a group of the consumer protocol (KIP-848). Each fact has its own record, so a change to one member writes little.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -217,7 +217,7 @@ impl Fact {
     }
 }
 
-/// Returns the maximum size of encoded partitions: each one takes little, but a topic id is added for each topic.
+/// Returns the maximum size of encoded partitions: a few bytes per partition, plus one topic id per topic.
 fn size_of<'a>(partitions: impl Iterator<Item = &'a TopicIdPartition>) -> usize {
     let (mut size, mut topic) = (8, None);
     for (of, _) in partitions {

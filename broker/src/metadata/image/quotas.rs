@@ -30,7 +30,7 @@ impl Quotas {
         self.0.iter()
     }
 
-    /// Returns the quota that applies to a client of a user, and the entity that shares it. The most specific quota
+    /// Returns the quota for a user and client id, and the entity whose clients share it. The most specific quota
     /// takes precedence, and users take precedence over clients (KIP-55).
     pub fn find(&self, key: QuotaKey, user: &str, client: &str) -> Option<(Quota, QuotaEntity)> {
         if self.is_empty() {

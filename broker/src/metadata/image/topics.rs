@@ -179,7 +179,7 @@ pub struct Partition {
 
 impl Partition {
     /// Returns the number of replicas without those that are being added. It caps `min.insync.replicas`:
-    /// otherwise a partition that gets more replicas could not be written to until they have copied it.
+    /// otherwise a partition that gets more replicas could not be written to until they have caught up.
     pub fn settled_replicas(&self) -> usize {
         self.replicas.len().saturating_sub(self.reassignment.adding.len())
     }

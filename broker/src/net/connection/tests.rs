@@ -14,7 +14,7 @@ use crate::net::permit::{ConnectionCounts, ConnectionLimits};
 use crate::net::scheduler::FairScheduler;
 use crate::platform::watch;
 
-/// Answers each request with itself, in the way that its first byte selects.
+/// Echoes each request. The first byte of the request selects how the response is delivered.
 struct Echo {
     /// The signals that the waiting requests need.
     awaited: Vec<oneshot::Receiver<()>>,
@@ -85,14 +85,14 @@ impl Served {
     async fn send(&mut self, requests: &[&str]) {
         for request in requests {
             let len = u32::try_from(request.len()).expect("short");
-            self.client.write_all(&len.to_be_bytes()).await.expect("it reads");
-            self.client.write_all(request.as_bytes()).await.expect("it reads");
+            self.client.write_all(&len.to_be_bytes()).await.expect("the broker is reading");
+            self.client.write_all(request.as_bytes()).await.expect("the broker is reading");
         }
     }
 
     async fn receives(&mut self, responses: &str) {
         let mut received = vec![0; responses.len()];
-        self.client.read_exact(&mut received).await.expect("it answers");
+        self.client.read_exact(&mut received).await.expect("the broker responds");
         assert_eq!(String::from_utf8_lossy(&received), responses);
     }
 }
@@ -104,8 +104,8 @@ async fn responses_are_sent_in_the_order_of_their_requests() {
     let mut served = serve(LENIENT, 100, vec![first, second]);
     served.send(&["a", "w1", "w2", "n", "r", "b", "c", "never read"]).await;
     served.receives("a").await;
-    tell_second.send(()).expect("it waits");
-    tell_first.send(()).expect("it waits");
+    tell_second.send(()).expect("the request is waiting");
+    tell_first.send(()).expect("the request is waiting");
     served.receives("w1w2rb").await;
     assert!(matches!(served.closed.await, Ok(Closed::Refused(why)) if why == "closed on request"));
 }
@@ -130,12 +130,12 @@ async fn a_partial_request_may_take_its_time_unless_slots_run_out() {
         let mut served = serve(limits, slots, Vec::new());
         served.send(&["a"]).await;
         served.receives("a").await;
-        served.client.write_all(&[0, 0, 0, 2, b'b']).await.expect("it reads");
+        served.client.write_all(&[0, 0, 0, 2, b'b']).await.expect("the broker is reading");
         if is_closed {
             assert!(matches!(served.closed.await, Ok(Closed::Stalled)));
         } else {
             tokio::time::sleep(SHORT * 4).await;
-            served.client.write_all(b"c").await.expect("it still reads");
+            served.client.write_all(b"c").await.expect("the broker is still reading");
             served.receives("bc").await;
         }
     }

@@ -9,7 +9,7 @@ use storage::checkpoint::Checkpoint;
 use super::{Dir, FoundLog, Logs};
 use crate::node::checkpoint_offsets::CheckpointOffsets;
 
-/// The order of writing. The log start comes first: without it, deleted records below the recovery point would count as lost.
+/// The write order. The log start offset comes first: without it, deleted records below the recovery point would count as lost.
 const ORDER: [Checkpoint; 4] = [
     Checkpoint::LogStart,
     Checkpoint::RecoveryPoint,
@@ -66,7 +66,7 @@ impl Logs {
         Ok(())
     }
 
-    /// Requests that the checkpoints of a dir are written soon, because a leader waits until a log start offset is on disk.
+    /// Requests an early write of a dir's checkpoints, because a leader is waiting for a log start offset to reach the disk.
     pub(crate) fn want_checkpoints(&self, log_dir: usize) {
         self.dirs[log_dir].checkpoints_wanted.notify_one();
     }
@@ -109,8 +109,8 @@ impl Logs {
         self.dirs[number].points.lock().cleaner.get(id).copied().unwrap_or(Offset::ZERO)
     }
 
-    /// Records that a log is clean up to `point`. Must be called under the log's lock, so that it does not apply
-    /// to a later log with the same name. It survives a restart once [`Logs::write_cleaner_points`] was called.
+    /// Records that a log is clean up to `point`. Must be called under the log's lock, so that the point cannot apply to
+    /// a later log with the same name. The point becomes durable with the next call to [`Logs::write_cleaner_points`].
     pub(crate) fn note_cleaner_point(&self, number: usize, id: &TopicPartition, point: Offset) {
         self.dirs[number].points.lock().cleaner.insert(id.clone(), point);
     }

@@ -1,4 +1,4 @@
-//! Losses: the evidence by which a broker notices that a log dir or a directory is not as it left it.
+//! Loss detection: how a broker notices that a log dir or a partition directory has changed since it last used it.
 //!
 //! | accident | evidence |
 //! |---|---|
@@ -19,8 +19,8 @@ use tracing::debug;
 use super::{Logs, LogsError};
 
 impl Logs {
-    /// Compares the dirs with what this broker left behind, and records in each of them which dirs belong together, so that a later start
-    /// notices a missing one. `has_replicas` is true if the metadata names any replica on this broker. If not, a new dir lacks nothing.
+    /// Compares the dirs with their last known state, and records in each one which dirs belong together, so that a later start notices
+    /// a missing one. `has_replicas` is true if the metadata assigns this broker any replica. If not, an empty dir is not a loss.
     pub(crate) fn note_siblings(
         &mut self,
         metadata_log_dir: &Path,
@@ -39,7 +39,7 @@ impl Logs {
         };
         self.dir_freshness = self.dirs().zip(&stored).map(freshness).collect::<Result<_, _>>()?;
         self.note_process(process, |freshness| freshness)?;
-        // The loss is on record now, and must not be found again once the replicas have caught up.
+        // The loss is now recorded, and must not be detected again once the replicas have caught up.
         for (dir, own) in self.dirs().zip(&stored) {
             if own.of(dir) < known.of(dir) {
                 known = dir.next_generation(known)?;
@@ -70,7 +70,7 @@ impl Logs {
         each.try_for_each(|(dir, known)| dir.note_process(process, freshness(*known)))
     }
 
-    /// Begins the next generation of a dir, if it has siblings that can remember it. Blocks.
+    /// Begins the next generation of a dir, if it has sibling dirs that can record the generation. Blocks.
     pub(crate) fn next_generation(&self, log_dir: usize) {
         let dir = self.dir(log_dir);
         if self.dirs.len() == 1 || dir.health().failure().is_some() {
@@ -85,7 +85,7 @@ impl Logs {
         }
     }
 
-    /// Makes every earlier copy of a dir recognizable. In the second round, each dir stores the others' results of the first.
+    /// Makes every earlier copy of a dir detectable as outdated. In round two, each dir stores the others' generations from round one.
     pub(crate) fn outdate_copies(&self) {
         let all = 0..self.dirs.len();
         all.clone().chain(all).for_each(|log_dir| self.next_generation(log_dir));

@@ -31,8 +31,8 @@ pub(crate) struct Logs {
     dir_freshness: Vec<Freshness>,
     /// The generations that the dirs have made durable.
     generations: Mutex<Generations>,
-    /// The logs that were found but could not be opened. Their files and checkpoints are left alone until
-    /// they can be: a new log in their place would start at 0, and its readers would lose their positions.
+    /// The logs that were found but could not be opened. Their files and checkpoints are left alone until a
+    /// retry succeeds: a new log in their place would start at 0, and its readers would lose their positions.
     unopened: Mutex<BTreeMap<TopicPartition, Unopened>>,
 }
 
@@ -66,7 +66,7 @@ pub(crate) struct FoundLog {
 }
 
 impl Logs {
-    /// Opens the log dirs. All that belong to a cluster must belong to the same one. `has_metadata` is true if its metadata log exists.
+    /// Opens the log dirs, which must not belong to different clusters. `has_metadata` is true if this node's metadata log exists.
     pub(crate) fn open(
         platform: &Platform,
         paths: &[PathBuf],
@@ -127,8 +127,8 @@ impl Logs {
         &self.dirs[number].dir
     }
 
-    /// Returns every partition in the dirs. Finishes the deletion of directories that was interrupted when the broker stopped. A
-    /// partition in two dirs is an error, unless one of them was restored from an older copy: the directory there is set aside.
+    /// Returns every partition in the dirs, and finishes any deletions that were interrupted when the broker stopped. A partition
+    /// in two dirs is an error, unless one dir was restored from an older copy: then the directory in that dir is set aside.
     pub(crate) fn find(&self, random: &Random) -> io::Result<Vec<FoundLog>> {
         let mut found: Vec<FoundLog> = Vec::new();
         let mut places = HashMap::new();
@@ -264,7 +264,7 @@ impl Logs {
                 .min_by_key(|number| rank(*number))
                 .ok_or_else(|| io::Error::other("every log dir has failed"))?,
         };
-        // Offsets that were collected earlier must be written before this, or not at all.
+        // Any offsets collected earlier must be written before this point, or not at all.
         self.forget(&self.lock_checkpoints(number), partition)?;
         let path = self.dir(number).create_partition(partition)?;
         let opening = Opening {

@@ -53,8 +53,8 @@ pub(super) struct JournalOptions {
 
 impl Default for JournalOptions {
     fn default() -> Self {
-        // Every start writes a record for each partition. A full disk must have room for several starts, since only a
-        // running broker can delete what fills it.
+        // Every startup writes a record for each partition. A full disk must have room for several restarts, since only a
+        // running broker can free space.
         Self { segment_bytes: 8 << 20, step_bytes: 1 << 20, headroom_bytes: 4 << 20 }
     }
 }
@@ -90,7 +90,7 @@ impl Contents {
                 // Without an earlier segment, the entries before this one have been purged.
                 self.purged = self.purged.or(last.filter(|_| self.entries.is_empty()));
             }
-            // The entry was replaced or purged later, or the previous segment would still exist.
+            // The entry was later replaced or purged; otherwise the previous segment would still exist.
             JournalRecord::Entry(entry) if self.is_purged(entry.log_id.index) => {}
             JournalRecord::Entry(entry) if entry.log_id.index == self.next_index() => {
                 self.entries.insert(entry.log_id.index, entry);

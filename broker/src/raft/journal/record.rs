@@ -6,13 +6,13 @@ use crate::raft::types::{Entry, LogId, Vote};
 /// The version in which records are written, and the newest that can be read.
 pub(super) const VERSION: u8 = 0;
 
-/// A fact to remember. The state of a journal results from its records, in order.
+/// A fact to remember. Replaying the records in order yields the state of the journal.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::raft) enum JournalRecord {
     /// The first record of every segment: the state after the earlier segments, except for their entries. So these
     /// segments can be removed once their entries are purged.
     Head {
-        /// The last entry before this segment, purged or not. It must be purged if there is no earlier segment.
+        /// The last entry before this segment, purged or not. If there is no earlier segment, it has been purged.
         last: Option<LogId>,
         /// The vote.
         vote: Option<Vote>,

@@ -5,7 +5,7 @@
 //! Otherwise the disk has lost durable data: then nothing is repaired and the start fails, because a broker that
 //! forgets topics would go on to delete their data.
 //!
-//! Only the data on the device counts. After a failed sync, a page looks intact in the page cache but would be lost with the
+//! Recovery trusts only the data on the device. After a failed sync, a page looks intact in the page cache but would be lost with the
 //! next power failure, although later frames say that it is durable. So the cached pages are dropped before anything is read.
 
 use std::io;

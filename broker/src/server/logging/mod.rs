@@ -50,7 +50,7 @@ impl LogFormat {
     }
 }
 
-/// Starts the log. `usual` is the broker's level if the environment sets none.
+/// Initializes logging. `usual` is the broker's level if the environment sets none.
 pub(super) fn begin(format: LogFormat, usual: &str) {
     let variable = std::env::var(VARIABLE).ok();
     let levels =
@@ -68,7 +68,7 @@ pub(super) fn begin(format: LogFormat, usual: &str) {
     } else {
         log.with(lines.with_target(false).with_ansi(is_colored())).try_init()
     };
-    // Only tests start the log twice in one process.
+    // Only tests initialize logging twice in one process.
     if done.is_ok() {
         Loggers::new(levels, move |levels| {
             // This cannot fail: the log exists until the process ends.

@@ -20,7 +20,7 @@ pub(crate) enum TimeArg {
     Ago(i64),
 }
 
-/// Ten digits in seconds reach the year 2286, but in milliseconds only 1970.
+/// A ten-digit number reaches the year 2286 if read as seconds, but stays in 1970 if read as milliseconds.
 const SECONDS_DIGITS_MAX: usize = 10;
 /// Eight digits that form a valid date are a date. As seconds they would be a day in the early 1970s, which is unlikely.
 const DATE_DIGITS: usize = 8;
@@ -106,7 +106,7 @@ mod tests {
     fn a_date_without_dashes_is_not_read_as_seconds() {
         let ms = |text: &str| text.parse::<TimeArg>();
         let at = |ms| Ok(TimeArg::At(TimestampMs(ms)));
-        assert_eq!(ms("20240101"), at(1_704_067_200_000), "and not a day in August 1970");
+        assert_eq!(ms("20240101"), at(1_704_067_200_000), "not a day in August 1970");
         assert_eq!(ms("20241301"), at(20_241_301_000), "there is no thirteenth month");
     }
 

@@ -32,7 +32,7 @@ impl<'a> Plan<'a> {
         self.view.brokers.get(id)?.rack.as_deref()
     }
 
-    /// Returns the best broker for a new replica besides these, if there is another one.
+    /// Returns the best broker for a new replica, excluding those in `beside`, or `None` if no broker is left.
     fn next(&self, beside: &[NodeId]) -> Option<NodeId> {
         let others = self.load.iter().filter(|(id, _)| !beside.contains(id));
         let best = others.min_by_key(|(id, count)| (self.shares_rack(id, beside), **count));
@@ -67,7 +67,7 @@ impl<'a> Plan<'a> {
         replicas
     }
 
-    /// Returns the moves that free a broker of all replicas. The error is a partition that no other broker can take.
+    /// Returns the moves that drain a broker. Fails with the first partition that no other broker can take.
     pub(crate) fn without(mut self, leaving: NodeId) -> Result<Vec<Move>, TopicPartition> {
         self.load.remove(&leaving);
         let mut moves = Vec::new();

@@ -191,7 +191,7 @@ fn link(parsed: &Parsed, screen: &mut Screen) -> Result<Link, Thrown> {
     Link::new(parsed.value(BOOTSTRAP_SERVER)?.as_deref(), &config)
 }
 
-/// Converts an exception for the whole request, which has no result for each partition.
+/// Converts an exception that failed the whole request, so that there are no per-partition results.
 fn unanswered(thrown: Thrown, screen: &mut Screen) -> Thrown {
     let message = match thrown.class().rsplit('.').next() {
         Some("TimeoutException") => "Timeout waiting for election results",

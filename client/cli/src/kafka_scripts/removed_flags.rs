@@ -120,11 +120,11 @@ mod tests {
     #[test]
     fn removed_flags_suggest_the_new_command_line() {
         let told =
-            answer("--create --zookeeper zk:2181/kafka --topic a --config x=1").expect("told");
+            answer("--create --zookeeper zk:2181/kafka --topic a --config x=1").expect("hint");
         let line =
             "    kafka-topics.sh --create --bootstrap-server zk:9092 --topic a --config x=1\n";
         assert!(told.starts_with("--zookeeper was removed: ") && told.ends_with(line), "{told}");
-        let told = answer("--broker-list=a:1,b:2 --x a|b").expect("told");
+        let told = answer("--broker-list=a:1,b:2 --x a|b").expect("hint");
         assert!(told.contains("kafka-topics.sh --bootstrap-server a:1,b:2 --x 'a|b'\n"), "{told}");
         assert_eq!(answer("--create --nope"), None);
     }

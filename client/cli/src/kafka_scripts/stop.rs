@@ -12,14 +12,14 @@ pub enum Stop {
     Version,
     /// The command line has removed options: prints the replacement.
     Instead(String),
-    /// Everything has been printed, and this is the exit code.
+    /// The tool has already printed everything, and exits with this code.
     Exit(u8),
     /// An exception, which each tool prints in its own way.
     Thrown(Thrown),
 }
 
 impl Stop {
-    /// Handles the reasons that are the same for all tools, and returns the exit code. Returns an exception as an error.
+    /// Handles the reasons that are common to all tools, and returns the exit code. Exceptions are left to the caller, as `Err`.
     pub fn settle(self, parser: &Parser, screen: &mut Screen) -> Result<u8, Thrown> {
         match self {
             Self::Usage(message) => {

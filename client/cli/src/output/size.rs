@@ -6,7 +6,7 @@ pub fn size(bytes: u64) -> String {
     if bytes < 1024 {
         return format!("{bytes} B");
     }
-    // The number is rounded to one decimal, so 1024.0 must be shown in the next unit.
+    // The number is rounded to one decimal place, so a value that rounds to 1024.0 needs the next unit.
     let mut amount = bytes as f64 / 1024.0;
     let mut units = UNITS.iter();
     let mut unit = units.next();

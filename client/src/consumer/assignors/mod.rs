@@ -1,4 +1,4 @@
-//! Assignors, with which the leader of a group assigns partitions to members.
+//! Assignors: the group leader uses one to assign partitions to members.
 //!
 //! They are pure functions of the members and partition counts. They follow Kafka's algorithms exactly wherever the
 //! results of two members would have to agree.

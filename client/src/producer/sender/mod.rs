@@ -301,7 +301,7 @@ impl Sender {
         let now = Instant::now();
         let sequence_error = batch.stamp.is_some() && is_sequence_error(&error);
         let lost_track = sequence_error && queue.has_lost_track(&batch);
-        // A new epoch is a new transaction, and batches of an aborted one need no retry.
+        // Do not retry if the transaction is aborting, or if a retry would need a new epoch, which would end the transaction.
         let is_over = transaction.as_ref().is_some_and(|transaction| {
             lost_track
                 || transaction.is_aborting()

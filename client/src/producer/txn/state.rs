@@ -28,7 +28,7 @@ pub(super) enum TransactionVersion {
 }
 
 impl TransactionVersion {
-    /// Returns the highest version of a request, where versions up to `v1_max` are for the first transaction version.
+    /// Returns the highest version of a request, where `v1_max` is the limit under transaction version 1.
     pub(super) const fn limit(self, v1_max: i16) -> i16 {
         match self {
             Self::One => v1_max,
@@ -51,7 +51,7 @@ pub(in crate::producer) struct Transaction {
     session: Option<Session>,
     /// True if the coordinator may know of the transaction, so that it must be ended.
     is_touched: bool,
-    /// The partitions that the coordinator knows, in the first version.
+    /// The partitions that are registered with the coordinator (transaction version 1 only).
     partitions: BTreeSet<TopicPartition>,
 }
 
@@ -61,7 +61,7 @@ enum Phase {
     Ready,
     /// Accepts records. If it has an error, it can only be aborted.
     Open(Option<Error>),
-    /// Accepts no more records, and will be committed when those that it has are written.
+    /// Accepts no more records, and will be committed once its pending records are written.
     Closed(Option<Error>),
     Ending {
         commits: bool,

@@ -143,7 +143,7 @@ impl Content {
         }
     }
 
-    /// Truncates or extends the file. `change` is the disk's number of this change.
+    /// Truncates or extends the file. `change` is the disk-wide sequence number of this change.
     pub(super) fn resize(&mut self, len: u64, change: u64) {
         let len = len as usize;
         self.set_lens.push((change, len));

@@ -1,4 +1,4 @@
-//! A simulated disk: keeps synced and unsynced data apart, and fails on demand.
+//! A simulated disk: tracks synced and unsynced data separately, and fails on demand.
 //!
 //! It guarantees no more than the contract of [`super`] does. After a power cut ([`MemDisk::crash`]), any subset of the unsynced sectors
 //! survives, any prefix of the names created, renamed and removed in each directory, and the old or the new length of each file. Lengths
@@ -78,7 +78,7 @@ pub enum Work {
     Sync,
 }
 
-/// A simulated disk. Clones share the same disk, and are valid as long as the handle that they were made from.
+/// A simulated disk. Clones share the same disk, and stay valid for as long as the original handle does.
 #[derive(Clone, Debug, Default)]
 pub struct MemDisk {
     world: Arc<Mutex<World>>,
@@ -90,11 +90,11 @@ pub struct MemDisk {
 #[derive(Debug, Default)]
 struct World {
     tree: Tree,
-    /// The pending faults, each with the number of operations of its kind until it occurs, once.
+    /// The pending faults, each with a countdown of operations of its kind. Each fault fires once.
     faults: Vec<(Fault, u64)>,
     /// The number of changes until the power is cut.
     changes_left: Option<u64>,
-    /// The number of power cuts and process ends so far. Handles from an earlier life are invalid.
+    /// The number of power cuts and process exits so far. Handles from an earlier life are invalid.
     life: u64,
     /// The number of times that the page cache was emptied.
     evictions: u64,
@@ -116,7 +116,7 @@ impl MemDisk {
     }
 
     /// Returns a handle for a process that runs until the next power cut. After [`MemDisk::crash`], every operation through it, its clones
-    /// and the files that they opened fails, so that remains of a dead process cannot touch the disk of the next one.
+    /// and the files that they opened fails, so that leftover tasks of a dead process cannot touch the disk of the next one.
     #[must_use]
     pub fn this_life(&self) -> Self {
         let life = self.life.unwrap_or_else(|| self.world().life);

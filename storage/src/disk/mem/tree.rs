@@ -18,7 +18,7 @@ use crate::lock;
 #[derive(Debug)]
 pub(super) struct Inode {
     pub(super) content: Content,
-    /// The number of evictions when its pages were last read into memory.
+    /// The disk's eviction count at the time when the file's pages were last read into memory.
     pub(super) warm_since: u64,
     /// The life of the disk in which the file was locked, if it is locked.
     pub(super) locked_in: Option<u64>,

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use rustix::system;
 
-/// Memory is short if less than 1/N of it is free: the system keeps about a hundredth for itself.
+/// Memory is short if less than 1/N of it is free: the system reserves about 1% for itself.
 const FREE_PART: u64 = 16;
 
 /// Returns whether data that is read from now on displaces other data in the page cache.
@@ -34,7 +34,7 @@ fn container() -> Option<(u64, u64)> {
         };
         let number =
             |dir: &Path, name| fs::read_to_string(dir.join(name)).ok()?.trim().parse().ok();
-        // In a container, its own group is often the only visible one, and appears as the root.
+        // A container often sees only its own control group, which appears as the root.
         let own = Path::new(root).join(group.trim_start_matches('/'));
         [own.as_path(), Path::new(root)]
             .into_iter()

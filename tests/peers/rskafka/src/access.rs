@@ -1,4 +1,4 @@
-//! Connects to a secured broker, as the environment variables described in `common.py` say.
+//! Connects to a secured broker, using the environment variables described in `common.py`.
 
 use rskafka::BackoffConfig;
 use rskafka::client::{Client, ClientBuilder, Credentials, SaslConfig};
@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use super::Fault;
 
-/// A deadline for connecting: without it, rskafka retries a refused password forever.
+/// A deadline for connecting: without it, rskafka retries a rejected password forever.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 pub async fn client(bootstrap: &str) -> Result<Client, Fault> {

@@ -56,7 +56,7 @@ impl Disk {
         })
     }
 
-    /// Frees the space again, and syncs that, so that it survives a power cut.
+    /// Frees the space again, and syncs so that the change survives a power cut.
     pub fn make_room(&self) -> Result<()> {
         let removed = self.place.run(|| {
             fs::remove_file(self.ballast())?;

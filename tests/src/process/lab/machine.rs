@@ -47,7 +47,7 @@ impl Bare {
         Ok(Self { host, disk, place, properties })
     }
 
-    /// Starts the broker, and returns when it serves.
+    /// Starts the broker, and returns when it is serving.
     pub(super) fn start(self) -> Result<Machine> {
         let Self { host, disk, place, properties } = self;
         let broker = place.run(|| Sapwood::start_from(properties))?;
@@ -56,19 +56,19 @@ impl Bare {
 }
 
 impl Machine {
-    /// Kills the broker with SIGKILL. Unfreezes its disk first, as that would block the kill.
+    /// Kills the broker with SIGKILL. Unfreezes its disk first, because a frozen disk would block the kill.
     pub fn kill(&mut self) -> Result<()> {
         self.disk.go_on()?;
         self.broker.kill();
         Ok(())
     }
 
-    /// Restarts the stopped broker, and returns when it serves.
+    /// Restarts the stopped broker, and returns when it is serving.
     pub fn restart(&mut self) -> Result<()> {
         self.place.run(|| self.broker.restart())
     }
 
-    /// Like [`Machine::restart`], but does not wait: a broker that reaches no controller does not serve.
+    /// Like [`Machine::restart`], but does not wait: a broker that cannot reach a controller never becomes ready.
     pub fn restart_alone(&mut self) -> Result<()> {
         self.place.run(|| self.broker.restart_alone())
     }

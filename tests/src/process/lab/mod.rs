@@ -75,7 +75,7 @@ impl Lab {
             Ok(bare)
         });
         let bare = bare.collect::<Result<Vec<_>>>()?;
-        // Start them in parallel: none of them serves before a majority is running.
+        // Start them in parallel: none of them is ready until a majority is running.
         let machines = std::thread::scope(|scope| {
             let starting: Vec<_> =
                 bare.into_iter().map(|bare| scope.spawn(|| bare.start())).collect();

@@ -69,13 +69,13 @@ impl Place {
 
 #[expect(unsafe_code, reason = "namespaces have no safe wrapper in std")]
 fn unshare(what: libc::c_int) -> io::Result<()> {
-    // SAFETY: unshare(2) touches no memory of ours, and concerns the calling thread alone.
+    // SAFETY: unshare(2) touches no memory of ours, and affects only the calling thread.
     done(unsafe { libc::unshare(what) })
 }
 
 #[expect(unsafe_code, reason = "namespaces have no safe wrapper in std")]
 fn set(namespace: &File, kind: libc::c_int) -> io::Result<()> {
-    // SAFETY: setns(2) touches no memory of ours; the descriptor is open for the length of the call.
+    // SAFETY: setns(2) touches no memory of ours; the descriptor is open for the duration of the call.
     done(unsafe { libc::setns(namespace.as_raw_fd(), kind) })
 }
 

@@ -1,4 +1,4 @@
-//! Members of the consumer protocol in scripts: the requests that they send, and how replies and records are shown.
+//! Consumer protocol members in scripts: the requests that they send, and how replies and records are shown.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Copies: records that were copied in transactions are there once, in order.
+//! Copies: records that were copied in transactions appear exactly once, in order.
 
 use std::collections::BTreeSet;
 use std::fmt;

@@ -9,7 +9,7 @@ use protocol::ids::{Offset, TopicPartition};
 use super::{Evidence, Group, Violation};
 use crate::sim::history::Event;
 
-/// The longest time that a request without a response may still take to arrive.
+/// The longest time that an unanswered request may remain in flight.
 const ON_ITS_WAY: Duration = Duration::from_secs(60);
 
 pub(super) fn check(evidence: &Evidence<'_>) -> Vec<Violation> {
@@ -30,9 +30,9 @@ fn check_group(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
 /// A commit, from the request to the response.
 struct Commit<'a> {
     asked: Duration,
-    /// The latest time at which it can have taken effect.
+    /// The latest time at which it could have taken effect.
     settled: Duration,
-    /// The latest time at which an earlier attempt can have arrived. As in Kafka, nothing fences it while the generation lasts.
+    /// The latest time at which an earlier attempt could have arrived. As in Kafka, nothing fences it while the generation lasts.
     repeated: Duration,
     is_accepted: bool,
     generation: i32,
@@ -119,7 +119,7 @@ fn two_owners(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
     violations
 }
 
-/// Finds commits of members that had missed a rebalance. They must be refused, because the partitions may have new owners.
+/// Finds commits of members that had missed a rebalance. They must be rejected, because the partitions may have new owners.
 fn late_commits(evidence: &Evidence<'_>, group: &Group, commits: &[Commit<'_>]) -> Vec<Violation> {
     let since = recreated(evidence, group);
     let generations = evidence.events.iter().filter_map(|timed| match &timed.event {
@@ -131,7 +131,7 @@ fn late_commits(evidence: &Evidence<'_>, group: &Group, commits: &[Commit<'_>]) 
         _ => None,
     });
     let generations: Vec<_> = generations.collect();
-    // An empty commit is accepted from anybody.
+    // An empty commit is accepted from any member.
     let accepted = commits.iter().filter(|commit| commit.is_accepted && !commit.offsets.is_empty());
     let late = accepted.filter_map(|commit| {
         let before = generations.iter().take_while(|(at, _)| *at < commit.asked);
@@ -180,8 +180,8 @@ fn commits_for_others(
     violations
 }
 
-/// Finds committed offsets that were older than the last commit that had surely taken effect. In a cluster, a replaced coordinator that is
-/// cut off returns what it knows until it learns of its successor, as in Kafka. It cannot commit anything.
+/// Finds fetched offsets that are older than the last commit known to have taken effect. In a cluster, a replaced coordinator that is
+/// cut off returns stale offsets until it learns of its successor, as in Kafka. It cannot commit anything.
 fn commits_that_went_back(
     evidence: &Evidence<'_>,
     group: &Group,

@@ -1,4 +1,4 @@
-//! The check: compares the promises to clients, according to the history, with the logs at the end.
+//! The check: compares the final logs with the promises to clients that the history records.
 //!
 //! It is a pure function, so `tests.rs` can check it with made-up histories that have one fault each.
 
@@ -66,7 +66,7 @@ pub(super) struct Evidence<'a> {
     /// The clients that read everything on their own.
     pub(super) readers: Vec<u32>,
     pub(super) groups: Vec<Group>,
-    /// The longest time that a replaced coordinator may not know of its successor.
+    /// The longest time that a replaced coordinator can remain unaware of its successor.
     pub(super) takeover: Duration,
 }
 

@@ -9,7 +9,7 @@ use crate::sim::history::{Event, Mark};
 
 const PROMISE: &str = "no reader skips a record";
 
-/// The records of a partition that a reader has read. If the log has lost some, those that replaced them count.
+/// The records of a partition that a reader has read. If the log was truncated, the new records replace the lost ones.
 type Seen = BTreeMap<Offset, Option<Mark>>;
 
 pub(super) fn check(evidence: &Evidence<'_>) -> Vec<Violation> {

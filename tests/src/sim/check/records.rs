@@ -102,7 +102,7 @@ fn copies(evidence: &Evidence<'_>) -> Vec<Violation> {
     violations
 }
 
-/// Finds acknowledged records that are not in the order of sending. If a retry without idempotence duplicated one, its first copy counts.
+/// Finds acknowledged records that are not in send order. If a retry without idempotence duplicated one, its first copy counts.
 fn disorder(evidence: &Evidence<'_>, acknowledged: &BTreeSet<Mark>) -> Vec<Violation> {
     let mut violations = Vec::new();
     for (partition, content) in &evidence.logs {

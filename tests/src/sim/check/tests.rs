@@ -251,7 +251,7 @@ fn a_committed_offset_may_go_back_only_if_the_last_commit_is_in_doubt() {
 }
 
 #[test]
-fn a_subscriber_may_not_commit_for_a_partition_of_another() {
+fn a_subscriber_may_not_commit_for_another_members_partition() {
     let [one, other] = SUBSCRIBERS;
     let owned = good().all_read().owns(one, 1).owns(other, 2);
     let late = owned.clone().commits(one, 2, 1).committed(one, false);

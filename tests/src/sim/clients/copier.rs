@@ -26,7 +26,7 @@ struct Copier {
     consumer: Consumer,
     producer: Producer,
     chance: SmallRng,
-    /// Records that it has read as a former member, and tries to copy later, like a thread that was paused during a rebalance.
+    /// Records that it read under an earlier membership and tries to copy later, like a thread that was paused during a rebalance.
     stale: Option<(Vec<consumer::Record>, GroupMetadata)>,
 }
 

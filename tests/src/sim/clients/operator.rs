@@ -19,7 +19,7 @@ const ID: u32 = 75;
 /// The time limit for the last reassignments, as for everything else after the last fault.
 const PATIENCE: Duration = Duration::from_secs(400);
 
-/// The time after the last fault until the operator holds unclean elections. Slow disks have worked off their backlog by then.
+/// The time after the last fault until the operator triggers unclean elections. Slow disks have worked off their backlog by then.
 const UNLED: Duration = Duration::from_secs(20);
 
 /// An action of the operator.

@@ -33,7 +33,7 @@ impl Reader {
             reset: Some(OffsetAt::Start),
             auto_commit: None,
             view_age_max: Duration::from_secs(30),
-            // A slow reader still has records of the previous leader in its buffer when it meets the next one.
+            // A slow reader still has records of the previous leader in its buffer when it switches to the next one.
             poll_records_max: if world.seed.is_multiple_of(3) { 2 } else { 500 },
             ..ConsumerOptions::default()
         };
@@ -72,7 +72,7 @@ impl Reader {
     async fn poll(&mut self) {
         let polled = self.consumer.poll(Duration::from_millis(500)).await;
         let records = polled.unwrap_or_else(|error| {
-            // The consumer hides temporary errors. This one is final, but the reader goes on anyway.
+            // The consumer handles retriable errors itself. This one is fatal, but the reader continues anyway.
             self.world.broken(format!("reader {} failed: {error}", self.id));
             Vec::new()
         });

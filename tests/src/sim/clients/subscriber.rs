@@ -42,7 +42,7 @@ struct Subscriber {
     /// The member epoch, or 0 if this is not a member.
     epoch: i32,
     reads: Vec<TopicPartition>,
-    /// The offset after the last record of each partition, and its leader epoch, by which the next reader notices a truncation (KIP-320).
+    /// The offset after the last record of each partition, and its leader epoch, which lets the next reader detect truncation (KIP-320).
     positions: BTreeMap<TopicPartition, (Offset, LeaderEpoch)>,
 }
 
@@ -144,7 +144,7 @@ impl Subscriber {
             |index: &i32| TopicPartition { topic: events(), partition: PartitionIndex(*index) };
         let partitions: Vec<_> = partitions.map(partition).collect();
         if partitions != self.reads {
-            // Records of revoked partitions are reported before the partitions are given back.
+            // Commit the offsets of revoked partitions before releasing them.
             self.commit().await;
             self.read_these(partitions);
         }

@@ -39,7 +39,7 @@ pub(in crate::sim) async fn live_with_topics(world: World, until: Instant) {
     }
 }
 
-/// Returns whether the name can be used again. An attempt without a response may still be on its way, and could hit the next topic.
+/// Returns whether the name can be used again. An attempt without a response may still be in flight, and could hit the next topic.
 async fn live_once(world: &World, admin: &Admin, round: u32) -> Result<bool, Error> {
     let created_at_once =
         persist(&[ErrorCode::TopicAlreadyExists], || create(admin.clone())).await?;

@@ -1,4 +1,4 @@
-//! The controller of the simulated replicas. Its decisions are committed at once, and brokers learn them later.
+//! The controller of the simulated replicas. Its decisions are committed at once, and brokers learn of them later.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -5,7 +5,7 @@
 //! step is a function call, so a run takes milliseconds.
 //!
 //! After every step, each in-sync or eligible replica must have synced every record that a leader has acknowledged, and no
-//! replica may compact its log with any other record.
+//! replica may use an unacknowledged record to compact its log.
 
 mod control;
 mod node;
@@ -49,7 +49,7 @@ struct World {
     struck: Struck,
 }
 
-/// Runs the world of a seed to its end.
+/// Runs the simulation for a seed to completion.
 pub(super) fn run(seed: u64) -> Outcome {
     let mut world = World::new(seed);
     let found = world.rage().and_then(|()| world.heal()).err();

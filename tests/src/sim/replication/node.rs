@@ -136,7 +136,7 @@ impl Node {
         self.forget_verified();
     }
 
-    /// Returns the end of the records that this broker acknowledges as a leader.
+    /// Returns the offset up to which this broker, as the leader, acknowledges records.
     pub(super) fn acknowledged(&self) -> Offset {
         let leader = self.replica.as_ref().filter(|replica| replica.leader().is_ok());
         leader.map_or(Offset::ZERO, Replica::acknowledged)

@@ -185,7 +185,7 @@ impl World {
         Some(format!("broker {id} sends request {number}"))
     }
 
-    /// Sends a new proposal, or repeats an open one.
+    /// Sends a new proposal, or retries a pending one.
     fn propose(&mut self, id: NodeId) -> Option<String> {
         let number = self.next_serial();
         let (process, replica) = self.nodes.get_mut(&id)?.serving()?;
@@ -209,7 +209,7 @@ impl World {
         Some(format!("broker {id} sends request {number}"))
     }
 
-    /// Lets a broker give up the requests that have no response yet. They may still arrive.
+    /// Times out a broker's unanswered requests. They may still arrive.
     fn time_out(&mut self, id: NodeId) -> Option<String> {
         let process = self.node(id).process.as_mut()?;
         process.fetch = None;
@@ -363,7 +363,7 @@ impl World {
         Some(format!("{:?}", self.control.partition().leader))
     }
 
-    /// Reassigns the partition, or cancels that. No cluster could survive a reassignment to a disk that was lost unnoticed.
+    /// Reassigns the partition, or cancels the reassignment. No cluster could survive a reassignment to a disk whose loss is unreported.
     fn reassign(&mut self) -> Option<String> {
         self.nodes.values().all(|node| !node.has_unreported_loss).then_some(())?;
         let mut target: Vec<NodeId> = self.nodes.keys().copied().collect();

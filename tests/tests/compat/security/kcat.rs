@@ -11,7 +11,7 @@ use super::secured::{Secured, Way, Words, comes_in};
 const LIMIT: Duration = Duration::from_secs(60);
 const LINES: &str = "one\ntwo\nthree\n";
 
-/// The variables of the other peers, and kcat's settings for them.
+/// The environment variables that the other peers read, and the equivalent kcat settings.
 const SETTINGS: [(&str, &str); 7] = [
     ("PEER_PROTOCOL", "security.protocol"),
     ("PEER_CA", "ssl.ca.location"),

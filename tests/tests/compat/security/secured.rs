@@ -111,7 +111,7 @@ fn add(properties: &mut Properties, protocol: &str) -> String {
     address
 }
 
-/// All ways for a client that supports these mechanisms. The last mechanism is also used without TLS.
+/// All ways to connect for a client that supports these mechanisms. The last mechanism is also used without TLS.
 pub(super) fn ways(mechanisms: &[&'static str]) -> Vec<Way> {
     let logins = mechanisms.iter().map(|&each| Way { protocol: "SASL_SSL", mechanism: Some(each) });
     let last = mechanisms.last().copied();
@@ -120,7 +120,7 @@ pub(super) fn ways(mechanisms: &[&'static str]) -> Vec<Way> {
     logins.chain(open).chain([certificate]).collect()
 }
 
-/// Runs the scenario in every way to connect. Checks too that the peer names the error for a wrong password, and for a forbidden topic.
+/// Runs the scenario once for each way to connect. Also checks the errors that the peer reports for a wrong password and a forbidden topic.
 pub(super) fn logs_in(peer: &Peer, scenario: &str, mechanisms: &[&'static str], words: &Words) {
     let secured = Secured::start();
     comes_in(mechanisms, words, |way, password, prefix| {
@@ -130,7 +130,7 @@ pub(super) fn logs_in(peer: &Peer, scenario: &str, mechanisms: &[&'static str], 
     });
 }
 
-/// Like [`logs_in`], for a client that `attempt` runs, with this password, on topics with this prefix.
+/// Like [`logs_in`], but `attempt` runs the client, given a password and a topic prefix.
 pub(super) fn comes_in(
     mechanisms: &[&'static str],
     words: &Words,

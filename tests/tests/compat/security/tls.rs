@@ -48,7 +48,7 @@ fn sslyze_finds_no_weakness() {
     sslyze.args(["--certinfo_ca_file", &secured.authority(), &address]);
     let (_, said) = run("sslyze", &mut sslyze, LIMIT).expect("sslyze runs");
     let (_, verdict) = said.split_once("Mozilla's \"intermediate\"").expect("a verdict");
-    // The contents of the certificate are up to its authority.
+    // The certificate authority, not the broker, decides what the certificate contains.
     let faults = verdict.lines().filter(|line| line.trim().starts_with("* "));
     let faults: Vec<_> = faults.filter(|line| !line.contains("certificate_")).collect();
     assert!(faults.is_empty() && verdict.contains(": "), "{said}");

@@ -56,7 +56,7 @@ impl Api for FetchRequest {
         }
     }
 
-    /// A consumer's request only names what has changed in its session, so [`Readable`] checks its topics when they are read.
+    /// A consumer's request names only the changes to its session, so [`Readable`] authorizes topics as they are read instead.
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
         match self.replica_id.0 < 0 && self.replica_state.replica_id.0 < 0 {
             true => Ok(()),
@@ -321,8 +321,8 @@ impl FetchContext {
     }
 }
 
-/// The partitions that a fetch is parked on. It is removed from them on drop: when it is done
-/// waiting, or when its client has disconnected and it is no longer polled.
+/// The partitions that a fetch is parked on. Dropping this unparks the fetch, either when the wait
+/// ends or when the client disconnects and the fetch is no longer polled.
 #[derive(Default)]
 struct Parked(Vec<(Arc<Hosted>, WaiterId)>);
 
@@ -346,7 +346,7 @@ impl Attempt {
             let Some(plan) = records.cold.take() else { continue };
             match workers.run(move || plan.load()).await {
                 Ok(Ok(pieces)) => records.bytes = joined(pieces),
-                // Retention deleted the segment first. The next fetch learns the new log start offset.
+                // Retention deleted the segment before it was read. The next fetch learns the new log start offset.
                 Ok(Err(error)) if error.kind() == std::io::ErrorKind::NotFound => {}
                 Ok(Err(error)) => {
                     failed.push((records.hosted.id.clone(), error));

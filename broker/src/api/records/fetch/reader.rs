@@ -12,8 +12,8 @@ use crate::metadata;
 use crate::node::Broker;
 use crate::partition::Reader;
 
-/// Returns the reader. A client that poses as a follower must not move a high watermark (CVE-2018-1288). A follower therefore
-/// needs a broker's permissions, if an authorizer is configured, and the epoch that the controller gave its process (KIP-903).
+/// Identifies the reader. A client that poses as a follower must not move a high watermark (CVE-2018-1288). A follower
+/// therefore needs a broker's permissions, if an authorizer is configured, and its current broker epoch (KIP-903).
 /// It may use any listener: while the inter-broker listener is being changed, some brokers already use the new one.
 pub(super) fn reader(call: &Call<'_>, request: &FetchRequest) -> Result<Reader, ErrorCode> {
     let state = &request.replica_state;

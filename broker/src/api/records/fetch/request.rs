@@ -1,4 +1,4 @@
-//! Converts a fetch request to its limits and to the partitions that it wants.
+//! Extracts the limits and the requested partitions from a fetch request.
 
 use std::sync::Arc;
 

@@ -123,7 +123,7 @@ fn produce(
             && let Err(code) =
                 broker.add_or_verify_transaction(asked, context.version >= TXN_V2_SINCE).await
         {
-            // The client aborts the transaction and continues. An older one has to give up.
+            // The client can abort the transaction and continue. For an older client the error is fatal.
             let code = match code {
                 ErrorCode::InvalidTxnState if context.version >= ABORTABLE_SINCE => {
                     ErrorCode::TransactionAbortable
@@ -171,8 +171,8 @@ struct AcceptedTopic {
 struct Accepted {
     hosted: Arc<Hosted>,
     records: Records,
-    /// The marker cursor from when the coordinator verified this partition, since the transaction may end afterwards.
-    /// An error if the verification failed.
+    /// The marker cursor at the time the coordinator verified this partition, used to detect that
+    /// the transaction has ended since. Holds an error if the verification failed.
     verified_at: Option<Result<MarkerCursor, ErrorCode>>,
 }
 
@@ -209,7 +209,7 @@ impl ProduceContext {
             (data.index, self.accept(reference, hosted.as_deref(), data, unpacked_left))
         });
         let partitions = partitions.collect();
-        // A copy: the response may wait, and the name would keep the whole request in memory.
+        // Copy the name: the response may wait, and the original would keep the whole request in memory.
         let name = WireTopicName(wire(&name));
         AcceptedTopic { name, id, hosted, partitions }
     }

@@ -33,7 +33,7 @@ struct PendingAck {
 }
 
 impl PendingAck {
-    /// Returns the result, or `None` if it is pending. `late` is the error to report once the wait for replicas is over.
+    /// Returns the result, or `None` if it is pending. `late` is the error to report once the wait for replicas has timed out.
     fn outcome(&self, late: Option<ErrorCode>, now: TimestampMs) -> Option<Result<(), ErrorCode>> {
         match self.hosted.lock() {
             Ok(mut partition) => partition.conclude(&self.awaited, late, now),
@@ -57,7 +57,7 @@ impl PendingAcks {
         self.acks.is_empty()
     }
 
-    /// Adds a partition that has not acknowledged yet, where [`Self::waker`] is parked.
+    /// Adds a partition that has not acknowledged yet. [`Self::waker`] must already be parked on it.
     pub(in crate::api) fn push(
         &mut self,
         hosted: Arc<Hosted>,
@@ -67,9 +67,9 @@ impl PendingAcks {
         self.acks.push(PendingAck { hosted, awaited, place });
     }
 
-    /// Waits for all partitions, and writes the errors into the response. Partitions whose replicas are too
-    /// slow fail `timeout` after `since`, or sooner if this broker is cut off. The others only wait for this
-    /// broker's disk, and must not fail: the client would send stored records again.
+    /// Waits for all partitions, and writes the errors into the response. Partitions whose replicas are too slow
+    /// fail once `timeout` has elapsed from `since`, or sooner if this broker is cut off. The other partitions are
+    /// waiting only for the local disk, and must not fail: the client would resend records that are already stored.
     ///
     /// The future is first polled when all earlier responses have been sent, but the timeout counts from `since`.
     pub(in crate::api) async fn settle(
@@ -113,8 +113,8 @@ impl PendingAcks {
         }
     }
 
-    /// Parks again at the remaining partitions: their timeout has expired, or an acknowledgement is no
-    /// longer valid (the topic's `write.caching` has changed).
+    /// Parks on the remaining partitions again, after their timeout has expired or an
+    /// acknowledgement has become invalid (because the topic's `write.caching` has changed).
     fn park_again(&mut self) {
         self.signal = Signal::after(self.acks.len());
         for ack in &self.acks {

@@ -1,4 +1,4 @@
-//! The records of one partition, from the bytes of a request to a batch that can be appended.
+//! Turns the bytes that a request carries for one partition into a batch that can be appended.
 //!
 //! Every record is checked, and a kilobyte can decompress to gigabytes. Work that would delay the other connections of a thread
 //! is therefore moved to the blocking pool. A semaphore (`Partitions::decompressions`) admits only a few such requests at a time.

@@ -1,4 +1,4 @@
-//! The batches of a segment, separated as by Kafka's reader: by length and magic byte alone.
+//! Splits a segment into batches like Kafka's reader does, using only the length and the magic byte.
 
 use std::fs::File;
 use std::io;
@@ -10,7 +10,7 @@ use protocol::batch::{LOG_OVERHEAD, MAGIC, RecordBatch};
 
 use super::paths::cannot_read;
 
-/// The number of bytes up to and including the magic byte. Kafka's reader stops where fewer are left.
+/// The number of bytes up to and including the magic byte. Kafka's reader stops when fewer bytes remain.
 const UP_TO_MAGIC: u64 = 17;
 /// The smallest size that the header of a batch may have in the oldest format.
 const OVERHEAD_MIN: i32 = 14;

@@ -11,7 +11,7 @@ use super::paths::{absolute, base_offset, cannot_read};
 
 const ENTRY: usize = 8;
 
-/// The entries of an offset index as they are in the file: signed numbers, which may have any value.
+/// The raw entries of an offset index: signed numbers that have not been validated.
 pub(super) struct OffsetEntries {
     pub(super) base: i64,
     length: usize,

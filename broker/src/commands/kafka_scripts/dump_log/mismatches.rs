@@ -23,7 +23,7 @@ impl<T: Default> ByFile<T> {
             self.0.push((file.to_owned(), T::default()));
             self.0.len() - 1
         });
-        &mut self.0.get_mut(at).expect("it was found or made").1
+        &mut self.0.get_mut(at).expect("the entry exists").1
     }
 }
 
@@ -34,9 +34,9 @@ pub(super) struct Mismatches {
     index: ByFile<BTreeMap<i64, i64>>,
     /// Timestamps in a time index, with those in the log.
     timestamps: ByFile<Pairs>,
-    /// Timestamps in a time index that do not ascend, with the ones before them.
+    /// Out-of-order timestamps in a time index, each with its predecessor.
     disorder: ByFile<Pairs>,
-    /// Offsets in a time index that the log does not have, with those that it has instead.
+    /// Offsets in a time index that are missing from the log, each with the offset that was found instead.
     missing: ByFile<Pairs>,
     /// Offsets that are not consecutive.
     holes: ByFile<BTreeMap<i64, i64>>,

@@ -13,7 +13,7 @@ const FIXED: [(&str, &[i16]); 4] = [
     ("streams.version", &[0]),
 ];
 
-/// Returns the release with this name, with its levels changed by each `feature=level`.
+/// Returns the release with this name, with each `feature=level` override applied.
 pub(super) fn chosen(name: Option<&str>, features: &[String]) -> Result<Release, Thrown> {
     let features: Vec<(&str, i16)> =
         features.iter().map(|text| releases::name_and_level(text)).collect::<Result<_, _>>()?;
@@ -57,7 +57,7 @@ fn is_supported(name: &str, level: i16) -> bool {
         || FIXED.iter().any(|(fixed, levels)| *fixed == name && levels.contains(&level))
 }
 
-/// Returns the features that a cluster of this release has below their highest level.
+/// Returns the features for which this release's level is below the highest supported one.
 pub(super) fn lowered(release: Release, has_users: bool) -> Result<Vec<(String, i16)>, Thrown> {
     let (_, metadata, levels) = release;
     if has_users && metadata < MetadataVersion::SECURITY.level() {

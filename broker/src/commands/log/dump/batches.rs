@@ -17,7 +17,7 @@ pub(super) struct Options {
     pub(super) records: bool,
     /// The decoder for keys and values, if they are printed.
     pub(super) data: Option<Decoder>,
-    /// True if everything about a record except its key and value is printed.
+    /// True if each record's metadata (everything except its key and value) is printed.
     pub(super) metadata: bool,
     pub(super) bytes_max: u64,
 }

@@ -1,4 +1,4 @@
-//! The printer: prints each item at once, as text, JSON or YAML, because a segment may be large.
+//! The printer: prints each item immediately, as text, JSON or YAML, because a segment may be too large to buffer.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};

@@ -15,8 +15,8 @@ pub(super) struct FirstOffset {
     pub(super) offset: Offset,
 }
 
-/// Returns what is wrong with the checkpoint, if anything. It is read after the log: a new epoch is
-/// written to it before its records become visible, but not before they are in the log.
+/// Returns the problem with the checkpoint, if there is one. The checkpoint is read after the log, because a broker
+/// writes a new epoch to it after appending the epoch's first records, but before they become visible.
 pub(super) fn verify(dir: &Path, first_offsets: &[FirstOffset]) -> io::Result<Option<Problem>> {
     let path = dir.join(FILE_NAME);
     let bytes = match std::fs::read(&path) {
@@ -36,7 +36,7 @@ pub(super) fn verify(dir: &Path, first_offsets: &[FirstOffset]) -> io::Result<Op
 fn mismatch(known: &EpochCache, first: FirstOffset, path: &Path) -> Option<Problem> {
     let FirstOffset { epoch, offset } = first;
     let cached = known.epoch_at(offset);
-    // Records from before leader epochs existed have none.
+    // Records that predate leader epochs have no epoch.
     if epoch < LeaderEpoch(0) || cached == Some(epoch) {
         return None;
     }

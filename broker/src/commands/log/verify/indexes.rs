@@ -75,7 +75,7 @@ fn structure<E: Entry>(index: &Entries<E>, path: &Path) -> Vec<Problem> {
     problems
 }
 
-/// Returns the first entry that does not match. Those after it are mostly wrong in the same way, and only counted.
+/// Returns the first entry that does not match. Later mismatches usually have the same cause, so they are only counted.
 fn entries<E: Entry>(
     index: &Entries<E>,
     path: &Path,
@@ -109,7 +109,7 @@ fn offset_entry(entry: &OffsetEntry, scan: &Scan) -> Option<String> {
     }
 }
 
-/// Returns for each batch the largest timestamp of all batches up to it.
+/// Returns the running maximum of the batches' timestamps.
 fn running_maximum(batches: &[BatchSummary]) -> Vec<TimestampMs> {
     let maximum = |so_far: &mut TimestampMs, seen: &BatchSummary| {
         *so_far = seen.max_timestamp.max(*so_far);

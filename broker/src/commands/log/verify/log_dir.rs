@@ -10,7 +10,7 @@ use super::report::Problem;
 use super::segment::check_file;
 use crate::commands::log::files::Content;
 
-/// Returns the problems of these files.
+/// Returns the problems found in these files.
 pub(super) fn verify(inside: &[PathBuf]) -> io::Result<Vec<Problem>> {
     let mut problems = Vec::new();
     for path in inside {

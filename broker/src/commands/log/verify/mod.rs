@@ -51,9 +51,9 @@ impl Verify {
         for dir in &dirs {
             match partition::verify(dir, &mut progress) {
                 Ok(Some(partition)) => report.partitions.push(partition),
-                // It was deleted meanwhile.
+                // The partition was deleted in the meantime.
                 Ok(None) => {}
-                // On a failing disk, the results for the other directories are all the more valuable.
+                // Continue with the other directories: on a failing disk, their results matter all the more.
                 Err(error) => unread = unread.and(Err(cannot_read(dir, &error))),
             }
         }

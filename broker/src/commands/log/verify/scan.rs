@@ -1,4 +1,4 @@
-//! Reads a segment, and checks every batch with its checksum and its records, and their order.
+//! Reads a segment, and checks the checksum, records and order of its batches.
 
 use std::io;
 use std::path::Path;

@@ -52,7 +52,7 @@ fn attempt(
     Ok(read)
 }
 
-/// Checks a producer snapshot, whose name is the offset that it extends to.
+/// Checks a producer snapshot. Its file name is the offset at which it was taken.
 pub(super) fn snapshot(path: &Path, end: Offset) -> io::Result<Option<Problem>> {
     check_file(path, |bytes| Snapshot::load(end, bytes, TimestampMs(0)))
 }

@@ -53,7 +53,7 @@ impl ResourceArgs {
         if filters.is_empty() { vec![all] } else { filters }
     }
 
-    /// Returns the pattern type for a kind of resource. The cluster has only one name.
+    /// Returns the pattern type for a kind of resource. The cluster resource has a fixed name, so it is never prefixed.
     pub(super) fn pattern(&self, kind: ResourceType) -> PatternType {
         match self.prefixed && kind != ResourceType::Cluster {
             true => PatternType::Prefixed,

@@ -46,12 +46,12 @@ pub(crate) async fn all(admin: &Admin) -> Result<Vec<Check>, Error> {
     Ok(checks)
 }
 
-/// Runs all checks except for the disks, for callers that examine those in more detail.
+/// Runs all checks except the disk check, for callers that examine the disks in more detail.
 pub(crate) async fn without_disks(admin: &Admin) -> Result<Vec<Check>, Error> {
     Ok(check_cluster(admin).await?.0)
 }
 
-/// Runs all checks except for the disks. Also returns the brokers that respond.
+/// Runs all checks except the disk check. Also returns the brokers that respond.
 async fn check_cluster(admin: &Admin) -> Result<(Vec<Check>, Vec<NodeId>), Error> {
     let view = admin.cluster().refresh(Wanted::All).await?;
     let small = too_few_in_sync(admin, &view).await?;
@@ -125,8 +125,8 @@ fn partitions(view: &ClusterView, is_affected: fn(&Partition) -> bool) -> Vec<St
 }
 
 async fn too_few_in_sync(admin: &Admin, view: &ClusterView) -> Result<Vec<String>, Error> {
-    // Only fetch configurations if a replica is missing or the replication factor is low: with all replicas in sync,
-    // the controller would have rejected an unreachable min.insync.replicas.
+    // Only fetch the configurations of under-replicated topics. A topic with all replicas in sync meets its
+    // min.insync.replicas, because the controller rejects a value above the replication factor.
     let suspects: BTreeSet<&TopicName> = view
         .topics
         .values()
@@ -194,7 +194,7 @@ fn controllers_left(quorum: &Quorum, id: NodeId) -> Check {
     }
 }
 
-/// Replaces all but the first names with their count.
+/// Keeps the first few names, and replaces the rest with a count.
 pub(crate) fn shortened(mut named: Vec<String>) -> Vec<String> {
     let more = named.len().saturating_sub(NAMED_MAX);
     named.truncate(NAMED_MAX);

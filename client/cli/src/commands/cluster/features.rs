@@ -34,7 +34,7 @@ pub struct Upgrade {
     brokers: BrokerArgs,
 }
 
-/// A feature, as supported by all brokers together.
+/// A feature that all brokers support.
 struct CommonFeature {
     level: i16,
     /// The levels that every broker supports.
@@ -96,7 +96,7 @@ async fn common_features(admin: &Admin) -> Result<BTreeMap<String, CommonFeature
     let mut is_first = true;
     for broker in view.brokers.keys() {
         let known = admin.features(Some(*broker)).await?.known;
-        // The cluster cannot use a feature that one broker does not support.
+        // The cluster cannot use a feature unless every broker supports it.
         features.retain(|name, _| known.iter().any(|feature| feature.name == *name));
         for feature in known {
             let (first, last) = feature.supported.into_inner();

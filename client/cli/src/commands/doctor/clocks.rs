@@ -1,4 +1,4 @@
-//! Checks the clocks of the brokers. A broker whose clock is wrong deletes nothing by age, and its disk may fill up.
+//! Checks the brokers' clocks. A broker whose clock is wrong suspends time-based retention, and its disk may fill up.
 
 use client::admin::Admin;
 use jiff::SignedDuration;

@@ -46,7 +46,7 @@ pub(super) async fn all(cluster: Cluster) -> Vec<Finding> {
         })),
         Err(error) => findings.push(Finding::failed("health", &error)),
     }
-    // The checks above report why metadata is unavailable, and a user may not be authorized to read the settings of topics.
+    // Ignore errors: the checks above already report unavailable metadata, and the user may not be authorized to read topic settings.
     findings.extend(replication::all(&admin).await.unwrap_or_default());
     findings.extend(disks::all(&admin).await);
     findings.extend(clocks::all(&admin).await);

@@ -7,7 +7,7 @@ use protocol::lost_records::LostRecords;
 use super::finding::Finding;
 use crate::output::size;
 
-/// The percentage of free space below which to warn: it leaves hours to react, even if a topic suddenly grows.
+/// Warn below this percentage of free space. It leaves hours to react, even if a topic suddenly grows.
 const FREE_PERCENT_LOW: i64 = 10;
 /// The percentage below which the next burst or compaction may fill the disk, which stops the broker.
 const FREE_PERCENT_MIN: i64 = 2;

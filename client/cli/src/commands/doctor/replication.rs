@@ -10,7 +10,7 @@ use crate::commands::topic::facts::TopicConfigs;
 
 const CHECK: &str = "replication";
 
-/// Returns a warning for each kind of topic that depends on a single broker. A cluster of one broker has no choice, and gets none.
+/// Returns a warning for each kind of topic that depends on a single broker. A single-broker cluster gets no warnings.
 pub(super) async fn all(admin: &Admin) -> Result<Vec<Finding>, Error> {
     let view = admin.cluster().refresh(Wanted::All).await?;
     if view.brokers.len() < 2 {

@@ -56,7 +56,7 @@ const TOPICS: &[Column] = &[
 #[derive(Clone, Copy, Debug, Default)]
 struct Sum {
     partitions: usize,
-    /// The number of partitions with an unknown lag. They are missing from the numbers below.
+    /// The number of partitions with an unknown lag. The numbers below exclude them.
     unknown: usize,
     lag: i64,
     worst: i64,
@@ -74,7 +74,7 @@ impl Sum {
         }
     }
 
-    /// Returns a number if it includes all partitions.
+    /// Returns `number`, or `None` if the lag of some partition is unknown.
     fn of_all(&self, number: i64) -> Option<i64> {
         (self.unknown == 0).then_some(number)
     }

@@ -28,12 +28,12 @@ pub(super) struct Move {
     pub(super) from: Option<Offset>,
     /// The new offset.
     pub(super) to: Offset,
-    /// The reason why it differs from the requested offset, if it does.
+    /// The reason why the new offset differs from the requested one, if it does.
     pub(super) note: Option<&'static str>,
 }
 
-/// Computes the new offset of each partition. Offsets outside a partition are replaced by its start or end, which the
-/// note explains.
+/// Computes the new offset of each partition. An out-of-range offset is clamped to the partition's start or end, with a
+/// note that says so.
 pub(super) async fn plan(
     admin: &Admin,
     wanted: &[TopicPartition],
@@ -111,7 +111,7 @@ mod tests {
 
     #[test]
     fn offset_files_of_kafka_are_read_and_invalid_lines_are_reported() {
-        let offsets = parse("\"logs\",0,5\nlogs, 1, 7\n\n").expect("three fields a line");
+        let offsets = parse("\"logs\",0,5\nlogs, 1, 7\n\n").expect("three fields per line");
         assert_eq!(offsets.values().copied().collect::<Vec<_>>(), [Offset(5), Offset(7)]);
         assert_eq!(parse("logs,0,5\nlogs,x,5"), Err(2));
         assert_eq!(parse("logs,0"), Err(1));

@@ -82,7 +82,7 @@ impl Seek {
         Ok(())
     }
 
-    /// Checks that the group has no members. If it does not exist, it is created, provided that topics are given.
+    /// Checks that the group has no members. An unknown group is accepted if topics are given, since the commit creates it.
     async fn check_idle(&self, admin: &Admin) -> Result<(), Failure> {
         for (_, described) in admin.describe_groups(&[self.group.as_str()]).await? {
             match described {

@@ -127,7 +127,7 @@ impl Consume {
             match self.print_all(&records, format, &mut remaining, out) {
                 Ok(skipped) => put_back(consumer, skipped),
                 Err(error) => {
-                    // It is unknown how much of the output was written.
+                    // There is no way to know how much of the output was written.
                     put_back(consumer, &records);
                     return Err(error.into());
                 }
@@ -136,7 +136,7 @@ impl Consume {
         Ok(())
     }
 
-    /// Prints the records of a poll. Returns those that were not wanted.
+    /// Prints the records of a poll. Returns those beyond the record limit or the end of the range.
     fn print_all<'a>(
         &self,
         records: &'a [Record],
@@ -176,7 +176,7 @@ impl Consume {
         let mut options =
             ConsumerOptions { reset: Some(OffsetAt::Start), ..ConsumerOptions::default() };
         self.brokers.settings()?.apply_to_consumer(&mut options);
-        // Arguments of this command override settings, and it only joins a group that is named here.
+        // Command-line arguments override settings. The consumer only joins a group that is given as an argument.
         options.group.clone_from(&self.group);
         if let Some(begin) = self.begin() {
             options.reset = Some(match begin {
@@ -192,8 +192,8 @@ impl Consume {
         Ok(options)
     }
 
-    /// Rejects start positions that a group cannot use. It begins at its committed offset, and `start` or `end` only
-    /// apply without one. Reading the wrong records would be worse than reading none.
+    /// Rejects start positions that a group cannot use. A group resumes from its committed offsets, and `start` or
+    /// `end` only apply to partitions without one. Reading the wrong records would be worse than reading none.
     fn check_group(&self) -> Result<(), Failure> {
         match (&self.group, self.begin()) {
             (None, _) | (_, None | Some(OffsetArg::Start | OffsetArg::End)) => Ok(()),

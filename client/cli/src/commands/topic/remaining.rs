@@ -40,7 +40,7 @@ impl Remaining {
         }
     }
 
-    /// Returns whether reading stops at the end, and the record is after it.
+    /// Returns whether the record is at or past the offset at which reading stops.
     pub(super) fn is_beyond_end(&self, record: &Record) -> bool {
         let Some(ends) = &self.ends else { return false };
         ends.get(&record.partition).is_some_and(|end| record.offset >= *end)
@@ -61,8 +61,8 @@ impl Group {
         Self { admin, name, has_assigned: Arc::default() }
     }
 
-    /// Returns whether other members have all partitions. A cooperative group first assigns nothing to a new member, and more
-    /// once others have revoked it (KIP-429). Until then, some partition is unassigned and this member waits for it.
+    /// Returns whether all partitions are assigned to other members. In a cooperative rebalance, a new member gets its partitions only
+    /// after their previous owners have revoked them (KIP-429). Until then, some partitions are unassigned, and this member waits.
     async fn assigned_all_to_others(&self, all: &Ends) -> Result<bool, Failure> {
         if !self.has_assigned.load(Ordering::Relaxed) {
             return Ok(false);

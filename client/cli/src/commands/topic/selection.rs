@@ -21,8 +21,8 @@ pub(super) struct Selection {
 }
 
 impl Selection {
-    /// Returns the selected names. Plain names are not checked. Regular expressions do not match internal topics, and
-    /// it is a failure if they match nothing.
+    /// Returns the selected names. Plain names are not checked. Regular expressions never match internal topics. Fails
+    /// if they match nothing.
     pub(super) async fn names(&self, cluster: &Cluster) -> Result<Vec<TopicName>, Failure> {
         if !self.regex {
             return names(&self.topics);
@@ -48,7 +48,7 @@ fn whole(text: &str) -> Result<Regex, Failure> {
     })
 }
 
-/// Returns the last line of a parser error, which explains it. The lines before show the expression with an arrow.
+/// Returns the last line of a parser error, which gives the reason. The preceding lines only point at the position.
 fn last_line(error: &regex::Error) -> String {
     let text = error.to_string();
     let line = text.lines().last().unwrap_or_default();

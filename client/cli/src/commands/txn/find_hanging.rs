@@ -54,7 +54,7 @@ impl FindHanging {
             Some(target) => require(admin.cluster(), &[target.topic().clone()]).await?,
             None => admin.cluster().refresh(Wanted::All).await?,
         };
-        // Fail if the topic does not exist: an empty result for a typo would look as if all was well.
+        // Fail if the topic does not exist. Otherwise, a typo would give an empty result, as if all were well.
         self.topic.iter().try_for_each(|target| selected(&view, target).map(drop))?;
         let partitions = view.topics.values().flat_map(|topic| {
             let replicated = topic.partitions.iter().zip(topic.topic_partitions());

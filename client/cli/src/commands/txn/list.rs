@@ -100,7 +100,7 @@ fn canonical(typed: &str) -> String {
     known.map_or(typed, |state| *state).to_owned()
 }
 
-/// Describes the open transactions. Leaves out those that have been removed meanwhile.
+/// Describes the open transactions. Skips those that have been removed in the meantime.
 async fn describe_open(
     admin: &Admin,
     listed: &[ListedTransaction],

@@ -48,12 +48,12 @@ impl Txn {
     }
 }
 
-/// Returns whether a transaction in this state has begun and has not ended in every partition.
+/// Returns whether a transaction in this state has begun and is still open in at least one partition.
 fn is_open(state: &str) -> bool {
     state == "Ongoing" || state.starts_with("Prepare")
 }
 
-/// Returns for how many milliseconds the transaction has been open, if it is open.
+/// Returns how long the transaction has been open, in milliseconds, or `None` if it is not open.
 fn open_for(described: &TransactionDescription, now: TimestampMs) -> Option<i64> {
     let started = described.started.filter(|_| is_open(&described.state))?;
     Some((now.get() - started.get()).max(0))

@@ -10,7 +10,7 @@ const TITLE_MAX: usize = 21;
 /// The number of columns of the terminal that stay free.
 const MARGIN: usize = 5;
 const DEFAULT_WIDTH: usize = 75;
-/// The maximum length of a program name that does not get its own line.
+/// The maximum length of a program name that shares its line with the arguments.
 const USAGE_MAX: usize = 30;
 
 /// Returns the maximum line length.

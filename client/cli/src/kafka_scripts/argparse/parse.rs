@@ -57,7 +57,7 @@ impl Parser {
         self.parse_with(words, screen, |state, invalid| state.complaint(invalid))
     }
 
-    /// Like [`Parser::parse`], for tools that print an error as a single sentence, based on that of argparse4j.
+    /// Like [`Parser::parse`], for tools that print errors as a single sentence. `sentence` builds it from argparse4j's message.
     pub fn parse_tersely(
         &self,
         words: &[String],

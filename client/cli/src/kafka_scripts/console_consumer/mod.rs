@@ -191,14 +191,14 @@ impl Job {
         let is_written = !screen.has_failed();
         match is_written {
             true => put_back(consumer, rest),
-            // It is unknown how many of them were written.
+            // There is no way to know how many of them were written.
             false => put_back(consumer, records),
         }
         shown.map(|()| is_written)
     }
 
-    /// Prints records. A record that cannot be formatted ends the tool, but counts as read: like Kafka's tool, a restart continues after
-    /// it.
+    /// Prints records. A record that cannot be formatted stops the tool, but counts as consumed: as with Kafka's tool,
+    /// a restart resumes after it.
     fn show<'a>(
         &self,
         records: impl Iterator<Item = &'a Record>,

@@ -202,7 +202,7 @@ pub(super) fn properties(parsed: &Parsed, screen: &mut Screen) -> Result<Propert
     Ok(config)
 }
 
-/// Returns the group id, which must be the same in all places.
+/// Returns the group id. If it is given in several places, the values must match.
 fn group(
     parsed: &Parsed,
     file: &Properties,

@@ -83,7 +83,7 @@ fn producer_properties(parsed: &Parsed) -> Result<Properties, Stop> {
     Ok(config)
 }
 
-/// Limits `max.block.ms` to the range of a timeout, which is long enough to make no difference.
+/// Clamps `max.block.ms` to the largest valid timeout, which is too long for the difference to matter.
 fn within_an_int(text: &str) -> String {
     let number = text.trim().parse::<i64>();
     number.map_or_else(|_| text.to_owned(), |ms| ms.min(i32::MAX.into()).to_string())
@@ -197,7 +197,7 @@ impl Sent {
         }
     }
 
-    /// Waits for the oldest delivery. If this is cancelled, that delivery stays the oldest.
+    /// Waits for the oldest delivery. This is cancel safe: the delivery stays in the queue.
     async fn settle_first(&mut self, screen: &mut Screen) {
         let Some((delivery, context)) = self.deliveries.front_mut() else { return };
         if let Err(error) = delivery.await {

@@ -11,7 +11,7 @@ use crate::kafka_scripts::{Screen, Thrown, hash_order, partition_hash};
 /// The new offset of each partition.
 pub(super) type Plan = BTreeMap<TopicPartition, Offset>;
 
-/// The maximum length up to which Jackson checks whether a string needs quotes. Longer ones always get them.
+/// Jackson only checks strings up to this length for characters that need quoting. It always quotes longer ones.
 const UNQUOTED_LENGTH_MAX: usize = 24;
 
 /// Returns the rows of a plan in the same order as Kafka's tool.

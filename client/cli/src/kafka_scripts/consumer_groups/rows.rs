@@ -113,7 +113,7 @@ impl Call<'_> {
         Ok(partitions.into_iter().map(row).collect())
     }
 
-    /// Returns offsets of partitions: the start, the end or at a timestamp. `None` means that no record is that late.
+    /// Returns each partition's offset at the start, at the end or at a timestamp. `None` means that all records are older.
     pub(super) async fn offsets_at(
         &self,
         partitions: &[TopicPartition],

@@ -15,13 +15,13 @@ const METADATA_VERSIONS: &[&str] = &[
     "4.4-IV0", "4.4-IV1", "4.4-IV2", "4.5-IV0",
 ];
 const FIRST_LEVEL: i16 = 7;
-/// The latest version in a release. Those after it are unfinished.
+/// The latest released version. Later ones are unstable.
 const LATEST: &str = "4.4-IV2";
 
 /// A feature other than `metadata.version`.
 struct Feature {
     name: &'static str,
-    /// The `metadata.version` from which each level is the default for new clusters. Before the first, it is 0.
+    /// For each level, the `metadata.version` at which it becomes the default for new clusters. Before the first entry, the default is 0.
     defaults: &'static [(i16, i16)],
     last: i16,
     /// The level that depends on a `metadata.version`, and that version.

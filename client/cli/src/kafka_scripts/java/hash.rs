@@ -43,7 +43,7 @@ fn bucket(hash: u32, table: usize) -> usize {
     folded as usize & (table - 1)
 }
 
-/// Returns the items that occur more than once, without repetition, in the order of a `HashSet`.
+/// Returns each item that occurs more than once, in the iteration order of a `HashSet`.
 pub fn duplicates<T: Clone + Eq + Hash>(items: &[T], hash: impl Fn(&T) -> u32) -> Vec<T> {
     let (mut seen, mut repeated) = (HashSet::new(), HashSet::new());
     let again = items.iter().filter(|item| !seen.insert(*item) && repeated.insert(*item));

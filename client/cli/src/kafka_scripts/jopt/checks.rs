@@ -4,7 +4,7 @@ use super::{HELP, Opt, Parsed, VERSION};
 use crate::kafka_scripts::Stop;
 
 impl Parsed {
-    /// Stops if there are no arguments or help is requested, with this message above the help page, or if the version is requested.
+    /// Stops with `message` and the help page if there are no arguments or `--help` is given. Also stops for `--version`.
     pub fn help_or_version(&self, message: &str) -> Result<(), Stop> {
         if self.words == 0 || self.has(HELP) {
             return Err(Stop::Usage(message.into()));

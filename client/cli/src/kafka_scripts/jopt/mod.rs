@@ -24,7 +24,7 @@ pub enum Kind {
     Integer,
     /// `java.lang.Long`.
     Long,
-    /// A class whose values the tool parses itself, by its name on the help page.
+    /// A class whose values the tool parses itself. The string is its name on the help page.
     Other(&'static str),
 }
 
@@ -72,9 +72,9 @@ pub struct Opt {
     required: bool,
     /// The separator between several values in one argument.
     separator: Option<char>,
-    /// True if it makes all required options optional.
+    /// True if required options may be omitted when this one is given, as with `--help`.
     for_help: bool,
-    /// The options of which at least one must be given with this one. If empty, it is always allowed.
+    /// This option is only allowed together with at least one of these. If the list is empty, it is always allowed.
     available_if: &'static [&'static str],
 }
 

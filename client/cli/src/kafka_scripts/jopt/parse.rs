@@ -150,7 +150,7 @@ impl Parsed {
         }
     }
 
-    /// Returns the names of those of these options that were given, in the order of the command line.
+    /// Returns the names of the options in `among` that were given, in command-line order.
     pub fn order(&self, among: &[Opt]) -> impl Iterator<Item = &'static str> {
         self.order.iter().copied().filter(|name| among.iter().any(|option| option.name == *name))
     }

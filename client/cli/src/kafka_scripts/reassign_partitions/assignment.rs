@@ -161,7 +161,7 @@ mod tests {
     #[test]
     fn assignments_round_trip() {
         let text = r#"{"version":1,"partitions":[{"topic":"a","partition":0,"replicas":[2,1],"log_dirs":["any","/d"]},{"topic":"a","partition":10,"replicas":[1],"log_dirs":["any"]}]}"#;
-        let read = Assignment::read(text).expect("it is one");
+        let read = Assignment::read(text).expect("it is valid");
         assert_eq!(to_json(&read.replicas(), &read.log_dirs).to_string(), text);
         let replica = read.log_dirs.keys().next().expect("one directory is named");
         assert_eq!(replica.to_string(), "a-0-1");

@@ -73,7 +73,7 @@ fn held(view: &ClusterView) -> Replicas {
     partitions(view).map(|(id, partition)| (id, partition.replicas.clone())).collect()
 }
 
-/// Removes the racks if they do not matter. Otherwise, either all brokers or none must have one.
+/// Clears the racks if rack awareness is disabled. Otherwise, either all brokers or none must have a rack.
 fn arrange_racks(view: &mut ClusterView, matter: bool) -> Result<(), Thrown> {
     if !matter {
         view.brokers.values_mut().for_each(|broker| broker.rack = None);
@@ -119,7 +119,7 @@ fn proposed(mut view: ClusterView) -> Result<Replicas, Thrown> {
     Ok(self::held(&view))
 }
 
-/// Moves all replicas from brokers that are missing in the view, and then balances the others.
+/// Moves all replicas off brokers that are not in the view, and then balances the remaining brokers.
 fn settle(view: &mut ClusterView) {
     let held = held(view);
     let strangers: BTreeSet<NodeId> =

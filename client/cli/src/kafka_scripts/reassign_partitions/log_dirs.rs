@@ -60,7 +60,7 @@ pub(super) async fn current(
     Ok(locations.filter_map(|(replica, location)| Some((replica, location.current?))).collect())
 }
 
-/// Rejects a directory that would move an existing replica, or that the broker may not choose for a new one.
+/// Rejects a directory that would move an existing replica, or that the broker might not choose for a new one.
 pub(super) async fn refuse_moves(
     link: &Link,
     wanted: &BTreeMap<Replica, String>,

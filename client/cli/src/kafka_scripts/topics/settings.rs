@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn settings_are_validated_as_by_kafkas_tool() {
+    fn settings_are_validated_like_in_kafkas_tool() {
         for (name, value, expected) in [
             ("retention.ms", "-1", "good"),
             ("retention.ms", "-2", "Value must be at least -1"),

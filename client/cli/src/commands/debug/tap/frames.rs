@@ -21,7 +21,7 @@ pub(super) async fn next(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Opti
         return Err(io::Error::other(format!("a frame of {length} bytes is too large")));
     }
     let mut frame = BytesMut::from(&size[..]);
-    // Allocate memory only as bytes arrive, and not for the announced size.
+    // Allocate memory as bytes arrive, rather than trusting the declared size.
     let mut rest = from.take(length as u64);
     while frame.len() < length + size.len() {
         frame.reserve(64 << 10);

@@ -19,8 +19,8 @@ use super::routes::Routes;
 const FETCH_NAMES_BROKERS: i16 = 16;
 const PRODUCE_NAMES_BROKERS: i16 = 10;
 
-/// Returns the response with the addresses of the tap's listeners. Their host is `here`, the address at which the client reached the tap,
-/// since the tap may listen on all addresses. Responses without addresses, or that cannot be decoded, are unchanged.
+/// Replaces the broker addresses in a response with those of the tap's listeners. The new host is `here`, the address at which the client
+/// reached the tap, since the tap may listen on all interfaces. Other responses, including undecodable ones, stay unchanged.
 pub(super) fn rewritten(
     head: &RequestHead,
     frame: Bytes,

@@ -129,7 +129,7 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// Reports requests without a response: a produce with acks=0, or those pending when the connection closed.
+    /// Reports requests without a response: produce requests with acks=0, and requests that were pending when the connection closed.
     async fn report_unanswered(&self) {
         let unanswered: Vec<Pending> =
             self.pending.lock().drain().map(|(_, pending)| pending).collect();

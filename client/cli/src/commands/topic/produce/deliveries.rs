@@ -9,7 +9,7 @@ use futures::FutureExt;
 
 use crate::failure::Failure;
 
-/// The maximum number of pending deliveries. Above it, the oldest is awaited.
+/// The maximum number of pending deliveries. Beyond that, the command waits for the oldest one.
 const DELIVERIES_MAX: usize = 100_000;
 
 /// The records whose outcome is pending.
@@ -112,7 +112,7 @@ impl Deliveries {
         !self.pending.is_empty()
     }
 
-    /// Waits for the outcome of the oldest record. If this is cancelled, that record stays the oldest.
+    /// Waits for the outcome of the oldest record. This is cancel safe: the record stays in the queue.
     pub(super) async fn settle_first(
         &mut self,
         out: &mut (dyn Write + Send),

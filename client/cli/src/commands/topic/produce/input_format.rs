@@ -1,7 +1,7 @@
 //! The format of records in the input.
 //!
-//! It consists of fields with text between them, such as `%k\t%v\n`. The text at the end terminates each record, so values may
-//! contain line breaks if it is something else. The tokens are those of kcat and rpk: `%k` key, `%v` or `%s` value, `%p`
+//! A format consists of fields with text between them, such as `%k\t%v\n`. The trailing text terminates each record, so values
+//! may contain line breaks if the terminator is not one. The tokens are those of kcat and rpk: `%k` key, `%v` or `%s` value, `%p`
 //! partition, `%d` or `%T` timestamp in milliseconds, `%%`; `{hex}`, `{base64}` and `{json}` select the encoding.
 
 use bytes::Bytes;
@@ -163,8 +163,8 @@ mod tests {
         let found = record("%k{hex} %v{base64}", "6b dg==").expect("it matches");
         assert_eq!((found.key, found.value), (Some("k".into()), Some("v".into())));
         assert_eq!(record("100%% %v", "100% x").expect("a percent sign").value, Some("x".into()));
-        assert_eq!(InputFormat::parse("%v").expect("a shape").end(), b"\n");
-        assert_eq!(InputFormat::parse(r"%v\0").expect("a shape").end(), b"\0");
+        assert_eq!(InputFormat::parse("%v").expect("a format").end(), b"\n");
+        assert_eq!(InputFormat::parse(r"%v\0").expect("a format").end(), b"\0");
     }
 
     #[test]

@@ -148,7 +148,7 @@ impl Produce {
         }
     }
 
-    /// Combines the defaults of this command with the settings of profile, file and `-X`, and then with its arguments.
+    /// Returns the producer options: this command's defaults, overridden by the profile, the file, `-X` and then its own arguments.
     fn options(&self) -> Result<ProducerOptions, Failure> {
         let timeout = self.brokers.timeout();
         let mut options = ProducerOptions {
