@@ -12,7 +12,7 @@ pub(crate) fn meaning(code: ErrorCode) -> &'static str {
     match code {
         E::OffsetOutOfRange => "the partition has no such offset",
         E::CorruptMessage => "the records are corrupt",
-        E::UnknownTopicOrPartition => "the cluster has no such topic or partition",
+        E::UnknownTopicOrPartition => "the topic or partition does not exist",
         E::LeaderNotAvailable => "the partition has no leader at the moment",
         E::NotLeaderOrFollower => "the leader of the partition has moved",
         E::RequestTimedOut => "the request timed out on the broker",
@@ -30,16 +30,20 @@ pub(crate) fn meaning(code: ErrorCode) -> &'static str {
         E::TopicAuthorizationFailed => "not authorized to access the topic",
         E::GroupAuthorizationFailed => "not authorized to access the group",
         E::ClusterAuthorizationFailed => "not authorized to access the cluster",
+        E::TransactionalIdAuthorizationFailed => "not authorized to use the transactional id",
+        E::DelegationTokenAuthorizationFailed => "not authorized to access the delegation token",
         E::SaslAuthenticationFailed => "wrong user name or password",
         E::UnsupportedSaslMechanism => "the listener does not support this SASL mechanism",
         E::IllegalSaslState => {
             "the listener does not use SASL, or the client is already authenticated"
         }
-        E::UnsupportedVersion => "the broker does not support this",
+        E::UnsupportedVersion => "the broker does not support this API version or feature",
         E::TopicAlreadyExists => "a topic with this name already exists",
+        E::InvalidPartitions => "invalid partition count",
+        E::InvalidReplicationFactor => "invalid replication factor",
         E::NotController => "the controller has moved",
         E::NonEmptyGroup => "the group has members",
-        E::GroupIdNotFound => "the cluster has no such group",
+        E::GroupIdNotFound => "the group does not exist",
         E::KafkaStorageError => "the broker's disk failed",
         E::FencedInstanceId => "another member uses the same group.instance.id",
         E::ProducerFenced | E::InvalidProducerEpoch => {

@@ -193,13 +193,17 @@ impl Error {
         match self {
             Self::Unreachable { address, .. } => format!("cannot reach {address}"),
             Self::Advertised { bootstrap, advertised, .. } => {
-                format!("{bootstrap} answered, but it advertises {advertised}, which does not")
+                format!(
+                    "{bootstrap} answered, but it advertises {advertised}, which is unreachable"
+                )
             }
             Self::Disconnected { address, .. } => format!("lost the connection to {address}"),
             Self::TimedOut { doing, after } => {
                 format!("timed out after {} while {doing}", Seconds(*after))
             }
-            Self::Unsupported { address, .. } => format!("{address} is too old or too new"),
+            Self::Unsupported { address, .. } => {
+                format!("{address} is incompatible with this client")
+            }
             Self::Controller { address } => format!("{address} is a controller, not a broker"),
             Self::Refused { doing, .. } => format!("cannot {doing}"),
             Self::Malformed { address, .. } => format!("{address} does not speak Kafka's protocol"),

@@ -38,10 +38,10 @@ impl Default for FrameLimits {
 #[expect(missing_docs, reason = "the message of each variant describes its fields")]
 pub enum FrameError {
     /// The length is negative.
-    #[error("a frame announces {0} bytes")]
+    #[error("a frame declares {0} bytes")]
     Negative(i32),
     /// The length exceeds the limit.
-    #[error("a frame announces {len} bytes; the limit is {limit}")]
+    #[error("a frame declares {len} bytes; the limit is {limit}")]
     TooLong { len: usize, limit: usize },
     /// The stream begins with a TLS handshake: the peer expects encryption on this port.
     #[error("the peer speaks TLS; this listener does not")]

@@ -38,7 +38,7 @@ impl RequestHead {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum HeaderError {
     /// The frame ends before the header does.
-    #[error("the frame ends within its header")]
+    #[error("the frame's header is truncated")]
     Truncated,
     /// The length of the client id is negative or exceeds the frame.
     #[error("invalid client id length {0}")]

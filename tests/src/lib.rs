@@ -13,9 +13,9 @@ pub mod raw_client;
 pub mod raw_producer;
 pub mod script;
 pub mod sim;
+pub mod test_client;
 pub mod tidy;
 #[cfg(test)]
 mod topics;
 pub mod transcript;
 pub mod trial;
-pub mod visitor;

@@ -1,6 +1,6 @@
 //! A group member: one of our consumers, which reads and commits in its own task and records its history.
 
-use crate::visitor::Visitor;
+use crate::test_client::TestClient;
 use anyhow::Result;
 use client::consumer::{Consumer, ConsumerOptions, RebalanceListener, Record};
 use client::offsets::OffsetAt;
@@ -13,9 +13,9 @@ use tokio::task::JoinHandle;
 
 /// A consumer's history, readable from outside its task.
 #[derive(Clone, Debug, Default)]
-pub struct Diary(Arc<Mutex<Entries>>);
+pub struct EventLog(Arc<Mutex<Entries>>);
 
-/// The diary's entries.
+/// The entries of an event log.
 #[derive(Debug, Default)]
 pub struct Entries {
     /// All records returned by polls.
@@ -28,7 +28,7 @@ pub struct Entries {
     pub lost: Vec<TopicPartition>,
 }
 
-impl Diary {
+impl EventLog {
     /// Calls `look` with the entries.
     pub fn look<T>(&self, look: impl FnOnce(&Entries) -> T) -> T {
         self.write(|entries| look(entries))
@@ -54,7 +54,7 @@ impl Diary {
     }
 }
 
-impl RebalanceListener for Diary {
+impl RebalanceListener for EventLog {
     fn assigned(&mut self, partitions: &[TopicPartition]) {
         self.write(|entries| {
             entries.assigned.extend(partitions.iter().cloned());
@@ -73,7 +73,7 @@ impl RebalanceListener for Diary {
 /// A member of a group.
 #[derive(Debug)]
 pub struct Member {
-    diary: Diary,
+    events: EventLog,
     stop: oneshot::Sender<()>,
     task: JoinHandle<Result<(), client::Error>>,
 }
@@ -91,18 +91,18 @@ impl Member {
     }
 
     /// Joins the group in `options`, and reads the topic until it is closed. Must be called on a runtime.
-    pub fn join(visitor: &Visitor, topic: &TopicName, options: ConsumerOptions) -> Self {
-        let diary = Diary::default();
-        let mut consumer = Consumer::new(visitor.cluster(), options);
-        consumer.listen(diary.clone());
+    pub fn join(client: &TestClient, topic: &TopicName, options: ConsumerOptions) -> Self {
+        let events = EventLog::default();
+        let mut consumer = Consumer::new(client.cluster(), options);
+        consumer.listen(events.clone());
         let (stop, stopped) = oneshot::channel();
-        let task = tokio::spawn(run(consumer, topic.clone(), diary.clone(), stopped));
-        Self { diary, stop, task }
+        let task = tokio::spawn(run(consumer, topic.clone(), events.clone(), stopped));
+        Self { events, stop, task }
     }
 
-    /// The member's diary.
-    pub fn diary(&self) -> &Diary {
-        &self.diary
+    /// The member's event log.
+    pub fn events(&self) -> &EventLog {
+        &self.events
     }
 
     /// Returns whether the task has ended. That only happens after an error.
@@ -121,12 +121,12 @@ impl Member {
 async fn run(
     mut consumer: Consumer,
     topic: TopicName,
-    diary: Diary,
+    events: EventLog,
     mut stopped: oneshot::Receiver<()>,
 ) -> Result<(), client::Error> {
     consumer.subscribe([topic])?;
     while stopped.try_recv() == Err(oneshot::error::TryRecvError::Empty) {
-        diary.note(consumer.poll(Duration::from_millis(100)).await?);
+        events.note(consumer.poll(Duration::from_millis(100)).await?);
     }
     consumer.close().await
 }

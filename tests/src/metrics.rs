@@ -2,7 +2,7 @@
 
 use crate::member::Member;
 use crate::process::{Sapwood, free_port, http, wait};
-use crate::visitor::Visitor;
+use crate::test_client::TestClient;
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
 use client::admin::NewTopic;
@@ -73,20 +73,20 @@ impl Samples {
 
 /// A broker with an HTTP port, on which every event that has a metric has occurred.
 #[derive(Debug)]
-pub struct Told {
+pub struct MetricsFixture {
     /// The broker.
     pub broker: Sapwood,
     /// Its HTTP port.
     pub http: SocketAddr,
     /// The client that caused the events.
-    pub visitor: Visitor,
+    pub client: TestClient,
     /// A topic of two partitions that the group `readers` has read, and whose oldest segments have been deleted.
     pub topic: TopicName,
     /// A producer with an open transaction.
     pub undecided: Producer,
 }
 
-impl Told {
+impl MetricsFixture {
     /// Starts the broker, and causes every event once.
     pub async fn begin(settings: &[(&str, &str)]) -> Result<Self> {
         let http: SocketAddr = (Ipv4Addr::LOCALHOST, free_port()).into();
@@ -99,17 +99,17 @@ impl Told {
                 properties.set(key, value);
             }
         })?;
-        let visitor = Visitor::to(broker.address());
+        let client = TestClient::to(broker.address());
         let topic = NewTopic::new("told").partitions(2);
         let topic = topic.config("segment.bytes", SEGMENT_BYTES.to_string());
         let topic =
-            visitor.create(topic.config("retention.bytes", SEGMENT_BYTES.to_string())).await?;
-        let ledger = visitor.create(NewTopic::new("ledger").partitions(1)).await?;
-        let undecided = visitor.leave_open("undecided", Record::new(ledger, "a coin")).await?;
-        let told = Self { broker, http, visitor, topic, undecided };
+            client.create(topic.config("retention.bytes", SEGMENT_BYTES.to_string())).await?;
+        let ledger = client.create(NewTopic::new("ledger").partitions(1)).await?;
+        let undecided = client.leave_open("undecided", Record::new(ledger, "a coin")).await?;
+        let told = Self { broker, http, client, topic, undecided };
         told.write_and_read().await?;
-        told.ask_in_vain().await?;
-        told.knock_too_often()?;
+        told.request_unknown_partition().await?;
+        told.exceed_connection_limit()?;
         told.await_retention().await?;
         Ok(told)
     }
@@ -117,21 +117,21 @@ impl Told {
     async fn write_and_read(&self) -> Result<()> {
         let value = Bytes::from(vec![b'x'; RECORD_BYTES]);
         let record = |_| Record::new(self.topic.clone(), value.clone());
-        self.visitor.write((0..READ).map(record)).await?;
-        let member = Member::join(&self.visitor, &self.topic, Member::options("readers"));
-        let diary = member.diary().clone();
-        let all_read = async || diary.count() >= READ || member.has_ended();
-        wait::until_so("the records to be read", LIMIT, all_read).await?;
+        self.client.write((0..READ).map(record)).await?;
+        let member = Member::join(&self.client, &self.topic, Member::options("readers"));
+        let events = member.events().clone();
+        let all_read = async || events.count() >= READ || member.has_ended();
+        wait::until_async("the records to be read", LIMIT, all_read).await?;
         member.close().await?;
         // Records that are never read, and that retention soon deletes.
-        self.visitor.write((0..UNREAD).map(record)).await?;
+        self.client.write((0..UNREAD).map(record)).await?;
         Ok(())
     }
 
     /// Asks for a partition that does not exist, so that there is an error to count.
-    async fn ask_in_vain(&self) -> Result<()> {
+    async fn request_unknown_partition(&self) -> Result<()> {
         use protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-        let connection = self.visitor.cluster().any().await?;
+        let connection = self.client.cluster().any().await?;
         let missing = ListOffsetsPartition::default().with_partition_index(99).with_timestamp(-1);
         let topic = ListOffsetsTopic::default()
             .with_name(StrBytes::from_string(self.topic.to_string()).into())
@@ -141,7 +141,7 @@ impl Told {
     }
 
     /// Opens connections until one is refused.
-    fn knock_too_often(&self) -> Result<()> {
+    fn exceed_connection_limit(&self) -> Result<()> {
         let mut open = Vec::new();
         for _ in 0..=CONNECTIONS_MAX {
             let stream = TcpStream::connect(self.broker.address())?;
@@ -158,6 +158,6 @@ impl Told {
             let samples = Samples::of(self.http).unwrap_or_default();
             samples.get("sapwood_segments_deleted_total").is_some_and(|count| count > 0.0)
         };
-        Ok(wait::until_so("old segments to be deleted", LIMIT, deleted).await?)
+        Ok(wait::until_async("old segments to be deleted", LIMIT, deleted).await?)
     }
 }

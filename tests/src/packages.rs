@@ -76,8 +76,8 @@ impl Packages {
     /// Returns a field of the Debian package's control file.
     pub fn field(&self, name: &str) -> Result<String> {
         let mut dpkg = Command::new("dpkg-deb");
-        let said = ran("dpkg-deb", dpkg.arg("--field").arg(self.deb()?).arg(name), LIMIT)?;
-        Ok(said.trim().to_owned())
+        let output = ran("dpkg-deb", dpkg.arg("--field").arg(self.deb()?).arg(name), LIMIT)?;
+        Ok(output.trim().to_owned())
     }
 
     /// Unpacks the Debian package with its maintainer scripts, and returns the directory.
@@ -95,8 +95,8 @@ pub fn static_binary() -> Result<PathBuf> {
         return Ok(path.into());
     }
     let mut build = Command::new(workspace().join("packaging/static-binary"));
-    let said = ran("packaging/static-binary", &mut build, LIMIT)?;
-    let path = said.lines().last().context("no path of the binary")?;
+    let output = ran("packaging/static-binary", &mut build, LIMIT)?;
+    let path = output.lines().last().context("no path of the binary")?;
     Ok(path.into())
 }
 

@@ -50,7 +50,7 @@ pub struct RawProducer {
 }
 
 /// A producer's id and epoch.
-pub type Speaker = (i64, i16);
+pub type IdAndEpoch = (i64, i16);
 
 impl RawProducer {
     /// Connects to the topic's leader and to the coordinator of the `transactional.id`. Creates the topic if necessary.
@@ -97,7 +97,7 @@ impl RawProducer {
     }
 
     /// Initializes the producer, and returns its id and epoch.
-    pub fn init(&mut self, timeout_ms: i32) -> Speaker {
+    pub fn init(&mut self, timeout_ms: i32) -> IdAndEpoch {
         let request = InitProducerIdRequest::default()
             .with_transactional_id(Some(self.id()))
             .with_transaction_timeout_ms(timeout_ms);
@@ -109,13 +109,13 @@ impl RawProducer {
     }
 
     /// Writes a transactional record.
-    pub fn write(&mut self, speaker: Speaker, sequence: i32) -> ErrorCode {
-        let record = record(self.id, self.topic, speaker, sequence);
+    pub fn write(&mut self, identity: IdAndEpoch, sequence: i32) -> ErrorCode {
+        let record = record(self.id, self.topic, identity, sequence);
         write(&mut self.leader, self.versions.produce, &record)
     }
 
     /// Adds the partition to the transaction.
-    pub fn add_partition(&mut self, (producer, epoch): Speaker) -> ErrorCode {
+    pub fn add_partition(&mut self, (producer, epoch): IdAndEpoch) -> ErrorCode {
         let topic = AddPartitionsToTxnTopic::default()
             .with_name(self.topic_name())
             .with_partitions(vec![0]);
@@ -130,15 +130,15 @@ impl RawProducer {
     }
 
     /// Adds a partition with the request that a partition leader sends (KIP-890). The coordinator may not know the topic yet.
-    pub fn add_partition_of(&mut self, speaker: Speaker, topic: &'static str) -> ErrorCode {
-        self.add_partition_at_once(1, speaker, topic)[0]
+    pub fn add_partition_of(&mut self, identity: IdAndEpoch, topic: &'static str) -> ErrorCode {
+        self.add_partition_at_once(1, identity, topic)[0]
     }
 
     /// Sends the same request `count` times before it reads the first response.
     pub fn add_partition_at_once(
         &mut self,
         count: usize,
-        (producer, epoch): Speaker,
+        (producer, epoch): IdAndEpoch,
         topic: &'static str,
     ) -> Vec<ErrorCode> {
         let topic = AddPartitionsToTxnTopic::default()
@@ -185,7 +185,7 @@ impl RawProducer {
     }
 
     /// Adds the offsets of a group to the transaction.
-    pub fn add_offsets(&mut self, (producer, epoch): Speaker, group: &'static str) -> ErrorCode {
+    pub fn add_offsets(&mut self, (producer, epoch): IdAndEpoch, group: &'static str) -> ErrorCode {
         let request = AddOffsetsToTxnRequest::default()
             .with_transactional_id(self.id())
             .with_producer_id(WireProducerId(producer))
@@ -197,9 +197,9 @@ impl RawProducer {
     /// Ends the transaction, and returns the producer id and epoch for the next one.
     pub fn end(
         &mut self,
-        (producer, epoch): Speaker,
+        (producer, epoch): IdAndEpoch,
         committed: bool,
-    ) -> Result<Speaker, ErrorCode> {
+    ) -> Result<IdAndEpoch, ErrorCode> {
         let request = EndTxnRequest::default()
             .with_transactional_id(self.id())
             .with_producer_id(WireProducerId(producer))
@@ -225,7 +225,7 @@ impl RawProducer {
 pub fn record(
     id: &'static str,
     topic: &'static str,
-    (producer, epoch): Speaker,
+    (producer, epoch): IdAndEpoch,
     sequence: i32,
 ) -> ProduceRequest {
     let options = BatchOptions {

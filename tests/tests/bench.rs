@@ -9,16 +9,16 @@ use bench::verify::Seal;
 use client::producer::{Producer, ProducerOptions, Record};
 use client::{Address, Cluster, ClusterOptions};
 use protocol::ids::{PartitionIndex, TopicName};
-use sapwood_tests::process::{Said, Sapwood, sapwood_command, signal, wait};
+use sapwood_tests::process::{CmdOutput, Sapwood, sapwood_command, signal, wait};
 use serde_json::Value;
 use tempfile::TempDir;
 
 /// Runs the load tester in this directory, against this broker.
-fn bench(broker: &Sapwood, dir: &Path, arguments: &[&str]) -> Said {
+fn bench(broker: &Sapwood, dir: &Path, arguments: &[&str]) -> CmdOutput {
     let at = broker.address().to_string();
     let mut command = sapwood_command().expect("the binary");
     let command = command.arg("bench").args(arguments).args(["-b", &at]).current_dir(dir);
-    Said::by(command).expect("sapwood runs")
+    CmdOutput::by(command).expect("sapwood runs")
 }
 
 fn stage() -> (Sapwood, TempDir) {
@@ -35,9 +35,9 @@ fn records_written_with_verify_are_read_back_without_loss() {
     let (broker, dir) = stage();
     let made = ["produce", "-t", "t", "-p", "3", "-n", "5000", "-s", "100", "-c", "2", "--verify"];
     let keys = ["--key", "random:50", "--headers", "2", "-z", "lz4", "--json", "w.json"];
-    let said = bench(&broker, dir.path(), &[&made[..], &keys].concat());
-    assert_eq!(said.code, Some(0), "{}", said.err);
-    assert!(said.out.contains("5000 records sent, "), "{}", said.out);
+    let printed = bench(&broker, dir.path(), &[&made[..], &keys].concat());
+    assert_eq!(printed.code, Some(0), "{}", printed.err);
+    assert!(printed.out.contains("5000 records sent, "), "{}", printed.out);
     let written = result(dir.path(), "w.json");
     assert_eq!((&written["records"], &written["loop"]), (&5000.into(), &"closed".into()));
     let process = written["env"]["brokerProcess"].as_str().expect("the broker is a local process");
@@ -45,8 +45,8 @@ fn records_written_with_verify_are_read_back_without_loss() {
     assert!(written["broker"]["memoryBytes"].as_u64() > Some(1 << 20));
     for how in [&["--assign", "-c", "2"][..], &["-g", "readers"]] {
         let line = ["consume", "-t", "t", "-n", "5000", "--verify", "--json", "r.json"];
-        let said = bench(&broker, dir.path(), &[&line[..], how].concat());
-        assert_eq!(said.code, Some(0), "{}{}", said.out, said.err);
+        let printed = bench(&broker, dir.path(), &[&line[..], how].concat());
+        assert_eq!(printed.code, Some(0), "{}{}", printed.out, printed.err);
         let verified = &result(dir.path(), "r.json")["verified"];
         let counts = ["verified", "lost", "duplicated", "reordered", "corrupt", "foreign"]
             .map(|name| verified[name].as_u64());
@@ -77,15 +77,23 @@ fn lost_duplicated_and_reordered_records_are_reported() {
     let (broker, dir) = stage();
     write_numbers(&broker, &[0, 1, 3, 5, 4, 5]);
     let line = ["consume", "-t", "gaps", "--assign", "-n", "6", "--verify"];
-    let said = bench(&broker, dir.path(), &line);
-    assert_eq!(said.code, Some(1), "{}", said.out);
+    let printed = bench(&broker, dir.path(), &line);
+    assert_eq!(printed.code, Some(1), "{}", printed.out);
     assert!(
-        said.out.contains("5 verified, 1 lost, 1 duplicated, 1 reordered, 0 corrupt"),
+        printed.out.contains("5 verified, 1 lost, 1 duplicated, 1 reordered, 0 corrupt"),
         "{}",
-        said.out
+        printed.out
     );
-    assert!(said.out.contains("missing: run 0000000000000007, producer 0: 2 to 2"), "{}", said.out);
-    assert!(said.err.contains("the records read are not those written"), "{}", said.err);
+    assert!(
+        printed.out.contains("missing: run 0000000000000007, producer 0: 2 to 2"),
+        "{}",
+        printed.out
+    );
+    assert!(
+        printed.err.contains("the records read do not match the records written"),
+        "{}",
+        printed.err
+    );
 }
 
 #[test]
@@ -94,47 +102,47 @@ fn a_resumed_group_reports_no_loss_but_reading_nothing_is_an_error() {
     let line = ["consume", "-t", "gaps", "-g", "readers", "--verify", "--idle-timeout", "1s"];
     for (numbers, lost) in [([0, 1], "2 verified, 0 lost"), ([2, 3], "2 verified, lost unknown")] {
         write_numbers(&broker, &numbers);
-        let said = bench(&broker, dir.path(), &line);
-        assert_eq!(said.code, Some(0), "{}{}", said.out, said.err);
-        assert!(said.out.contains(lost), "{}", said.out);
+        let printed = bench(&broker, dir.path(), &line);
+        assert_eq!(printed.code, Some(0), "{}{}", printed.out, printed.err);
+        assert!(printed.out.contains(lost), "{}", printed.out);
     }
-    let said = bench(&broker, dir.path(), &line);
-    assert_eq!(said.code, Some(1), "{}", said.out);
-    assert!(said.err.contains("nothing was verified"), "{}", said.err);
+    let printed = bench(&broker, dir.path(), &line);
+    assert_eq!(printed.code, Some(1), "{}", printed.out);
+    assert!(printed.err.contains("nothing was verified"), "{}", printed.err);
 }
 
 #[test]
 fn committed_records_are_read_once_and_aborted_ones_never() {
     let (broker, dir) = stage();
     let line = ["e2e", "-t", "both", "-p", "3", "-r", "1000", "-d", "1s", "-s", "100"];
-    let said =
+    let printed =
         bench(&broker, dir.path(), &[&line[..], &["--txn-ms", "50", "--json", "e.json"]].concat());
-    assert_eq!(said.code, Some(0), "{}{}", said.out, said.err);
+    assert_eq!(printed.code, Some(0), "{}{}", printed.out, printed.err);
     let all = result(dir.path(), "e.json");
     let number = |name: &str| all[name].as_u64().expect(name);
     assert!(
         number("transactionsCommitted") > 1 && number("transactionsAborted") > 0,
         "{}",
-        said.out
+        printed.out
     );
-    assert!(number("recordsAborted") > 0 && number("records") == 1000, "{}", said.out);
+    assert!(number("recordsAborted") > 0 && number("records") == 1000, "{}", printed.out);
     assert_eq!(number("recordsRead"), 1000 - number("recordsAborted"));
     assert!(all["aggregatedTransactionLatency50pct"].as_f64() >= Some(50.0));
     assert_eq!(all["verified"]["aborted"], 0);
 
     // One record per transaction. A consumer that starts later can also tell which records it must not see.
     let line = ["produce", "-t", "small", "-n", "40", "-c", "2", "--txn-ms", "0", "--verify"];
-    let said = bench(&broker, dir.path(), &line);
-    assert_eq!(said.code, Some(0), "{}{}", said.out, said.err);
+    let printed = bench(&broker, dir.path(), &line);
+    assert_eq!(printed.code, Some(0), "{}{}", printed.out, printed.err);
     assert!(
-        said.out.contains("36 committed, ") && said.out.contains("4 aborted, "),
+        printed.out.contains("36 committed, ") && printed.out.contains("4 aborted, "),
         "{}",
-        said.out
+        printed.out
     );
     let line = ["consume", "-t", "small", "--assign", "--verify", "--idle-timeout", "1s"];
-    let said = bench(&broker, dir.path(), &line);
-    assert_eq!(said.code, Some(0), "{}{}", said.out, said.err);
-    assert!(said.out.contains("36 verified, 0 lost, 0 duplicated"), "{}", said.out);
+    let printed = bench(&broker, dir.path(), &line);
+    assert_eq!(printed.code, Some(0), "{}{}", printed.out, printed.err);
+    assert!(printed.out.contains("36 verified, 0 lost, 0 duplicated"), "{}", printed.out);
 }
 
 #[test]
@@ -142,8 +150,8 @@ fn a_target_rate_is_kept_and_latency_counts_from_the_scheduled_time() {
     let (broker, dir) = stage();
     let line = ["e2e", "-t", "t", "-r", "500", "-d", "1s", "-s", "200", "--json", "e.json"];
     let files = ["--html", "e.html", "--csv", "e.csv", "--hdr", "e.hlog"];
-    let said = bench(&broker, dir.path(), &[&line[..], &files].concat());
-    assert_eq!(said.code, Some(0), "{}{}", said.out, said.err);
+    let printed = bench(&broker, dir.path(), &[&line[..], &files].concat());
+    assert_eq!(printed.code, Some(0), "{}{}", printed.out, printed.err);
     let all = result(dir.path(), "e.json");
     assert_eq!(all["records"], 500, "exactly the scheduled records");
     assert_eq!((&all["recordsRead"], &all["loop"]), (&500.into(), &"open".into()));
@@ -160,11 +168,19 @@ fn a_target_rate_is_kept_and_latency_counts_from_the_scheduled_time() {
     let table = std::fs::read_to_string(dir.path().join("e.csv")).expect("the table");
     assert!(table.starts_with("time_s,warmup,records,"), "{table}");
     for (file, sign) in [("x.md", "# e2e: records"), ("x.html", "<!DOCTYPE html>")] {
-        let said = bench(&broker, dir.path(), &["report", "e.json", "-o", file][..]);
-        assert_eq!(said.code, Some(2), "a report needs no broker, so -b is an error: {}", said.out);
+        let printed = bench(&broker, dir.path(), &["report", "e.json", "-o", file][..]);
+        assert_eq!(
+            printed.code,
+            Some(2),
+            "a report needs no broker, so -b is an error: {}",
+            printed.out
+        );
         let mut command = sapwood_command().expect("the binary");
         let command = command.args(["bench", "report", "e.json", "-o", file]);
-        assert_eq!(Said::by(command.current_dir(dir.path())).expect("sapwood runs").code, Some(0));
+        assert_eq!(
+            CmdOutput::by(command.current_dir(dir.path())).expect("sapwood runs").code,
+            Some(0)
+        );
         let text = std::fs::read_to_string(dir.path().join(file)).expect(file);
         assert!(text.starts_with(sign), "{file}: {text}");
     }
@@ -208,21 +224,27 @@ fn openmessaging_benchmark_files_run_unchanged() {
     write("driver.yaml", DRIVER);
     let line = ["run", "workload.yaml", "--driver", "driver.yaml", "--json", "o.json"];
     let set = ["--set", "testDurationMinutes=0.02", "--set", "warmupDurationMinutes=0.005"];
-    let said = bench(&broker, dir.path(), &[&line[..], &set].concat());
-    assert_eq!(said.code, Some(0), "{}{}", said.out, said.err);
-    assert!(said.err.contains("payload/payload-100b.data does not exist"), "{}", said.err);
+    let printed = bench(&broker, dir.path(), &[&line[..], &set].concat());
+    assert_eq!(printed.code, Some(0), "{}{}", printed.out, printed.err);
+    assert!(printed.err.contains("payload/payload-100b.data does not exist"), "{}", printed.err);
     let all = result(dir.path(), "o.json");
     assert_eq!(all["workload"], "2 topics / 2 partitions / 100 bytes");
     assert_eq!(all["env"]["clientConfig"]["linger.ms"], "1", "from the driver file");
     assert_eq!(all["env"]["topicConfig"]["retention.ms"], "3600000");
     assert!(all["recordsRead"].as_u64() > all["records"].as_u64(), "two groups read all records");
     assert_eq!(all["verified"]["lost"], 0);
-    let listed =
-        Said::by_sapwood(&["topic", "list", "-o", "name", "-b", &broker.address().to_string()]);
+    let listed = CmdOutput::by_sapwood(&[
+        "topic",
+        "list",
+        "-o",
+        "name",
+        "-b",
+        &broker.address().to_string(),
+    ]);
     let listed = listed.expect("sapwood runs").out;
     assert!(!listed.contains("sapwood-bench-"), "its topics were not deleted: {listed}");
-    let said = bench(&broker, dir.path(), &["run", "workload.yaml", "--set", "topics=0"]);
-    assert_eq!(said.code, Some(2), "{}", said.err);
+    let printed = bench(&broker, dir.path(), &["run", "workload.yaml", "--set", "topics=0"]);
+    assert_eq!(printed.code, Some(2), "{}", printed.err);
 }
 
 #[test]
@@ -239,8 +261,8 @@ fn a_workload_can_build_up_and_drain_a_backlog() {
     ] {
         line.extend(["--set", set]);
     }
-    let said = bench(&broker, dir.path(), &line);
-    assert_eq!(said.code, Some(0), "{}{}", said.out, said.err);
+    let printed = bench(&broker, dir.path(), &line);
+    assert_eq!(printed.code, Some(0), "{}{}", printed.out, printed.err);
     let all = result(dir.path(), "b.json");
     let behind = all["backlog"].as_array().expect("an array");
     let most = behind.iter().filter_map(Value::as_f64).fold(0.0, f64::max);
@@ -263,8 +285,8 @@ fn each_phase_of_a_workload_has_its_own_rate_and_results() {
     std::fs::write(dir.path().join("p.yaml"), format!("{WORKLOAD}{PHASES}"))
         .expect("write the workload");
     let line = ["run", "p.yaml", "--set", "warmupDurationMinutes=0", "--json", "p.json"];
-    let said = bench(&broker, dir.path(), &line);
-    assert_eq!(said.code, Some(0), "{}{}", said.out, said.err);
+    let printed = bench(&broker, dir.path(), &line);
+    assert_eq!(printed.code, Some(0), "{}{}", printed.out, printed.err);
     let all = result(dir.path(), "p.json");
     let phases = all["phases"].as_array().expect("an array");
     let names: Vec<_> = phases.iter().filter_map(|phase| phase["name"].as_str()).collect();
@@ -272,16 +294,16 @@ fn each_phase_of_a_workload_has_its_own_rate_and_results() {
     assert_eq!(all["records"], 120 + 240 + 360 + 120);
     let read = |phase: usize| phases[phase]["recordsReadPerSecond"].as_f64().expect("a rate");
     assert!(read(3) > read(2), "consumers do not catch up: {phases:?}");
-    assert!(all["transactionsCommitted"].as_u64() > Some(10), "{}", said.out);
+    assert!(all["transactionsCommitted"].as_u64() > Some(10), "{}", printed.out);
 }
 
 #[test]
 fn a_search_finds_a_sustainable_rate() {
     let (broker, dir) = stage();
     let line = ["max", "-t", "t", "--min", "100", "--max", "200", "--probe", "2s", "--p99", "30s"];
-    let said = bench(&broker, dir.path(), &[&line[..], &["--json", "m.json"]].concat());
-    assert_eq!(said.code, Some(0), "{}{}", said.out, said.err);
-    assert!(said.out.contains("highest sustainable rate: "), "{}", said.out);
+    let printed = bench(&broker, dir.path(), &[&line[..], &["--json", "m.json"]].concat());
+    assert_eq!(printed.code, Some(0), "{}{}", printed.out, printed.err);
+    assert!(printed.out.contains("highest sustainable rate: "), "{}", printed.out);
     assert!(result(dir.path(), "m.json")["targetRate"].as_f64() >= Some(100.0));
 }
 
@@ -303,7 +325,7 @@ fn an_interrupted_run_reports_its_results_so_far() {
     let output = child.wait_with_output().expect("sapwood exits");
     let out = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
-    assert!(out.contains("interrupted: the figures cover the time until then"), "{out}");
+    assert!(out.contains("interrupted: the results are partial"), "{out}");
     assert_eq!(result(dir.path(), "i.json")["interrupted"], true);
 }
 
@@ -320,14 +342,14 @@ fn invalid_options_are_rejected_before_the_run_starts() {
         (&["produce", "-t", "t", "--acks", "1", "--txn-ms", "9"], 2, "--txn-ms requires --acks"),
         (&["produce", "-t", "t", "-X", "transactional.id=x"], 2, "--txn-ms 100"),
         (&["produce", "-t", "t", "--in-flight", "0"], 2, "0 is not in 1.."),
-        (&["produce", "-t", "nowhere", "--no-create"], 3, "there is no topic \"nowhere\""),
+        (&["produce", "-t", "nowhere", "--no-create"], 3, "topic \"nowhere\" does not exist"),
         (&["consume", "-t", "nowhere"], 3, "nowhere"),
         (&["consume", "-t", "t", "--verify", "--from", "end"], 2, "from the start"),
         (&["produce", "-t", "t", "--payload-file", "none"], 1, "cannot read none"),
         (&["produce", "-t", "a b"], 2, "\"a b\""),
     ] {
-        let said = bench(&broker, dir.path(), line);
-        assert_eq!(said.code, Some(code), "{line:?}: {}{}", said.out, said.err);
-        assert!(said.err.contains(why), "{line:?}: {}", said.err);
+        let printed = bench(&broker, dir.path(), line);
+        assert_eq!(printed.code, Some(code), "{line:?}: {}{}", printed.out, printed.err);
+        assert!(printed.err.contains(why), "{line:?}: {}", printed.err);
     }
 }

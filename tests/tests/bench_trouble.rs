@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
-use sapwood_tests::process::{Child, Said, Sapwood, sapwood_command, wait};
+use sapwood_tests::process::{Child, CmdOutput, Sapwood, sapwood_command, wait};
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -72,18 +72,18 @@ impl Stage {
         Self { broker, network, dir: TempDir::new().expect("a directory"), _runtime: runtime }
     }
 
-    fn bench(&self, arguments: &[&str]) -> Said {
+    fn bench(&self, arguments: &[&str]) -> CmdOutput {
         let at = self.broker.address().to_string();
         let mut command = sapwood_command().expect("the binary");
         let command = command.arg("bench").args(arguments).args(["-b", &at]);
-        Said::by(command.current_dir(self.dir.path())).expect("sapwood runs")
+        CmdOutput::by(command.current_dir(self.dir.path())).expect("sapwood runs")
     }
 
     /// Writes three megabytes, in verifiable records of 1,000 bytes.
     fn fill(&self) {
         let made = ["produce", "-t", "t", "-p", "3", "-n", "3000", "-s", "1000", "--verify"];
-        let said = self.bench(&made);
-        assert_eq!(said.code, Some(0), "{}", said.err);
+        let output = self.bench(&made);
+        assert_eq!(output.code, Some(0), "{}", output.err);
     }
 }
 
@@ -98,10 +98,10 @@ fn consumers_work_when_responses_take_longer_than_a_poll() {
     stage.fill();
     stage.network.delay_ms.store(150, Ordering::Relaxed);
     for how in [&["--assign"][..], &["-g", "readers"]] {
-        let said =
+        let output =
             stage.bench(&[&["consume", "-t", "t", "-n", "3000", "--verify"][..], how].concat());
-        assert_eq!(said.code, Some(0), "{how:?}: {}{}", said.out, said.err);
-        assert!(said.out.contains("3000 verified, 0 lost, "), "{}", said.out);
+        assert_eq!(output.code, Some(0), "{how:?}: {}{}", output.out, output.err);
+        assert!(output.out.contains("3000 verified, 0 lost, "), "{}", output.out);
     }
 }
 
@@ -111,10 +111,10 @@ fn a_silent_broker_is_not_mistaken_for_the_end_of_the_topic() {
     stage.fill();
     stage.network.left.store(1_500_000, Ordering::Relaxed);
     let line = ["consume", "-t", "t", "--assign", "--verify", "--idle-timeout", "2s"];
-    let said = stage.bench(&[&line[..], &["--fetch-max", "100KB"]].concat());
-    assert_eq!(said.code, Some(1), "{}", said.out);
-    assert!(said.err.contains("left unread"), "{}", said.err);
-    assert!(said.out.contains("lost unknown (only a part was read)"), "{}", said.out);
+    let output = stage.bench(&[&line[..], &["--fetch-max", "100KB"]].concat());
+    assert_eq!(output.code, Some(1), "{}", output.out);
+    assert!(output.err.contains("left unread"), "{}", output.err);
+    assert!(output.out.contains("lost unknown (not all records were read)"), "{}", output.out);
 }
 
 #[test]
@@ -123,9 +123,9 @@ fn waiting_at_the_end_of_a_topic_is_not_measured() {
     stage.fill();
     let line = ["consume", "-t", "t", "--idle-timeout", "3s", "--json", "r.json"];
     let began = wait::now();
-    let said = stage.bench(&[&line[..], &["--reporting-interval", "500ms"]].concat());
+    let output = stage.bench(&[&line[..], &["--reporting-interval", "500ms"]].concat());
     let took = began.elapsed().as_secs_f64();
-    assert_eq!(said.code, Some(0), "{}", said.err);
+    assert_eq!(output.code, Some(0), "{}", output.err);
     let all = result(stage.dir.path());
     assert_eq!(all["recordsRead"], 3000);
     let seconds = all["seconds"].as_f64().expect("a number");
@@ -149,8 +149,8 @@ fn an_interrupted_search_has_no_result() {
     };
     wait::until("some intervals", LIMIT, written).expect("intervals are written");
     let status = search.stop(LIMIT).expect("the search exits");
-    let said = search.output();
-    assert_eq!(status.code(), Some(1), "{said}");
-    assert!(said.contains("the search was interrupted"), "{said}");
-    assert!(!said.contains("highest") && !stage.dir.path().join("r.json").exists(), "{said}");
+    let output = search.output();
+    assert_eq!(status.code(), Some(1), "{output}");
+    assert!(output.contains("the search was interrupted"), "{output}");
+    assert!(!output.contains("highest") && !stage.dir.path().join("r.json").exists(), "{output}");
 }

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use sapwood_tests::process::{
-    Child, Said, Sapwood, binary, free_port, sapwood_command, signal, wait, workspace,
+    Child, CmdOutput, Sapwood, binary, free_port, sapwood_command, signal, wait, workspace,
 };
 use sapwood_tests::raw_producer::RawProducer;
 use sapwood_tests::transcript::Stage;
@@ -56,7 +56,7 @@ fn an_unreachable_advertised_address_is_explained() {
     })
     .expect("a broker");
     let at = broker.address().to_string();
-    let made = Said::by_sapwood(&["topic", "create", "t", "-b", &at]).expect("sapwood runs");
+    let made = CmdOutput::by_sapwood(&["topic", "create", "t", "-b", &at]).expect("sapwood runs");
     assert_eq!(made.code, Some(0), "the bootstrap broker can create a topic: {}", made.err);
     for line in [
         &["topic", "consume", "t", "-n", "1"][..],
@@ -70,21 +70,23 @@ fn an_unreachable_advertised_address_is_explained() {
         &["cluster", "api-versions"],
         &["cluster", "logdirs"],
     ] {
-        let said = Said::by_sapwood(&[line, &["-b", &at, "--timeout", "5s"]].concat())
+        let output = CmdOutput::by_sapwood(&[line, &["-b", &at, "--timeout", "5s"]].concat())
             .expect("sapwood runs");
-        let explained = format!("{at} answered, but it advertises 127.0.0.1:1, which does not");
-        assert!(said.err.contains(&explained), "{line:?}: {}", said.err);
+        let explained =
+            format!("{at} answered, but it advertises 127.0.0.1:1, which is unreachable");
+        assert!(output.err.contains(&explained), "{line:?}: {}", output.err);
         assert!(
-            said.err.contains("set advertised.listeners on broker 1"),
+            output.err.contains("set advertised.listeners on broker 1"),
             "{line:?}: {}",
-            said.err
+            output.err
         );
-        assert_eq!(said.code, Some(5), "{line:?}");
+        assert_eq!(output.code, Some(5), "{line:?}");
     }
     for verdict in [&["cluster", "health"][..], &["doctor"]] {
-        let said = Said::by_sapwood(&[verdict, &["-b", &at]].concat()).expect("sapwood runs");
-        assert!(said.out.contains("advertises 127.0.0.1:1"), "{verdict:?}: {}", said.out);
-        assert_eq!(said.code, Some(10), "{verdict:?}");
+        let output =
+            CmdOutput::by_sapwood(&[verdict, &["-b", &at]].concat()).expect("sapwood runs");
+        assert!(output.out.contains("advertises 127.0.0.1:1"), "{verdict:?}: {}", output.out);
+        assert_eq!(output.code, Some(10), "{verdict:?}");
     }
 }
 
@@ -93,9 +95,9 @@ fn a_stopped_consumer_commits_what_it_printed_and_leaves_its_group() {
     let broker = Sapwood::start().expect("a broker");
     let at = broker.address().to_string();
     let sapwood = |words: &[&str]| {
-        let said = Said::by_sapwood(&[words, &["-b", &at]].concat()).expect("sapwood runs");
-        assert_eq!(said.code, Some(0), "{words:?}: {}", said.err);
-        said.out
+        let output = CmdOutput::by_sapwood(&[words, &["-b", &at]].concat()).expect("sapwood runs");
+        assert_eq!(output.code, Some(0), "{words:?}: {}", output.err);
+        output.out
     };
     sapwood(&["topic", "create", "t", "-p", "1"]);
     let dir = TempDir::new().expect("a directory");
@@ -125,16 +127,16 @@ fn lines_of_a_transaction_are_committed_together_or_not_at_all() {
         std::fs::write(&file, lines).expect("the lines are written");
         let produce = ["topic", "produce", "t", "-f", "%k:%v\\n", "--txn", "bank", "-b", &at];
         let file = ["--file", file.to_str().expect("UTF-8")];
-        Said::by_sapwood(&[&produce[..], &file].concat()).expect("sapwood runs")
+        CmdOutput::by_sapwood(&[&produce[..], &file].concat()).expect("sapwood runs")
     };
-    let said = write("a:1\nb:2\n");
-    assert_eq!(said.code, Some(0), "{}", said.err);
-    assert!(said.err.contains("wrote 2 records"), "{}", said.err);
-    let said = write("c:3\nwithout a key\n");
-    assert_eq!(said.code, Some(2), "{}", said.err);
-    assert!(!said.err.contains("wrote"), "{}", said.err);
+    let output = write("a:1\nb:2\n");
+    assert_eq!(output.code, Some(0), "{}", output.err);
+    assert!(output.err.contains("wrote 2 records"), "{}", output.err);
+    let output = write("c:3\nwithout a key\n");
+    assert_eq!(output.code, Some(2), "{}", output.err);
+    assert!(!output.err.contains("wrote"), "{}", output.err);
     let consume = ["topic", "consume", "t", "-e", "--read-committed", "-f", "%v", "-b", &at];
-    assert_eq!(Said::by_sapwood(&consume).expect("sapwood runs").out, "12");
+    assert_eq!(CmdOutput::by_sapwood(&consume).expect("sapwood runs").out, "12");
 }
 
 /// Starts a command that has written two lines in a transaction, and returns it with its input.
@@ -167,10 +169,10 @@ fn an_expired_transaction_is_reported_with_its_timeout() {
         wait::until("the transaction to time out", LIMIT, is_aborted).expect("in time");
         input.write_all(more.as_bytes()).expect("sapwood reads its input");
         drop(input);
-        let said = produce.wait_with_output().expect("sapwood exits");
-        let err = String::from_utf8(said.stderr).expect("text");
+        let output = produce.wait_with_output().expect("sapwood exits");
+        let err = String::from_utf8(output.stderr).expect("text");
         assert!(err.contains("exceeded transaction.timeout.ms"), "{err}");
-        assert_eq!(said.status.code(), Some(1), "{err}");
+        assert_eq!(output.status.code(), Some(1), "{err}");
     }
 }
 
@@ -186,9 +188,9 @@ fn a_commit_without_a_response_is_reported_as_undecided() {
         produce
     };
     let ended = |produce: std::process::Child, id: &str| {
-        let said = produce.wait_with_output().expect("sapwood exits");
+        let output = produce.wait_with_output().expect("sapwood exits");
         signal::thaw(broker.pid());
-        let err = String::from_utf8(said.stderr).expect("text");
+        let err = String::from_utf8(output.stderr).expect("text");
         assert!(
             err.starts_with("error: it is unknown whether the transaction was committed"),
             "{err}"
@@ -199,7 +201,7 @@ fn a_commit_without_a_response_is_reported_as_undecided() {
             (described[0]["state"] == "CompleteCommit").then_some(())
         };
         wait::until("the pending commit", LIMIT, is_committed).expect("in time");
-        said.status.code()
+        output.status.code()
     };
     assert_eq!(ended(produce("late"), "late"), Some(5));
     let interrupted = produce("interrupted");
@@ -227,18 +229,18 @@ fn nothing_is_left_with(assignor: &str) {
         Child::start(name, &mut consume, &dir.path().join(name)).expect("sapwood starts")
     };
     let line = ["topic", "create", "t", "-p", "1", "-b", &at];
-    assert_eq!(Said::by_sapwood(&line).expect("sapwood runs").code, Some(0));
+    assert_eq!(CmdOutput::by_sapwood(&line).expect("sapwood runs").code, Some(0));
     // Static members are assigned partitions first, and there is only one partition.
     let mut holder = consume("holder", &["-X", "group.instance.id=holder"]);
     wait::until("the group to have a member", LIMIT, || {
         let line = ["group", "lag", "g", "-o", "csv", "--no-headers", "-b", &at];
-        Said::by_sapwood(&line)
+        CmdOutput::by_sapwood(&line)
             .expect("sapwood runs")
             .out
             .starts_with("g,Stable,1,1,")
             .then_some(())
     })
-    .unwrap_or_else(|late| panic!("{late}\n{}", holder.last_words()));
+    .unwrap_or_else(|late| panic!("{late}\n{}", holder.output_tail()));
     let status = consume("other", &["-e"]).wait(LIMIT).expect("sapwood exits");
     assert!(status.success() && holder.ended().is_none(), "{status}");
 }
@@ -256,11 +258,11 @@ fn a_server_starts_with_flags_instead_of_a_configuration_file() {
     let listed = wait::until("the broker to respond", LIMIT, || {
         let line =
             ["cluster", "brokers", "-o", "csv", "--no-headers", "-b", &at, "--timeout", "1s"];
-        let said = Said::by_sapwood(&line).expect("sapwood runs");
-        (said.code == Some(0) || child.ended().is_some()).then_some(said.out)
+        let output = CmdOutput::by_sapwood(&line).expect("sapwood runs");
+        (output.code == Some(0) || child.ended().is_some()).then_some(output.out)
     });
-    let listed = listed.unwrap_or_else(|late| panic!("{late}\n{}", child.last_words()));
-    assert!(listed.starts_with(&format!("7,{at},")), "{listed}\n{}", child.last_words());
+    let listed = listed.unwrap_or_else(|late| panic!("{late}\n{}", child.output_tail()));
+    assert!(listed.starts_with(&format!("7,{at},")), "{listed}\n{}", child.output_tail());
     assert!(data.join("meta.properties").exists());
     child.stop(LIMIT).expect("sapwood exits");
 }
@@ -276,13 +278,13 @@ fn the_demo_keeps_writing_records_to_its_topic() {
     wait::until("the banner to appear", LIMIT, || {
         child.output().contains(&format!("sapwood topic consume demo -b {at}")).then_some(())
     })
-    .unwrap_or_else(|late| panic!("{late}\n{}", child.last_words()));
+    .unwrap_or_else(|late| panic!("{late}\n{}", child.output_tail()));
     let read = wait::until("records in the topic", LIMIT, || {
         let line = ["topic", "consume", "demo", "-o", "start", "-n", "12", "-b", &at];
-        let said = Said::by_sapwood(&line).expect("sapwood runs");
-        (said.code == Some(0)).then_some(said.out)
+        let output = CmdOutput::by_sapwood(&line).expect("sapwood runs");
+        (output.code == Some(0)).then_some(output.out)
     })
-    .unwrap_or_else(|late| panic!("{late}\n{}", child.last_words()));
+    .unwrap_or_else(|late| panic!("{late}\n{}", child.output_tail()));
     for line in read.lines() {
         let record: Value = serde_json::from_str(line).expect("JSON");
         assert!(record["path"].is_string() && record["status"].is_number(), "{record}");
@@ -294,10 +296,10 @@ fn the_demo_keeps_writing_records_to_its_topic() {
 /// Runs a command that must succeed, and parses its JSON output.
 fn json_of(broker: &Sapwood, line: &[&str]) -> Value {
     let at = broker.address().to_string();
-    let said =
-        Said::by_sapwood(&[line, &["-o", "json", "-b", &at]].concat()).expect("sapwood runs");
-    assert_eq!(said.code, Some(0), "{line:?}: {}", said.err);
-    serde_json::from_str(&said.out).expect("JSON")
+    let output =
+        CmdOutput::by_sapwood(&[line, &["-o", "json", "-b", &at]].concat()).expect("sapwood runs");
+    assert_eq!(output.code, Some(0), "{line:?}: {}", output.err);
+    serde_json::from_str(&output.out).expect("JSON")
 }
 
 #[test]
@@ -332,20 +334,20 @@ fn an_open_transaction_is_shown_and_aborted_in_one_partition() {
     let at = broker.address().to_string();
     let abort = |more: &[&str]| {
         let line = ["txn", "abort", "money:0", "--start-offset", "0", "-b", &at];
-        Said::by_sapwood(&[&line, more].concat()).expect("sapwood runs")
+        CmdOutput::by_sapwood(&[&line, more].concat()).expect("sapwood runs")
     };
     // The transaction is not hanging, as its coordinator will end it. So `txn abort` prints a warning.
     assert_eq!(json_of(&broker, &["txn", "find-hanging"]), json!([]));
-    let is_told = |said: &Said| {
+    let is_told = |output: &CmdOutput| {
         let warning = "warning: it belongs to the transactional id \"bank\"";
-        assert!(said.err.starts_with(warning), "{}", said.err);
-        assert!(said.err.contains("`sapwood txn terminate bank`"), "{}", said.err);
+        assert!(output.err.starts_with(warning), "{}", output.err);
+        assert!(output.err.contains("`sapwood txn terminate bank`"), "{}", output.err);
     };
     is_told(&abort(&["--dry-run"]));
     assert_eq!(abort(&[]).code, Some(2), "there is no terminal");
-    let said = abort(&["-y"]);
-    is_told(&said);
-    assert_eq!(said.out, format!("aborted the transaction of producer {producer} in money-0\n"));
+    let output = abort(&["-y"]);
+    is_told(&output);
+    assert_eq!(output.out, format!("aborted the transaction of producer {producer} in money-0\n"));
     assert_eq!(open(), json!([]));
     assert_eq!(abort(&["-y"]).code, Some(3), "already aborted");
 }
@@ -356,7 +358,7 @@ fn terminating_a_transaction_aborts_it_and_fences_its_producer() {
     let at = broker.address().to_string();
     let terminate = |id: &str, more: &[&str]| {
         let line = ["txn", "terminate", id, "-b", &at];
-        Said::by_sapwood(&[&line, more].concat()).expect("sapwood runs")
+        CmdOutput::by_sapwood(&[&line, more].concat()).expect("sapwood runs")
     };
     let mut bank = RawProducer::connect(broker.address(), "bank", "money");
     let producer = bank.init(60_000);
@@ -364,18 +366,18 @@ fn terminating_a_transaction_aborts_it_and_fences_its_producer() {
     for (line, missing) in [
         (&["txn", "producers", "money:9"][..], "has no partition 9"),
         (&["txn", "find-hanging", "--topic", "money:9"], "has no partition 9"),
-        (&["txn", "find-hanging", "--broker", "99"], "there is no broker 99"),
+        (&["txn", "find-hanging", "--broker", "99"], "broker 99 does not exist"),
     ] {
-        let said = Said::by_sapwood(&[line, &["-b", &at]].concat()).expect("sapwood runs");
-        assert!(said.err.contains(missing), "{line:?}: {}", said.err);
-        assert_eq!(said.code, Some(3), "{line:?} must report an error");
+        let output = CmdOutput::by_sapwood(&[line, &["-b", &at]].concat()).expect("sapwood runs");
+        assert!(output.err.contains(missing), "{line:?}: {}", output.err);
+        assert_eq!(output.code, Some(3), "{line:?} must report an error");
     }
     // Kafka's own tool creates a mistyped id instead of reporting it.
     assert_eq!(terminate("bnak", &["-y"]).code, Some(3));
     assert_eq!(json_of(&broker, &["txn", "list"]).as_array().map(Vec::len), Some(1));
     assert_eq!(terminate("bank", &[]).code, Some(2), "there is no terminal");
-    let said = terminate("bank", &["-y"]);
-    assert_eq!(said.out, "aborted the transaction of \"bank\"\n", "{}", said.err);
+    let output = terminate("bank", &["-y"]);
+    assert_eq!(output.out, "aborted the transaction of \"bank\"\n", "{}", output.err);
     assert_eq!(json_of(&broker, &["txn", "producers", "money:0", "--open"]), json!([]));
     assert_ne!(bank.write(producer, 1), protocol::ErrorCode::None, "the producer is fenced");
     assert_eq!(terminate("bank", &["-y"]).code, Some(3), "already aborted");
@@ -390,7 +392,7 @@ fn a_hanging_transaction_is_found_with_the_command_that_aborts_it() {
     assert_eq!(bank.write(producer, 0), protocol::ErrorCode::None);
     // This deletes everything that the coordinators have stored.
     let forget = ["topic", "delete", "__transaction_state", "-y", "-b", &at];
-    assert_eq!(Said::by_sapwood(&forget).expect("sapwood runs").code, Some(0));
+    assert_eq!(CmdOutput::by_sapwood(&forget).expect("sapwood runs").code, Some(0));
 
     let find = || json_of(&broker, &["txn", "find-hanging", "--topic", "money", "--broker", "1"]);
     let found = find();
@@ -398,8 +400,8 @@ fn a_hanging_transaction_is_found_with_the_command_that_aborts_it() {
     assert_eq!(command, "sapwood txn abort money:0 --start-offset 0");
     let mut line: Vec<&str> = command.split(' ').skip(1).collect();
     line.extend(["-y", "-b", &at]);
-    let said = Said::by_sapwood(&line).expect("sapwood runs");
-    assert_eq!(said.code, Some(0), "{}", said.err);
+    let output = CmdOutput::by_sapwood(&line).expect("sapwood runs");
+    assert_eq!(output.code, Some(0), "{}", output.err);
     assert_eq!(find(), json!([]));
 }
 

@@ -8,8 +8,8 @@ use protocol::ids::{Offset, TimestampMs, TopicName, TopicPartition};
 use sapwood_tests::member::Member;
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::peers::FakeClock;
-use sapwood_tests::process::{Cluster, Environment, Said, Sapwood, free_port, http, wait};
-use sapwood_tests::visitor::{Visitor, partition, partitions_of};
+use sapwood_tests::process::{Cluster, CmdOutput, Environment, Sapwood, free_port, http, wait};
+use sapwood_tests::test_client::{TestClient, partition, partitions_of};
 use std::collections::BTreeMap;
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -23,15 +23,15 @@ const PARTITIONS: i32 = 3;
 const RECORDS: usize = 400;
 const RECORD_BYTES: usize = 10_000;
 
-async fn until(what: &str, is_so: impl AsyncFnMut() -> bool) {
-    wait::until_so(what, LIMIT, is_so).await.expect("the condition is met in time");
+async fn until(what: &str, is_met: impl AsyncFnMut() -> bool) {
+    wait::until_async(what, LIMIT, is_met).await.expect("the condition is met in time");
 }
 
 /// A broker with its own clock, and clients that keep working while the clock jumps.
-struct Life {
+struct Fixture {
     clock: FakeClock,
     broker: Sapwood,
-    visitor: Visitor,
+    client: TestClient,
     topic: TopicName,
     producer: Producer,
     /// The acknowledged records of each partition, in order.
@@ -40,7 +40,7 @@ struct Life {
     member: Member,
 }
 
-impl Life {
+impl Fixture {
     async fn begin() -> Self {
         let clock = FakeClock::new().expect("a clock");
         let broker = Sapwood::start_in(clock.environment(), |properties| {
@@ -49,21 +49,21 @@ impl Life {
                 .set("offsets.retention.check.interval.ms", "1000");
         })
         .expect("a broker");
-        let visitor = Visitor::to(broker.address());
+        let client = TestClient::to(broker.address());
         let lines = NewTopic::new("lines").partitions(PARTITIONS);
-        let topic = visitor.create(lines.config("segment.bytes", "1048576")).await.expect("lines");
+        let topic = client.create(lines.config("segment.bytes", "1048576")).await.expect("lines");
         for (name, key, value) in [
             ("stamped", "message.timestamp.type", "LogAppendTime"),
             ("hour", "retention.ms", &HOUR_MS.to_string()),
         ] {
             let new = NewTopic::new(name).partitions(1).config(key, value);
             let new = new.config("file.delete.delay.ms", "3000");
-            visitor.create(new).await.expect("the topic");
+            client.create(new).await.expect("the topic");
         }
-        let producer = visitor.producer(ProducerOptions::default()).expect("a producer");
-        let member = Member::join(&visitor, &topic, Member::options("readers"));
+        let producer = client.producer(ProducerOptions::default()).expect("a producer");
+        let member = Member::join(&client, &topic, Member::options("readers"));
         let written = BTreeMap::new();
-        Self { clock, broker, visitor, topic, producer, written, count: 0, member }
+        Self { clock, broker, client, topic, producer, written, count: 0, member }
     }
 
     fn now(&self) -> i64 {
@@ -71,17 +71,17 @@ impl Life {
     }
 
     /// Sets the clock, and checks everything that must keep working.
-    async fn goes_on_at(&mut self, offset_seconds: i64) {
+    async fn works_at(&mut self, offset_seconds: i64) {
         self.clock.set(offset_seconds).expect("the clock is set");
         self.the_broker_sees_it().await;
         self.produce().await;
-        let diary = self.member.diary().clone();
-        until("the member to read all records", async || diary.count() >= self.count).await;
+        let events = self.member.events().clone();
+        until("the member to read all records", async || events.count() >= self.count).await;
         self.retention_takes_the_old_and_nothing_else().await;
         self.commits_are_kept().await;
         assert!(!self.member.has_ended(), "the member has stopped");
-        assert_eq!(diary.look(|seen| seen.lost.clone()), []);
-        assert_eq!(diary.count(), self.count, "each record must be read once");
+        assert_eq!(events.look(|seen| seen.lost.clone()), []);
+        assert_eq!(events.count(), self.count, "each record must be read once");
     }
 
     async fn the_broker_sees_it(&self) {
@@ -115,12 +115,12 @@ impl Life {
         let record = Record::new(hour.topic.clone(), "old").timestamp(old);
         self.producer.write(record).await.expect("written");
         until("old records to be deleted", async || {
-            let (start, end) = self.visitor.extent(&hour).await.expect("the extent");
+            let (start, end) = self.client.extent(&hour).await.expect("the extent");
             start == end
         })
         .await;
         for of in partitions_of(&self.topic, PARTITIONS) {
-            let (start, _) = self.visitor.extent(&of).await.expect("the extent");
+            let (start, _) = self.client.extent(&of).await.expect("the extent");
             assert_eq!(start, 0, "{of} has lost new records");
         }
     }
@@ -137,7 +137,7 @@ impl Life {
     }
 
     async fn commits_are_kept(&self) {
-        let admin = self.visitor.admin();
+        let admin = self.client.admin();
         until("all offsets to be committed", async || {
             let committed = admin.committed_offsets("readers").await.expect("the group's offsets");
             let count: i64 = committed.values().flatten().map(|at| at.offset.get()).sum();
@@ -153,12 +153,12 @@ impl Life {
             .enable_all()
             .build()
             .expect("a runtime");
-        let (other, ours) = (Visitor::to(self.broker.address()), self.member.diary());
+        let (other, ours) = (TestClient::to(self.broker.address()), self.member.events());
         let entered = runtime.enter();
         let silent = Member::join(&other, &self.topic, Member::options("readers"));
         drop(entered);
         let all = PARTITIONS as usize;
-        until("shares for both", async || silent.diary().share() > 0 && ours.share() < all).await;
+        until("shares for both", async || silent.events().share() > 0 && ours.share() < all).await;
         self.clock.set(-2 * DAY).expect("the clock is set");
         runtime.shutdown_background();
         until("the remaining member to get all partitions", async || ours.share() == all).await;
@@ -166,7 +166,7 @@ impl Life {
 
     /// Checks that each partition has exactly the acknowledged records, at their offsets.
     async fn nothing_is_missing(&self) {
-        let read = self.visitor.read_all(&self.topic, PARTITIONS).await.expect("the topic is read");
+        let read = self.client.read_all(&self.topic, PARTITIONS).await.expect("the topic is read");
         for (of, records) in read {
             let value = |record: &client::consumer::Record| record.value.clone();
             let found: Vec<(i64, Option<Bytes>)> =
@@ -183,11 +183,11 @@ impl Life {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn clients_keep_working_when_the_wall_clock_jumps_by_a_day() {
-    let mut life = Life::begin().await;
-    life.goes_on_at(0).await;
-    life.goes_on_at(DAY).await;
-    life.goes_on_at(0).await;
-    life.goes_on_at(-DAY).await;
+    let mut life = Fixture::begin().await;
+    life.works_at(0).await;
+    life.works_at(DAY).await;
+    life.works_at(0).await;
+    life.works_at(-DAY).await;
     life.a_silent_member_is_given_up().await;
     life.old_files_are_removed();
     life.nothing_is_missing().await;
@@ -206,9 +206,9 @@ async fn an_overdue_transaction_is_reported() {
         properties.set("http.listener", &console.to_string());
     })
     .expect("a broker");
-    let visitor = Visitor::to(broker.address());
-    let ledger = visitor.create(NewTopic::new("ledger").partitions(1)).await.expect("the topic");
-    let open = visitor.leave_open("bank", Record::new(ledger, "a coin")).await.expect("the record");
+    let client = TestClient::to(broker.address());
+    let ledger = client.create(NewTopic::new("ledger").partitions(1)).await.expect("the topic");
+    let open = client.leave_open("bank", Record::new(ledger, "a coin")).await.expect("the record");
     let late = || {
         let samples = Samples::of(console).expect("the page of metrics");
         let ready = http::get(console, "/readyz?verbose").expect("an answer").body;
@@ -222,15 +222,15 @@ async fn an_overdue_transaction_is_reported() {
 }
 
 /// Three brokers, of which the second has its own clock.
-struct Three {
+struct ThreeBrokers {
     clock: FakeClock,
     cluster: Cluster,
     console: SocketAddr,
-    visitor: Visitor,
+    client: TestClient,
     topic: TopicName,
 }
 
-impl Three {
+impl ThreeBrokers {
     const GROUPS: usize = 12;
     /// Enough for two segments in each partition.
     const RECORDS_EACH: i64 = 150;
@@ -248,10 +248,10 @@ impl Three {
             }
         });
         let cluster = cluster.expect("three brokers");
-        let visitor = Visitor::to(cluster.brokers[0].address());
+        let client = TestClient::to(cluster.brokers[0].address());
         let lines = NewTopic::new("lines").partitions(PARTITIONS);
-        let topic = visitor.create(lines.config("segment.bytes", "1048576")).await.expect("lines");
-        Self { clock, cluster, console, visitor, topic }
+        let topic = client.create(lines.config("segment.bytes", "1048576")).await.expect("lines");
+        Self { clock, cluster, console, client, topic }
     }
 
     fn partitions(&self) -> impl Iterator<Item = TopicPartition> + use<> {
@@ -264,10 +264,10 @@ impl Three {
             let record = Record::new(of.topic, value.clone()).partition(of.partition);
             (0..Self::RECORDS_EACH).map(move |_| record.clone())
         });
-        self.visitor.write(records).await.expect("the records are acknowledged");
+        self.client.write(records).await.expect("the records are acknowledged");
         let at = CommittedOffset::at(Offset(7));
         let offsets = self.partitions().map(|of| (of, at.clone())).collect();
-        let admin = self.visitor.admin();
+        let admin = self.client.admin();
         for group in 0..Self::GROUPS {
             let group = format!("group-{group}");
             admin.commit_offsets(&group, &offsets).await.expect("the offsets are committed");
@@ -276,12 +276,12 @@ impl Three {
 
     async fn everything_is_there(&self) {
         for of in self.partitions() {
-            until("a leader", async || self.visitor.extent(&of).await.is_ok()).await;
-            let extent = self.visitor.extent(&of).await.expect("the extent");
+            until("a leader", async || self.client.extent(&of).await.is_ok()).await;
+            let extent = self.client.extent(&of).await.expect("the extent");
             assert_eq!(extent, (0, Self::RECORDS_EACH), "{of}");
         }
         for group in 0..Self::GROUPS {
-            let committed = self.visitor.admin().committed_offsets(&format!("group-{group}")).await;
+            let committed = self.client.admin().committed_offsets(&format!("group-{group}")).await;
             let count = committed.expect("the group's offsets").values().flatten().count();
             assert_eq!(count, PARTITIONS as usize, "offsets of group {group}");
         }
@@ -306,13 +306,14 @@ impl Three {
 /// clean restart deleted more. Only an INFO line reported it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_wrong_clock_among_three_deletes_nothing_and_is_reported() {
-    let mut three = Three::begin().await;
+    let mut three = ThreeBrokers::begin().await;
     three.write_and_commit().await;
     three.clock.set(8 * DAY).expect("the clock is set");
     three.until_wrong(true).await;
     three.some_rounds().await;
     three.everything_is_there().await;
-    let doctor = Said::by_sapwood(&["doctor", "-b", &three.cluster.bootstrap()]).expect("output");
+    let doctor =
+        CmdOutput::by_sapwood(&["doctor", "-b", &three.cluster.bootstrap()]).expect("output");
     assert!(doctor.out.contains("clock of broker 2"), "{}", doctor.out);
     let wrong = &mut three.cluster.brokers[1];
     until("the wrong clock to be logged", async || {
@@ -336,14 +337,14 @@ async fn one_wrong_clock_among_three_deletes_nothing_and_is_reported() {
     // Old records expire again, whichever broker is the leader.
     let hour = NewTopic::new("hour").partitions(PARTITIONS);
     let hour = hour.config("retention.ms", HOUR_MS.to_string());
-    let hour = three.visitor.create(hour).await.expect("hour");
+    let hour = three.client.create(hour).await.expect("hour");
     let old = TimestampMs(wait::wall_ms() - 2 * HOUR_MS);
     let record = |of: TopicPartition| Record::new(of.topic, "old").partition(of.partition);
     let records = partitions_of(&hour, PARTITIONS).map(|of| record(of).timestamp(old));
-    three.visitor.write(records).await.expect("the records are acknowledged");
+    three.client.write(records).await.expect("the records are acknowledged");
     for of in partitions_of(&hour, PARTITIONS) {
         until("old records to expire", async || {
-            three.visitor.extent(&of).await.is_ok_and(|extent| extent == (1, 1))
+            three.client.extent(&of).await.is_ok_and(|extent| extent == (1, 1))
         })
         .await;
     }

@@ -1,14 +1,14 @@
 //! Shell completions and manual pages, as printed by the binary.
 
-use sapwood_tests::process::{Said, Sapwood, binary};
+use sapwood_tests::process::{CmdOutput, Sapwood, binary};
 use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::process::Command;
 use tempfile::TempDir;
 
-fn sapwood(arguments: &[&str]) -> Said {
-    Said::by_sapwood(arguments).expect("sapwood runs")
+fn sapwood(arguments: &[&str]) -> CmdOutput {
+    CmdOutput::by_sapwood(arguments).expect("sapwood runs")
 }
 
 /// The completions that bash offers for the last word of `line`, with the script that the binary prints.
@@ -24,9 +24,9 @@ fn offered_by_bash(line: &[&str]) -> BTreeSet<String> {
     bash.args(["--norc", "-c", ask, "bash"]).arg(dir.path()).arg("sapwood").args(line);
     // The environment must not select a cluster, profile or home directory.
     bash.env_clear().env("PATH", std::env::var_os("PATH").unwrap_or_default());
-    let said = Said::by(&mut bash).expect("bash runs");
-    assert_eq!((said.code, said.err.as_str()), (Some(0), ""));
-    said.out.lines().map(str::to_owned).collect()
+    let output = CmdOutput::by(&mut bash).expect("bash runs");
+    assert_eq!((output.code, output.err.as_str()), (Some(0), ""));
+    output.out.lines().map(str::to_owned).collect()
 }
 
 #[test]
@@ -68,9 +68,9 @@ fn every_shell_has_a_script() {
         ("powershell", "Register-ArgumentCompleter"),
         ("elvish", "set edit:completion:arg-completer[sapwood]"),
     ] {
-        let said = sapwood(&["completion", shell]);
-        assert_eq!((said.code, said.err.as_str()), (Some(0), ""), "{shell}");
-        assert!(said.out.contains(mark), "{shell}");
+        let output = sapwood(&["completion", shell]);
+        assert_eq!((output.code, output.err.as_str()), (Some(0), ""), "{shell}");
+        assert!(output.out.contains(mark), "{shell}");
     }
     assert_eq!(sapwood(&["completion", "csh"]).code, Some(2));
 }
@@ -79,8 +79,8 @@ fn every_shell_has_a_script() {
 fn every_command_has_a_manual_page() {
     let dir = TempDir::new().expect("a directory");
     let pages = dir.path().join("man");
-    let said = sapwood(&["man", pages.to_str().expect("UTF-8")]);
-    assert_eq!((said.code, said.out.as_str(), said.err.as_str()), (Some(0), "", ""));
+    let output = sapwood(&["man", pages.to_str().expect("UTF-8")]);
+    assert_eq!((output.code, output.out.as_str(), output.err.as_str()), (Some(0), "", ""));
     for page in ["sapwood.1", "sapwood-server-start.1", "sapwood-topic-create.1"] {
         let text = fs::read_to_string(pages.join(page)).expect(page);
         assert!(text.contains(".SH SYNOPSIS"), "{page}:\n{text}");

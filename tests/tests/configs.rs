@@ -10,7 +10,7 @@ use protocol::messages::{ConsumerGroupDescribeRequest, DescribeConfigsRequest, G
 use protocol::{ErrorCode, StrBytes};
 use sapwood_tests::process::{Sapwood, wait};
 use sapwood_tests::raw_client::{RawClient, member};
-use sapwood_tests::visitor::Visitor;
+use sapwood_tests::test_client::TestClient;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -49,7 +49,7 @@ fn kafkas(whose: &str) -> BTreeSet<&'static str> {
 
 struct Asked {
     _broker: Sapwood,
-    visitor: Visitor,
+    test_client: TestClient,
 }
 
 impl Asked {
@@ -59,10 +59,10 @@ impl Asked {
             properties.set("log.retention.hours", "2");
         })
         .expect("a broker");
-        let visitor = Visitor::to(broker.address());
+        let test_client = TestClient::to(broker.address());
         let topic = NewTopic::new("asked").partitions(1).config("max.message.bytes", "2000000");
-        visitor.create(topic).await.expect("the topic");
-        Self { _broker: broker, visitor }
+        test_client.create(topic).await.expect("the topic");
+        Self { _broker: broker, test_client }
     }
 
     async fn ask(&self, kind: i8, name: &str, keys: Option<&[&str]>) -> DescribeConfigsResult {
@@ -76,7 +76,7 @@ impl Asked {
             .with_resources(vec![resource])
             .with_include_synonyms(true)
             .with_include_documentation(true);
-        let connection = self.visitor.cluster().any().await.expect("a connection");
+        let connection = self.test_client.cluster().any().await.expect("a connection");
         let mut answer = connection.call(&request).await.expect("an answer");
         answer.results.pop().expect("one result")
     }
@@ -94,7 +94,7 @@ impl Asked {
 
     async fn set(&self, resource: Resource, key: &str, value: &str) {
         let change = [(key.to_owned(), ConfigChange::Set(value.to_owned()))];
-        let changed = self.visitor.admin().alter_configs(&resource, &change, false).await;
+        let changed = self.test_client.admin().alter_configs(&resource, &change, false).await;
         changed.unwrap_or_else(|error| panic!("{key}={value} for {resource}: {error}"));
     }
 }
@@ -183,7 +183,7 @@ async fn the_most_specific_setting_applies_to_a_topic() {
         // A broker applies its new settings shortly after the controller has accepted them.
         let retention = async || asked.all(TOPIC, "asked").await["retention.ms"].clone();
         let taken = async || retention().await.value.as_deref() == Some(value);
-        wait::until_so("the new value to take effect", LIMIT, taken).await.expect("in time");
+        wait::until_async("the new value to take effect", LIMIT, taken).await.expect("in time");
         let retention = retention().await;
         assert_eq!(story(&retention), expected);
         is_sane(&retention);

@@ -8,8 +8,8 @@ use std::process::{Command, Stdio};
 use client::admin::NewTopic;
 use client::producer::{Producer, Record};
 use sapwood_tests::peers::browser_script;
-use sapwood_tests::process::{Said, Sapwood, free_port, http, target_dir};
-use sapwood_tests::visitor::Visitor;
+use sapwood_tests::process::{CmdOutput, Sapwood, free_port, http, target_dir};
+use sapwood_tests::test_client::TestClient;
 
 /// A record that a page must escape.
 const LIVE: &str = "<b>seen as it comes</b>";
@@ -28,11 +28,11 @@ async fn broker() -> Shown {
         properties.set("http.listener", &http);
     })
     .expect("a broker");
-    let visitor = Visitor::to(broker.address());
+    let client = TestClient::to(broker.address());
     let logs =
-        visitor.create(NewTopic::new("logs").partitions(4).config("retention.ms", "86400000"));
+        client.create(NewTopic::new("logs").partitions(4).config("retention.ms", "86400000"));
     let logs = logs.await.expect("a topic");
-    visitor
+    client
         .create(NewTopic::new("a.topic_with-every.kind_of-letter").partitions(1))
         .await
         .expect("another");
@@ -42,15 +42,18 @@ async fn broker() -> Shown {
         );
         Record::new(logs.clone(), value).key(format!("client-{}", number % 5))
     };
-    visitor.write((0..100).map(line)).await.expect("records are written");
-    visitor
+    client.write((0..100).map(line)).await.expect("records are written");
+    client
         .write([Record::new(logs.clone(), vec![0, 159, 146, 150]).key("bytes")])
         .await
         .expect("bytes");
     let address = broker.address().to_string();
     let read = ["topic", "consume", "logs", "-g", "readers", "-n", "40", "-b", &address];
-    assert!(Said::by_sapwood(&read).expect("sapwood runs").code == Some(0), "a group must read");
-    let undecided = visitor.leave_open("undecided", Record::new(logs, "a coin"));
+    assert!(
+        CmdOutput::by_sapwood(&read).expect("sapwood runs").code == Some(0),
+        "a group must read"
+    );
+    let undecided = client.leave_open("undecided", Record::new(logs, "a coin"));
     let undecided = undecided.await.expect("a transaction");
     Shown { broker, http, _undecided: undecided }
 }
@@ -62,14 +65,14 @@ async fn every_page_works_in_light_and_dark_mode_on_desktop_and_phone() {
     std::fs::create_dir_all(&pictures).expect("a directory for pictures");
     let mut browser = look(&shown.http, &pictures);
     let output = browser.stdout.take().expect("the browser's output");
-    let visitor = Visitor::to(shown.broker.address());
+    let client = TestClient::to(shown.broker.address());
     let mut lines = BufReader::new(output).lines();
     let mut seen = false;
     while let Some(Ok(line)) = lines.next() {
         match line.as_str() {
             "FOLLOWING" => {
                 let logs = protocol::ids::TopicName::new("logs").expect("a topic name");
-                visitor.write([Record::new(logs, LIVE)]).await.expect("one more record");
+                client.write([Record::new(logs, LIVE)]).await.expect("one more record");
             }
             "SEEN" => seen = true,
             other => println!("{other}"),
@@ -90,7 +93,7 @@ async fn a_foreign_host_name_that_resolves_to_the_loopback_address_is_rejected()
     let get = |host: &str, path: &str| {
         let url = format!("http://{}{path}", shown.http);
         let host = format!("Host: {host}");
-        Said::by(Command::new("curl").args(["-s", "-i", "-H", host.trim_end(), &url]))
+        CmdOutput::by(Command::new("curl").args(["-s", "-i", "-H", host.trim_end(), &url]))
             .expect("curl runs")
             .out
     };

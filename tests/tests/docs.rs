@@ -1,6 +1,6 @@
 //! The documentation: its examples work, its links are valid, and its index of errors quotes real messages.
 
-use sapwood_tests::examples::{Example, Fate, Runner, page, pages};
+use sapwood_tests::examples::{Example, Handling, Runner, page, pages};
 use sapwood_tests::peers::Broker;
 use sapwood_tests::process::workspace;
 use std::collections::BTreeSet;
@@ -13,11 +13,11 @@ fn examples() -> Vec<Example> {
 }
 
 /// Runs the examples that `chosen` selects, and reports all failures together.
-fn run_all(chosen: impl Fn(&Fate) -> Option<&str>) {
+fn run_all(chosen: impl Fn(&Handling) -> Option<&str>) {
     let broker = Broker::start().expect("a broker");
     let runner = Runner::against(broker.address()).expect("a runner");
     let examples = examples();
-    let picked = examples.iter().filter_map(|each| chosen(&each.fate).map(|how| (each, how)));
+    let picked = examples.iter().filter_map(|each| chosen(&each.handling).map(|how| (each, how)));
     let run = picked.map(|(example, how)| runner.run(example, how));
     let failed: Vec<String> =
         run.filter_map(Result::err).map(|error| format!("{error:#}")).collect();
@@ -26,8 +26,8 @@ fn run_all(chosen: impl Fn(&Fate) -> Option<&str>) {
 
 #[test]
 fn the_examples_of_readme_and_docs_run() {
-    run_all(|fate| match fate {
-        Fate::Runs(how) => Some(how),
+    run_all(|handling| match handling {
+        Handling::Runs(how) => Some(how),
         _ => None,
     });
 }
@@ -35,8 +35,8 @@ fn the_examples_of_readme_and_docs_run() {
 #[test]
 #[ignore = "slow tier"]
 fn the_examples_for_other_clients_run() {
-    run_all(|fate| match fate {
-        Fate::RunsSlowly(how) => Some(how),
+    run_all(|handling| match handling {
+        Handling::RunsSlowly(how) => Some(how),
         _ => None,
     });
 }
@@ -44,7 +44,7 @@ fn the_examples_for_other_clients_run() {
 #[test]
 fn examples_that_are_not_run_give_a_reason() {
     for example in examples() {
-        if let Fate::NotRun(why) = &example.fate {
+        if let Handling::NotRun(why) = &example.handling {
             assert!(why.len() > 10, "{}: {why:?} is not a reason", example.place);
         }
     }
@@ -104,10 +104,10 @@ fn sources() -> String {
     for name in ["broker/src", "storage/src", "client/src", "protocol/src"] {
         gather(&workspace().join(name), &mut text);
     }
-    squeezed(&text.replace("\\\n", ""))
+    normalized(&text.replace("\\\n", ""))
 }
 
-fn squeezed(text: &str) -> String {
+fn normalized(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
@@ -120,7 +120,7 @@ fn every_message_in_the_error_index_exists_in_the_code() {
     let mut count = 0;
     for row in messages.lines().filter_map(|line| line.strip_prefix("| `")) {
         let message = row.split('`').next().unwrap_or_default();
-        for part in message.split('…').map(squeezed).filter(|part| part.len() > 3) {
+        for part in message.split('…').map(normalized).filter(|part| part.len() > 3) {
             let told = sources.contains(&part) || sources.contains(&part.replace('"', "\\\""));
             assert!(told, "docs/errors.md: {part:?} is not in the code");
         }

@@ -52,18 +52,18 @@ fn metrics_are_pushed_again_after_graphite_has_restarted() {
 fn a_broker_serves_while_graphite_is_down() {
     let address: SocketAddr = (Ipv4Addr::LOCALHOST, free_port()).into();
     let mut broker = broker(address);
-    let told = || broker_said(&mut broker, "cannot send metrics to Graphite");
+    let told = || broker_logged(&mut broker, "cannot send metrics to Graphite");
     wait::until("the warning", LIMIT, told).expect("in time");
     assert!(is_serving(broker.address()));
     let listener = TcpListener::bind(address).expect("Graphite starts");
     assert!(lines(&listener).any(|line| sample(&line, "test.b1.sapwood_broker_state").is_some()));
-    let told = || broker_said(&mut broker, "metrics reach Graphite again");
+    let told = || broker_logged(&mut broker, "resumed sending metrics to Graphite");
     wait::until("the recovery", LIMIT, told).expect("in time");
     let warnings = broker.child().output().matches("cannot send metrics to Graphite").count();
     assert!(warnings <= 2, "expected one warning per outage: {warnings}");
 }
 
-fn broker_said(broker: &mut Sapwood, text: &str) -> Option<()> {
+fn broker_logged(broker: &mut Sapwood, text: &str) -> Option<()> {
     broker.child().output().contains(text).then_some(())
 }
 

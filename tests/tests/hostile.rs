@@ -12,7 +12,7 @@ use std::time::Duration;
 
 /// The limit for the broker's memory growth, at any time during the attacks.
 const GROWTH_LIMIT: u64 = 256 << 20;
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 
 struct Siege {
     broker: Broker,
@@ -33,8 +33,8 @@ impl Siege {
 
     fn connect(&self) -> TcpStream {
         let stream = TcpStream::connect(self.address()).expect("the broker accepts");
-        stream.set_read_timeout(Some(PATIENCE)).expect("a read timeout");
-        stream.set_write_timeout(Some(PATIENCE)).expect("a write timeout");
+        stream.set_read_timeout(Some(TIMEOUT)).expect("a read timeout");
+        stream.set_write_timeout(Some(TIMEOUT)).expect("a write timeout");
         stream
     }
 
@@ -56,7 +56,7 @@ impl Siege {
         assert!(
             serves.is_ok(),
             "the broker no longer serves after {after}\n{}",
-            self.broker.last_words()
+            self.broker.output_tail()
         );
         let Some(pid) = self.broker.pid() else { return };
         let grown = resident_bytes(pid).saturating_sub(self.before);
@@ -85,7 +85,7 @@ fn frame(key: i16, version: i16, flexible: bool, body: &[u8]) -> Vec<u8> {
 }
 
 /// Bodies whose counts and lengths promise more than the frame holds, at various positions.
-fn lies() -> Vec<Vec<u8>> {
+fn oversized_claims() -> Vec<Vec<u8>> {
     let huge = [0x7f, 0xff, 0xff, 0xff];
     let huge_varint = [0xff, 0xff, 0xff, 0xff, 0x07];
     let mut bodies =
@@ -102,7 +102,7 @@ fn false_lengths_and_counts_in_any_request_do_not_harm_a_broker() {
     let mut siege = Siege::new();
     for key in 0..=95 {
         for version in 0..=18 {
-            for body in lies() {
+            for body in oversized_claims() {
                 // Use a new connection for each lie, as the broker may close it. Do not wait for a response: most get none.
                 let bytes =
                     [frame(key, version, false, &body), frame(key, version, true, &body)].concat();
@@ -124,7 +124,7 @@ fn false_lengths_and_counts_do_not_harm_a_controller() {
     let Some(controller) = siege.broker.controller().map(str::to_owned) else { return };
     for key in 0..=95 {
         for version in 0..=5 {
-            for body in lies() {
+            for body in oversized_claims() {
                 let bytes =
                     [frame(key, version, false, &body), frame(key, version, true, &body)].concat();
                 let mut stream = TcpStream::connect(&controller).expect("the broker accepts");
@@ -144,9 +144,9 @@ fn garbage_and_other_protocols_are_rejected() {
     for size in sizes {
         siege.send(&[&size.to_be_bytes()[..], &[0; 3]].concat(), Duration::from_millis(50));
     }
-    siege.send(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", PATIENCE);
-    siege.send(b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", PATIENCE);
-    siege.send(b"SSH-2.0-OpenSSH_9.2\r\n", PATIENCE);
+    siege.send(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", TIMEOUT);
+    siege.send(b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", TIMEOUT);
+    siege.send(b"SSH-2.0-OpenSSH_9.2\r\n", TIMEOUT);
     let mut noise: u32 = 1;
     for _ in 0..500 {
         let bytes: Vec<u8> = (0..200)

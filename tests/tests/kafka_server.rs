@@ -38,9 +38,9 @@ fn stopping_a_missing_broker_fails_and_the_node_id_overrides_the_role() {
     let dir = TempDir::new().expect("a directory");
     let nobody = ["--node-id=2147483646", "--process-role=broker,controller"];
     let stopped = script("kafka-server-stop.sh", dir.path(), &nobody);
-    let said = "When both node-id and process-role are provided, the value for node-id will take precedence\n\
+    let printed = "When both node-id and process-role are provided, the value for node-id will take precedence\n\
                 No kafka server to stop\n";
-    assert_eq!((stopped.status.code(), out(&stopped).as_str()), (Some(1), said));
+    assert_eq!((stopped.status.code(), out(&stopped).as_str()), (Some(1), printed));
 }
 
 #[test]
@@ -55,15 +55,16 @@ fn a_daemon_serves_and_is_found_by_the_stop_script() {
     let served = wait::until("the broker to serve", LIMIT, || {
         is_serving(properties.address()).then_some(())
     });
-    let said = || fs::read_to_string(dir.path().join("logs/kafkaServer.out")).unwrap_or_default();
-    served.unwrap_or_else(|late| panic!("{late}\n{}", said()));
+    let printed =
+        || fs::read_to_string(dir.path().join("logs/kafkaServer.out")).unwrap_or_default();
+    served.unwrap_or_else(|late| panic!("{late}\n{}", printed()));
 
     assert_eq!(stop(dir.path(), &node), (Some(0), String::new()));
     let ended = wait::until("the broker to exit", LIMIT, || {
         (stop(dir.path(), &node).0 == Some(1)).then_some(())
     });
-    ended.unwrap_or_else(|late| panic!("{late}\n{}", said()));
-    assert!(said().contains("\"why\":\"SIGTERM\""), "{}", said());
+    ended.unwrap_or_else(|late| panic!("{late}\n{}", printed()));
+    assert!(printed().contains("\"why\":\"SIGTERM\""), "{}", printed());
 }
 
 #[test]
@@ -82,18 +83,18 @@ fn the_stop_script_finds_a_foreground_broker_by_its_configuration_file() {
     let served = wait::until("the broker to serve", LIMIT, || {
         is_serving(properties.address()).then_some(())
     });
-    served.unwrap_or_else(|late| panic!("{late}\n{}", child.last_words()));
+    served.unwrap_or_else(|late| panic!("{late}\n{}", child.output_tail()));
     assert_eq!(stop(dir.path(), &node), (Some(0), String::new()));
-    assert!(child.wait(LIMIT).expect("sapwood exits").success(), "{}", child.last_words());
+    assert!(child.wait(LIMIT).expect("sapwood exits").success(), "{}", child.output_tail());
 }
 
 #[test]
 fn without_a_configuration_file_kafkas_usage_is_printed() {
     let dir = TempDir::new().expect("a directory");
-    let said = script("kafka-server-start.sh", dir.path(), &[]);
+    let printed = script("kafka-server-start.sh", dir.path(), &[]);
     let usage =
         "USAGE: kafka-server-start.sh [-daemon] server.properties [--override property=value]*\n";
-    assert_eq!((said.status.code(), out(&said).as_str()), (Some(1), usage));
+    assert_eq!((printed.status.code(), out(&printed).as_str()), (Some(1), usage));
 }
 
 /// As in Kafka's guide: each directory is formatted with the same list of controllers. Then a controller is removed and added again.
@@ -126,9 +127,9 @@ fn three_formatted_nodes_form_the_listed_quorum() {
     let server = brokers[0].address().to_string();
     let quorum = |words: &[&str]| {
         let words = [&["--bootstrap-server", &server], words].concat();
-        let said = script("kafka-metadata-quorum.sh", home, &words);
-        assert!(said.status.success(), "{words:?}: {said:?}");
-        out(&said)
+        let printed = script("kafka-metadata-quorum.sh", home, &words);
+        assert!(printed.status.success(), "{words:?}: {printed:?}");
+        out(&printed)
     };
     let described = quorum(&["describe", "--status"]);
     let voters = described.lines().find(|line| line.starts_with("CurrentVoters:"));

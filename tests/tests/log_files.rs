@@ -11,7 +11,7 @@ use protocol::messages::{self, ConsumerGroupHeartbeatRequest, GroupId};
 use sapwood_tests::peers::KafkaTools;
 use sapwood_tests::process::{Sapwood, binary};
 use sapwood_tests::raw_client::RawClient;
-use sapwood_tests::visitor::Visitor;
+use sapwood_tests::test_client::TestClient;
 use serde_json::Value;
 use std::fs;
 use std::os::unix::fs::FileExt;
@@ -28,24 +28,24 @@ const FIRST: &str = "00000000000000000000";
 /// Starts a broker with a topic of one partition and three segments, a classic group, a group of the consumer protocol, and transactions.
 async fn filled() -> Result<Sapwood> {
     let broker = Sapwood::start()?;
-    let visitor = Visitor::to(broker.address());
+    let client = TestClient::to(broker.address());
     let topic = NewTopic::new("kept").partitions(1).config("segment.bytes", (1 << 20).to_string());
-    let name = visitor.create(topic).await?;
+    let name = client.create(topic).await?;
     let record = |number: usize| {
         let value = format!("{number:0>RECORD_BYTES$}");
         Record::new(name.clone(), value).key(number.to_string())
     };
-    visitor.write((0..RECORDS).map(record)).await?;
+    client.write((0..RECORDS).map(record)).await?;
     let mut options = ConsumerOptions::in_group("readers");
     options.reset = Some(OffsetAt::Start);
-    let mut consumer = Consumer::new(visitor.cluster(), options);
+    let mut consumer = Consumer::new(client.cluster(), options);
     consumer.subscribe(vec![name])?;
     while consumer.poll(Duration::from_millis(100)).await?.is_empty() {}
     consumer.close().await?;
     join_consumers(&broker);
-    let coins = visitor.create(NewTopic::new("coins").partitions(1)).await?;
-    visitor.leave_open("payer", Record::new(coins.clone(), "open")).await?;
-    let bank = visitor.leave_open("bank", Record::new(coins, "committed")).await?;
+    let coins = client.create(NewTopic::new("coins").partitions(1)).await?;
+    client.leave_open("payer", Record::new(coins.clone(), "open")).await?;
+    let bank = client.leave_open("bank", Record::new(coins, "committed")).await?;
     bank.commit_transaction().await?;
     Ok(broker)
 }
@@ -65,12 +65,12 @@ fn join_consumers(broker: &Sapwood) {
 }
 
 /// A partition of a stopped broker. Tests damage copies of it.
-struct Kept {
+struct StoppedLog {
     _broker: Sapwood,
     folder: PathBuf,
 }
 
-impl Kept {
+impl StoppedLog {
     async fn stopped() -> Self {
         let mut broker = filled().await.expect("a broker with records");
         broker.stop().expect("the broker stops");
@@ -78,15 +78,15 @@ impl Kept {
         Self { _broker: broker, folder }
     }
 
-    /// Damages a copy of the partition with `harm`, and returns the result of `sapwood log verify`.
-    fn harmed(&self, harm: impl FnOnce(&Path)) -> (Option<i32>, String) {
+    /// Damages a copy of the partition with `damage`, and returns the result of `sapwood log verify`.
+    fn after_damage(&self, damage: impl FnOnce(&Path)) -> (Option<i32>, String) {
         let dir = TempDir::new().expect("a directory for the copy");
         let copy = dir.path().join("kept-0");
         fs::create_dir(&copy).expect("the copy's folder");
         for entry in fs::read_dir(&self.folder).expect("the folder").flatten() {
             fs::copy(entry.path(), copy.join(entry.file_name())).expect("a file is copied");
         }
-        harm(&copy);
+        damage(&copy);
         log(&["verify"], &copy)
     }
 }
@@ -95,14 +95,14 @@ impl Kept {
 fn log(arguments: &[&str], path: &Path) -> (Option<i32>, String) {
     let mut command = Command::new(binary().expect("the binary"));
     let output = command.arg("log").args(arguments).arg(path).output().expect("sapwood runs");
-    let said = [output.stdout, output.stderr].concat();
-    (output.status.code(), String::from_utf8(said).expect("text"))
+    let printed = [output.stdout, output.stderr].concat();
+    (output.status.code(), String::from_utf8(printed).expect("text"))
 }
 
 fn json_lines(arguments: &[&str], path: &Path) -> Vec<Value> {
-    let (code, said) = log(arguments, path);
-    assert_eq!(code, Some(0), "{said}");
-    said.lines().map(|line| serde_json::from_str(line).expect("a line of JSON")).collect()
+    let (code, printed) = log(arguments, path);
+    assert_eq!(code, Some(0), "{printed}");
+    printed.lines().map(|line| serde_json::from_str(line).expect("a line of JSON")).collect()
 }
 
 fn overwrite(path: &Path, at: u64, bytes: &[u8]) {
@@ -120,25 +120,28 @@ fn second_batch(segment: &Path) -> u64 {
 async fn the_logs_of_a_running_broker_can_be_verified() {
     let broker = filled().await.expect("a broker with records");
     let dir = broker.properties().log_dir();
-    let (code, said) = log(&["verify"], &dir);
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains("kept-0: offsets 0..1199, 3 segments, "), "{said}");
-    assert!(said.contains(", 1200 records, ") && said.contains("__consumer_offsets-"), "{said}");
+    let (code, printed) = log(&["verify"], &dir);
+    assert_eq!(code, Some(0), "{printed}");
+    assert!(printed.contains("kept-0: offsets 0..1199, 3 segments, "), "{printed}");
+    assert!(
+        printed.contains(", 1200 records, ") && printed.contains("__consumer_offsets-"),
+        "{printed}"
+    );
 
-    let (code, said) = log(&["verify", "-o", "json"], &dir);
-    let report: Value = serde_json::from_str(&said).expect("one document");
+    let (code, printed) = log(&["verify", "-o", "json"], &dir);
+    let report: Value = serde_json::from_str(&printed).expect("one document");
     assert_eq!((code, &report["ok"]), (Some(0), &Value::Bool(true)), "{report}");
 
-    let (code, said) = log(&["dump"], &dir.join("kept-0"));
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains(" bytes preallocated\n"), "{said}");
+    let (code, printed) = log(&["dump"], &dir.join("kept-0"));
+    assert_eq!(code, Some(0), "{printed}");
+    assert!(printed.contains(" bytes preallocated\n"), "{printed}");
 
-    let visitor = Visitor::to(broker.address());
+    let client = TestClient::to(broker.address());
     let name = protocol::ids::TopicName::new("kept").expect("a topic name");
     let writing = tokio::spawn(async move {
         let record = |number: usize| Record::new(name.clone(), format!("{number:0>900}"));
         for _ in 0..20 {
-            visitor.write((0..200).map(record)).await.expect("the records are acknowledged");
+            client.write((0..200).map(record)).await.expect("the records are acknowledged");
         }
     });
     while !writing.is_finished() {
@@ -146,15 +149,15 @@ async fn the_logs_of_a_running_broker_can_be_verified() {
             let dir = dir.clone();
             move || log(&["verify"], &dir)
         });
-        let (code, said) = verified.await.expect("verify ends");
-        assert_eq!(code, Some(0), "{said}");
+        let (code, printed) = verified.await.expect("verify ends");
+        assert_eq!(code, Some(0), "{printed}");
     }
     writing.await.expect("the writer succeeds");
 }
 
 #[tokio::test]
 async fn every_kind_of_file_is_dumped_as_text_and_json() {
-    let kept = Kept::stopped().await;
+    let kept = StoppedLog::stopped().await;
     let segment = kept.folder.join(format!("{FIRST}.log"));
     let lines = json_lines(&["dump", "-o", "json", "--print-data-log"], &segment);
     assert_eq!((&lines[0]["kind"], &lines[0]["is_valid"]), (&"batch".into(), &true.into()));
@@ -163,8 +166,8 @@ async fn every_kind_of_file_is_dumped_as_text_and_json() {
     let some = json_lines(&["dump", "-o", "json", "--max-bytes", "40000"], &segment);
     assert!(!some.is_empty() && some.len() < lines.len() && some[0] == lines[0]);
 
-    let (code, said) = log(&["dump", "--deep-iteration"], &kept.folder);
-    assert_eq!(code, Some(0), "{said}");
+    let (code, printed) = log(&["dump", "--deep-iteration"], &kept.folder);
+    assert_eq!(code, Some(0), "{printed}");
     for words in [
         "batch 0..",
         "    0  20",
@@ -175,7 +178,7 @@ async fn every_kind_of_file_is_dumped_as_text_and_json() {
         "epoch 0 from offset 0",
         "topic id ",
     ] {
-        assert!(said.contains(words), "{words:?} is missing from\n{said}");
+        assert!(printed.contains(words), "{words:?} is missing from\n{printed}");
     }
 
     let dir = kept.folder.parent().expect("the log dir");
@@ -198,88 +201,95 @@ async fn every_kind_of_file_is_dumped_as_text_and_json() {
 
 #[tokio::test]
 async fn files_are_printed_in_every_suitable_format() {
-    let kept = Kept::stopped().await;
-    let said = |arguments: &[&str], path: &Path| {
-        let (code, said) = log(arguments, path);
-        assert_eq!(code, Some(0), "{arguments:?}: {said}");
-        said
+    let kept = StoppedLog::stopped().await;
+    let printed = |arguments: &[&str], path: &Path| {
+        let (code, printed) = log(arguments, path);
+        assert_eq!(code, Some(0), "{arguments:?}: {printed}");
+        printed
     };
     let folder = kept.folder.display();
-    assert_eq!(said(&["verify", "-o", "name"], &kept.folder), format!("{folder}\n"));
-    let csv = said(&["verify", "--output", "csv"], &kept.folder);
+    assert_eq!(printed(&["verify", "-o", "name"], &kept.folder), format!("{folder}\n"));
+    let csv = printed(&["verify", "--output", "csv"], &kept.folder);
     let columns = "folder,segments,batches,records,bytes,holes,first_offset,last_offset,problems\n";
     assert!(csv.starts_with(&format!("{columns}{folder},3,")), "{csv}");
     assert!(csv.ends_with(",0,0,1199,0\n"), "{csv}");
-    assert!(said(&["verify", "--format", "yaml"], &kept.folder).starts_with("ok: true\n"));
-    assert!(said(&["verify", "-o", "wide"], &kept.folder).ends_with(": ok\n"));
+    assert!(printed(&["verify", "--format", "yaml"], &kept.folder).starts_with("ok: true\n"));
+    assert!(printed(&["verify", "-o", "wide"], &kept.folder).ends_with(": ok\n"));
 
     let epochs = kept.folder.join("leader-epoch-checkpoint");
     let heading = format!("{}\n", epochs.display());
     let words = "  epoch 0 from offset 0\n";
-    assert_eq!(said(&["dump", "-o", "wide"], &epochs), format!("{heading}{words}"));
-    assert_eq!(said(&["dump", "--no-headers"], &epochs), words);
+    assert_eq!(printed(&["dump", "-o", "wide"], &epochs), format!("{heading}{words}"));
+    assert_eq!(printed(&["dump", "--no-headers"], &epochs), words);
     let item =
         format!("- file: {}\n  kind: epoch\n  epoch: 0\n  start_offset: 0\n", epochs.display());
-    assert_eq!(said(&["dump", "-o", "yaml"], &epochs), item);
+    assert_eq!(printed(&["dump", "-o", "yaml"], &epochs), item);
     for columns in ["csv", "name"] {
-        let (code, said) = log(&["dump", "-o", columns], &epochs);
-        assert_eq!(code, Some(2), "{said}");
-        assert!(said.contains("no common columns"), "{said}");
+        let (code, printed) = log(&["dump", "-o", columns], &epochs);
+        assert_eq!(code, Some(2), "{printed}");
+        assert!(printed.contains("no common columns"), "{printed}");
     }
 }
 
 #[tokio::test]
 async fn verify_reports_what_is_damaged_and_where() {
-    let kept = Kept::stopped().await;
+    let kept = StoppedLog::stopped().await;
     let name = |suffix: &str| format!("{FIRST}.{suffix}");
-    let (code, said) = kept.harmed(|_| ());
-    assert_eq!(code, Some(0), "{said}");
+    let (code, printed) = kept.after_damage(|_| ());
+    assert_eq!(code, Some(0), "{printed}");
 
     let at = second_batch(&kept.folder.join(name("log")));
-    let (code, said) =
-        kept.harmed(|folder| overwrite(&folder.join(name("log")), at + 100, b"damaged"));
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains(&format!("{}, byte {at}, offset ", name("log"))), "{said}");
-    assert!(said.contains("the batch's checksum is "), "{said}");
-    assert!(said.ends_with("error: 1 problem was found\n"), "{said}");
+    let (code, printed) =
+        kept.after_damage(|folder| overwrite(&folder.join(name("log")), at + 100, b"damaged"));
+    assert_eq!(code, Some(1), "{printed}");
+    assert!(printed.contains(&format!("{}, byte {at}, offset ", name("log"))), "{printed}");
+    assert!(printed.contains("the batch's checksum is "), "{printed}");
+    assert!(printed.ends_with("error: 1 problem was found\n"), "{printed}");
 
-    let (_, said) = kept.harmed(|folder| overwrite(&folder.join(name("log")), at + 16, &[7]));
-    assert!(said.contains(&format!("byte {at}: record format 7 where")), "{said}");
-    assert!(said.contains("bytes from here on cannot be read"), "{said}");
+    let (_, printed) =
+        kept.after_damage(|folder| overwrite(&folder.join(name("log")), at + 16, &[7]));
+    assert!(printed.contains(&format!("byte {at}: unsupported record format 7;")), "{printed}");
+    assert!(printed.contains("bytes from here on cannot be read"), "{printed}");
 
-    let (_, said) = kept.harmed(|folder| {
+    let (_, printed) = kept.after_damage(|folder| {
         let file = folder.join(name("log"));
         let torn = fs::File::options().write(true).open(file).expect("the segment");
         torn.set_len(at + 1000).expect("truncate the file");
     });
-    assert!(said.contains("bytes ends after 1000; the 1000 bytes from here"), "{said}");
+    assert!(
+        printed.contains("bytes is truncated at byte 1000; the 1000 bytes from here"),
+        "{printed}"
+    );
 
     // The checksum of a batch does not cover its leader epoch.
-    let (_, said) =
-        kept.harmed(|folder| overwrite(&folder.join(name("log")), at + 12, &[0, 0, 0, 5]));
-    assert!(said.contains("a batch of leader epoch 0 follows one of epoch 5"), "{said}");
-    assert!(said.contains("leader-epoch-checkpoint, offset "), "{said}");
+    let (_, printed) =
+        kept.after_damage(|folder| overwrite(&folder.join(name("log")), at + 12, &[0, 0, 0, 5]));
+    assert!(printed.contains("a batch of leader epoch 0 follows one of epoch 5"), "{printed}");
+    assert!(printed.contains("leader-epoch-checkpoint, offset "), "{printed}");
 
-    let (_, said) = kept.harmed(|folder| overwrite(&folder.join(name("log")), at, &[0; 8]));
-    assert!(said.contains("a batch begins at offset 0, after one that ends at "), "{said}");
+    let (_, printed) =
+        kept.after_damage(|folder| overwrite(&folder.join(name("log")), at, &[0; 8]));
+    assert!(printed.contains("a batch begins at offset 0, after one that ends at "), "{printed}");
 
-    let (_, said) = kept.harmed(|folder| overwrite(&folder.join(name("index")), 4, &[0, 0, 0, 1]));
-    assert!(said.contains("entry 0: no batch begins at byte 1 of the segment"), "{said}");
+    let (_, printed) =
+        kept.after_damage(|folder| overwrite(&folder.join(name("index")), 4, &[0, 0, 0, 1]));
+    assert!(printed.contains("entry 0: no batch begins at byte 1 of the segment"), "{printed}");
 
-    let (_, said) = kept.harmed(|folder| overwrite(&folder.join(name("timeindex")), 0, &[0; 8]));
-    assert!(said.contains("entry 0: the latest timestamp up to offset "), "{said}");
+    let (_, printed) =
+        kept.after_damage(|folder| overwrite(&folder.join(name("timeindex")), 0, &[0; 8]));
+    assert!(printed.contains("entry 0: the latest timestamp up to offset "), "{printed}");
 }
 
 #[tokio::test]
 async fn verify_reports_damaged_and_missing_small_files() {
-    let kept = Kept::stopped().await;
-    let (code, said) = kept.harmed(|folder| {
+    let kept = StoppedLog::stopped().await;
+    let (code, printed) = kept.after_damage(|folder| {
         fs::remove_file(folder.join("leader-epoch-checkpoint")).expect("the file existed");
     });
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("leader-epoch-checkpoint: the file is missing"), "{said}");
+    assert_eq!(code, Some(1), "{printed}");
+    assert!(printed.contains("leader-epoch-checkpoint: the file is missing"), "{printed}");
 
-    let (_, said) = kept.harmed(|folder| {
+    let (_, printed) = kept.after_damage(|folder| {
         let files = fs::read_dir(folder).expect("the folder").flatten();
         let mut snapshots = files.map(|entry| entry.path());
         let is_snapshot = |path: &PathBuf| path.extension().is_some_and(|end| end == "snapshot");
@@ -288,29 +298,29 @@ async fn verify_reports_damaged_and_missing_small_files() {
         fs::write(folder.join("partition.metadata"), "version: 0\nnonsense\n").expect("written");
         fs::write(folder.join(format!("{FIRST}.txnindex")), [1; 33]).expect("written");
     });
-    assert!(said.contains(".snapshot: the file has CRC-32C "), "{said}");
-    assert!(said.contains("partition.metadata: "), "{said}");
-    assert!(said.contains(".txnindex: 33 bytes are not a multiple"), "{said}");
+    assert!(printed.contains(".snapshot: the file has CRC-32C "), "{printed}");
+    assert!(printed.contains("partition.metadata: "), "{printed}");
+    assert!(printed.contains(".txnindex: 33 bytes are not a multiple"), "{printed}");
 
     let dir = kept.folder.parent().expect("the log dir");
     fs::write(dir.join("recovery-point-offset-checkpoint"), "0\n9\n").expect("written");
-    let (code, said) = log(&["verify"], dir);
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("recovery-point-offset-checkpoint: "), "{said}");
+    let (code, printed) = log(&["verify"], dir);
+    assert_eq!(code, Some(1), "{printed}");
+    assert!(printed.contains("recovery-point-offset-checkpoint: "), "{printed}");
 }
 
 #[test]
 fn paths_without_a_partition_are_rejected() {
     let dir = TempDir::new().expect("a directory");
-    let (code, said) = log(&["verify"], dir.path());
-    assert_eq!(code, Some(3), "{said}");
-    assert!(said.contains("is not a partition or log dir"), "{said}");
-    let (code, said) = log(&["dump"], &dir.path().join("missing"));
-    assert_eq!(code, Some(3), "{said}");
-    assert!(said.starts_with("error: there is no "), "{said}");
+    let (code, printed) = log(&["verify"], dir.path());
+    assert_eq!(code, Some(3), "{printed}");
+    assert!(printed.contains("is not a partition or log dir"), "{printed}");
+    let (code, printed) = log(&["dump"], &dir.path().join("missing"));
+    assert_eq!(code, Some(3), "{printed}");
+    assert!(printed.starts_with("error: there is no "), "{printed}");
     fs::write(dir.path().join("notes.txt"), "x").expect("written");
-    let (code, said) = log(&["dump"], &dir.path().join("notes.txt"));
-    assert_eq!(code, Some(2), "{said}");
+    let (code, printed) = log(&["dump"], &dir.path().join("notes.txt"));
+    assert_eq!(code, Some(2), "{printed}");
 }
 
 const DUMP_LOG: &str = "org.apache.kafka.tools.DumpLogSegments";
@@ -340,7 +350,7 @@ fn compare(kafka: &mut KafkaTools, folder: &Path, files: &str, options: &[&str])
 
 #[tokio::test]
 async fn kafka_dump_log_prints_the_same_as_kafkas_own_tool() {
-    let kept = Kept::stopped().await;
+    let kept = StoppedLog::stopped().await;
     let mut kafka = KafkaTools::start().expect("Kafka's tools");
     let segments = fs::read_dir(&kept.folder).expect("the folder").flatten();
     let mut names: Vec<String> =
@@ -367,19 +377,20 @@ async fn kafka_dump_log_prints_the_same_as_kafkas_own_tool() {
     }
 
     let at = second_batch(&kept.folder.join(&log));
-    let mut harmed = |file: &str, position: u64, bytes: &[u8], shown: &str, options: &[&str]| {
-        kept.harmed(|folder| {
-            overwrite(&folder.join(file), position, bytes);
-            same(folder, shown, options);
-        });
-    };
-    harmed(&log, at + 100, b"damaged", &log, &[]);
-    harmed(&log, at, &[0; 8], &log, &["--deep-iteration"]);
-    harmed(&log, at + 16, &[7], &log, &[]);
-    harmed(&log, at + 8, &[0xff; 4], &log, &[]);
-    harmed(&index, 4, &[0, 0, 0, 1], &both, &[]);
-    harmed(&index, 0, &[0, 0, 0, 1, 0, 0, 0, 0], &both, &[]);
-    harmed(&times, 0, &[0; 8], &times, &[]);
-    harmed(&times, 8, &[0, 0, 7, 7], &times, &[]);
-    harmed(&times, 0, &[0x7f], &times, &["--index-sanity-check"]);
+    let mut after_damage =
+        |file: &str, position: u64, bytes: &[u8], shown: &str, options: &[&str]| {
+            kept.after_damage(|folder| {
+                overwrite(&folder.join(file), position, bytes);
+                same(folder, shown, options);
+            });
+        };
+    after_damage(&log, at + 100, b"damaged", &log, &[]);
+    after_damage(&log, at, &[0; 8], &log, &["--deep-iteration"]);
+    after_damage(&log, at + 16, &[7], &log, &[]);
+    after_damage(&log, at + 8, &[0xff; 4], &log, &[]);
+    after_damage(&index, 4, &[0, 0, 0, 1], &both, &[]);
+    after_damage(&index, 0, &[0, 0, 0, 1, 0, 0, 0, 0], &both, &[]);
+    after_damage(&times, 0, &[0; 8], &times, &[]);
+    after_damage(&times, 8, &[0, 0, 7, 7], &times, &[]);
+    after_damage(&times, 0, &[0x7f], &times, &["--index-sanity-check"]);
 }

@@ -9,7 +9,9 @@ use protocol::messages::{
     CreateTopicsRequest, DeleteGroupsRequest, DeleteRecordsRequest, DeleteTopicsRequest, GroupId,
     LeaveGroupRequest, MetadataRequest, TopicName,
 };
-use sapwood_tests::process::{Child, Properties, Said, Sapwood, is_serving, sapwood_command, wait};
+use sapwood_tests::process::{
+    Child, CmdOutput, Properties, Sapwood, is_serving, sapwood_command, wait,
+};
 use sapwood_tests::raw_client::RawClient;
 use serde_json::Value;
 use std::time::Duration;
@@ -59,21 +61,22 @@ fn the_text_format_works_without_a_terminal() {
     let serves = || is_serving(properties.address()).then_some(());
     wait::until("the broker to serve", LIMIT, serves).expect("in time");
     child.stop(LIMIT).expect("a clean shutdown");
-    let said = child.output();
-    assert!(said.contains(" INFO the broker is ready node_id=1"), "{said}");
-    assert!(!said.contains('{') && !said.contains('\u{1b}'), "{said}");
+    let printed = child.output();
+    assert!(printed.contains(" INFO the broker is ready node_id=1"), "{printed}");
+    assert!(!printed.contains('{') && !printed.contains('\u{1b}'), "{printed}");
 }
 
 /// Runs `sapwood` against the broker, and returns its output.
-fn run(broker: &Sapwood, arguments: &[&str]) -> Said {
+fn run(broker: &Sapwood, arguments: &[&str]) -> CmdOutput {
     let address = broker.address().to_string();
-    Said::by_sapwood(&[arguments, &["-b", &address]].concat()).expect("sapwood runs")
+    CmdOutput::by_sapwood(&[arguments, &["-b", &address]].concat()).expect("sapwood runs")
 }
 
 fn level_of(broker: &Sapwood, logger: &str) -> String {
     let line = ["cluster", "config", "get", "--broker", "1", "--loggers", logger, "-o", "json"];
-    let said = run(broker, &line);
-    let told: Value = serde_json::from_str(&said.out).unwrap_or_else(|_| panic!("{}", said.err));
+    let printed = run(broker, &line);
+    let told: Value =
+        serde_json::from_str(&printed.out).unwrap_or_else(|_| panic!("{}", printed.err));
     assert_eq!(told[0]["source"], "broker logger");
     told[0]["value"].as_str().expect("a level").to_owned()
 }
@@ -87,8 +90,8 @@ fn log_levels_can_be_changed_at_run_time() {
     assert_eq!(level_of(&broker, "broker::net"), "INFO");
     assert_eq!(heard(&mut broker), 0, "connections are not logged at INFO");
     let change = |broker: &Sapwood, verb: &str, what: &str| {
-        let said = run(broker, &["cluster", "config", verb, "--broker", "1", "--loggers", what]);
-        assert_eq!(said.code, Some(0), "{}", said.err);
+        let printed = run(broker, &["cluster", "config", verb, "--broker", "1", "--loggers", what]);
+        assert_eq!(printed.code, Some(0), "{}", printed.err);
     };
     change(&broker, "set", "broker::net=DEBUG");
     assert_eq!(level_of(&broker, "broker::net"), "DEBUG");
@@ -123,12 +126,16 @@ fn unknown_loggers_and_levels_are_rejected() {
         let line =
             [&["cluster", "config", arguments[0], "--broker", "1", "--loggers"], &arguments[1..]]
                 .concat();
-        let said = run(&broker, &line);
-        assert!(said.err.contains(expected) && said.code != Some(0), "{arguments:?}: {}", said.err);
+        let printed = run(&broker, &line);
+        assert!(
+            printed.err.contains(expected) && printed.code != Some(0),
+            "{arguments:?}: {}",
+            printed.err
+        );
     }
-    let said = run(&broker, &["cluster", "config", "set", "--loggers", "root=DEBUG"]);
-    assert_eq!(said.code, Some(2), "{}", said.err);
-    assert!(said.err.contains("--broker ID"), "{}", said.err);
+    let printed = run(&broker, &["cluster", "config", "set", "--loggers", "root=DEBUG"]);
+    assert_eq!(printed.code, Some(2), "{}", printed.err);
+    assert!(printed.err.contains("--broker ID"), "{}", printed.err);
 }
 
 /// Previously, a client that requested thousands of topics, none of which could be created, filled the log with a line for each.
@@ -166,9 +173,9 @@ fn a_request_for_many_resources_logs_one_line() {
     });
     client.ask(2, &DeleteRecordsRequest::default().with_topics(topics.collect()));
     let output = broker.child().output();
-    let said: Vec<&str> = output.lines().skip(before).collect();
-    let told = said.iter().filter(|line| line.contains("cannot create topics on first use"));
-    assert_eq!(told.count(), 1, "{said:#?}");
-    assert!(said.len() <= 6, "more lines than requests: {said:#?}");
-    assert!(said.iter().all(|line| line.len() < 2_000), "{said:#?}");
+    let printed: Vec<&str> = output.lines().skip(before).collect();
+    let told = printed.iter().filter(|line| line.contains("cannot create topics on first use"));
+    assert_eq!(told.count(), 1, "{printed:#?}");
+    assert!(printed.len() <= 6, "more lines than requests: {printed:#?}");
+    assert!(printed.iter().all(|line| line.len() < 2_000), "{printed:#?}");
 }

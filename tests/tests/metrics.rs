@@ -5,10 +5,12 @@ use broker::telemetry::rows;
 use protocol::StrBytes;
 use protocol::messages::FetchRequest;
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
-use sapwood_tests::metrics::{AFTER_A_LOSS, READ, RECORD_BYTES, Samples, Told};
+use sapwood_tests::metrics::{AFTER_A_LOSS, MetricsFixture, READ, RECORD_BYTES, Samples};
 use sapwood_tests::process::http::{Answer, get, request};
-use sapwood_tests::process::{Child, Properties, Said, Sapwood, binary, free_port, signal, wait};
-use sapwood_tests::visitor::Visitor;
+use sapwood_tests::process::{
+    Child, CmdOutput, Properties, Sapwood, binary, free_port, signal, wait,
+};
+use sapwood_tests::test_client::TestClient;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -27,7 +29,7 @@ fn names(row: &MetricRow) -> impl Iterator<Item = &'static str> + use<> {
 
 #[tokio::test]
 async fn every_metric_is_on_the_metrics_page() {
-    let told = Told::begin(&[]).await.expect("a broker with metrics");
+    let told = MetricsFixture::begin(&[]).await.expect("a broker with metrics");
     let samples = Samples::of(told.http).expect("the page");
     let absent: Vec<&str> = rows::all()
         .flat_map(names)
@@ -67,7 +69,7 @@ async fn every_metric_is_on_the_metrics_page() {
 }
 
 /// Compares the lag on the metrics page with that of the command line. Repeats this until they agree, as retention may still be active.
-fn lag_is_that_of_the_command_line(told: &Told) {
+fn lag_is_that_of_the_command_line(told: &MetricsFixture) {
     let mut seen = None;
     let agree = wait::until("both to report the same lag", LIMIT, || {
         seen = Some((lag_on_the_page(told), lag_by_the_command_line(told)));
@@ -78,7 +80,7 @@ fn lag_is_that_of_the_command_line(told: &Told) {
 }
 
 /// The group's lag added up over all partitions, and the sum that the page reports.
-fn lag_on_the_page(told: &Told) -> (f64, f64) {
+fn lag_on_the_page(told: &MetricsFixture) -> (f64, f64) {
     let samples = Samples::of(told.http).expect("the page");
     let value = |name: &str| samples.get(name).unwrap_or_else(|| panic!("{name}"));
     let group = "consumergroup=\"readers\",topic=\"told\"";
@@ -87,20 +89,20 @@ fn lag_on_the_page(told: &Told) -> (f64, f64) {
     (all, value(&format!("kafka_consumergroup_lag_sum{{{group}}}")))
 }
 
-fn lag_by_the_command_line(told: &Told) -> f64 {
+fn lag_by_the_command_line(told: &MetricsFixture) -> f64 {
     let address = told.broker.address().to_string();
     let line = ["group", "lag", "readers", "--topics", "-o", "json", "-b", &address];
-    let said = Said::by_sapwood(&line).expect("the command runs");
-    let told: Value = serde_json::from_str(&said.out).expect("JSON");
-    told[0]["lag"].as_f64().unwrap_or_else(|| panic!("{}", said.out))
+    let output = CmdOutput::by_sapwood(&line).expect("the command runs");
+    let told: Value = serde_json::from_str(&output.out).expect("JSON");
+    told[0]["lag"].as_f64().unwrap_or_else(|| panic!("{}", output.out))
 }
 
 #[tokio::test]
 async fn the_metrics_of_a_deleted_topic_disappear_but_stay_in_the_total() {
-    let told = Told::begin(&[]).await.expect("a broker with metrics");
+    let told = MetricsFixture::begin(&[]).await.expect("a broker with metrics");
     let sum = |samples: &Samples| samples.get("kafka_server_brokertopicmetrics_messagesin_total");
     let before = sum(&Samples::of(told.http).expect("the page"));
-    told.visitor
+    told.client
         .admin()
         .delete_topics(std::slice::from_ref(&told.topic))
         .await
@@ -111,7 +113,7 @@ async fn the_metrics_of_a_deleted_topic_disappear_but_stay_in_the_total() {
             .of_metric("sapwood_partition_size_bytes")
             .any(|(name, _)| name.contains("\"told\""))
     };
-    wait::until_so("the topic's metrics to disappear", LIMIT, gone).await.expect("in time");
+    wait::until_async("the topic's metrics to disappear", LIMIT, gone).await.expect("in time");
     assert_eq!(sum(&Samples::of(told.http).expect("the page")), before);
 }
 
@@ -145,9 +147,9 @@ async fn readiness_fails_with_a_reason_while_a_broker_stops() {
         assert_eq!(verbose.header("cache-control"), Some("no-store"));
     }
     // Shutdown waits for a client whose request is still pending.
-    let visitor = Visitor::to(broker.address());
+    let client = TestClient::to(broker.address());
     let topic =
-        visitor.create(client::admin::NewTopic::new("quiet").partitions(1)).await.expect("a topic");
+        client.create(client::admin::NewTopic::new("quiet").partitions(1)).await.expect("a topic");
     let partition = FetchPartition::default().with_partition(0).with_partition_max_bytes(1000);
     let topics = vec![
         FetchTopic::default()
@@ -156,21 +158,21 @@ async fn readiness_fails_with_a_reason_while_a_broker_stops() {
     ];
     let fetch =
         FetchRequest::default().with_max_wait_ms(600_000).with_min_bytes(1000).with_topics(topics);
-    let connection = visitor.cluster().any().await.expect("a connection");
+    let connection = client.cluster().any().await.expect("a connection");
     let waiting = connection.send(&fetch, 11, Duration::from_secs(600)).await.expect("a fetch");
     let waits = async || {
         let samples = Samples::of(http).expect("the page");
         samples.get("sapwood_waiting_fetch_requests") == Some(1.0)
     };
-    wait::until_so("the fetch to wait", LIMIT, waits).await.expect("in time");
+    wait::until_async("the fetch to wait", LIMIT, waits).await.expect("in time");
     signal::terminate(broker.pid());
     let stops = async || get(http, "/readyz").is_ok_and(|answer| answer.status == 503);
-    wait::until_so("the broker to stop being ready", LIMIT, stops).await.expect("in time");
+    wait::until_async("the broker to stop being ready", LIMIT, stops).await.expect("in time");
     let ready = get(http, "/readyz?verbose").expect("an answer");
     assert_eq!((ready.status, wrong(&ready)), (503, ["stop".to_owned()].into()), "{ready:?}");
     assert_eq!(get(http, "/healthz").expect("an answer").status, 200, "it must stay alive");
     assert_eq!(Samples::of(http).expect("the page").get("sapwood_broker_state"), Some(6.0));
-    drop((waiting, connection, visitor));
+    drop((waiting, connection, client));
     broker.kill();
 }
 
@@ -222,20 +224,20 @@ fn a_port_in_use_is_a_warning_for_the_default_port_and_an_error_otherwise() {
     // It is just as good if another process already holds the default port.
     let _taken = TcpListener::bind((Ipv4Addr::LOCALHOST, 9644));
     let (child, ended, _dir) = started_with("127.0.0.1:9644");
-    let said = child.output();
-    assert_eq!(ended, None, "the broker must serve without it: {said}");
-    assert!(said.contains("set http.listener to a free address, or leave it empty"), "{said}");
+    let output = child.output();
+    assert_eq!(ended, None, "the broker must serve without it: {output}");
+    assert!(output.contains("set http.listener to a free address, or leave it empty"), "{output}");
 
     let taken = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
     let address = taken.local_addr().expect("an address").to_string();
     let (child, ended, _dir) = started_with(&address);
-    let said = child.output();
-    assert_eq!(ended, Some(1), "{said}");
+    let output = child.output();
+    assert_eq!(ended, Some(1), "{output}");
     let expected = format!(
         "cannot listen on {address} for the listener http.listener: Address already in use (os error 98). \
-         Another process uses the port: stop it, or choose another port"
+         Another process is using the port: stop it, or choose another port"
     );
-    assert!(said.contains(&expected), "{said}");
+    assert!(output.contains(&expected), "{output}");
 }
 
 #[test]

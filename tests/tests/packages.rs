@@ -3,7 +3,7 @@
 use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::packages::{Packages, Packed};
 use sapwood_tests::process::{
-    Child, Properties, Said, Sapwood, binary, free_port, ran, sapwood_command, signal, wait,
+    Child, CmdOutput, Properties, Sapwood, binary, free_port, ran, sapwood_command, signal, wait,
     wait_until_serving, workspace,
 };
 use std::fs;
@@ -114,19 +114,21 @@ fn the_systemd_unit_is_valid_and_hardened() {
     let program = binary().expect("the binary").canonicalize().expect("the binary's path");
     let placed = text.replace("/usr/bin/sapwood", &program.display().to_string());
     fs::write(&here, placed).expect("write the unit");
-    let said = Said::by(verify.args(["verify", "--man=no"]).arg(&here)).expect("systemd-analyze");
-    assert_eq!((said.code, said.err.as_str()), (Some(0), ""), "{}", said.out);
+    let output =
+        CmdOutput::by(verify.args(["verify", "--man=no"]).arg(&here)).expect("systemd-analyze");
+    assert_eq!((output.code, output.err.as_str()), (Some(0), ""), "{}", output.out);
     let mut security = Command::new("systemd-analyze");
     security.args(["security", "--offline=true", "--threshold=15", "--no-pager"]);
-    let said = Said::by(security.arg(unit())).expect("systemd-analyze");
-    assert_eq!(said.code, Some(0), "the exposure is above 1.5:\n{}{}", said.out, said.err);
+    let output = CmdOutput::by(security.arg(unit())).expect("systemd-analyze");
+    assert_eq!(output.code, Some(0), "the exposure is above 1.5:\n{}{}", output.out, output.err);
 }
 
 #[test]
 fn the_packaged_configuration_starts_a_broker() {
     let file = workspace().join("packaging/debian/server.properties");
     let path = file.to_str().expect("a path in UTF-8");
-    let check = Said::by_sapwood(&["server", "check-config", "--strict", path]).expect("sapwood");
+    let check =
+        CmdOutput::by_sapwood(&["server", "check-config", "--strict", path]).expect("sapwood");
     assert_eq!((check.code, check.err.as_str()), (Some(0), ""));
     let dir = tempfile::tempdir().expect("a directory");
     let address: SocketAddr = (Ipv4Addr::LOCALHOST, free_port()).into();
@@ -139,7 +141,7 @@ fn the_packaged_configuration_starts_a_broker() {
     let mut broker =
         Child::start("sapwood", &mut start, &dir.path().join("log")).expect("sapwood starts");
     let serving = wait_until_serving(address, LIMIT);
-    assert!(serving.is_ok(), "{}", broker.last_words());
+    assert!(serving.is_ok(), "{}", broker.output_tail());
     assert!(broker.stop(LIMIT).expect("sapwood exits").success());
 }
 
@@ -155,7 +157,8 @@ fn the_health_check_of_the_container_only_depends_on_its_own_broker() {
     let program = dir.path().join("sapwood");
     ran("cp", Command::new("cp").arg(binary().expect("the binary")).arg(&program), LIMIT)
         .expect("a copy");
-    let check = || Said::by(Command::new(&program).args(&words[1..])).expect("sapwood runs").code;
+    let check =
+        || CmdOutput::by(Command::new(&program).args(&words[1..])).expect("sapwood runs").code;
     assert_eq!(check(), Some(1), "no broker is running");
 
     let authority = Authority::new("ours").expect("an authority");

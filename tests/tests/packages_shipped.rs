@@ -62,7 +62,7 @@ fn the_container_image_accepts_kafkas_environment_variables() {
     let log = tempfile::NamedTempFile::new().expect("a file");
     let mut broker = Child::start("the image", &mut start, log.path()).expect("sapwood starts");
     let serving = wait_until_serving(address, LIMIT);
-    assert!(serving.is_ok(), "{}", broker.last_words());
+    assert!(serving.is_ok(), "{}", broker.output_tail());
     let by_name = format!("localhost:{}", address.port());
     let mut create = inside(&["topic", "create", "made", "-b", &by_name]);
     ran("topic create", &mut create, LIMIT).expect("host names resolve in an empty root");
@@ -135,7 +135,7 @@ fn serves(root: &CleanRoot, environment: &[(&str, &str)], client: &str) {
     let mut broker = Child::start("the package", &mut start, log.path()).expect("sapwood starts");
     let create = format!("sapwood {client} topic create made --if-not-exists");
     let created = wait::until("the topic", LIMIT, || root.sh(&create).ok());
-    assert!(created.is_ok(), "{}", broker.last_words());
+    assert!(created.is_ok(), "{}", broker.output_tail());
     // The child process is `unshare`. Its `--kill-child` no longer covers the broker, which has changed its user. So kill the broker
     // directly, as a machine that goes down would.
     let unshare = broker.pid();
@@ -162,7 +162,7 @@ fn the_broker_makes_no_system_call_that_the_unit_forbids() {
     strace.args(["-D", "-f", "-qq", "-o"]).arg(&calls).arg(binary());
     let mut broker = Sapwood::launch(&properties, strace).expect("sapwood starts");
     let serving = wait_until_serving(properties.address(), LIMIT);
-    assert!(serving.is_ok(), "{}", broker.last_words());
+    assert!(serving.is_ok(), "{}", broker.output_tail());
     let address = properties.address().to_string();
 
     for arguments in [
@@ -175,7 +175,7 @@ fn the_broker_makes_no_system_call_that_the_unit_forbids() {
         let done = ran("sapwood", command.args(arguments).args(["-b", &address]), LIMIT);
         done.unwrap_or_else(|error| panic!("{arguments:?}: {error:#}"));
     }
-    assert!(broker.stop(LIMIT).expect("sapwood exits").success(), "{}", broker.last_words());
+    assert!(broker.stop(LIMIT).expect("sapwood exits").success(), "{}", broker.output_tail());
     let made = calls_made(&calls);
     assert!(made.contains("accept4") && made.contains("fdatasync"), "{made:?}");
     let allowed = calls_allowed();
@@ -207,9 +207,9 @@ fn calls_allowed() -> BTreeSet<String> {
 /// The system calls of a group, including those of nested groups.
 fn group(name: &str) -> BTreeSet<String> {
     let mut analyze = Command::new("systemd-analyze");
-    let said = ran("systemd-analyze", analyze.args(["syscall-filter", name]), LIMIT);
-    let said = said.expect("a group of system calls");
-    let members = said.lines().skip(1).map(str::trim).filter(|line| !line.starts_with('#'));
+    let output = ran("systemd-analyze", analyze.args(["syscall-filter", name]), LIMIT);
+    let output = output.expect("a group of system calls");
+    let members = output.lines().skip(1).map(str::trim).filter(|line| !line.starts_with('#'));
     let of = |member: &str| match member.starts_with('@') {
         true => group(member),
         false => BTreeSet::from([member.to_owned()]),

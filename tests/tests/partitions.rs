@@ -10,12 +10,12 @@ use sapwood_tests::process::lab::{Host, Lab, Way, between};
 use sapwood_tests::process::{Properties, wait};
 use sapwood_tests::raw_client::{RawClient, one_record};
 use sapwood_tests::trial::walk::Walk;
-use sapwood_tests::trial::{FAILOVER_MAX, HEALED_MAX, SESSION, Trial, impatient};
+use sapwood_tests::trial::{FAILOVER_MAX, HEALED_MAX, SESSION, Trial, short_timeouts};
 
 const LEADER: Host = Host(1);
 
 /// Longer than the session timeout, so that other brokers have certainly taken over.
-const WHILE: Duration = Duration::from_secs(SESSION.as_secs() + 3);
+const OUTAGE_TIME: Duration = Duration::from_secs(SESSION.as_secs() + 3);
 
 /// Sends one record with `acks=all`, and returns the error code.
 fn write(client: &mut RawClient, topic: &'static str) -> i16 {
@@ -25,7 +25,7 @@ fn write(client: &mut RawClient, topic: &'static str) -> i16 {
 #[test]
 fn a_leader_cut_off_from_other_brokers_acknowledges_nothing_and_is_replaced() {
     let Some(mut trial) = Trial::begin("an isolated leader") else { return };
-    let created = trial.lab.said(&["topic", "create", "asked", "--replica-assignment", "1:2:3"]);
+    let created = trial.lab.run_cli(&["topic", "create", "asked", "--replica-assignment", "1:2:3"]);
     assert_eq!(created.code, Some(0), "{created:?}");
     let address = trial.lab.machines[0].broker.address();
     let mut client = trial.lab.clients.run(|| RawClient::connect(address));
@@ -36,16 +36,16 @@ fn a_leader_cut_off_from_other_brokers_acknowledges_nothing_and_is_replaced() {
     let others = trial.others(LEADER);
     trial.lab.network.cut(between(&[LEADER], &others)).expect("the network is cut");
     let began = wait::now();
-    while began.elapsed() < WHILE {
+    while began.elapsed() < OUTAGE_TIME {
         assert_ne!(write(&mut client, "asked"), 0, "an isolated leader has acknowledged a record");
     }
-    println!("clients continued {:?} after that", trial.go_on(FAILOVER_MAX - WHILE));
+    println!("clients continued {:?} after that", trial.go_on(FAILOVER_MAX - OUTAGE_TIME));
     trial.lab.network.heal().expect("the network heals");
     trial.end();
 }
 
 /// Cuts `ways`, waits until clients continue, and checks the results.
-fn goes_on_without(test: &str, ways: impl FnOnce(&Trial) -> BTreeSet<Way>) {
+fn survives_cut(test: &str, ways: impl FnOnce(&Trial) -> BTreeSet<Way>) {
     let Some(mut trial) = Trial::begin(test) else { return };
     let ways = ways(&trial);
     trial.lab.network.cut(ways).expect("the network is cut");
@@ -57,18 +57,18 @@ fn goes_on_without(test: &str, ways: impl FnOnce(&Trial) -> BTreeSet<Way>) {
 #[test]
 fn a_leader_that_can_only_receive_is_replaced() {
     let is_sent = |trial: &Trial| trial.others(LEADER).iter().map(|to| (LEADER, *to)).collect();
-    goes_on_without("a leader that only receives", is_sent);
+    survives_cut("a leader that only receives", is_sent);
 }
 
 #[test]
 fn a_leader_that_can_only_send_is_replaced() {
     let comes = |trial: &Trial| trial.others(LEADER).iter().map(|from| (*from, LEADER)).collect();
-    goes_on_without("a leader that only sends", comes);
+    survives_cut("a leader that only sends", comes);
 }
 
 #[test]
 fn a_cut_between_two_of_three_brokers_does_not_stop_the_cluster() {
-    goes_on_without("the partial partition", |_| between(&[LEADER], &[Host(2)]));
+    survives_cut("the partial partition", |_| between(&[LEADER], &[Host(2)]));
 }
 
 #[test]
@@ -93,7 +93,7 @@ fn a_power_cut_of_all_brokers_during_a_network_partition_loses_nothing() {
 
 /// The number of partitions that broker 1 leads.
 fn leads(trial: &Trial) -> usize {
-    let brokers = trial.lab.said(&["cluster", "brokers", "-o", "csv"]).out;
+    let brokers = trial.lab.run_cli(&["cluster", "brokers", "-o", "csv"]).out;
     let first = brokers.lines().find(|line| line.starts_with("1,"));
     let leads = first.and_then(|line| line.split(',').nth(5)?.parse().ok());
     leads.unwrap_or_else(|| panic!("{brokers}"))
@@ -121,7 +121,7 @@ fn a_leader_whose_disk_is_full_is_replaced() {
 
 /// Adds a second log directory, on a disk that does not fail.
 fn with_two_log_dirs(host: Host, properties: &mut Properties) {
-    impatient(host, properties);
+    short_timeouts(host, properties);
     let second = properties.dir().join("second").display().to_string();
     let both = format!("{},{second}", properties.get("log.dirs"));
     properties.set("log.dirs", &both);
@@ -176,7 +176,7 @@ impl Idle {
     fn create(lab: &Lab, topic: &str, replicas: &str, config: &str) {
         let words =
             ["topic", "create", topic, "--replica-assignment", replicas, "--config", config];
-        let created = lab.said(&words);
+        let created = lab.run_cli(&words);
         assert_eq!(created.code, Some(0), "{created:?}");
     }
 
@@ -198,9 +198,9 @@ impl Idle {
         self.lab.machines.iter().map(|machine| of(machine.host)).sum()
     }
 
-    fn await_under_replicated(&self, what: &str, is_so: impl Fn(f64) -> bool) {
-        let is_so = || is_so(self.sum("sapwood_under_replicated_partitions")).then_some(());
-        wait::until(what, FAILOVER_MAX, is_so).expect("in time");
+    fn await_under_replicated(&self, what: &str, is_met: impl Fn(f64) -> bool) {
+        let is_met = || is_met(self.sum("sapwood_under_replicated_partitions")).then_some(());
+        wait::until(what, FAILOVER_MAX, is_met).expect("in time");
     }
 
     /// Checks that the replicas on the broken disk leave the ISR, and that the ISR then stays the same.
@@ -210,7 +210,7 @@ impl Idle {
         let changes =
             || self.sum("sapwood_isr_shrinks_total") + self.sum("sapwood_isr_expands_total");
         let before = changes();
-        wait::pause(WHILE);
+        wait::pause(OUTAGE_TIME);
         assert_eq!(changes(), before, "the ISR keeps changing");
         self.await_under_replicated("the replicas to stay out of the ISR", |count| count > 0.0);
     }
@@ -249,7 +249,7 @@ fn idle_replicas_leave_the_isr_once_when_their_disk_is_full_hangs_or_fails() {
 fn a_hanging_disk_blocks_neither_new_leaders_nor_retention_on_the_other_disk() {
     let Some(mut idle) = Idle::begin("one hanging disk of two") else { return };
     idle.lab.machines[1].disk.hang().expect("the disk hangs");
-    wait::pause(WHILE);
+    wait::pause(OUTAGE_TIME);
     Idle::create(&idle.lab, "fresh", "2:1:3", "retention.ms=1000");
     let address = idle.lab.machines[1].broker.address();
     let mut client = idle.lab.clients.run(|| RawClient::connect(address));
@@ -281,12 +281,12 @@ fn clients_continue_while_the_disk_of_a_follower_hangs_or_is_full() {
     let Some(mut trial) = Trial::begin("the disk of a follower") else { return };
     // Broker 2 leads none of the clients' partitions.
     trial.lab.machines[1].disk.hang().expect("the disk hangs");
-    wait::pause(WHILE);
+    wait::pause(OUTAGE_TIME);
     trial.go_on(FAILOVER_MAX);
     trial.lab.machines[1].disk.go_on().expect("the disk resumes");
     println!("the cluster was healthy after {:?}", trial.await_health());
     trial.lab.machines[1].disk.fill(0).expect("the disk is full");
-    wait::pause(WHILE);
+    wait::pause(OUTAGE_TIME);
     trial.go_on(FAILOVER_MAX);
     trial.lab.machines[1].disk.make_room().expect("space is freed");
     trial.end();
@@ -324,7 +324,7 @@ fn no_acknowledged_record_is_lost_on_a_long_walk_through_random_faults() {
 fn each_record_is_copied_once_on_a_walk_through_random_faults() {
     const ROUNDS: u32 = 5;
     const RECORDS: u32 = 10_000;
-    let Some(mut lab) = Lab::start_or_skip(3, "copiers on a walk", impatient) else { return };
+    let Some(mut lab) = Lab::start_or_skip(3, "copiers on a walk", short_timeouts) else { return };
     let mut copiers = Copiers::of(lab.bootstrap()).expect("the client");
     let mut walk = Walk::new(3);
     for round in 0..ROUNDS {

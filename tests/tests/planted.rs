@@ -82,12 +82,12 @@ fn first_failing_seed(tree: &Path, home: &Path, number: usize, by: By) -> Option
             .envs([("SAPWOOD_SEEDS", seeds), ("SAPWOOD_REPORTS", "1"), (SWITCH, switch)])
             .output()
             .expect("cargo can be run");
-        let said =
+        let printed =
             String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
-        assert!(said.contains("running 1 test"), "the simulation did not run:\n{said}");
+        assert!(printed.contains("running 1 test"), "the simulation did not run:\n{printed}");
         let seed = |line: &str| line.strip_prefix("seed ")?.split_once(':')?.0.parse::<u64>().ok();
-        let first = said.lines().filter_map(seed).min();
-        assert_eq!(first.is_none(), output.status.success(), "{said}");
+        let first = printed.lines().filter_map(seed).min();
+        assert_eq!(first.is_none(), output.status.success(), "{printed}");
         first
     };
     let seeds = if by == By::Replicas { "0..200000" } else { "0..10000" };

@@ -1,10 +1,10 @@
 //! Debian's Prometheus with a live broker, and with the committed rules and Grafana dashboard.
 
 use broker::telemetry::{MetricRow, rows};
-use sapwood_tests::metrics::{AFTER_A_LOSS, Told};
+use sapwood_tests::metrics::{AFTER_A_LOSS, MetricsFixture};
 use sapwood_tests::peers::prometheus::{Prometheus, lint, promtool};
 use sapwood_tests::process::http::get;
-use sapwood_tests::process::{Said, workspace};
+use sapwood_tests::process::{CmdOutput, workspace};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fs;
@@ -141,7 +141,7 @@ fn sides(expression: &str) -> impl Iterator<Item = String> {
 
 #[tokio::test]
 async fn every_expression_of_dashboards_and_alerts_has_data() {
-    let told = Told::begin(&[]).await.expect("a broker with metrics");
+    let told = MetricsFixture::begin(&[]).await.expect("a broker with metrics");
     let prometheus = Prometheus::watching(told.http).expect("a Prometheus");
     let dashboard = dashboard();
     let rules = prometheus.rules().expect("the rules");
@@ -180,20 +180,23 @@ fn names(row: &MetricRow) -> Vec<&'static str> {
 
 #[tokio::test]
 async fn promtool_accepts_the_names_of_our_own_metrics() {
-    let told = Told::begin(&[]).await.expect("a broker with metrics");
+    let told = MetricsFixture::begin(&[]).await.expect("a broker with metrics");
     let page = get(told.http, "/metrics").expect("the page").body;
-    let said = lint(&page).expect("promtool");
-    let said: BTreeSet<&str> = said.iter().map(String::as_str).collect();
-    assert_eq!(said, NOT_OURS.iter().copied().collect(), "unexpected output of promtool");
-    assert!(said.iter().all(|line| line.starts_with("kafka_")), "complaints about our own metrics");
+    let output = lint(&page).expect("promtool");
+    let output: BTreeSet<&str> = output.iter().map(String::as_str).collect();
+    assert_eq!(output, NOT_OURS.iter().copied().collect(), "unexpected output of promtool");
+    assert!(
+        output.iter().all(|line| line.starts_with("kafka_")),
+        "complaints about our own metrics"
+    );
 }
 
 #[test]
 fn each_alert_fires_only_when_it_should() {
-    let said = promtool(&["check", "rules", "sapwood.rules.yml"]).expect("the rules");
-    assert!(said.contains("SUCCESS"), "{said}");
-    let said = promtool(&["test", "rules", "sapwood.rules.test.yml"]).expect("the tests");
-    assert!(said.contains("SUCCESS"), "{said}");
+    let output = promtool(&["check", "rules", "sapwood.rules.yml"]).expect("the rules");
+    assert!(output.contains("SUCCESS"), "{output}");
+    let output = promtool(&["test", "rules", "sapwood.rules.test.yml"]).expect("the tests");
+    assert!(output.contains("SUCCESS"), "{output}");
     let file = |name: &str| {
         let path = workspace().join("packaging/prometheus").join(name);
         fs::read_to_string(path).expect("the file exists")
@@ -232,9 +235,10 @@ fn grafana_can_import_the_dashboard() {
 #[test]
 fn generate_writes_the_committed_files_and_a_valid_configuration() {
     let generate = |arguments: &[&str]| {
-        let said = Said::by_sapwood(&[&["generate"], arguments].concat()).expect("sapwood runs");
-        assert_eq!((said.code, said.err.as_str()), (Some(0), ""));
-        said.out
+        let output =
+            CmdOutput::by_sapwood(&[&["generate"], arguments].concat()).expect("sapwood runs");
+        assert_eq!((output.code, output.err.as_str()), (Some(0), ""));
+        output.out
     };
     let committed = |path: &str| {
         fs::read_to_string(workspace().join("packaging").join(path)).expect("the file exists")
@@ -246,12 +250,12 @@ fn generate_writes_the_committed_files_and_a_valid_configuration() {
     assert_eq!(generate(&["alerts", "--file", &path("sapwood.rules.yml")]), "");
     let config = path("prometheus.yml");
     generate(&["prometheus-config", "--target", "a:9644", "--target", "b:9644", "--file", &config]);
-    let said = promtool(&["check", "config", &config]).expect("the configuration");
+    let output = promtool(&["check", "config", &config]).expect("the configuration");
     let count = committed("prometheus/sapwood.rules.yml").matches("- alert: ").count();
-    assert!(said.contains(&format!("{count} rules found")), "{said}");
+    assert!(output.contains(&format!("{count} rules found")), "{output}");
     assert!(fs::read_to_string(&config).expect("the file").contains("[\"a:9644\", \"b:9644\"]"));
-    let said = Said::by_sapwood(&["generate", "alerts", "--file", "/no/such/folder/x"])
+    let output = CmdOutput::by_sapwood(&["generate", "alerts", "--file", "/no/such/folder/x"])
         .expect("sapwood runs");
-    assert_eq!(said.code, Some(1), "{}", said.err);
-    assert!(said.err.contains("/no/such/folder/x"), "{}", said.err);
+    assert_eq!(output.code, Some(1), "{}", output.err);
+    assert!(output.err.contains("/no/such/folder/x"), "{}", output.err);
 }

@@ -5,7 +5,7 @@ use client::admin::NewTopic;
 use client::producer::Record;
 use protocol::ids::{PartitionIndex, TimestampMs, TopicName, TopicPartition};
 use sapwood_tests::process::{Cluster, Sapwood, wait};
-use sapwood_tests::visitor::{Visitor, partition, partitions_of};
+use sapwood_tests::test_client::{TestClient, partition, partitions_of};
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
@@ -22,7 +22,7 @@ const SIX_SEGMENTS: usize = 6 * SEGMENT_BYTES as usize / RECORD_BYTES;
 /// A broker that constantly looks for old segments, and a partition with small ones.
 struct Retained {
     broker: Sapwood,
-    visitor: Visitor,
+    client: TestClient,
     of: TopicPartition,
 }
 
@@ -32,27 +32,27 @@ impl Retained {
             properties.set("log.retention.check.interval.ms", "100");
         })
         .expect("a broker");
-        let visitor = Visitor::to(broker.address());
+        let client = TestClient::to(broker.address());
         let mut topic = NewTopic::new("kept").partitions(1);
         topic = topic.config("segment.bytes", SEGMENT_BYTES.to_string());
         topic = topic.config("file.delete.delay.ms", "200");
         for (key, value) in settings {
             topic = topic.config(*key, *value);
         }
-        let name = visitor.create(topic).await.expect("the topic");
-        Self { broker, visitor, of: partition(&name, 0) }
+        let name = client.create(topic).await.expect("the topic");
+        Self { broker, client, of: partition(&name, 0) }
     }
 
     async fn write(&self, count: usize, mark: &str, timestamp: i64) {
         let record = |number| {
             record(&self.of.topic, &format!("{mark} {number}")).timestamp(TimestampMs(timestamp))
         };
-        let written = self.visitor.write((0..count).map(record)).await;
+        let written = self.client.write((0..count).map(record)).await;
         assert_eq!(written.expect("the records are acknowledged").len(), count);
     }
 
     async fn extent(&self) -> (i64, i64) {
-        self.visitor.extent(&self.of).await.expect("the partition's extent")
+        self.client.extent(&self.of).await.expect("the partition's extent")
     }
 
     /// Waits until the start and end offsets satisfy `is_there`, and returns them.
@@ -70,7 +70,7 @@ impl Retained {
 
     /// Reads all records from the beginning: offsets and marks.
     async fn read(&self) -> Vec<(i64, String)> {
-        let read = self.visitor.read_all(&self.of.topic, 1).await.expect("the topic is read");
+        let read = self.client.read_all(&self.of.topic, 1).await.expect("the topic is read");
         let shown = |record: &client::consumer::Record| {
             let value = record.value.as_ref().expect("every record has a value");
             let text = String::from_utf8_lossy(value);
@@ -174,26 +174,26 @@ async fn a_topic_with_retention_bytes_of_zero_becomes_empty() {
 /// Previously, a follower deleted records by its own settings and clock, and once it was leader, the others deleted them too.
 #[tokio::test]
 async fn followers_delete_only_what_their_leader_deletes() {
-    const HASTY: usize = 2;
+    const EAGER: usize = 2;
     const PARTITIONS: i32 = 6;
     let cluster = Cluster::start_with(3, |id, properties| {
         properties.set("log.retention.check.interval.ms", "100");
-        if id == HASTY {
+        if id == EAGER {
             properties.set("log.retention.ms", "1000");
         }
     });
     let cluster = cluster.expect("three brokers");
-    let visitor = Visitor::to(cluster.brokers[0].address());
-    let topic = visitor.create(NewTopic::new("kept").partitions(PARTITIONS)).await.expect("kept");
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = client.create(NewTopic::new("kept").partitions(PARTITIONS)).await.expect("kept");
     let old = TimestampMs(wait::wall_ms() - 60_000);
     let of_each = (0..PARTITIONS)
         .map(|at| record(&topic, "old").partition(PartitionIndex(at)).timestamp(old));
-    visitor.write(of_each).await.expect("the records are acknowledged");
+    client.write(of_each).await.expect("the records are acknowledged");
 
     let (mut deleted, mut kept) = (Vec::new(), Vec::new());
     for of in partitions_of(&topic, PARTITIONS) {
-        let leader = visitor.cluster().leader_of(&of).await.expect("it has a leader");
-        let is_hasty = usize::try_from(leader.get()) == Ok(HASTY);
+        let leader = client.cluster().leader_of(&of).await.expect("it has a leader");
+        let is_hasty = usize::try_from(leader.get()) == Ok(EAGER);
         if is_hasty { &mut deleted } else { &mut kept }.push(of);
     }
     assert!(!deleted.is_empty() && !kept.is_empty(), "leaders must be spread over the brokers");

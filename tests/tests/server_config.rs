@@ -1,13 +1,13 @@
 //! Runs `sapwood server check-config`, `config explain` and `config list`.
 
-use sapwood_tests::process::Said;
+use sapwood_tests::process::CmdOutput;
 use serde_json::Value;
 use std::fs;
 use std::path::PathBuf;
 use tempfile::TempDir;
 
 /// A file with one mistake of each kind, and some correct lines.
-const MISTAKEN: &str = "\
+const WITH_MISTAKES: &str = "\
 process.roles=broker,controller
 num.partition=8
 log.retention.hours=long
@@ -30,38 +30,38 @@ impl File {
         Self { _dir: dir, path }
     }
 
-    fn check(&self, more: &[&str]) -> Said {
+    fn check(&self, more: &[&str]) -> CmdOutput {
         let path = self.path.to_str().expect("a path in UTF-8");
         sapwood(&[&["server", "check-config", path], more].concat())
     }
 }
 
-fn sapwood(arguments: &[&str]) -> Said {
-    Said::by_sapwood(arguments).expect("sapwood runs")
+fn sapwood(arguments: &[&str]) -> CmdOutput {
+    CmdOutput::by_sapwood(arguments).expect("sapwood runs")
 }
 
-fn json(said: &Said) -> Value {
-    serde_json::from_str(&said.out).expect("a JSON document")
+fn json(output: &CmdOutput) -> Value {
+    serde_json::from_str(&output.out).expect("a JSON document")
 }
 
 #[test]
 fn a_valid_configuration_is_shown_with_its_sources() {
     let file = File::with("num.partitions=8\nlog.dirs=/var/lib/sapwood\n");
-    let said = file.check(&["--override", "node.id=7"]);
-    assert_eq!((said.code, said.err.as_str()), (Some(0), ""));
-    let lines: Vec<&str> = said.out.lines().collect();
-    assert!(lines[0].starts_with("KEY"), "{}", said.out);
+    let output = file.check(&["--override", "node.id=7"]);
+    assert_eq!((output.code, output.err.as_str()), (Some(0), ""));
+    let lines: Vec<&str> = output.out.lines().collect();
+    assert!(lines[0].starts_with("KEY"), "{}", output.out);
     let line = |key: &str| lines.iter().find(|line| line.starts_with(key)).copied().expect(key);
-    assert!(line("num.partitions").contains("server.properties:1"), "{}", said.out);
-    assert!(line("node.id").contains("--override"), "{}", said.out);
-    assert_eq!(lines.len(), 4, "defaults must be left out: {}", said.out);
+    assert!(line("num.partitions").contains("server.properties:1"), "{}", output.out);
+    assert!(line("node.id").contains("--override"), "{}", output.out);
+    assert_eq!(lines.len(), 4, "defaults must be left out: {}", output.out);
     assert!(file.check(&["--all"]).out.lines().count() > 250);
 }
 
 #[test]
 fn all_errors_are_reported_at_once_with_fixes() {
-    let said = File::with(MISTAKEN).check(&[]);
-    assert_eq!(said.code, Some(2));
+    let output = File::with(WITH_MISTAKES).check(&[]);
+    assert_eq!(output.code, Some(2));
     for told in [
         "error: num.partition (",
         "try: Did you mean num.partitions?",
@@ -73,15 +73,15 @@ fn all_errors_are_reported_at_once_with_fixes() {
         "note: num.io.threads=16 (",
         "server.properties: 5 errors\n",
     ] {
-        assert!(said.err.contains(told), "{told:?} is missing from\n{}", said.err);
+        assert!(output.err.contains(told), "{told:?} is missing from\n{}", output.err);
     }
 }
 
 #[test]
 fn errors_are_also_available_as_json() {
-    let said = File::with(MISTAKEN).check(&["-o", "json"]);
-    assert_eq!(said.code, Some(2));
-    let document = json(&said);
+    let output = File::with(WITH_MISTAKES).check(&["-o", "json"]);
+    assert_eq!(output.code, Some(2));
+    let document = json(&output);
     assert_eq!(document["ok"], false);
     let problems = document["problems"].as_array().expect("problems");
     let errors = problems.iter().filter(|problem| problem["severity"] == "error").count();
@@ -96,9 +96,9 @@ fn errors_are_also_available_as_json() {
 fn every_format_has_the_same_keys() {
     let file = File::with("num.partitions=8\nlog.dirs=/var/lib/sapwood\n");
     let printed = |format: &str| {
-        let said = file.check(&["--output", format]);
-        assert_eq!((said.code, said.err.as_str()), (Some(0), ""), "{format}");
-        said.out
+        let output = file.check(&["--output", format]);
+        assert_eq!((output.code, output.err.as_str()), (Some(0), ""), "{format}");
+        output.out
     };
     for format in ["table", "wide", "json", "yaml", "csv", "name"] {
         let text = printed(format);
@@ -134,14 +134,14 @@ fn unreadable_configurations_are_errors() {
 
 #[test]
 fn secrets_are_not_shown() {
-    let said = File::with("ssl.key.password=hunter2\n").check(&["-o", "json", "--all"]);
-    assert!(!said.out.contains("hunter2") && !said.err.contains("hunter2"));
+    let output = File::with("ssl.key.password=hunter2\n").check(&["-o", "json", "--all"]);
+    assert!(!output.out.contains("hunter2") && !output.err.contains("hunter2"));
 }
 
 #[test]
 fn a_key_is_explained() {
-    let said = sapwood(&["server", "config", "explain", "log.retention.ms"]);
-    assert_eq!((said.code, said.err.as_str()), (Some(0), ""));
+    let output = sapwood(&["server", "config", "explain", "log.retention.ms"]);
+    assert_eq!((output.code, output.err.as_str()), (Some(0), ""));
     for told in [
         "The time that records are kept",
         "unit         milliseconds",
@@ -152,7 +152,7 @@ fn a_key_is_explained() {
         "log.retention.minutes, log.retention.hours",
         "SAPWOOD_LOG_RETENTION_MS",
     ] {
-        assert!(said.out.contains(told), "{told:?} is missing from\n{}", said.out);
+        assert!(output.out.contains(told), "{told:?} is missing from\n{}", output.out);
     }
     let both = sapwood(&["server", "config", "explain", "compression.type", "-o", "json"]);
     let owners: Vec<Value> =
@@ -162,7 +162,7 @@ fn a_key_is_explained() {
 
 #[test]
 fn unsupported_keys_are_explained() {
-    let said = sapwood(&[
+    let output = sapwood(&[
         "server",
         "config",
         "explain",
@@ -170,26 +170,26 @@ fn unsupported_keys_are_explained() {
         "zookeeper.connect",
         "create.topic.policy.class.name",
     ]);
-    assert_eq!(said.code, Some(0));
-    for told in ["there is no JVM", "ZooKeeper is not used", "cannot load Java classes"] {
-        assert!(said.out.contains(told), "{told:?} is not in\n{}", said.out);
+    assert_eq!(output.code, Some(0));
+    for told in ["Sapwood has no JVM", "ZooKeeper is not used", "cannot load Java classes"] {
+        assert!(output.out.contains(told), "{told:?} is not in\n{}", output.out);
     }
-    assert_eq!(said.out.matches("refused").count(), 2, "{}", said.out);
+    assert_eq!(output.out.matches("refused").count(), 2, "{}", output.out);
 }
 
 #[test]
 fn similar_keys_are_suggested_for_an_unknown_one() {
-    let said = sapwood(&["server", "config", "explain", "num.partition"]);
-    assert_eq!(said.code, Some(3));
-    assert!(said.err.contains("Did you mean num.partitions?"), "{}", said.err);
+    let output = sapwood(&["server", "config", "explain", "num.partition"]);
+    assert_eq!(output.code, Some(3));
+    assert!(output.err.contains("Did you mean num.partitions?"), "{}", output.err);
     assert_eq!(sapwood(&["server", "config", "explain"]).code, Some(2));
 }
 
 #[test]
 fn keys_are_listed_by_pattern() {
-    let said = sapwood(&["server", "config", "list", "^log\\.retention", "-o", "name"]);
-    assert_eq!(said.code, Some(0));
-    let keys: Vec<&str> = said.out.lines().collect();
+    let output = sapwood(&["server", "config", "list", "^log\\.retention", "-o", "name"]);
+    assert_eq!(output.code, Some(0));
+    let keys: Vec<&str> = output.out.lines().collect();
     assert!(keys.contains(&"log.retention.hours") && keys.contains(&"log.retention.bytes"));
     assert!(keys.iter().all(|key| key.starts_with("log.retention")));
     assert_eq!(sapwood(&["server", "config", "list", "("]).code, Some(2));
@@ -218,8 +218,8 @@ fn a_loopback_address_is_refused_if_nodes_on_other_hosts_need_it() {
              controller.listener.names=CONTROLLER\n\
              listener.security.protocol.map=PLAINTEXT:PLAINTEXT,LOCAL:PLAINTEXT,CONTROLLER:PLAINTEXT\n"
         );
-        let said = File::with(&text).check(&[]);
-        let outcome = (said.code, said.err.contains("cannot reach a loopback address"));
-        assert_eq!(outcome, (Some(if is_refused { 2 } else { 0 }), is_refused), "{text}{said:?}");
+        let output = File::with(&text).check(&[]);
+        let outcome = (output.code, output.err.contains("cannot reach a loopback address"));
+        assert_eq!(outcome, (Some(if is_refused { 2 } else { 0 }), is_refused), "{text}{output:?}");
     }
 }

@@ -84,20 +84,26 @@ fn report(outcome: &Outcome, test: &str, is_alone: bool) -> String {
 
 #[test]
 fn one_broker_keeps_its_promises_under_faults() {
-    let struck = judge("promises", &SEEDS, Scale::Alone);
-    assert!(struck.is_none_or(|all| all.len() == 9 && all.values().all(|count| *count >= 20)));
+    let fault_counts = judge("promises", &SEEDS, Scale::Alone);
+    assert!(
+        fault_counts.is_none_or(|all| all.len() == 9 && all.values().all(|count| *count >= 20))
+    );
 }
 
 #[test]
 fn clusters_work_correctly_under_faults() {
-    let struck = judge("clusters", &CLUSTER_SEEDS, Scale::Cluster);
-    assert!(struck.is_none_or(|all| all.len() == 21 && all.values().all(|count| *count >= 5)));
+    let fault_counts = judge("clusters", &CLUSTER_SEEDS, Scale::Cluster);
+    assert!(
+        fault_counts.is_none_or(|all| all.len() == 21 && all.values().all(|count| *count >= 5))
+    );
 }
 
 #[test]
 fn replicas_keep_every_record_in_any_order_of_messages() {
-    let struck = judge("replicas", &REPLICA_SEEDS, Scale::Replicas);
-    assert!(struck.is_none_or(|all| all.len() == 18 && all.values().all(|count| *count >= 100)));
+    let fault_counts = judge("replicas", &REPLICA_SEEDS, Scale::Replicas);
+    assert!(
+        fault_counts.is_none_or(|all| all.len() == 18 && all.values().all(|count| *count >= 100))
+    );
 }
 
 /// Checks that no seed breaks a promise. For the usual seeds, returns how often each fault struck: runs without faults prove nothing.
@@ -123,12 +129,12 @@ fn judge(
         reports.concat()
     );
 
-    let mut struck: BTreeMap<&str, u32> = BTreeMap::new();
-    for (kind, count) in outcomes.iter().flat_map(|run| &run.struck) {
-        *struck.entry(kind).or_default() += count;
+    let mut fault_counts: BTreeMap<&str, u32> = BTreeMap::new();
+    for (kind, count) in outcomes.iter().flat_map(|run| &run.fault_counts) {
+        *fault_counts.entry(kind).or_default() += count;
     }
-    println!("{struck:?}");
-    (seeds == *usual).then_some(struck)
+    println!("{fault_counts:?}");
+    (seeds == *usual).then_some(fault_counts)
 }
 
 /// The end of the slow tier's range of seeds. The gate runs only the start of that range.

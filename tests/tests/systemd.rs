@@ -36,7 +36,7 @@ impl Supervisor {
     }
 
     /// Waits for a notification that has this line.
-    fn told_of(&self, line: &str) -> String {
+    fn await_notification(&self, line: &str) -> String {
         let has = |told: String| told.lines().any(|each| each == line).then_some(told);
         wait::until(line, LIMIT, || has(self.told())).expect("the notification arrives")
     }
@@ -47,12 +47,12 @@ fn systemd_is_notified_when_the_broker_is_ready_and_when_it_stops() {
     let supervisor = Supervisor::listen();
     let mut broker = Sapwood::start_in(supervisor.environment(&[]), |_| ()).expect("a broker");
     assert_eq!(supervisor.told().trim(), "STATUS=opening the log directories");
-    let ready = supervisor.told_of("READY=1");
+    let ready = supervisor.await_notification("READY=1");
     let status = format!("STATUS=serving on PLAINTEXT://{}", broker.address());
     assert!(ready.lines().any(|line| line == status), "{ready:?}");
     assert!(is_serving(broker.address()));
     assert!(broker.stop().expect("sapwood exits").success());
-    let stopping = supervisor.told_of("STOPPING=1");
+    let stopping = supervisor.await_notification("STOPPING=1");
     assert!(stopping.contains("STATUS=stopping: SIGTERM"), "{stopping:?}");
 }
 
@@ -61,7 +61,7 @@ fn watchdog_notifications_are_sent_if_requested() {
     let supervisor = Supervisor::listen();
     let environment = supervisor.environment(&[("WATCHDOG_USEC", "300000")]);
     let _broker = Sapwood::start_in(environment, |_| ()).expect("a broker");
-    supervisor.told_of("READY=1");
+    supervisor.await_notification("READY=1");
     for _ in 0..3 {
         assert_eq!(supervisor.told().trim(), "WATCHDOG=1");
     }

@@ -11,15 +11,15 @@ use client::admin::NewTopic;
 use client::producer::Record;
 use protocol::ids::{Offset, TopicPartition};
 use sapwood_tests::metrics::Samples;
-use sapwood_tests::process::{Said, Sapwood, free_port, http, wait};
-use sapwood_tests::visitor::{Visitor, partition};
+use sapwood_tests::process::{CmdOutput, Sapwood, free_port, http, wait};
+use sapwood_tests::test_client::{TestClient, partition};
 
 const LIMIT: Duration = Duration::from_secs(60);
 /// The start offset of the partition, after a deletion, and the end offset.
 const EXTENT: (i64, i64) = (2, 5);
 
 /// A broker that was started while one of its logs could not be opened.
-struct Shut {
+struct Unopened {
     broker: Sapwood,
     http: SocketAddr,
     partition: TopicPartition,
@@ -39,7 +39,7 @@ impl Segment {
         Self { aside: name.with_file_name("aside"), name }
     }
 
-    fn spoil(&self) {
+    fn corrupt(&self) {
         fs::rename(&self.name, &self.aside).expect("move the segment away");
         fs::create_dir(&self.name).expect("put a directory in its place");
     }
@@ -54,7 +54,7 @@ fn dirs(of: &Path) -> [PathBuf; 2] {
     ["a", "b"].map(|name| of.join(name))
 }
 
-impl Shut {
+impl Unopened {
     async fn begin() -> Self {
         let http: SocketAddr = (Ipv4Addr::LOCALHOST, free_port()).into();
         let mut broker = Sapwood::start_with(|properties| {
@@ -62,24 +62,24 @@ impl Shut {
             properties.set("log.dirs", &dirs.join(",")).set("http.listener", &http.to_string());
         })
         .expect("a broker with two log dirs");
-        let visitor = Visitor::to(broker.address());
+        let client = TestClient::to(broker.address());
         // The next partition goes to the other directory, and so would a replacement for this one.
-        let topic = visitor.create(NewTopic::new("shut").partitions(1)).await.expect("the topic");
-        visitor.create(NewTopic::new("open").partitions(2)).await.expect("another topic");
+        let topic = client.create(NewTopic::new("shut").partitions(1)).await.expect("the topic");
+        client.create(NewTopic::new("open").partitions(2)).await.expect("another topic");
         let records = (0..EXTENT.1).map(|number| Record::new(topic.clone(), number.to_string()));
-        visitor.write(records).await.expect("records are written");
+        client.write(records).await.expect("records are written");
         let partition = partition(&topic, 0);
         let before = BTreeMap::from([(partition.clone(), Some(Offset(EXTENT.0)))]);
-        visitor.admin().delete_records(&before).await.expect("the first records are deleted");
+        client.admin().delete_records(&before).await.expect("the first records are deleted");
         broker.stop().expect("a clean shutdown");
         let segment = Segment::find(&dirs(broker.properties().dir()));
-        segment.spoil();
+        segment.corrupt();
         broker.restart().expect("the broker starts without the broken log");
         Self { broker, http, partition, segment }
     }
 
     async fn extent(&self) -> Option<(i64, i64)> {
-        Visitor::to(self.broker.address()).extent(&self.partition).await.ok()
+        TestClient::to(self.broker.address()).extent(&self.partition).await.ok()
     }
 
     fn folders(&self) -> usize {
@@ -90,26 +90,26 @@ impl Shut {
 
 #[tokio::test]
 async fn a_repaired_log_is_served_without_a_restart() {
-    let shut = Shut::begin().await;
+    let unopened = Unopened::begin().await;
     let offline = || {
-        let samples = Samples::of(shut.http).expect("the page");
+        let samples = Samples::of(unopened.http).expect("the page");
         samples.get("sapwood_cluster_offline_partitions")
     };
-    assert_eq!((offline(), shut.folders()), (Some(1.0), 1), "no new log may be created");
-    shut.segment.restore();
-    let is_served = async || shut.extent().await == Some(EXTENT);
-    wait::until_so("the log to be served", LIMIT, is_served).await.expect("in time");
+    assert_eq!((offline(), unopened.folders()), (Some(1.0), 1), "no new log may be created");
+    unopened.segment.restore();
+    let is_served = async || unopened.extent().await == Some(EXTENT);
+    wait::until_async("the log to be served", LIMIT, is_served).await.expect("in time");
     assert_eq!(offline(), Some(0.0));
 }
 
 /// Previously, the log's checkpoints were lost when the broker wrote new ones without it, and deleted records came back.
 #[tokio::test]
 async fn the_checkpoints_of_a_log_survive_a_broker_that_could_not_open_it() {
-    let mut shut = Shut::begin().await;
-    shut.broker.stop().expect("a clean shutdown");
-    shut.segment.restore();
-    shut.broker.restart().expect("the broker restarts");
-    assert_eq!((shut.extent().await, shut.folders()), (Some(EXTENT), 1));
+    let mut unopened = Unopened::begin().await;
+    unopened.broker.stop().expect("a clean shutdown");
+    unopened.segment.restore();
+    unopened.broker.restart().expect("the broker restarts");
+    assert_eq!((unopened.extent().await, unopened.folders()), (Some(EXTENT), 1));
 }
 
 /// Previously, a file could become shorter without the broker reporting a problem.
@@ -120,11 +120,11 @@ async fn missing_records_at_the_end_of_a_log_are_reported() {
         properties.set("http.listener", &http.to_string());
     })
     .expect("a broker");
-    let visitor = Visitor::to(broker.address());
-    let topic = visitor.create(NewTopic::new("cut").partitions(1)).await.expect("the topic");
+    let client = TestClient::to(broker.address());
+    let topic = client.create(NewTopic::new("cut").partitions(1)).await.expect("the topic");
     for number in 0..EXTENT.1 {
         let record = Record::new(topic.clone(), number.to_string());
-        visitor.write([record]).await.expect("the record is written in its own batch");
+        client.write([record]).await.expect("the record is written in its own batch");
     }
     broker.stop().expect("a clean shutdown");
     let segment = broker.properties().log_dir().join("cut-0/00000000000000000000.log");
@@ -139,8 +139,8 @@ async fn missing_records_at_the_end_of_a_log_are_reported() {
     let (missed, ready) = lost();
     assert_eq!((missed, ready.status), (Some(1.0), 200));
     assert!(ready.body.contains("offsets 4 to 5 of cut-0 were on disk"), "{}", ready.body);
-    let doctor =
-        Said::by_sapwood(&["doctor", "-b", &broker.address().to_string()]).expect("sapwood runs");
+    let doctor = CmdOutput::by_sapwood(&["doctor", "-b", &broker.address().to_string()])
+        .expect("sapwood runs");
     assert_eq!(doctor.code, Some(10), "{}", doctor.out);
     assert!(doctor.out.contains("offsets 4 to 5 were on disk"), "{}", doctor.out);
     assert!(

@@ -42,8 +42,8 @@ impl Programs {
 
 /// The events of this name in a program's output.
 fn events(program: &Child, name: &str) -> Vec<Value> {
-    let said = program.output();
-    let events = said.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    let output = program.output();
+    let events = output.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
     events.filter(|event| event["name"] == name).collect()
 }
 
@@ -73,7 +73,7 @@ fn counts<'a>(members: impl IntoIterator<Item = &'a Child>) -> BTreeMap<(u64, u6
 }
 
 /// Settings that quickly detect a killed member.
-fn impatient(properties: &mut Properties) {
+fn short_timeouts(properties: &mut Properties) {
     properties
         .set("group.consumer.min.session.timeout.ms", "6000")
         .set("group.consumer.session.timeout.ms", "6000")
@@ -100,7 +100,7 @@ fn read_to_the_end(producer: &mut Child, members: &[Child]) {
 #[test]
 #[ignore = "slow tier"]
 fn members_of_the_consumer_protocol_read_each_record_while_others_join_and_leave() {
-    let broker = Broker::start_with(impatient).expect("a broker");
+    let broker = Broker::start_with(short_timeouts).expect("a broker");
     let dir = tempfile::tempdir().expect("a directory");
     let programs = Programs { bootstrap: broker.bootstrap(), dir };
     let mut producer = programs.producer();
@@ -121,7 +121,7 @@ fn members_of_the_consumer_protocol_read_each_record_while_others_join_and_leave
 #[ignore = "slow tier"]
 fn members_of_the_consumer_protocol_read_each_record_while_brokers_are_killed() {
     let mut cluster =
-        Cluster::start_with(3, |_, properties| impatient(properties)).expect("three brokers");
+        Cluster::start_with(3, |_, properties| short_timeouts(properties)).expect("three brokers");
     let dir = tempfile::tempdir().expect("a directory");
     let programs = Programs { bootstrap: cluster.bootstrap(), dir };
     let mut producer = programs.producer();

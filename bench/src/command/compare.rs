@@ -72,7 +72,7 @@ impl Compare {
             Some(condition) => {
                 let name = condition.metric().name;
                 Err(Failure::usage(format!("cannot compare the results by \"{name}\""))
-                    .because("one of them does not have it"))
+                    .because("the metric is missing from one of the results"))
             }
             None => Ok(()),
         }

@@ -135,7 +135,7 @@ impl Max {
         found: Option<f64>,
     ) -> Result<(), Failure> {
         let Some(found) = found else {
-            return Err(Failure::failed("not even the lowest rate is sustained")
+            return Err(Failure::failed("the lowest rate could not be sustained")
                 .advise("use a lower --min, or a higher --p99"));
         };
         let limit = ms(self.p99.0);
@@ -178,9 +178,8 @@ impl Max {
 fn interrupted(sustained: Option<f64>) -> Failure {
     let failure = Failure::failed("the search was interrupted");
     match sustained {
-        Some(rate) => {
-            failure.because(format!("{rate:.0} records/sec are sustained, and maybe more"))
-        }
+        Some(rate) => failure
+            .because(format!("{rate:.0} records/sec was sustained; the maximum may be higher")),
         None => failure.because("no rate was tried for long enough"),
     }
 }

@@ -90,9 +90,8 @@ impl Session {
 fn verdict(outcome: &Outcome) -> Result<(), Failure> {
     let stats = &outcome.total.stats;
     if let Some(verdict) = outcome.verdict.filter(|verdict| !verdict.is_clean()) {
-        return Err(
-            Failure::failed("the records read are not those written").because(verdict.to_string())
-        );
+        return Err(Failure::failed("the records read do not match the records written")
+            .because(verdict.to_string()));
     }
     if !stats.errors.is_empty() {
         let errors = stats.errors.iter().map(|(why, count)| format!("{count} x {why}"));

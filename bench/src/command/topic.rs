@@ -38,7 +38,7 @@ impl TopicArgs {
             return Ok(name);
         }
         if self.no_create {
-            let missing = format!("there is no topic \"{name}\"");
+            let missing = format!("topic \"{name}\" does not exist");
             return Err(Failure::missing(missing).advise("omit --no-create to create it"));
         }
         let topic = NewTopic {

@@ -254,7 +254,7 @@ impl<'a> RunMonitor<'a> {
         if self.reader_pool.positioned() == 0 {
             errors.failed("no partition was assigned to a reader in time", 1);
         } else if left > 0 {
-            errors.failed("left unread, since no more records arrived", left);
+            errors.failed("left unread: the idle timeout expired", left);
         }
     }
 

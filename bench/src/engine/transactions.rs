@@ -131,7 +131,7 @@ impl Transactions {
                 }
             }
             Ended::Unknown(error) => {
-                let why = format!("unknown whether they were committed: {}", name(error));
+                let why = format!("transaction outcome unknown: {}", name(error));
                 stats.failed(&why, open.records);
             }
         });

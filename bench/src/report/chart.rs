@@ -58,8 +58,8 @@ impl Chart {
         let over_time = [
             ("Records per second", "records/s", rates),
             ("Megabytes per second", "MB/s", megabytes),
-            ("Time from due to acknowledged", "ms", times(response)),
-            ("Time from due to read", "ms", times("endToEndLatency")),
+            ("Produce latency (from the scheduled send time)", "ms", times(response)),
+            ("End-to-end latency (from the scheduled send time)", "ms", times("endToEndLatency")),
             (
                 "Time from the start of a transaction to its commit",
                 "ms",
@@ -102,9 +102,9 @@ impl Chart {
     /// Returns the curve of quantiles. Each step to the right adds a nine: 90 %, 99 %, 99.9 %.
     fn of_curves(result: &StoredResult) -> Option<Self> {
         let curves = [
-            ("from due to acknowledged", "aggregatedResponseLatencyQuantiles"),
-            ("from sent to acknowledged", "aggregatedPublishLatencyQuantiles"),
-            ("from due to read", "aggregatedEndToEndLatencyQuantiles"),
+            ("produce (from schedule)", "aggregatedResponseLatencyQuantiles"),
+            ("produce (from send)", "aggregatedPublishLatencyQuantiles"),
+            ("end-to-end", "aggregatedEndToEndLatencyQuantiles"),
         ];
         let lines: Vec<Line> = curves
             .into_iter()

@@ -64,7 +64,7 @@ fn notes(result: &StoredResult) -> Vec<String> {
         _ => {}
     }
     if result.at("/interrupted") == Some(&Value::Bool(true)) {
-        notes.push("The run was interrupted; the figures cover the time until then.".into());
+        notes.push("The run was interrupted; the results are partial.".into());
     }
     if result.at("/env/build").and_then(Value::as_str) == Some("debug") {
         notes.push(

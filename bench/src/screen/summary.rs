@@ -118,11 +118,11 @@ fn print_notes(out: &mut (dyn Write + Send), outcome: &Outcome) -> io::Result<()
     if cli::BUILD != "release" {
         writeln!(
             out,
-            "debug build: it affects the figures; build with --release for measurements"
+            "debug build: the results are not representative; build with --release to measure"
         )?;
     }
     if outcome.end == End::Interrupted {
-        writeln!(out, "interrupted: the figures cover the time until then")?;
+        writeln!(out, "interrupted: the results are partial")?;
     }
     Ok(())
 }

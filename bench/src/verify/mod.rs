@@ -100,7 +100,7 @@ impl fmt::Display for Verdict {
         write!(f, "{verified} verified, ")?;
         match lost {
             Some(lost) => write!(f, "{lost} lost")?,
-            None => f.write_str("lost unknown (only a part was read)")?,
+            None => f.write_str("lost unknown (not all records were read)")?,
         }
         write!(
             f,

@@ -29,7 +29,7 @@ impl Probe {
     pub fn run(&self) -> ExitCode {
         super::run_with_output(|_| {
             let mut brokers = brokers().peekable();
-            brokers.peek().ok_or_else(|| Failure::failed("no broker of this user is running"))?;
+            brokers.peek().ok_or_else(|| Failure::failed("no broker is running as this user"))?;
             brokers.try_for_each(|(_, broker)| probe(&broker))
         })
     }

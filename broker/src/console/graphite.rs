@@ -60,14 +60,14 @@ impl Connection {
     async fn send(&mut self, address: &HostPort, round: &[u8]) {
         match self.try_send(address, round).await {
             Ok(()) if self.is_down => {
-                info!(%address, "metrics reach Graphite again");
+                info!(%address, "resumed sending metrics to Graphite");
                 self.is_down = false;
             }
             Ok(()) => {}
             Err(error) => {
                 self.stream = None;
                 if !self.is_down {
-                    warn!(%address, %error, "cannot send metrics to Graphite; retrying in each round");
+                    warn!(%address, %error, "cannot send metrics to Graphite; retrying at every interval");
                 }
                 self.is_down = true;
             }

@@ -62,7 +62,7 @@ pub(super) async fn require_login(
         return next.run(request).await;
     }
     let mut response =
-        (StatusCode::UNAUTHORIZED, "log in as a user with the right to DESCRIBE the CLUSTER\n")
+        (StatusCode::UNAUTHORIZED, "log in as a user with Describe permission on the cluster\n")
             .into_response();
     let ask = HeaderValue::from_static("Basic realm=\"sapwood\", charset=\"UTF-8\"");
     response.headers_mut().insert(header::WWW_AUTHENTICATE, ask);

@@ -112,8 +112,8 @@ fn controller(broker: &Broker) -> Check {
 fn replicas(broker: &Broker) -> Check {
     let behind = broker.replication.copies_behind(&broker.image(), broker.node_id);
     let detail = match behind {
-        0 => "all replicas have caught up since the start".to_owned(),
-        _ => format!("{behind} replicas on this broker have not caught up since its start"),
+        0 => "all replicas have caught up since startup".to_owned(),
+        _ => format!("{behind} replicas on this broker have not caught up since startup"),
     };
     Check::new("replicas", behind == 0, detail)
 }
@@ -136,7 +136,7 @@ fn clock(broker: &Broker) -> Check {
     let detail = match wrong {
         None => "no other node disagrees".to_owned(),
         Some(skew) => format!(
-            "it differs by {:#} from the clocks of the other nodes: nothing expires by age here",
+            "it differs by {:#} from the clocks of the other nodes: time-based expiry is paused",
             SignedDuration::from_secs(skew.ahead_ms() / 1000).abs()
         ),
     };

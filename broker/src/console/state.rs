@@ -75,7 +75,7 @@ impl Console {
             && self.broker.set(Arc::clone(broker)).is_ok();
         assert!(first, "a broker starts once");
         if broker.access.authorizer.is_some() {
-            info!("metrics and the console require a user with the right to DESCRIBE the CLUSTER");
+            info!("metrics and the console require a user with Describe permission on the cluster");
         }
         tokio::spawn(sampler::run(Arc::clone(broker), Arc::clone(&self.history)))
     }

@@ -161,12 +161,14 @@ fn check_exists(resource: &ConfigResource, draft: &Draft) -> Result<(), Refusal>
     let refuse = |code, message: String| Err(Refusal::new(code, message));
     match resource.kind {
         ResourceKind::Topic if image.topic(name).is_none() => {
-            refuse(ErrorCode::UnknownTopicOrPartition, format!("there is no topic {name:?}"))
+            refuse(ErrorCode::UnknownTopicOrPartition, format!("topic {name:?} does not exist"))
         }
         ResourceKind::Broker if name.is_empty() => Ok(()),
         ResourceKind::Broker => match name.parse().map(NodeId) {
             Ok(id) if image.brokers().get(id).is_some() => Ok(()),
-            Ok(id) => refuse(ErrorCode::BrokerIdNotRegistered, format!("there is no broker {id}")),
+            Ok(id) => {
+                refuse(ErrorCode::BrokerIdNotRegistered, format!("broker {id} does not exist"))
+            }
             Err(_) => refuse(ErrorCode::InvalidRequest, format!("invalid broker id {name:?}")),
         },
         ResourceKind::Group | ResourceKind::ClientMetrics if name.is_empty() => {

@@ -148,7 +148,7 @@ fn elect(
     let image = draft.image().clone();
     let found = image.topic(name).and_then(|topic| Some((topic, topic.partition(index)?)));
     let Some((topic, partition)) = found else {
-        let message = format!("there is no partition {name}-{index}");
+        let message = format!("partition {name}-{index} does not exist");
         return Err(Refusal::new(ErrorCode::UnknownTopicOrPartition, message));
     };
     let settled = choose(partition, draft)?;
@@ -187,7 +187,10 @@ fn elect_unclean(
     alive: impl Fn(NodeId) -> bool,
 ) -> Result<Settled, Refusal> {
     if partition.leader.is_some() {
-        return Err(Refusal::new(ErrorCode::ElectionNotNeeded, "the partition has a leader"));
+        return Err(Refusal::new(
+            ErrorCode::ElectionNotNeeded,
+            "the partition already has a leader",
+        ));
     }
     let candidates = |of: &[NodeId]| of.iter().copied().find(|id| alive(*id));
     if let Some(clean) = candidates(&partition.isr) {

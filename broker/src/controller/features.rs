@@ -129,7 +129,9 @@ impl Controller {
             check_known(&format!("node {node}"), features, &name, level)?;
         }
         if level < held && !allow_downgrade {
-            let message = format!("feature {name} is at level {held}; a downgrade must be allowed");
+            let message = format!(
+                "feature {name} is at level {held}; lowering it requires an explicit downgrade"
+            );
             return Err(Refusal::new(ErrorCode::InvalidUpdateVersion, message));
         }
         if level > held && allow_downgrade {

@@ -145,8 +145,10 @@ fn additional_partitions(request: &MorePartitions, topic: &Topic) -> Result<usiz
     let (has, wanted) = (topic.partitions.len(), request.count);
     let more = usize::try_from(wanted).ok().and_then(|wanted| wanted.checked_sub(has));
     more.filter(|more| *more > 0).ok_or_else(|| {
-        let message =
-            format!("topic {} already has {has} partition(s); {wanted} is not more", topic.name);
+        let message = format!(
+            "topic {} already has {has} partition(s); the new count {wanted} must be higher",
+            topic.name
+        );
         Refusal::new(ErrorCode::InvalidPartitions, message)
     })
 }
@@ -170,7 +172,10 @@ fn check_added(
     draft: &Draft,
 ) -> Result<(), Refusal> {
     if assignments.len() != more {
-        let message = format!("{more} partition(s) added, but {} assigned", assignments.len());
+        let message = format!(
+            "expected {more} replica assignment(s), one per new partition, but got {}",
+            assignments.len()
+        );
         return Err(Refusal::new(ErrorCode::InvalidReplicaAssignment, message));
     }
     assignment::check(assignments, topic.replication_factor(), draft.image().brokers())
@@ -235,7 +240,7 @@ fn check_proposal(
         return refuse(ErrorCode::InvalidRequest, "it is not the leader");
     }
     if change.partition_epoch < partition.partition_epoch {
-        return refuse(ErrorCode::InvalidUpdateVersion, "the partition has changed since");
+        return refuse(ErrorCode::InvalidUpdateVersion, "its partition epoch is outdated");
     }
     Ok(())
 }
@@ -252,7 +257,7 @@ fn check_proposed(
     let with_leader = partition.leader.is_some_and(|leader| change.isr.contains(&leader));
     if distinct.len() != change.isr.len() || !are_replicas || !with_leader {
         let message = format!(
-            "invalid ISR {:?} for {topic}-{}: must contain the leader, and replicas only, each once",
+            "invalid ISR {:?} for {topic}-{}: must be distinct replicas and include the leader",
             change.isr, change.partition
         );
         return Err(Refusal::new(ErrorCode::InvalidRequest, message));

@@ -57,7 +57,8 @@ impl Controller {
         check_level(draft, "delegation tokens")?;
         let ChangeToken { id, change } = request;
         let held = draft.image().tokens().get(&id).map(|held| (**held).clone());
-        let missing = || Refusal::new(ErrorCode::DelegationTokenNotFound, "there is no such token");
+        let missing =
+            || Refusal::new(ErrorCode::DelegationTokenNotFound, "the token does not exist");
         let token = match change {
             TokenChange::Create(token) => {
                 self.check_limits(&token, draft)?;

@@ -246,8 +246,8 @@ pub(super) fn new_partition(
 pub(super) fn find<'a>(topic: &TopicRef, draft: &'a Draft) -> Result<&'a Arc<Topic>, Refusal> {
     draft.image().topics().get(topic).ok_or_else(|| {
         let message = match topic {
-            TopicRef::Name(name) => format!("there is no topic {name:?}"),
-            TopicRef::Id(id) => format!("there is no topic with id {id}"),
+            TopicRef::Name(name) => format!("topic {name:?} does not exist"),
+            TopicRef::Id(id) => format!("topic with id {id} does not exist"),
         };
         Refusal::new(topic.unknown(), message)
     })

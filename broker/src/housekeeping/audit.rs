@@ -40,7 +40,7 @@ pub(crate) async fn run(broker: Arc<Broker>) {
         if let Err(error) = written
             && !had_failed
         {
-            error!(%file, %error, "cannot write the audit log; operations are not recorded until this works again");
+            error!(%file, %error, "cannot write the audit log; operations are not recorded until writes succeed");
         }
         audit.wrote(count);
     }

@@ -35,7 +35,7 @@ pub(crate) async fn run(broker: Arc<Broker>) {
             None => {
                 if wrong >= WRONG_MAX {
                     info!(
-                        "the clock of this node agrees with the others again: old records and offsets expire"
+                        "the clock of this node agrees with the others again: time-based expiry has resumed"
                     );
                 }
                 wrong = 0;
@@ -54,6 +54,6 @@ fn log_skew(skew: Skew) {
         this_node = time(skew.ours),
         other_nodes = time(skew.others),
         "the clock of this node differs by {apart:#} from those of the other nodes: no records, offsets or transactional ids expire by \
-         age here until it agrees with the majority. Set the clock that is wrong, and keep all of them synchronized (NTP)"
+         age here until it agrees with the majority. Correct the wrong clock, and keep all of them synchronized (NTP)"
     );
 }

@@ -123,7 +123,7 @@ impl DiskSpace {
                 "low disk space: produce requests are refused until there is more; fetches, offset commits and deletes still work"
             );
         } else if enough && !had_enough {
-            info!(log_dir = %path, free_bytes = free, "enough disk space again: produce requests are accepted");
+            info!(log_dir = %path, free_bytes = free, "disk space has recovered: produce requests are accepted");
         }
         had_enough && !enough
     }

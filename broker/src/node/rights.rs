@@ -213,7 +213,7 @@ impl fmt::Display for Denial {
                 write!(f, "Not authorized: {operation} on {resource} is required.")
             }
             Self::UnknownTopicId => f.write_str("No topic has this id."),
-            Self::NotAttempted => f.write_str("Another item of the request was denied."),
+            Self::NotAttempted => f.write_str("Another item in the request was denied."),
         }
     }
 }

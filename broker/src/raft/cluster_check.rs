@@ -96,7 +96,7 @@ fn foreign_controller(
         if !is_replaced || !(votes || reaches_ours) {
             return Some(why);
         }
-        tracing::warn!("a machine of another cluster uses a controller's address: {why}");
+        tracing::warn!("a node from another cluster is using a controller's address: {why}");
     }
     None
 }
@@ -110,7 +110,7 @@ pub(super) fn belongs_elsewhere(
     let (ours, theirs) = (me.cluster_id.as_ref()?, other.cluster_id.as_ref()?);
     let node = other.node_id;
     (ours != theirs).then(|| {
-        format!("node {node} at {at} belongs to cluster {theirs}, but this node to {ours}")
+        format!("node {node} at {at} belongs to cluster {theirs}, but this node belongs to {ours}")
     })
 }
 

@@ -162,7 +162,7 @@ impl<D: Disk> ControllerLoop<D> {
             tracing::error!(%error, "the controller has failed");
         }
         let closed = timeout(CLOSE_WAIT_MAX, self.finish()).await;
-        let late = |_| Err("the disk of the metadata log does not respond".to_owned());
+        let late = |_| Err("the disk of the metadata log is not responding".to_owned());
         let outcome = outcome.and(closed.unwrap_or_else(late));
         self.closed.send_replace(Some(outcome));
     }

@@ -28,7 +28,7 @@ pub(super) async fn watch<D: Disk>(raft: Raft<D>, writer: Writer, term: u64, lim
             Ok(false) => return,
             Err(_) => {
                 warn!(
-                    "the disk of the metadata log does not respond; handing over to another controller"
+                    "the disk of the metadata log is not responding; handing over to another controller"
                 );
                 hand_over(&raft).await;
             }

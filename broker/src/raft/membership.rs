@@ -97,7 +97,7 @@ pub(super) async fn add_member<D: Disk>(
         return Ok(Answer::Accepted);
     }
     if known.is_none() {
-        info!(%node, directory = %id, "a node joins the quorum");
+        info!(%node, directory = %id, "a node is joining the quorum");
     }
     raft.add_learner(id, member, role != QuorumRole::Observer).await.map_err(error_text)?;
     let (had_votes, had_none): (BTreeSet<_>, BTreeSet<_>) =

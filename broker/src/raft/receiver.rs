@@ -279,7 +279,7 @@ impl<D: Disk> Receiver<D> {
                     && incoming.bytes.len() + bytes.len() <= SNAPSHOT_BYTES_MAX
             });
             let Some(mut snapshot) = fits else {
-                return Err("a snapshot chunk arrived without the ones before it".into());
+                return Err("a snapshot chunk arrived out of order".into());
             };
             snapshot.bytes.extend_from_slice(&bytes);
             if !is_last {

@@ -58,9 +58,9 @@ impl Fetcher {
             }
             let leader = self.source.leader;
             match self.run_session(&mut is_logged, &mut backoff).await {
-                Ok(()) => debug!(%leader, "finished copying from a leader"),
+                Ok(()) => debug!(%leader, "stopped fetching from a leader"),
                 Err(error) if is_logged => {
-                    debug!(%leader, %error, "still cannot copy from a leader")
+                    debug!(%leader, %error, "still cannot fetch from a leader")
                 }
                 Err(error) => {
                     is_logged = true;
@@ -68,7 +68,7 @@ impl Fetcher {
                         .peers
                         .recently_failed
                         .lost(leader, self.broker.platform.clock.instant());
-                    info!(%leader, %error, "cannot copy from a leader; trying again");
+                    info!(%leader, %error, "cannot fetch from a leader; retrying");
                 }
             }
             sleep(backoff).await;
@@ -153,7 +153,7 @@ impl Fetcher {
                     Ok(None) => {}
                     Ok(Some(until)) => session.pause(key, until),
                     Err(why) => {
-                        debug!(partition = %hosted.id, leader = %self.source.leader, why, "cannot copy");
+                        debug!(partition = %hosted.id, leader = %self.source.leader, why, "cannot replicate");
                         session.pause(key, Instant::now() + PAUSE);
                     }
                 }

@@ -48,7 +48,7 @@ pub enum StartError {
     #[error("the metadata log has failed, and the broker cannot run without it: {0}")]
     MetadataFailed(String),
     /// A part of the broker has panicked. Its message is in the log.
-    #[error("{0} has failed; the broker stops so that others can take over")]
+    #[error("{0} has failed; the broker is stopping so that others can take over")]
     PartFailed(&'static str),
     /// Any other error from the system.
     #[error(transparent)]
@@ -58,7 +58,7 @@ pub enum StartError {
 fn advice(error: &io::Error) -> &'static str {
     match error.kind() {
         io::ErrorKind::AddrInUse => {
-            ". Another process uses the port: stop it, or choose another port"
+            ". Another process is using the port: stop it, or choose another port"
         }
         io::ErrorKind::AddrNotAvailable => {
             ". This machine does not have the address: use one that it has"

@@ -92,9 +92,9 @@ impl Logged {
     fn disks(&mut self, read_only: bool) {
         match (std::mem::replace(&mut self.read_only, read_only), read_only) {
             (false, true) => {
-                warn!("no log dir accepts records: asking other in-sync replicas to lead")
+                warn!("no log dir is writable: asking other in-sync replicas to lead")
             }
-            (true, false) => info!("the log dirs accept records again"),
+            (true, false) => info!("the log dirs are writable again"),
             _ => {}
         }
     }
@@ -102,9 +102,9 @@ impl Logged {
     fn silence(&mut self, is_unanswered: bool) {
         match (std::mem::replace(&mut self.silence, is_unanswered), is_unanswered) {
             (false, true) => warn!(
-                "no controller responds: leaders keep serving, but topics and leaders cannot change"
+                "no controller is responding: leaders keep serving, but topics and leaders cannot change"
             ),
-            (true, false) => info!("a controller responds again"),
+            (true, false) => info!("reconnected to a controller"),
             _ => {}
         }
     }
@@ -140,11 +140,11 @@ async fn give_up_unserved(broker: &Broker, wait: Duration) {
 pub(super) async fn register_again(broker: &Broker, registration: &RegisterBroker) {
     match broker.controller.submit(registration.clone()).await {
         Ok(Ok(epoch)) => {
-            info!(epoch, "registered again with the controller");
+            info!(epoch, "re-registered with the controller");
             broker.epoch.store(epoch, Ordering::Release);
         }
-        Ok(Err(refusal)) => warn!(%refusal, "cannot register this broker again"),
-        Err(error) => warn!(%error, "cannot register this broker again"),
+        Ok(Err(refusal)) => warn!(%refusal, "cannot re-register this broker"),
+        Err(error) => warn!(%error, "cannot re-register this broker"),
     }
 }
 

@@ -312,7 +312,7 @@ impl Reconciler {
             None => {
                 self.hanging.insert(hosted.log_dir);
                 let dir = self.broker.partitions.logs.dir(hosted.log_dir).path().display();
-                Err(format!("the disk of log dir {dir} does not respond"))
+                Err(format!("the disk of log dir {dir} is not responding"))
             }
         }
     }

@@ -27,7 +27,7 @@ impl ConfirmArgs {
         let unchanged = Failure::usage("nothing was changed");
         if !io::stdin().is_terminal() {
             return Err(unchanged
-                .because(format!("cannot ask without a terminal: {what}"))
+                .because(format!("confirmation requires a terminal: {what}"))
                 .advise("use --yes to proceed, or --dry-run to see what would happen"));
         }
         match confirmed(what)? {

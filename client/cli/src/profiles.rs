@@ -96,7 +96,7 @@ impl Profiles {
 
     /// Creates the failure for an unknown name.
     pub(super) fn missing(&self, name: &str) -> Failure {
-        Failure::missing(format!("there is no profile \"{name}\""))
+        Failure::missing(format!("profile \"{name}\" does not exist"))
             .advise(
                 "`sapwood profile list` lists the profiles; `sapwood profile create` creates one",
             )

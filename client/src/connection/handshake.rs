@@ -61,7 +61,9 @@ impl Versions {
         let highest = (*ours.end()).min(*theirs.end()).min(limit);
         if highest < *ours.start() || highest < *theirs.start() {
             let (ours, theirs) = (Range(&ours), Range(&theirs));
-            return unsupported(format!("it supports {api:?} {theirs}, and this client {ours}"));
+            return unsupported(format!(
+                "it supports {api:?} {theirs}, but this client supports {ours}"
+            ));
         }
         Ok(highest)
     }

@@ -261,7 +261,7 @@ impl Connection {
         let client_id = &self.shared.options.client_id;
         let chunks = wire::encode(request, version, correlation, client_id).map_err(|cause| {
             let api = R::KEY;
-            Error::Invalid(format!("{api:?} v{version} cannot express this request: {cause}"))
+            Error::Invalid(format!("cannot encode the request as {api:?} v{version}: {cause}"))
         })?;
         Ok((correlation, chunks))
     }

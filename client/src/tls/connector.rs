@@ -139,7 +139,8 @@ fn explained(error: &Error) -> String {
         Error::InvalidCertificate(Bad::NotValidForNameContext { presented, .. })
             if presented.is_empty() =>
         {
-            "its certificate has no subjectAltName, and a host name in the CN does not count".into()
+            "its certificate has no subjectAltName, and a host name in the CN is not accepted"
+                .into()
         }
         // rustls has no variant for this error, and does not export its type.
         Error::InvalidCertificate(Bad::Other(cause))

@@ -7,7 +7,7 @@ use super::compression::CompressionError;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BatchError {
     /// The data ends within the batch. This is normal at the end of a fetch response, and a torn write at the end of a log.
-    #[error("a batch of {needed} bytes ends after {got}")]
+    #[error("a batch of {needed} bytes is truncated at byte {got}")]
     Truncated {
         /// The length of the batch, or of its header.
         needed: usize,
@@ -18,7 +18,7 @@ pub enum BatchError {
     #[error("{0} bytes follow the batch")]
     TrailingBytes(usize),
     /// A message set from before Kafka 0.11, or no record data at all.
-    #[error("record format {0} where format 2 was expected")]
+    #[error("unsupported record format {0}; expected format 2")]
     Magic(u8),
     /// The declared length is too short for the header.
     #[error("the batch declares a length of {0}")]
@@ -27,7 +27,7 @@ pub enum BatchError {
     #[error("unknown compression codec {0}")]
     UnknownCodec(u8),
     /// The checksum is wrong.
-    #[error("the batch's checksum is {stored:08x}, its bytes give {computed:08x}")]
+    #[error("the batch's checksum is {stored:08x}, but the computed checksum is {computed:08x}")]
     Crc {
         /// The checksum in the header.
         stored: u32,
@@ -57,7 +57,7 @@ pub enum RecordProblem {
     #[error("a number is too long")]
     Number,
     /// A length is below −1, or exceeds the record.
-    #[error("a length exceeds it")]
+    #[error("a field has an invalid length")]
     Length,
     /// The length of the record differs from that of its fields.
     #[error("its length does not match its fields")]

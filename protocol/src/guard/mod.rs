@@ -55,7 +55,7 @@ pub enum GuardProblem {
     #[error("unsupported version")]
     Version,
     /// The body ends within the field.
-    #[error("the body ends within it")]
+    #[error("it is truncated")]
     Truncated,
     /// The length exceeds its type or the body.
     #[error("its length is {declared}, but only {left} bytes are left")]

@@ -50,7 +50,7 @@ pub enum Malformed {
         found: String,
     },
     /// Lines are missing, or there are too many.
-    #[error("line 2 announces {announced} entries, but the file has {found}")]
+    #[error("line 2 declares {announced} entries, but the file has {found}")]
     Count {
         /// The number of entries according to line 2.
         announced: usize,
@@ -161,7 +161,7 @@ mod tests {
         assert_eq!(said("0\n-1\n"), "line 2 reads \"-1\": expected the number of entries");
         assert_eq!(said("0\n1\nx\n"), "line 3 reads \"x\": expected one number");
         assert_eq!(said("0\n1\n7 8\n"), "line 3 reads \"7 8\": expected one number");
-        assert_eq!(said("0\n1\n7\n8\n"), "line 2 announces 1 entries, but the file has 2");
+        assert_eq!(said("0\n1\n7\n8\n"), "line 2 declares 1 entries, but the file has 2");
         assert_eq!(parse::<i64>(&[0xff], "", |_| None), Err(Malformed::NotText));
     }
 }

@@ -80,7 +80,7 @@ pub enum IdentityError {
     #[error(
         "meta.properties has version {found:?}, but only version 1 is supported: version 0 is from \
          Apache Kafka with ZooKeeper, whose data cannot be imported (use an empty directory in \
-         log.dirs); later versions are from newer software (use that)"
+         log.dirs); later versions require newer software (upgrade Sapwood)"
     )]
     Version {
         /// The version.

@@ -136,7 +136,7 @@ pub enum OpenError {
         why: IdentityError,
     },
     /// A later release wrote the checkpoints. If they were ignored, deleted records would reappear.
-    #[error("{0}: it was written by a later release of Sapwood, which is needed to read it")]
+    #[error("{0}: it was written by a later release of Sapwood; upgrade to read it")]
     Newer(#[source] ReadError),
 }
 

@@ -32,7 +32,7 @@ pub enum SiblingsError {
     #[error(
         "the log dir that was last at {} (directory.id={id}) is missing, and without it its \
          partitions would start empty. Mount it, and add it to log.dirs. If it is lost for good, \
-         delete the file {} in the other log dirs; this gives up its data",
+         delete the file {} in the other log dirs to start without its data",
         last_path,
         SIBLINGS_FILE_NAME
     )]

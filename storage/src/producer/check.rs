@@ -90,7 +90,7 @@ pub enum Rejected {
     },
     /// The marker comes from a coordinator that has been replaced.
     #[error(
-        "coordinator epoch {found} is below {known}, which ended producer {producer_id}'s last transaction"
+        "coordinator epoch {found} is stale: the last transaction of producer {producer_id} was ended in coordinator epoch {known}"
     )]
     FencedCoordinator {
         /// The producer.

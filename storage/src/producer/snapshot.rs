@@ -62,7 +62,7 @@ pub(super) struct Saved {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CorruptSnapshot {
     /// The file is shorter or longer than its header says.
-    #[error("the file has {found} bytes, but its header announces {announced:?} rows")]
+    #[error("the file has {found} bytes, but its header declares {announced:?} rows")]
     Length {
         /// Its length.
         found: usize,

@@ -20,9 +20,9 @@ use storage::log::{Log, LogConfig, Recovery};
 use crate::support::{DIR, batch_of, by, mem_disk, open_with, opening, read_all};
 
 /// A seeded random generator.
-struct Chance(u64);
+struct SeededRng(u64);
 
-impl Chance {
+impl SeededRng {
     fn below(&mut self, bound: u64) -> u64 {
         self.0 =
             self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
@@ -32,7 +32,7 @@ impl Chance {
 
 /// The appended batches, and the part of them that must survive.
 #[derive(Default)]
-struct Truth {
+struct Expected {
     /// The base offset of the oldest segment.
     first: i64,
     batches: Vec<Stored>,
@@ -46,7 +46,7 @@ struct Truth {
     points: Vec<i64>,
 }
 
-impl Truth {
+impl Expected {
     /// Lowers the recovery points in the checkpoints before a truncation.
     fn lower_points(&mut self, end: Offset) -> std::io::Result<()> {
         self.points.iter_mut().for_each(|point| *point = end.get().min(*point));
@@ -65,8 +65,8 @@ struct Stored {
 struct Run {
     disk: MemDisk,
     config: LogConfig,
-    chance: Chance,
-    truth: Truth,
+    rng: SeededRng,
+    expected: Expected,
     /// Makes the records differ after each restart.
     life: u64,
 }
@@ -81,20 +81,26 @@ impl Run {
             retention_ms: -1,
             ..LogConfig::default()
         };
-        Self { disk: mem_disk(), config, chance: Chance(seed), truth: Truth::default(), life: 0 }
+        Self {
+            disk: mem_disk(),
+            config,
+            rng: SeededRng(seed),
+            expected: Expected::default(),
+            life: 0,
+        }
     }
 
     fn open(&self, point: i64) -> Option<(Log<MemDisk>, Recovery)> {
         let files = OpenFiles::new(self.disk.clone(), Budget { files_max: 2, maps_max: 2 });
         let mut opening = opening(false, Offset(point));
-        opening.log_start_offset = Offset(self.truth.first);
+        opening.log_start_offset = Offset(self.expected.first);
         Log::open(&files, Path::new(DIR), self.config, opening).ok()
     }
 
     /// Runs operations until one fails because the power is off.
     fn script(&mut self, log: &mut Log<MemDisk>, steps: usize) {
         for _ in 0..steps {
-            let done = match self.chance.below(20) {
+            let done = match self.rng.below(20) {
                 0..=9 => self.append(log),
                 10..=14 => self.flush(log),
                 15 => self.truncate(log),
@@ -117,20 +123,20 @@ impl Run {
         let base = log.end_offset().get();
         let next = base + i64::from(batch.header().last_offset_delta) + 1;
         let body = batch.bytes()[17..].to_vec();
-        let epoch = self.truth.epoch + i32::from(self.chance.below(8) == 0);
-        self.truth.epoch = epoch;
+        let epoch = self.expected.epoch + i32::from(self.rng.below(8) == 0);
+        self.expected.epoch = epoch;
         // The batch may be in the log even if the append fails.
-        self.truth.batches.push(Stored { base, next, epoch, body });
+        self.expected.batches.push(Stored { base, next, epoch, body });
         log.append_leader(vec![batch], by(epoch)).map(drop).map_err(drop)
     }
 
     fn batch(&mut self, log: &Log<MemDisk>) -> RecordBatch {
-        let records = 1 + self.chance.below(4);
-        let len = match self.chance.below(10) {
-            0 => 5000 + self.chance.below(5000),
-            _ => 1 + self.chance.below(400),
+        let records = 1 + self.rng.below(4);
+        let len = match self.rng.below(10) {
+            0 => 5000 + self.rng.below(5000),
+            _ => 1 + self.rng.below(400),
         };
-        let id = ProducerId(self.chance.below(3) as i64);
+        let id = ProducerId(self.rng.below(3) as i64);
         let last = log.producers().get(id).map_or(Sequence::NONE, |state| state.last_sequence());
         let options = BatchOptions {
             producer_id: id,
@@ -146,9 +152,9 @@ impl Run {
         let Some(task) = log.unflushed() else { return Ok(()) };
         let flushed = task.run().map_err(drop)?;
         log.flushed(flushed);
-        self.truth.flushed = log.flushed_offset().get();
-        if self.chance.below(3) == 0 {
-            self.truth.points.push(self.truth.flushed);
+        self.expected.flushed = log.flushed_offset().get();
+        if self.rng.below(3) == 0 {
+            self.expected.points.push(self.expected.flushed);
         }
         Ok(())
     }
@@ -156,20 +162,21 @@ impl Run {
     fn truncate(&mut self, log: &mut Log<MemDisk>) -> Result<(), Failed> {
         let (start, end) = (log.start_offset().get(), log.end_offset().get());
         // A leader never loses acknowledged records, but a follower may have more than its leader.
-        let to = start + self.chance.below((end - start + 1) as u64) as i64;
-        self.truth.cutting = Some(to);
-        let end = log.truncate_to(Offset(to), |end| self.truth.lower_points(end));
+        let to = start + self.rng.below((end - start + 1) as u64) as i64;
+        self.expected.cutting = Some(to);
+        let end = log.truncate_to(Offset(to), |end| self.expected.lower_points(end));
         let end = end.map_err(drop)?.get();
-        self.truth.cutting = None;
-        self.truth.batches.retain(|batch| batch.next <= end);
-        self.truth.flushed = self.truth.flushed.min(end);
-        self.truth.epoch += 1;
+        self.expected.cutting = None;
+        self.expected.batches.retain(|batch| batch.next <= end);
+        self.expected.flushed = self.expected.flushed.min(end);
+        self.expected.epoch += 1;
         Ok(())
     }
 
     fn retain(&mut self, log: &mut Log<MemDisk>) -> Result<(), Failed> {
         log.set_config(LogConfig { retention_bytes: 60_000, ..self.config });
-        let retained = log.retention(TimestampMs(0), Offset(self.truth.flushed)).map_err(drop)?;
+        let retained =
+            log.retention(TimestampMs(0), Offset(self.expected.flushed)).map_err(drop)?;
         if let Some(removal) = retained.removal {
             removal.run().map_err(drop)?;
         }
@@ -177,27 +184,27 @@ impl Run {
     }
 
     fn start_over(&mut self, log: &mut Log<MemDisk>) -> Result<(), Failed> {
-        if self.chance.below(4) > 0 {
+        if self.rng.below(4) > 0 {
             return Ok(());
         }
-        let at = log.end_offset().get() + self.chance.below(10) as i64;
-        self.truth.starting_over = Some(at);
-        let lower = |end| self.truth.lower_points(end);
+        let at = log.end_offset().get() + self.rng.below(10) as i64;
+        self.expected.starting_over = Some(at);
+        let lower = |end| self.expected.lower_points(end);
         log.truncate_fully_and_start_at(Offset(at), lower).map_err(drop)?;
-        let epoch = self.truth.epoch + 1;
-        self.truth = Truth { first: at, flushed: at, epoch, ..Truth::default() };
+        let epoch = self.expected.epoch + 1;
+        self.expected = Expected { first: at, flushed: at, epoch, ..Expected::default() };
         Ok(())
     }
 
     /// Opens the log after a power cut, perhaps with further cuts during recovery, and compares it with the expected content.
     fn recover(&mut self, seed: u64, cuts: u64) -> Log<MemDisk> {
-        let point = match self.truth.points.len() as u64 {
-            0 => self.truth.first,
-            count => self.truth.points[self.chance.below(count) as usize],
+        let point = match self.expected.points.len() as u64 {
+            0 => self.expected.first,
+            count => self.expected.points[self.rng.below(count) as usize],
         };
         self.disk.crash(seed);
         for cut in 0..cuts {
-            self.disk.cut_power_after(self.chance.below(12));
+            self.disk.cut_power_after(self.rng.below(12));
             let log = self.open(point);
             drop(log);
             self.disk.crash(seed ^ cut);
@@ -208,22 +215,23 @@ impl Run {
     }
 
     fn check(&mut self, log: &Log<MemDisk>) {
-        let truth = &mut self.truth;
-        if let Some(at) = truth.starting_over.take() {
+        let expected = &mut self.expected;
+        if let Some(at) = expected.starting_over.take() {
             if log.start_offset() == Offset(at) && log.end_offset() == Offset(at) {
-                let epoch = truth.epoch + 1;
-                *truth = Truth { first: at, flushed: at, epoch, ..Truth::default() };
+                let epoch = expected.epoch + 1;
+                *expected = Expected { first: at, flushed: at, epoch, ..Expected::default() };
                 return;
             }
-            truth.flushed = log.end_offset().get().min(truth.flushed);
+            expected.flushed = log.end_offset().get().min(expected.flushed);
         }
-        let least = truth.flushed.min(truth.cutting.take().map_or(i64::MAX, |to| {
-            let cut = truth.batches.iter().find(|batch| batch.next > to);
+        let least = expected.flushed.min(expected.cutting.take().map_or(i64::MAX, |to| {
+            let cut = expected.batches.iter().find(|batch| batch.next > to);
             cut.map_or(to, |batch| batch.base.min(to))
         }));
         assert!(log.end_offset().get() >= least, "{least} was durable, but the log is {log:?}");
         let found = read_all(log, log.start_offset());
-        let known = truth.batches.iter().skip_while(|batch| batch.next <= log.start_offset().get());
+        let known =
+            expected.batches.iter().skip_while(|batch| batch.next <= log.start_offset().get());
         for (found, known) in found.iter().zip(known) {
             assert_eq!(found.header().base_offset, Offset(known.base));
             assert_eq!(found.header().partition_leader_epoch, LeaderEpoch(known.epoch));
@@ -231,13 +239,17 @@ impl Run {
             assert_eq!(log.epochs().epoch_at(Offset(known.base)), Some(LeaderEpoch(known.epoch)));
         }
         let end = log.end_offset().get();
-        truth.batches.retain(|batch| batch.next <= end);
-        let known_end = truth.batches.last().map_or(truth.first, |last| last.next);
-        assert_eq!(end.max(truth.first), known_end, "the log ends with a batch that was appended");
+        expected.batches.retain(|batch| batch.next <= end);
+        let known_end = expected.batches.last().map_or(expected.first, |last| last.next);
+        assert_eq!(
+            end.max(expected.first),
+            known_end,
+            "the log ends with a batch that was appended"
+        );
         check_producers(log, &found);
-        truth.flushed = end;
-        truth.points.push(end);
-        truth.epoch += 1;
+        expected.flushed = end;
+        expected.points.push(end);
+        expected.epoch += 1;
     }
 }
 
@@ -265,10 +277,10 @@ fn lives(seed: u64, cut: Option<u64>) -> u64 {
     drop(log);
     for life in 1..4 {
         let seed = seed.wrapping_mul(31).wrapping_add(cut.unwrap_or(0) * 7 + life);
-        let cuts = run.chance.below(3);
+        let cuts = run.rng.below(3);
         let mut log = run.recover(seed, cuts);
         run.life = life;
-        let cut = run.chance.below(60);
+        let cut = run.rng.below(60);
         run.disk.cut_power_after(cut);
         run.script(&mut log, 30);
     }

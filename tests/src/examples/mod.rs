@@ -12,5 +12,5 @@
 mod page;
 mod run;
 
-pub use page::{Example, Fate, page, pages};
+pub use page::{Example, Handling, page, pages};
 pub use run::Runner;

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 /// The way in which an example is tested.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Fate {
+pub enum Handling {
     /// It runs in every tier. Holds the words after `run:`.
     Runs(String),
     /// It runs in the slow tier only. Holds the words after `run slow:`.
@@ -26,7 +26,7 @@ pub struct Example {
     /// The lines between the fences.
     pub text: String,
     /// The way the example is tested.
-    pub fate: Fate,
+    pub handling: Handling,
     /// The strings that its output must contain.
     pub prints: Vec<String>,
 }
@@ -59,10 +59,10 @@ pub fn page(path: &Path) -> Result<Vec<Example>> {
             let inside = lines.by_ref().map(|(_, line)| line).take_while(|line| *line != "```");
             let text: String = inside.map(|line| format!("{line}\n")).collect();
             let place = format!("{}:{}", path.display(), at + 1);
-            let (fate, prints) =
-                fate(language, &words).with_context(|| format!("example at {place}"))?;
+            let (handling, prints) =
+                handling(language, &words).with_context(|| format!("example at {place}"))?;
             let language = language.to_owned();
-            examples.push(Example { place, language, text, fate, prints });
+            examples.push(Example { place, language, text, handling, prints });
             words.clear();
         } else if let Some(word) = comment(line) {
             words.push(word);
@@ -77,23 +77,23 @@ fn comment(line: &str) -> Option<&str> {
     line.trim().strip_prefix("<!--")?.strip_suffix("-->").map(str::trim)
 }
 
-fn fate(language: &str, words: &[&str]) -> Result<(Fate, Vec<String>)> {
+fn handling(language: &str, words: &[&str]) -> Result<(Handling, Vec<String>)> {
     let behind = |mark: &str| words.iter().find_map(|word| word.strip_prefix(mark)).map(str::trim);
     let prints = words.iter().filter_map(|word| word.strip_prefix("prints:"));
     let prints = prints.map(|text| text.trim().to_owned()).collect();
-    let fate = if let Some(how) = behind("run:") {
-        Fate::Runs(how.to_owned())
+    let handling = if let Some(how) = behind("run:") {
+        Handling::Runs(how.to_owned())
     } else if let Some(how) = behind("run slow:") {
-        Fate::RunsSlowly(how.to_owned())
+        Handling::RunsSlowly(how.to_owned())
     } else if let Some(why) = behind("not run:") {
-        Fate::NotRun(why.to_owned())
+        Handling::NotRun(why.to_owned())
     } else {
         match language {
-            "sh" => Fate::Runs("shell".into()),
+            "sh" => Handling::Runs("shell".into()),
             // Formats, diagrams and excerpts of our own sources: nothing to run.
-            "" | "text" | "rust" => Fate::NotRun("not an example".into()),
+            "" | "text" | "rust" => Handling::NotRun("not an example".into()),
             other => bail!("a comment must say whether this {other} example is run"),
         }
     };
-    Ok((fate, prints))
+    Ok((handling, prints))
 }

@@ -18,7 +18,7 @@ use protocol::ErrorCode;
 use protocol::consumer as embedded;
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName, TopicPartition};
 
-use super::{Broken, Step, Subject, World, hold, replayed};
+use super::{Step, Subject, Violation, World, hold, replayed};
 use crate::topics;
 
 /// The coordinator, with limits that a small run reaches.
@@ -115,15 +115,15 @@ impl Run {
         }
     }
 
-    fn play(&mut self, plan: &[Move]) -> Result<(), Broken> {
+    fn play(&mut self, plan: &[Move]) -> Result<(), Violation> {
         plan.iter().try_for_each(|of| self.go(*of))
     }
 
-    fn go(&mut self, Move { wait, kind, client, variant }: Move) -> Result<(), Broken> {
+    fn go(&mut self, Move { wait, kind, client, variant }: Move) -> Result<(), Violation> {
         let wait = Duration::from_millis(u64::from(wait).pow(4) * 2);
         match kind {
-            0..=17 if client == CLASSIC => self.speak_classic(client, variant, wait),
-            0..=17 => self.speak(client, variant, wait),
+            0..=17 if client == CLASSIC => self.send_classic(client, variant, wait),
+            0..=17 => self.send_consumer(client, variant, wait),
             18 => self.leave(client, variant, wait),
             19 => self.change_topics(variant),
             21 => self.commit(client, wait),
@@ -132,7 +132,7 @@ impl Run {
         }
     }
 
-    fn change_topics(&mut self, variant: u8) -> Result<(), Broken> {
+    fn change_topics(&mut self, variant: u8) -> Result<(), Violation> {
         let before = TOPICS.map(|name| {
             let count = self.image.topic(name).map_or(0, |topic| topic.partitions.len());
             i32::try_from(count).expect("a small count")
@@ -157,7 +157,7 @@ impl Run {
     }
 
     /// Commits offsets for the partitions that the member reads. This succeeds if its epoch is current.
-    fn commit(&mut self, client: u8, wait: Duration) -> Result<(), Broken> {
+    fn commit(&mut self, client: u8, wait: Duration) -> Result<(), Violation> {
         let known = self.clients[&client].clone();
         let position = |partition| CommitPartition {
             partition,
@@ -179,7 +179,7 @@ impl Run {
             knows_group_id_not_found: true,
             topics: topics.collect(),
         };
-        let Reply::OffsetCommit(reply) = self.hear(request.into(), wait)? else {
+        let Reply::OffsetCommit(reply) = self.exchange(request.into(), wait)? else {
             return Err("a commit got another kind of reply".into());
         };
         let mut outcomes = reply.topics.iter().flat_map(|topic| &topic.partitions);
@@ -197,7 +197,7 @@ impl Run {
     }
 
     /// Sends the heartbeat of a client that has adopted its assignment, or is slow to release revoked partitions.
-    fn speak(&mut self, client: u8, variant: u8, wait: Duration) -> Result<(), Broken> {
+    fn send_consumer(&mut self, client: u8, variant: u8, wait: Duration) -> Result<(), Violation> {
         let known = self.clients.get_mut(&client).expect("the client exists");
         let is_slow = variant.is_multiple_of(5);
         known.reads = match is_slow {
@@ -267,7 +267,7 @@ impl Run {
     }
 
     /// Joins and syncs with the classic protocol, or sends a heartbeat. The assignor is eager or cooperative, depending on `variant`.
-    fn speak_classic(&mut self, client: u8, variant: u8, wait: Duration) -> Result<(), Broken> {
+    fn send_classic(&mut self, client: u8, variant: u8, wait: Duration) -> Result<(), Violation> {
         self.world.wait(wait)?;
         let is_alone = self.group().is_none_or(|group| group.members.is_empty());
         let known = self.clients.get_mut(&client).expect("the client exists");
@@ -278,22 +278,22 @@ impl Run {
             let (group, member_id) = (GROUP.into(), known.id(client));
             let generation = Generation(known.epoch);
             let heartbeat = Heartbeat { group, generation, member_id, instance_id: None };
-            let Reply::Heartbeat(error) = self.hear(heartbeat.into(), Duration::ZERO)? else {
+            let Reply::Heartbeat(error) = self.exchange(heartbeat.into(), Duration::ZERO)? else {
                 return Err("a heartbeat got another kind of reply".into());
             };
-            return self.obey(client, error);
+            return self.handle_error(client, error);
         }
         if variant.is_multiple_of(2) {
             known.reads = PartitionSet::new();
         }
         let join = self.classic_join(client);
-        match self.hear_or_wait(join.into(), Duration::ZERO)? {
+        match self.try_exchange(join.into(), Duration::ZERO)? {
             Some(Reply::JoinGroup(joined)) if joined.error.is_none() => {
                 self.sync_classic(client, joined)
             }
-            Some(Reply::JoinGroup(refused)) => self.obey(client, refused.error),
+            Some(Reply::JoinGroup(refused)) => self.handle_error(client, refused.error),
             // The group has become classic and waits for the client's previous member. The client gives up instead.
-            _ => self.obey(client, ErrorCode::UnknownMemberId),
+            _ => self.handle_error(client, ErrorCode::UnknownMemberId),
         }
     }
 
@@ -327,7 +327,7 @@ impl Run {
     }
 
     /// Asks for the assignment of a member that has joined. A leader would assign everything to itself.
-    fn sync_classic(&mut self, client: u8, joined: JoinGroupReply) -> Result<(), Broken> {
+    fn sync_classic(&mut self, client: u8, joined: JoinGroupReply) -> Result<(), Violation> {
         let partitions = |topic: &Arc<Topic>| {
             let partitions = (0..).map(PartitionIndex).take(topic.partitions.len());
             let topic = topic.name.clone();
@@ -348,11 +348,11 @@ impl Run {
             image: Arc::clone(&self.image),
         };
         self.clients.get_mut(&client).expect("the client exists").epoch = joined.generation.0;
-        let Reply::SyncGroup(share) = self.hear(sync.into(), Duration::ZERO)? else {
+        let Reply::SyncGroup(share) = self.exchange(sync.into(), Duration::ZERO)? else {
             return Err("a sync got another kind of reply".into());
         };
         if !share.error.is_none() {
-            return self.obey(client, share.error);
+            return self.handle_error(client, share.error);
         }
         let share = embedded::Assignment::decode(&share.assignment).expect("a consumer assignment");
         let place = |one: &TopicPartition| {
@@ -366,7 +366,7 @@ impl Run {
         self.check()
     }
 
-    fn obey(&mut self, client: u8, error: ErrorCode) -> Result<(), Broken> {
+    fn handle_error(&mut self, client: u8, error: ErrorCode) -> Result<(), Violation> {
         let known = self.clients.get_mut(&client).expect("the client exists");
         match error {
             ErrorCode::None => {}
@@ -376,7 +376,7 @@ impl Run {
         self.check()
     }
 
-    fn leave(&mut self, client: u8, variant: u8, wait: Duration) -> Result<(), Broken> {
+    fn leave(&mut self, client: u8, variant: u8, wait: Duration) -> Result<(), Violation> {
         let known = self.clients.get_mut(&client).expect("the client exists");
         let (id, starts) = (known.id(client), known.starts.wrapping_add(1));
         // Some clients stop without leaving the group.
@@ -410,19 +410,23 @@ impl Run {
         &mut self,
         request: ConsumerHeartbeat,
         wait: Duration,
-    ) -> Result<Result<ConsumerHeartbeatReply, Refused>, Broken> {
-        let Reply::ConsumerHeartbeat(reply) = self.hear(request.into(), wait)? else {
+    ) -> Result<Result<ConsumerHeartbeatReply, Refused>, Violation> {
+        let Reply::ConsumerHeartbeat(reply) = self.exchange(request.into(), wait)? else {
             return Err("a heartbeat got another kind of reply".into());
         };
         self.check().map(|()| reply)
     }
 
-    fn hear(&mut self, request: Request, wait: Duration) -> Result<Reply, Broken> {
-        let answer = self.hear_or_wait(request, wait)?;
+    fn exchange(&mut self, request: Request, wait: Duration) -> Result<Reply, Violation> {
+        let answer = self.try_exchange(request, wait)?;
         answer.ok_or_else(|| "a request was not answered".into())
     }
 
-    fn hear_or_wait(&mut self, request: Request, wait: Duration) -> Result<Option<Reply>, Broken> {
+    fn try_exchange(
+        &mut self,
+        request: Request,
+        wait: Duration,
+    ) -> Result<Option<Reply>, Violation> {
         let ticket = Ticket(self.steps.len() as u64 + 1);
         let step = Step { wait, input: Input::Request(ticket, request) };
         self.world.step(&step)?;
@@ -440,7 +444,7 @@ impl Run {
     }
 
     /// Checks that no partition is read by two members.
-    fn check(&self) -> Result<(), Broken> {
+    fn check(&self) -> Result<(), Violation> {
         let mut taken = BTreeMap::new();
         for (client, known) in &self.clients {
             let is_in =
@@ -471,7 +475,7 @@ fn a_static_member_keeps_its_instance_id_when_a_heartbeat_omits_it() {
     let mut run = Run::begin();
     for says_all in [true, false, true] {
         let variant = if says_all { 3 } else { 1 };
-        run.speak(0, variant, Duration::from_secs(1)).expect("the heartbeat is answered");
+        run.send_consumer(0, variant, Duration::from_secs(1)).expect("the heartbeat is answered");
         let group = run.group().expect("the group has a member");
         let names: Vec<_> =
             group.members.values().map(|member| member.instance_id.clone()).collect();
@@ -531,10 +535,10 @@ proptest! {
         // Members that have died are evicted meanwhile.
         for round in 0..25 {
             for client in 0..4 {
-                let speak = if client == CLASSIC { Run::speak_classic } else { Run::speak };
+                let send_consumer = if client == CLASSIC { Run::send_classic } else { Run::send_consumer };
                 // In the first rounds some replies are still lost, and no other event makes up for them.
                 let variant = if round < 10 && (round + client) % 3 == 0 { 11 } else { 1 };
-                speak(&mut run, client, variant, Duration::from_secs(1)).map_err(TestCaseError::fail)?;
+                send_consumer(&mut run, client, variant, Duration::from_secs(1)).map_err(TestCaseError::fail)?;
             }
         }
         let group = run.group().expect("the group has members");

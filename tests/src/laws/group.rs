@@ -15,7 +15,7 @@ use protocol::ErrorCode;
 use protocol::control::{EndTransactionMarker, Outcome};
 use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicId, TopicName};
 
-use super::{Broken, Step, Subject, World, hold, played, replayed};
+use super::{Step, Subject, Violation, World, hold, played, replayed};
 
 /// The coordinator, with limits that a small run reaches.
 struct Groups(GroupConfig);
@@ -252,7 +252,7 @@ impl Clients {
         LeaveGroup { group: Self::group(client), members: vec![member] }
     }
 
-    fn hear(&mut self, client: u8, reply: &Reply) {
+    fn on_reply(&mut self, client: u8, reply: &Reply) {
         let Reply::JoinGroup(reply) = reply else { return };
         if !reply.member_id.is_empty() {
             let followers = reply.members.iter().map(|member| member.member_id.clone()).collect();
@@ -272,7 +272,7 @@ fn topics(variant: u8) -> Vec<FetchTopic> {
 }
 
 /// Plays the plan, and returns the requests that the clients sent.
-fn run(subject: &Groups, plan: &[Move]) -> Result<Vec<Step<Input>>, Broken> {
+fn run(subject: &Groups, plan: &[Move]) -> Result<Vec<Step<Input>>, Violation> {
     let mut world = World::new(subject);
     let mut clients = Clients::default();
     let mut senders = BTreeMap::new();
@@ -284,7 +284,7 @@ fn run(subject: &Groups, plan: &[Move]) -> Result<Vec<Step<Input>>, Broken> {
         steps.push(step);
         for (_, output) in &world.said[heard..] {
             if let Some(&client) = senders.get(&output.ticket) {
-                clients.hear(client, &output.reply);
+                clients.on_reply(client, &output.reply);
             }
         }
         heard = world.said.len();

@@ -51,10 +51,10 @@ pub struct Step<I> {
 const START: TimestampMs = TimestampMs(1_700_000_000_000);
 
 /// A description of a broken law.
-pub type Broken = String;
+pub type Violation = String;
 
 /// All outputs, in order.
-pub type Said<M> = Vec<(Release, <M as Machine>::Output)>;
+pub type Outputs<M> = Vec<(Release, <M as Machine>::Output)>;
 
 /// A machine with a minimal host: a clock, a log, and a record of the outputs.
 pub struct World<'a, S: Subject> {
@@ -66,7 +66,7 @@ pub struct World<'a, S: Subject> {
     /// The records, as stored by the host.
     pub log: Vec<<S::Machine as Machine>::Record>,
     /// The outputs.
-    pub said: Said<S::Machine>,
+    pub said: Outputs<S::Machine>,
 }
 
 impl<S: Subject> Debug for World<'_, S> {
@@ -89,13 +89,13 @@ impl<'a, S: Subject> World<'a, S> {
     }
 
     /// Lets time pass, tick by tick, then delivers the input.
-    pub fn step(&mut self, step: &Step<<S::Machine as Machine>::Input>) -> Result<(), Broken> {
+    pub fn step(&mut self, step: &Step<<S::Machine as Machine>::Input>) -> Result<(), Violation> {
         self.wait(step.wait)?;
-        self.hand_in(step.input.clone())
+        self.submit(step.input.clone())
     }
 
     /// Lets time pass, and delivers each tick when the machine wants it.
-    pub fn wait(&mut self, wait: Duration) -> Result<(), Broken> {
+    pub fn wait(&mut self, wait: Duration) -> Result<(), Violation> {
         let until = self.now.instant.after(wait);
         let mut ticks = 0;
         while let Some(due) = self.machine.wake_at().filter(|due| *due <= until) {
@@ -103,7 +103,7 @@ impl<'a, S: Subject> World<'a, S> {
                 return Err("the machine wants ticks but has no tick input".into());
             };
             self.advance_to(due.max(self.now.instant));
-            self.hand_in(tick)?;
+            self.submit(tick)?;
             ticks += 1;
             if ticks > TICKS_MAX {
                 return Err(format!("the machine wants ticks forever at {:?}", self.now.instant));
@@ -119,7 +119,7 @@ impl<'a, S: Subject> World<'a, S> {
         self.now = Now { instant, wall: TimestampMs(self.now.wall.get() + millis) };
     }
 
-    fn hand_in(&mut self, input: <S::Machine as Machine>::Input) -> Result<(), Broken> {
+    fn submit(&mut self, input: <S::Machine as Machine>::Input) -> Result<(), Violation> {
         let mut out = Effects::new();
         let before = self.subject.hard(&self.machine);
         self.machine.handle(self.now, input, &mut out);
@@ -134,7 +134,7 @@ impl<'a, S: Subject> World<'a, S> {
     }
 
     /// Drops the machine with all its soft state, and rebuilds it from the log.
-    pub fn forget(&mut self) -> Result<(), Broken> {
+    pub fn forget(&mut self) -> Result<(), Violation> {
         self.machine = replayed(self.subject, &self.log);
         self.subject.check(&self.machine)
     }
@@ -151,7 +151,7 @@ pub fn replayed<S: Subject>(subject: &S, log: &[<S::Machine as Machine>::Record]
 pub fn played<'a, S: Subject>(
     subject: &'a S,
     steps: &[Step<<S::Machine as Machine>::Input>],
-) -> Result<World<'a, S>, Broken> {
+) -> Result<World<'a, S>, Violation> {
     let mut world = World::new(subject);
     steps.iter().try_for_each(|step| world.step(step))?;
     Ok(world)
@@ -161,7 +161,7 @@ pub fn played<'a, S: Subject>(
 pub fn hold<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],
-) -> Result<(), Broken> {
+) -> Result<(), Violation> {
     replay(subject, steps)?;
     silence(subject, steps)?;
     determinism(subject, steps)?;
@@ -172,12 +172,12 @@ pub fn hold<S: Subject>(
 pub fn replay<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],
-) -> Result<(), Broken> {
+) -> Result<(), Violation> {
     let world = played(subject, steps)?;
     same_hard_state(&world)
 }
 
-fn same_hard_state<S: Subject>(world: &World<'_, S>) -> Result<(), Broken> {
+fn same_hard_state<S: Subject>(world: &World<'_, S>) -> Result<(), Violation> {
     let live = world.subject.hard(&world.machine);
     let rebuilt = world.subject.hard(&replayed(world.subject, &world.log));
     if live == rebuilt {
@@ -192,7 +192,7 @@ fn same_hard_state<S: Subject>(world: &World<'_, S>) -> Result<(), Broken> {
 pub fn silence<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],
-) -> Result<(), Broken> {
+) -> Result<(), Violation> {
     let log = played(subject, steps)?.log;
     let mut machine = subject.fresh();
     for record in &log {
@@ -206,7 +206,7 @@ pub fn silence<S: Subject>(
 pub fn determinism<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],
-) -> Result<(), Broken> {
+) -> Result<(), Violation> {
     let (one, two) = (played(subject, steps)?, played(subject, steps)?);
     if one.log != two.log {
         return Err(format!("determinism: records {:#?}\nand {:#?}", one.log, two.log));
@@ -221,7 +221,7 @@ pub fn determinism<S: Subject>(
 pub fn forgetting<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],
-) -> Result<(), Broken> {
+) -> Result<(), Violation> {
     for cut in [steps.len() / 3, steps.len() / 2, steps.len() * 4 / 5] {
         let (before, after) = steps.split_at(cut);
         let mut world = played(subject, before)?;

@@ -31,7 +31,7 @@ enum Flaw {
 
 thread_local! {
     /// Outside state, which a machine must not read.
-    static DICE: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
+    static NOISE: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
 }
 
 impl Machine for Counter {
@@ -48,8 +48,8 @@ impl Machine for Counter {
         }
         self.soft += input;
         out.record(input);
-        let dice = if self.flaw == Flaw::Chance { DICE.replace(DICE.get() + 1) } else { 0 };
-        out.now(self.hard + dice);
+        let noise = if self.flaw == Flaw::Chance { NOISE.replace(NOISE.get() + 1) } else { 0 };
+        out.now(self.hard + noise);
     }
 
     fn apply(&mut self, record: &u64) {
@@ -88,7 +88,7 @@ impl Subject for Counting {
     }
 }
 
-fn verdict(flaw: Flaw) -> Result<(), Broken> {
+fn verdict(flaw: Flaw) -> Result<(), Violation> {
     let steps: Vec<_> = (1..9).map(|input| Step { wait: Duration::from_secs(1), input }).collect();
     hold(&Counting(flaw), &steps)
 }

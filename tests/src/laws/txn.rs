@@ -13,7 +13,7 @@ use protocol::ErrorCode;
 use protocol::control::Outcome;
 use protocol::ids::{PartitionIndex, ProducerEpoch, ProducerId, TopicName, TopicPartition};
 
-use super::{Broken, START, Step, Subject, World, hold, played, replayed};
+use super::{START, Step, Subject, Violation, World, hold, played, replayed};
 
 /// The coordinator, with limits that a small run reaches. One of the producer ids has few epochs left.
 struct Transactions(TransactionConfig);
@@ -132,7 +132,7 @@ impl Clients {
 }
 
 /// Plays the plan, and returns the inputs of the machine.
-fn run(subject: &Transactions, plan: &[Move]) -> Result<Vec<Step<Input>>, Broken> {
+fn run(subject: &Transactions, plan: &[Move]) -> Result<Vec<Step<Input>>, Violation> {
     let (mut world, mut clients) = (World::new(subject), Clients::default());
     let (mut senders, mut steps, mut heard) = (BTreeMap::new(), Vec::new(), 0);
     for of in plan {

@@ -108,7 +108,7 @@ fn await_serving(child: &mut Child, properties: &Properties) -> Result<()> {
     match (served, child.ended()) {
         (Ok(()), None) => Ok(()),
         (_, ended) => {
-            anyhow::bail!("Apache Kafka does not serve (ended: {ended:?})\n{}", child.last_words())
+            anyhow::bail!("Apache Kafka does not serve (ended: {ended:?})\n{}", child.output_tail())
         }
     }
 }

@@ -124,10 +124,10 @@ impl Broker {
     }
 
     /// The end of its output, for a failing test.
-    pub fn last_words(&mut self) -> String {
+    pub fn output_tail(&mut self) -> String {
         match &mut self.0 {
-            Running::Sapwood(broker) => broker.child().last_words(),
-            Running::ApacheKafka(broker) => broker.child().last_words(),
+            Running::Sapwood(broker) => broker.child().output_tail(),
+            Running::ApacheKafka(broker) => broker.child().output_tail(),
             Running::External(address) => format!("the broker at {address} was not started here"),
         }
     }

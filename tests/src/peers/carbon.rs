@@ -71,7 +71,7 @@ impl Carbon {
             Some(_) => Some(false),
             None => TcpStream::connect(address).is_ok().then_some(true),
         });
-        ensure!(matches!(listens, Ok(true)), "{}", child.last_words());
+        ensure!(matches!(listens, Ok(true)), "{}", child.output_tail());
         Ok(Self { _child: child, root, address, dir })
     }
 

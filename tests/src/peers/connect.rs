@@ -43,7 +43,7 @@ impl Connect {
             let serves = http::get(address, "/connectors").is_ok_and(|answer| answer.status == 200);
             (serves || child.ended().is_some()).then_some(())
         })?;
-        ensure!(child.ended().is_none(), "{}", child.last_words());
+        ensure!(child.ended().is_none(), "{}", child.output_tail());
         Ok(Worker { child, address })
     }
 

@@ -39,7 +39,7 @@ impl Copiers {
     }
 
     /// Like [`Copiers::of`], but the copiers run this command.
-    pub fn who_run(bootstrap: String, other: MakeCommand) -> Result<Self> {
+    pub fn with_command(bootstrap: String, other: MakeCommand) -> Result<Self> {
         Ok(Self { other: Some(other), ..Self::of(bootstrap)? })
     }
 

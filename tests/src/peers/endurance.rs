@@ -105,7 +105,7 @@ impl Endurance {
         wait::until(&format!("{count} more acknowledged records"), limit, || {
             (self.acknowledged() >= wanted || shipping.ended().is_some()).then_some(())
         })?;
-        ensure!(shipping.ended().is_none(), "the client exited\n{}", shipping.last_words());
+        ensure!(shipping.ended().is_none(), "the client exited\n{}", shipping.output_tail());
         Ok(())
     }
 
@@ -113,7 +113,7 @@ impl Endurance {
     pub fn finish(&self, shipping: &mut Child) -> Result<()> {
         fs::write(self.dir.path().join("stop"), "").context("tell the client to stop")?;
         let status = shipping.wait(LIMIT)?;
-        ensure!(status.success(), "the client saw faults\n{}", shipping.last_words());
+        ensure!(status.success(), "the client saw faults\n{}", shipping.output_tail());
         println!("{}", shipping.output());
         Ok(())
     }

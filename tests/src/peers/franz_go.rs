@@ -22,8 +22,8 @@ pub fn franz_go_tests(broker: &Broker, tests: &[&str]) -> Result<()> {
     kgo.current_dir(&dir).env("KGO_SEEDS", broker.bootstrap()).env("KGO_TEST_RF", "1");
     kgo.env("KGO_TEST_RECORDS", RECORDS.to_string()).env("KGO_LOG_LEVEL", "none");
     kgo.args(["-test.v", "-test.run", &format!("^({})$", tests.join("|"))]);
-    let (_, said) = run("franz-go's tests", &mut kgo, LIMIT)?;
-    let has_passed = |test: &&str| said.contains(&format!("--- PASS: {test} "));
-    ensure!(tests.iter().all(has_passed), "{said}");
+    let (_, output) = run("franz-go's tests", &mut kgo, LIMIT)?;
+    let has_passed = |test: &&str| output.contains(&format!("--- PASS: {test} "));
+    ensure!(tests.iter().all(has_passed), "{output}");
     Ok(())
 }

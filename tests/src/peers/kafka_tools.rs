@@ -11,7 +11,7 @@ const SEPARATOR: &str = "\u{1}";
 
 /// The result of a tool.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ran {
+pub struct ToolOutput {
     /// The exit code.
     pub code: i32,
     /// Standard output.
@@ -47,7 +47,7 @@ impl KafkaTools {
     }
 
     /// Runs the tool `class`, and returns its result.
-    pub fn run(&mut self, class: &str, arguments: &[String]) -> Result<Ran> {
+    pub fn run(&mut self, class: &str, arguments: &[String]) -> Result<ToolOutput> {
         let mut words = vec![class];
         words.extend(arguments.iter().map(String::as_str));
         ensure!(!words.concat().contains(['\n', '\u{1}']), "a command must be one line");
@@ -59,7 +59,7 @@ impl KafkaTools {
         let code = fields.next().and_then(|field| field.parse().ok());
         let code = code.with_context(|| format!("invalid answer for {class}: {answer:?}"))?;
         let mut text = || text(fields.next().unwrap_or_default());
-        Ok(Ran { code, out: text()?, err: text()? })
+        Ok(ToolOutput { code, out: text()?, err: text()? })
     }
 }
 

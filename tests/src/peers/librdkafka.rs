@@ -79,16 +79,16 @@ impl Suite {
         runner.env("RDKAFKA_TEST_CONF", path("test.conf")).env("TEST_KAFKA_VERSION", VERSION);
         runner.env("TEST_CONSUMER_GROUP_PROTOCOL", self.protocol).env("SUBTESTS", self.parts);
         runner.env("KAFKA_PATH", path("kafka")).env("BROKERS", bootstrap);
-        let (_, said) = run("librdkafka's test-runner", &mut runner, LIMIT)?;
-        let report = fs::read_to_string(path("report.json")).with_context(|| said.clone())?;
+        let (_, output) = run("librdkafka's test-runner", &mut runner, LIMIT)?;
+        let report = fs::read_to_string(path("report.json")).with_context(|| output.clone())?;
         let report: Value = serde_json::from_str(&report).context("parse the report")?;
         for test in tests {
             let told = &report["tests"][test];
             let has_passed = told["state"] == "PASSED";
             let took = told["duration"].as_f64().unwrap_or_default();
-            ensure!(has_passed && took > 0.0, "{test}: {told}\n{}", failures(&said));
+            ensure!(has_passed && took > 0.0, "{test}: {told}\n{}", failures(&output));
         }
-        Ok(said)
+        Ok(output)
     }
 }
 
@@ -111,8 +111,8 @@ fn numbers(tests: &[&str]) -> String {
 }
 
 /// The lines of the output that report failures, each with the lines after it.
-fn failures(said: &str) -> String {
-    let lines: Vec<&str> = said.lines().collect();
+fn failures(output: &str) -> String {
+    let lines: Vec<&str> = output.lines().collect();
     let failed = lines.iter().enumerate().filter(|(_, line)| line.contains("TEST FAILURE"));
     let shown = failed.flat_map(|(at, _)| lines[at..].iter().take(4).copied());
     shown.collect::<Vec<_>>().join("\n")

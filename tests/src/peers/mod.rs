@@ -40,7 +40,7 @@ pub use endurance::Endurance;
 pub use fake_clock::FakeClock;
 pub use flink::flink_job;
 pub use franz_go::franz_go_tests;
-pub use kafka_tools::{KafkaTools, Ran};
+pub use kafka_tools::{KafkaTools, ToolOutput};
 pub use librdkafka::Suite;
 pub use program::{CODECS, Peer, Scenario};
 pub use stored::{stored_batches, stored_codecs};

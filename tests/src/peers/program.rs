@@ -123,7 +123,7 @@ impl Peer {
         let verdict = Report::parse(&output)
             .check(&must, &later)
             .and_then(|()| check_codecs(&broker, &prefix, scenarios));
-        verdict.with_context(|| format!("{}\n{output}\n{}", self.name, broker.last_words()))
+        verdict.with_context(|| format!("{}\n{output}\n{}", self.name, broker.output_tail()))
     }
 
     /// Runs one scenario against a running broker, with the credentials in the environment variables `who`, on topics whose names begin

@@ -26,9 +26,10 @@ pub fn rules_dir() -> PathBuf {
 /// Runs promtool in the directory of the rules. Returns its output if it succeeds.
 pub fn promtool(arguments: &[&str]) -> Result<String> {
     let mut promtool = root()?.command("usr/bin/promtool");
-    let (status, said) = run("promtool", promtool.current_dir(rules_dir()).args(arguments), LIMIT)?;
-    ensure!(status.success(), "promtool {arguments:?} exited with {status}\n{said}");
-    Ok(said)
+    let (status, printed) =
+        run("promtool", promtool.current_dir(rules_dir()).args(arguments), LIMIT)?;
+    ensure!(status.success(), "promtool {arguments:?} exited with {status}\n{printed}");
+    Ok(printed)
 }
 
 /// Runs `promtool check metrics` on a page, and returns its complaints, one per line.
@@ -39,8 +40,8 @@ pub fn lint(page: &str) -> Result<Vec<String>> {
     let mut child = promtool.spawn().context("start promtool")?;
     child.stdin.take().context("open promtool's input")?.write_all(page.as_bytes())?;
     let output = child.wait_with_output()?;
-    let said = [output.stdout, output.stderr].concat();
-    Ok(String::from_utf8(said)?.lines().map(str::to_owned).collect())
+    let printed = [output.stdout, output.stderr].concat();
+    Ok(String::from_utf8(printed)?.lines().map(str::to_owned).collect())
 }
 
 /// A Prometheus server that scrapes one broker each second, with the committed rules.
@@ -76,7 +77,7 @@ impl Prometheus {
             let count = count.first()?.as_f64().unwrap_or_default();
             (count >= 4.0).then_some(true)
         });
-        ensure!(matches!(scraped, Ok(true)), "{scraped:?}: {}", prometheus.child.last_words());
+        ensure!(matches!(scraped, Ok(true)), "{scraped:?}: {}", prometheus.child.output_tail());
         Ok(prometheus)
     }
 

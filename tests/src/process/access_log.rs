@@ -46,9 +46,9 @@ impl AccessLog {
     /// Generates `count` lines from `seed`, a few milliseconds apart, ending now.
     pub fn of(count: usize, seed: u64) -> Self {
         let end = wall_seconds();
-        let mut dice = SplitMix(seed);
+        let mut rng = SplitMix(seed);
         let lines =
-            (0..count).map(|seq| line(seq, end - (count - seq) as i64 / 200, &mut dice)).collect();
+            (0..count).map(|seq| line(seq, end - (count - seq) as i64 / 200, &mut rng)).collect();
         Self { lines }
     }
 
@@ -71,15 +71,15 @@ fn wall_seconds() -> i64 {
     wait::wall_ms() / 1000
 }
 
-fn line(seq: usize, second: i64, dice: &mut SplitMix) -> Line {
-    let key = format!("203.0.113.{}", dice.below(CLIENTS) + 1);
-    let path = PATHS[dice.below(PATHS.len() as u64) as usize];
-    let agent = AGENTS[dice.below(AGENTS.len() as u64) as usize];
-    let status = STATUS[dice.below(STATUS.len() as u64) as usize];
+fn line(seq: usize, second: i64, rng: &mut SplitMix) -> Line {
+    let key = format!("203.0.113.{}", rng.below(CLIENTS) + 1);
+    let path = PATHS[rng.below(PATHS.len() as u64) as usize];
+    let agent = AGENTS[rng.below(AGENTS.len() as u64) as usize];
+    let status = STATUS[rng.below(STATUS.len() as u64) as usize];
     let text = format!(
         r#"{key} - - [{}] "GET {path} HTTP/1.1" {status} {} "https://www.example.org/straße/" "{agent}""#,
         clf_time(second),
-        dice.below(60_000),
+        rng.below(60_000),
     );
     Line { seq, key, text }
 }

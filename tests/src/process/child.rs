@@ -57,7 +57,7 @@ impl Child {
             Ok(status) => Ok(status),
             Err(late) => {
                 self.kill();
-                bail!("{late}\n{}", self.last_words());
+                bail!("{late}\n{}", self.output_tail());
             }
         }
     }
@@ -84,7 +84,7 @@ impl Child {
     }
 
     /// The end of its output, for an error message.
-    pub fn last_words(&self) -> String {
+    pub fn output_tail(&self) -> String {
         let output = self.output();
         let lines: Vec<&str> = output.lines().collect();
         let shown = &lines[lines.len().saturating_sub(SHOWN_LINES)..];
@@ -95,7 +95,7 @@ impl Child {
 impl Drop for Child {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            println!("{}", self.last_words());
+            println!("{}", self.output_tail());
         }
         self.kill();
     }

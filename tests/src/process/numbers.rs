@@ -1,6 +1,6 @@
 //! Numbered records, to check that each was stored exactly once.
 
-use super::operated;
+use super::run_sapwood;
 use anyhow::{Context, Result, ensure};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -15,13 +15,13 @@ pub fn write_numbers(bootstrap: &str, topic: &str, numbers: Range<usize>) -> Res
     let file = tempfile::NamedTempFile::new().context("a file for the numbers")?;
     std::fs::write(&file, lines).context("write the numbers")?;
     let words = format!("topic produce {topic} -q -f %p:%v\\n --file {}", file.path().display());
-    operated(bootstrap, &words).map(drop)
+    run_sapwood(bootstrap, &words).map(drop)
 }
 
 /// Reads the numbers in a topic, in order, without those of open or aborted transactions.
 pub fn committed_numbers(bootstrap: &str, topic: &str) -> Result<Vec<usize>> {
     let read = format!("topic consume {topic} -o start -e -q --read-committed");
-    let values = operated(bootstrap, &read)?;
+    let values = run_sapwood(bootstrap, &read)?;
     values
         .lines()
         .map(|value| value.parse().with_context(|| format!("not a number: {value}")))

@@ -1,12 +1,12 @@
 //! Checks whether a broker is serving, with the request that every broker answers first: ApiVersions, version 0.
 
-use super::wait::{self, Late};
+use super::wait::{self, TimedOut};
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
 /// A broker that takes longer than this to answer is not serving.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Size, api key 18, version 0, correlation id 7, no client id.
 const API_VERSIONS_V0: [u8; 14] = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 7, 0xff, 0xff];
@@ -17,14 +17,14 @@ pub fn is_serving(address: SocketAddr) -> bool {
 }
 
 /// Waits until the broker at `address` answers.
-pub fn wait_until_serving(address: SocketAddr, limit: Duration) -> Result<(), Late> {
+pub fn wait_until_serving(address: SocketAddr, limit: Duration) -> Result<(), TimedOut> {
     wait::until(&format!("the broker at {address}"), limit, || is_serving(address).then_some(()))
 }
 
 /// Asks the broker for the keys of the APIs that it advertises.
 pub fn announced_apis(address: SocketAddr) -> io::Result<Vec<i16>> {
-    let mut stream = TcpStream::connect_timeout(&address, PATIENCE)?;
-    stream.set_read_timeout(Some(PATIENCE))?;
+    let mut stream = TcpStream::connect_timeout(&address, TIMEOUT)?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
     stream.write_all(&API_VERSIONS_V0)?;
     // Size, correlation id, error code, and the number of rows.
     let mut head = [0; 14];

@@ -146,8 +146,8 @@ impl Sapwood {
         });
         match serving {
             Ok(Ok(())) => Ok(()),
-            Ok(Err(error)) => Err(error.context(child.last_words())),
-            Err(late) => Err(anyhow::Error::new(late).context(child.last_words())),
+            Ok(Err(error)) => Err(error.context(child.output_tail())),
+            Err(late) => Err(anyhow::Error::new(late).context(child.output_tail())),
         }
     }
 

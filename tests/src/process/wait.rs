@@ -7,47 +7,47 @@ const PAUSE: Duration = Duration::from_millis(10);
 
 /// The error when a condition was not met in time.
 #[derive(Debug)]
-pub struct Late {
+pub struct TimedOut {
     what: String,
     limit: Duration,
 }
 
-impl std::fmt::Display for Late {
+impl std::fmt::Display for TimedOut {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "timed out after {:?} waiting for {}", self.limit, self.what)
     }
 }
 
-impl std::error::Error for Late {}
+impl std::error::Error for TimedOut {}
 
 /// Calls `probe` repeatedly until it returns a value, or until `limit` has passed.
 pub fn until<T>(
     what: &str,
     limit: Duration,
     mut probe: impl FnMut() -> Option<T>,
-) -> Result<T, Late> {
+) -> Result<T, TimedOut> {
     let started = now();
     loop {
         if let Some(fact) = probe() {
             return Ok(fact);
         }
         if started.elapsed() > limit {
-            return Err(Late { what: what.to_owned(), limit });
+            return Err(TimedOut { what: what.to_owned(), limit });
         }
         pause(PAUSE);
     }
 }
 
 /// Like [`until`], for a condition that is checked asynchronously.
-pub async fn until_so(
+pub async fn until_async(
     what: &str,
     limit: Duration,
-    mut is_so: impl AsyncFnMut() -> bool,
-) -> Result<(), Late> {
+    mut is_met: impl AsyncFnMut() -> bool,
+) -> Result<(), TimedOut> {
     let started = now();
-    while !is_so().await {
+    while !is_met().await {
         if started.elapsed() > limit {
-            return Err(Late { what: what.to_owned(), limit });
+            return Err(TimedOut { what: what.to_owned(), limit });
         }
         tokio::time::sleep(PAUSE).await;
     }

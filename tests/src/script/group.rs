@@ -43,7 +43,7 @@ mod consumer;
 mod shown;
 
 /// A coordinator, and the clients in a script.
-struct Story {
+struct Scenario {
     config: GroupConfig,
     coordinator: Coordinator,
     now: Now,
@@ -69,7 +69,7 @@ struct Client {
 
 const EPOCH_MS: i64 = 1_700_000_000_000;
 
-impl Story {
+impl Scenario {
     fn new(config: GroupConfig) -> Self {
         let coordinator = Coordinator::new(config.clone());
         let now = Now { instant: Instant::default(), wall: TimestampMs(EPOCH_MS) };
@@ -90,14 +90,14 @@ impl Story {
         self.tickets += 1;
         let ticket = Ticket(self.tickets);
         self.asked.insert(ticket, who.to_owned());
-        self.hand_in(Input::Request(ticket, request.into()))?;
+        self.submit(Input::Request(ticket, request.into()))?;
         if self.asked.contains_key(&ticket) {
             self.tell(&format!("{who} is parked"));
         }
         Ok(())
     }
 
-    fn hand_in(&mut self, input: Input) -> Result<(), String> {
+    fn submit(&mut self, input: Input) -> Result<(), String> {
         let mut out = Effects::new();
         self.coordinator.handle(self.now, input, &mut out);
         let (records, outputs) = out.into_parts();
@@ -107,12 +107,12 @@ impl Story {
             self.log.push(record);
         }
         for (release, output) in outputs {
-            self.hear(release, &output)?;
+            self.on_output(release, &output)?;
         }
         self.coordinator.check()
     }
 
-    fn hear(&mut self, release: Release, output: &Output) -> Result<(), String> {
+    fn on_output(&mut self, release: Release, output: &Output) -> Result<(), String> {
         let who = self.asked.remove(&output.ticket).ok_or("a ticket was answered twice")?;
         if let Reply::JoinGroup(reply) = &output.reply {
             self.learn(&who, reply);
@@ -144,7 +144,7 @@ impl Story {
         let mut ticks = 0;
         while let Some(due) = self.coordinator.wake_at().filter(|due| *due <= until) {
             self.advance_to(due.max(self.now.instant));
-            self.hand_in(Input::Tick)?;
+            self.submit(Input::Tick)?;
             ticks += 1;
             if ticks > 1_000 {
                 return Err("the machine wants ticks forever".into());
@@ -378,7 +378,7 @@ impl Story {
     }
 }
 
-impl Player for Story {
+impl Player for Scenario {
     fn play(&mut self, command: &Command) -> Result<Vec<String>, String> {
         match command.name.as_str() {
             "config" => self.configure(command)?,
@@ -413,7 +413,7 @@ impl Player for Story {
             "topics-deleted" => {
                 let topics =
                     command.words.iter().filter_map(|name| TopicName::new(name).ok()).collect();
-                self.hand_in(Input::TopicsDeleted(topics))?;
+                self.submit(Input::TopicsDeleted(topics))?;
                 self.wait(Duration::ZERO)?;
             }
             "wait" => self.wait(duration(command.word(0)?)?)?,
@@ -455,12 +455,12 @@ fn partition_name(text: &str) -> Option<(TopicName, PartitionIndex)> {
 /// Encodes a subscription as clients do.
 fn subscription<'a>(topics: impl Iterator<Item = &'a str>, owned: &str) -> Bytes {
     let owned = owned.split(',').filter_map(partition_name);
-    let said = Subscription {
+    let printed = Subscription {
         topics: topics.filter_map(|name| TopicName::new(name).ok()).collect(),
         owned: owned.map(|(topic, partition)| TopicPartition { topic, partition }).collect(),
         ..Subscription::default()
     };
-    said.encode()
+    printed.encode()
 }
 
 /// Declares a test for each script, named after its file.
@@ -492,7 +492,7 @@ fn folder() -> PathBuf {
 
 fn tell(name: &str) -> Result<(), String> {
     let path = folder().join(name).with_extension("txt");
-    super::check(&path, &mut Story::new(GroupConfig::default()))
+    super::check(&path, &mut Scenario::new(GroupConfig::default()))
 }
 
 stories! {

@@ -12,7 +12,7 @@ use super::fleet::Fleet;
 use super::history::Event;
 use super::network::{Trouble, Way};
 use super::plan::JOURNAL;
-use super::process::Death;
+use super::process::Crash;
 use super::world::{self, PORT, World};
 
 /// The id of the client that unregisters brokers.
@@ -39,9 +39,9 @@ pub(super) async fn replace_all(
     }
     fleet.has_lost_a_controller |= is_controller;
     let process = &mut fleet.processes[victim];
-    process.die(Death::PowerCut);
+    process.die(Crash::PowerCut);
     process.disk.replace();
-    process.stay_away(away, is_silent).await;
+    process.stay_down(away, is_silent).await;
     fleet.start().await;
     true
 }
@@ -56,8 +56,8 @@ pub(super) async fn fail(
 ) {
     let (disk, dir) = (fleet.processes[victim].disk.clone(), world.shape.dir(dir));
     disk.set_broken(&dir, true);
-    fleet.attend(Instant::now() + lasts).await;
-    fleet.processes[victim].die(Death::Killed);
+    fleet.supervise(Instant::now() + lasts).await;
+    fleet.processes[victim].die(Crash::Killed);
     world.note(Event::UnsyncedLost);
     disk.set_broken(&dir, false);
     fleet.start().await;
@@ -79,7 +79,7 @@ pub(super) async fn replace(
         fleet.processes[victim].stop().await;
         fleet.processes[victim].back_up();
         fleet.start().await;
-        fleet.attend(Instant::now() + Duration::from_secs(1)).await;
+        fleet.supervise(Instant::now() + Duration::from_secs(1)).await;
     }
     let process = &mut fleet.processes[victim];
     if is_unregistered {
@@ -90,7 +90,7 @@ pub(super) async fn replace(
     if is_old && backup.is_none() || !world.durability.give_up(world, process.id, None) {
         return false;
     }
-    process.die(Death::PowerCut);
+    process.die(Crash::PowerCut);
     process.disk.restore(&dir, backup.as_ref());
     let siblings = |dir: PathBuf| read_file(&process.disk, &dir.join(SIBLINGS_FILE_NAME)).ok();
     if world.shape.dirs().any(|other| siblings(other) != siblings(dir.clone())) {
@@ -99,7 +99,7 @@ pub(super) async fn replace(
             process.disk.restore(&other.join(SIBLINGS_FILE_NAME), None);
         }
     }
-    come_back(fleet, is_blackout, away).await;
+    restart_later(fleet, is_blackout, away).await;
     true
 }
 
@@ -117,11 +117,11 @@ pub(super) async fn lose_partition(
     if folders.is_empty() || !world.durability.give_up(world, process.id, None) {
         return false;
     }
-    process.die(Death::Killed);
+    process.die(Crash::Killed);
     let folder = &folders[nth % folders.len()];
     world.note(Event::Struck(format!("{} is deleted", folder.display())));
     process.disk.restore(folder, None);
-    come_back(fleet, nth.is_multiple_of(3), away).await;
+    restart_later(fleet, nth.is_multiple_of(3), away).await;
     true
 }
 
@@ -139,7 +139,7 @@ pub(super) async fn lose_last(
         followers.map(|other| Way::to_port(&world::host(other), &host, PORT)).collect();
     for way in ways.chunks(1) {
         world.network.trouble(way, Trouble::Silence);
-        fleet.attend(Instant::now() + gap).await;
+        fleet.supervise(Instant::now() + gap).await;
     }
     let leads_alone = || {
         let image = world.metadata.image();
@@ -148,12 +148,12 @@ pub(super) async fn lose_last(
     };
     let limit = Instant::now() + FALLING_BEHIND;
     while Instant::now() < limit && !leads_alone() {
-        fleet.attend(Instant::now() + Duration::from_millis(500)).await;
+        fleet.supervise(Instant::now() + Duration::from_millis(500)).await;
     }
     let is_lost = leads_alone() && world.durability.give_up(world, id, Some(JOURNAL));
     if is_lost {
         let process = &mut fleet.processes[victim];
-        process.die(Death::Killed);
+        process.die(Crash::Killed);
         let folders = world.shape.dirs().flat_map(|dir| partitions(&process.disk, &dir));
         let journal = folders.filter(|folder| folder.to_string_lossy().contains(JOURNAL));
         journal.for_each(|folder| process.disk.restore(&folder, None));
@@ -164,9 +164,9 @@ pub(super) async fn lose_last(
 }
 
 /// Restarts the victim after a while. In a blackout, no leader takes it out of the ISR, so everything depends on its own report.
-async fn come_back(fleet: &mut Fleet, is_blackout: bool, away: Duration) {
+async fn restart_later(fleet: &mut Fleet, is_blackout: bool, away: Duration) {
     if is_blackout {
-        fleet.processes.iter_mut().for_each(|process| process.die(Death::PowerCut));
+        fleet.processes.iter_mut().for_each(|process| process.die(Crash::PowerCut));
     }
     sleep(away).await;
     fleet.start().await;

@@ -4,7 +4,7 @@ use futures::future::{join_all, select_all};
 use protocol::ids::NodeId;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::process::{Death, Process, REST};
+use super::process::{Crash, Process, REST};
 use super::shape::Role;
 use super::world::World;
 
@@ -37,7 +37,7 @@ impl Fleet {
     }
 
     /// Lets the nodes run until the deadline. Restarts those that exit, as a supervisor would.
-    pub(super) async fn attend(&mut self, until: Instant) {
+    pub(super) async fn supervise(&mut self, until: Instant) {
         loop {
             let giving_up = self.processes.iter().map(|process| Box::pin(process.gives_up()));
             let number = tokio::select! {
@@ -45,7 +45,7 @@ impl Fleet {
                 () = sleep_until(until) => return,
                 ((), number, _) = select_all(giving_up) => number,
             };
-            self.processes[number].die(Death::Killed);
+            self.processes[number].die(Crash::Killed);
             sleep(REST).await;
             self.start().await;
         }
@@ -59,9 +59,9 @@ impl Fleet {
     }
 
     /// Waits until earlier processes have ended and freed their memory.
-    pub(super) async fn bury(&mut self) {
+    pub(super) async fn reap(&mut self) {
         for process in &mut self.processes {
-            process.bury().await;
+            process.reap().await;
         }
     }
 }

@@ -16,20 +16,21 @@
 //!
 //! `docs/decisions/simulation.md` says what the simulation cannot see.
 
-mod blow;
 mod check;
 mod checkpoints;
 mod clients;
-mod crowd;
 mod decisions;
 mod dirs;
 mod durability;
+mod fault;
 mod fleet;
 mod history;
+mod leaderless;
 mod log;
 mod metadata;
 mod nemesis;
 mod network;
+mod panics;
 mod plan;
 mod planted;
 mod process;
@@ -41,13 +42,12 @@ mod saved;
 mod seesaw;
 mod shape;
 mod topics;
-mod trouble;
-mod unled;
+mod workload;
 mod world;
 
 pub use check::Violation;
 pub use history::{Event, Mark, Timed};
 pub use log::write_log;
-pub use nemesis::Struck;
+pub use nemesis::FaultCounts;
 pub use planted::{By, Planted, SWITCH, planted_faults};
 pub use run::{Outcome, Scale, run};

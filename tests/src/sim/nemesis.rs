@@ -1,4 +1,4 @@
-//! The nemesis: carries out the [faults](super::blow) against nodes, their disks and their network.
+//! The nemesis: carries out the [faults](super::fault) against nodes, their disks and their network.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -7,42 +7,42 @@ use broker::metadata::Image;
 use storage::disk::{Fault, MemDisk, Work};
 use tokio::time::{Instant, sleep};
 
-use super::blow::{Blow, Direction};
+use super::fault::{Direction, NodeFault};
 use super::fleet::Fleet;
 use super::history::Event;
+use super::leaderless::leaderless;
 use super::network::{Trouble, Way};
-use super::plan::{Plan, PlannedBlow};
-use super::process::{Death, Process};
-use super::unled::unled;
+use super::plan::{Plan, PlannedFault};
+use super::process::{Crash, Process};
 use super::world::World;
 use super::{dirs, seesaw};
 
 /// The number of times that each kind of fault had an effect, by name.
-pub type Struck = std::collections::BTreeMap<&'static str, u32>;
+pub type FaultCounts = std::collections::BTreeMap<&'static str, u32>;
 
 /// The time limit for a cluster with one missing node to elect all leaders.
 const TAKEOVER: Duration = Duration::from_secs(30);
 
 /// Carries out the faults, each at its time and on its victim. At the end, all nodes are running again on healthy disks.
-pub(super) async fn rage(world: &World, fleet: &mut Fleet, plan: &Plan) -> Struck {
+pub(super) async fn inject_faults(world: &World, fleet: &mut Fleet, plan: &Plan) -> FaultCounts {
     let began = Instant::now();
-    let mut struck = Struck::new();
-    for (number, PlannedBlow { at, kind, blow, victim }) in plan.blows.iter().enumerate() {
-        fleet.attend(began + *at).await;
+    let mut fault_counts = FaultCounts::new();
+    for (number, PlannedFault { at, kind, fault, victim }) in plan.faults.iter().enumerate() {
+        fleet.supervise(began + *at).await;
         world.disks.iter().for_each(|disk| disk.set_time(world.date()));
         let victim = victim % fleet.processes.len();
-        world.note(Event::Struck(format!("{blow:?} at {}", fleet.processes[victim].host)));
-        let has_struck = strike(world, fleet, victim, *blow).await;
+        world.note(Event::Struck(format!("{fault:?} at {}", fleet.processes[victim].host)));
+        let has_struck = strike(world, fleet, victim, *fault).await;
         world.durability.check(world);
         if has_struck {
-            *struck.entry(kind).or_default() += 1;
+            *fault_counts.entry(kind).or_default() += 1;
         }
         let next = number % fleet.processes.len();
         fleet.processes[next].back_up();
     }
     // Give the last faults time to take effect.
     fleet
-        .attend(began + plan.length + Duration::from_secs(if plan.is_long { 10 } else { 2 }))
+        .supervise(began + plan.length + Duration::from_secs(if plan.is_long { 10 } else { 2 }))
         .await;
     world.network.heal_all();
     for disk in &world.disks {
@@ -53,86 +53,88 @@ pub(super) async fn rage(world: &World, fleet: &mut Fleet, plan: &Plan) -> Struc
     if fleet.processes.len() > 1 {
         correct_dates(fleet, true).await;
         if plan.is_long {
-            fleet.attend(Instant::now() + Duration::from_secs(10)).await;
+            fleet.supervise(Instant::now() + Duration::from_secs(10)).await;
         }
     }
-    struck
+    fault_counts
 }
 
 /// Carries out one fault. Returns whether it had an effect.
-async fn strike(world: &World, fleet: &mut Fleet, victim: usize, blow: Blow) -> bool {
+async fn strike(world: &World, fleet: &mut Fleet, victim: usize, fault: NodeFault) -> bool {
     let process = &mut fleet.processes[victim];
     let disk = process.disk.clone();
-    match blow {
-        Blow::PowerCut { changes, away, again, is_silent } => {
-            die_after(process, changes, Death::PowerCut).await;
+    match fault {
+        NodeFault::PowerCut { changes, away, again, is_silent } => {
+            die_after(process, changes, Crash::PowerCut).await;
             world.durability.check(world);
-            process.stay_away(away, is_silent).await;
+            process.stay_down(away, is_silent).await;
             restore_power(fleet, victim, again).await;
         }
-        Blow::Kill { changes, away } => {
-            die_after(process, changes, Death::Killed).await;
+        NodeFault::Kill { changes, away } => {
+            die_after(process, changes, Crash::Killed).await;
             sleep(away).await;
             fleet.start().await;
         }
-        Blow::Restart => restart(fleet, victim).await,
-        Blow::SlowDisk { latency, lasts } => {
+        NodeFault::Restart => restart(fleet, victim).await,
+        NodeFault::SlowDisk { latency, lasts } => {
             disk.set_latency(Work::Sync, latency);
             after(lasts, move || disk.set_latency(Work::Sync, Duration::ZERO));
         }
-        Blow::FullDisk { left, lasts } => {
+        NodeFault::FullDisk { left, lasts } => {
             disk.set_capacity(Some(disk.bytes() + left));
             after(lasts, move || disk.set_capacity(None));
         }
-        Blow::FailingDisk { fault, nth } => fail_once(world, fleet, victim, fault, nth).await,
-        Blow::Evict => disk.evict(),
-        Blow::Blackout { away, victim_away } => {
-            black_out(world, fleet, victim, away, victim_away).await;
+        NodeFault::FailingDisk { fault, nth } => fail_once(world, fleet, victim, fault, nth).await,
+        NodeFault::Evict => disk.evict(),
+        NodeFault::Blackout { away, victim_away } => {
+            cut_all_power(world, fleet, victim, away, victim_away).await;
         }
-        Blow::WrongDate { ahead, restarts, is_inherited } => {
+        NodeFault::WrongDate { ahead, restarts, is_inherited } => {
             if is_inherited {
                 set_date(fleet, (victim + 1) % fleet.processes.len(), ahead, false).await;
-                fleet.attend(Instant::now() + Duration::from_secs(2)).await;
+                fleet.supervise(Instant::now() + Duration::from_secs(2)).await;
             }
             set_date(fleet, victim, ahead, restarts).await;
         }
-        Blow::ReplaceMachine { away, is_silent } => {
+        NodeFault::ReplaceMachine { away, is_silent } => {
             return dirs::replace_all(world, fleet, victim, away, is_silent).await;
         }
-        Blow::FullDir { dir, room, lasts } => fill(disk, world.shape.dir(dir), room, lasts),
-        Blow::BrokenDir { dir, lasts } => dirs::fail(world, fleet, victim, dir, lasts).await,
-        Blow::ReplaceDir { dir, is_old, away } => {
+        NodeFault::FullDir { dir, room, lasts } => fill(disk, world.shape.dir(dir), room, lasts),
+        NodeFault::BrokenDir { dir, lasts } => dirs::fail(world, fleet, victim, dir, lasts).await,
+        NodeFault::ReplaceDir { dir, is_old, away } => {
             return dirs::replace(world, fleet, victim, dir, is_old, away).await;
         }
-        Blow::LosePartition { nth, away } => {
+        NodeFault::LosePartition { nth, away } => {
             return dirs::lose_partition(world, fleet, victim, nth, away).await;
         }
-        Blow::LoseLastReplica { gap } => return dirs::lose_last(world, fleet, victim, gap).await,
-        Blow::Seesaw { turns } => {
+        NodeFault::LoseLastReplica { gap } => {
+            return dirs::lose_last(world, fleet, victim, gap).await;
+        }
+        NodeFault::Seesaw { turns } => {
             let brokers = world.shape.brokers();
             let pair = [victim, victim + 1].map(|index| brokers[index % brokers.len()]);
             tokio::spawn(seesaw::swing(world.clone(), pair, turns));
-            fleet.attend(Instant::now() + seesaw::LASTS).await;
+            fleet.supervise(Instant::now() + seesaw::DURATION).await;
         }
-        _ => return strike_network(world, fleet, victim, blow),
+        _ => return strike_network(world, fleet, victim, fault),
     }
     true
 }
 
 /// Carries out one network fault. Returns whether it had an effect.
-fn strike_network(world: &World, fleet: &Fleet, victim: usize, blow: Blow) -> bool {
+fn strike_network(world: &World, fleet: &Fleet, victim: usize, fault: NodeFault) -> bool {
     let host = &fleet.processes[victim].host;
-    let (ways, trouble, lasts) = match blow {
-        Blow::CutConnections { percent } => {
+    let (ways, trouble, lasts) = match fault {
+        NodeFault::CutConnections { percent } => {
             return world.network.cut(None, f64::from(percent) / 100.0) > 0;
         }
-        Blow::StallConnections { percent, lasts } => {
+        NodeFault::StallConnections { percent, lasts } => {
             world.note(Event::Stalled(lasts));
             return world.network.stall(f64::from(percent) / 100.0, lasts) > 0;
         }
-        Blow::SlowLinks { latency, lasts } => (Way::of(host), Trouble::Delay(latency), lasts),
-        Blow::Isolate { lasts } => (Way::of(host), Trouble::Silence, lasts),
-        Blow::Link { other, direction, latency, lasts } => {
+        NodeFault::SlowLinks { latency, lasts } => (Way::of(host), Trouble::Delay(latency), lasts),
+        NodeFault::Isolate { lasts } => (Way::of(host), Trouble::Silence, lasts),
+        NodeFault::Link { other, direction, latency, lasts } => {
             let others = fleet.processes.len() - 1;
             let other = &fleet.processes[(victim + 1 + other % others) % (others + 1)].host;
             let [out, back] = Way::between(host, other);
@@ -166,7 +168,7 @@ async fn restore_power(fleet: &mut Fleet, victim: usize, again: Option<u64>) {
         let process = &mut fleet.processes[victim];
         process.disk.cut_power_after(changes);
         process.start().await;
-        die_after(process, 0, Death::PowerCut).await;
+        die_after(process, 0, Crash::PowerCut).await;
     }
     fleet.start().await;
 }
@@ -190,7 +192,7 @@ async fn correct_dates(fleet: &mut Fleet, restarts: bool) {
 }
 
 /// Cuts the power of all nodes, and restarts them. The victim may come back much later if the others can go on without it.
-async fn black_out(
+async fn cut_all_power(
     world: &World,
     fleet: &mut Fleet,
     victim: usize,
@@ -198,7 +200,7 @@ async fn black_out(
     victim_away: Duration,
 ) {
     let before = world.metadata.image();
-    fleet.processes.iter_mut().for_each(|process| process.die(Death::PowerCut));
+    fleet.processes.iter_mut().for_each(|process| process.die(Crash::PowerCut));
     world.durability.check(world);
     sleep(away).await;
     let id = fleet.processes[victim].id;
@@ -208,13 +210,13 @@ async fn black_out(
         fleet.absent = Some(id);
         fleet.start().await;
         let limit = Instant::now() + TAKEOVER;
-        fleet.attend(Instant::now() + (victim_away - away)).await;
+        fleet.supervise(Instant::now() + (victim_away - away)).await;
         let has_leaders =
-            |now: &Image| !now.brokers().is_active(id) && unled(&before, now).is_empty();
+            |now: &Image| !now.brokers().is_active(id) && leaderless(&before, now).is_empty();
         while Instant::now() < limit && !has_leaders(&world.metadata.image()) {
-            fleet.attend(Instant::now() + Duration::from_millis(500)).await;
+            fleet.supervise(Instant::now() + Duration::from_millis(500)).await;
         }
-        for partition in unled(&before, &world.metadata.image()) {
+        for partition in leaderless(&before, &world.metadata.image()) {
             world.broken(partition);
         }
         fleet.absent = None;
@@ -233,8 +235,8 @@ async fn fail_once(world: &World, fleet: &mut Fleet, victim: usize, fault: Fault
         disk.set_latency(Work::Sync, Duration::from_millis(400));
     }
     disk.inject(fault, if is_sync { nth.div_ceil(4) } else { nth });
-    fleet.attend(Instant::now() + Duration::from_secs(5)).await;
-    fleet.processes[victim].die(Death::Killed);
+    fleet.supervise(Instant::now() + Duration::from_secs(5)).await;
+    fleet.processes[victim].die(Crash::Killed);
     // The next process does not see the data of the failed sync.
     world.note(Event::UnsyncedLost);
     disk.clear_faults();
@@ -243,14 +245,14 @@ async fn fail_once(world: &World, fleet: &mut Fleet, victim: usize, fault: Fault
     }
     fleet.start().await;
     if is_sync {
-        fleet.attend(Instant::now() + Duration::from_secs(2)).await;
-        fleet.processes[victim].die(Death::PowerCut);
+        fleet.supervise(Instant::now() + Duration::from_secs(2)).await;
+        fleet.processes[victim].die(Crash::PowerCut);
         fleet.start().await;
     }
 }
 
 /// Ends a process after this many more disk operations, in the middle of any operation, or after 5 s: an idle broker does not write.
-async fn die_after(process: &mut Process, changes: u64, death: Death) {
+async fn die_after(process: &mut Process, changes: u64, death: Crash) {
     if process.disk.is_powered() {
         process.disk.cut_power_after(changes);
     }

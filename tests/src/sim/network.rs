@@ -28,7 +28,7 @@ const PIPE_BYTES: usize = 64 << 10;
 pub(super) struct Network(Arc<Mutex<State>>);
 
 struct State {
-    chance: SmallRng,
+    rng: SmallRng,
     /// The highest latency of packets that no fault delays.
     latency_max: Duration,
     /// The listeners of the running brokers, by address.
@@ -123,7 +123,7 @@ impl Network {
     /// Creates a network without listeners.
     pub(super) fn new(seed: u64, latency_max: Duration) -> Self {
         Self(Arc::new(Mutex::new(State {
-            chance: SmallRng::seed_from_u64(seed),
+            rng: SmallRng::seed_from_u64(seed),
             latency_max,
             listeners: BTreeMap::new(),
             links: Vec::new(),
@@ -159,7 +159,7 @@ impl Network {
         let live = links.into_iter().filter(|link| !link.task.is_finished());
         let (cut, kept): (Vec<_>, Vec<_>) = live.partition(|link| {
             let concerns = |host| link.routes.iter().any(|route| route.from == host);
-            of.is_none_or(concerns) && state.chance.random_bool(share)
+            of.is_none_or(concerns) && state.rng.random_bool(share)
         });
         cut.iter().for_each(|link| link.task.abort());
         state.links = kept;
@@ -168,11 +168,11 @@ impl Network {
 
     /// Stalls this fraction of all connections, each in one direction. Returns their number.
     pub(super) fn stall(&self, share: f64, lasts: Duration) -> usize {
-        let State { links, chance, .. } = &mut *self.0.lock();
+        let State { links, rng, .. } = &mut *self.0.lock();
         let mut count = 0;
         for link in links.iter().filter(|link| !link.task.is_finished()) {
-            if chance.random_bool(share) {
-                *link.routes[chance.random_range(0..2)].stalled.lock() = Instant::now() + lasts;
+            if rng.random_bool(share) {
+                *link.routes[rng.random_range(0..2)].stalled.lock() = Instant::now() + lasts;
                 count += 1;
             }
         }
@@ -208,7 +208,7 @@ impl Network {
     }
 
     /// Waits until packets from one host can reach the other.
-    async fn comes_through(&self, route: &Route) {
+    async fn await_route(&self, route: &Route) {
         if let Some(delay) = self.delay_on(route) {
             tokio::time::sleep(delay).await;
         }
@@ -236,7 +236,7 @@ impl Network {
     fn delay(&self) -> Duration {
         let mut state = self.0.lock();
         let longest = u64::try_from(state.latency_max.as_millis()).expect("fits a u64");
-        Duration::from_millis(state.chance.random_range(0..=longest))
+        Duration::from_millis(state.rng.random_range(0..=longest))
     }
 
     fn open(&self, ways: &Ways, to: &Address, routes: [Route; 2]) -> io::Result<Stream> {
@@ -252,7 +252,7 @@ impl Network {
             return Err(io::ErrorKind::ConnectionRefused.into());
         };
         listener.accept(broker, from);
-        let seeds = [(); 2].map(|()| state.chance.random());
+        let seeds = [(); 2].map(|()| state.rng.random());
         let link = tokio::spawn(carry(self.clone(), routes.clone(), near, far, seeds));
         state.links.push(Link { routes, task: link.abort_handle() });
         Ok(Stream::new(client))
@@ -281,7 +281,7 @@ impl Connector for Ways {
             // A handshake needs both directions.
             let routes = Route::both(&ways.from, &to);
             for route in &routes {
-                ways.network.comes_through(route).await;
+                ways.network.await_route(route).await;
             }
             ways.network.open(&ways, &to, routes)
         }
@@ -312,18 +312,18 @@ async fn pass(
     mut to: WriteHalf<DuplexStream>,
     seed: u64,
 ) {
-    let mut chance = SmallRng::seed_from_u64(seed);
+    let mut rng = SmallRng::seed_from_u64(seed);
     let mut buffer = vec![0; PIPE_BYTES];
     let latency_max = u64::try_from(network.0.lock().latency_max.as_millis()).expect("fits a u64");
     loop {
         // Sometimes a frame arrives in pieces.
-        let most = if chance.random_ratio(1, 16) { chance.random_range(1..64) } else { PIPE_BYTES };
+        let most = if rng.random_ratio(1, 16) { rng.random_range(1..64) } else { PIPE_BYTES };
         let Ok(count @ 1..) = from.read(&mut buffer[..most]).await else { break };
-        let delay = chance.random_range(0..=latency_max);
+        let delay = rng.random_range(0..=latency_max);
         if delay > 0 {
             tokio::time::sleep(Duration::from_millis(delay)).await;
         }
-        network.comes_through(route).await;
+        network.await_route(route).await;
         if to.write_all(&buffer[..count]).await.is_err() {
             break;
         }

@@ -13,8 +13,8 @@ use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 
-use super::blow::{Blow, draw_kinds};
-use super::clients::{DEEDS, Deed};
+use super::clients::{ACTIONS, Action};
+use super::fault::{NodeFault, draw_kinds};
 use super::shape::Shape;
 
 /// The delivery guarantee for a writer.
@@ -47,7 +47,7 @@ pub(super) struct WriterPlan {
 #[derive(Clone, Debug)]
 pub(super) struct OperatorPlan {
     /// Its actions, all equally likely.
-    pub(super) deeds: Vec<Deed>,
+    pub(super) actions: Vec<Action>,
     /// The longest pause between two actions.
     pub(super) pause_max: Duration,
     /// The minimum number of replicas that it assigns to a partition.
@@ -56,10 +56,10 @@ pub(super) struct OperatorPlan {
 
 /// A fault with its time and its victim.
 #[derive(Clone, Debug)]
-pub(super) struct PlannedBlow {
+pub(super) struct PlannedFault {
     pub(super) at: Duration,
     pub(super) kind: &'static str,
-    pub(super) blow: Blow,
+    pub(super) fault: NodeFault,
     /// The index of a node, modulo the number of nodes.
     pub(super) victim: usize,
 }
@@ -84,7 +84,7 @@ pub(super) struct Plan {
     pub(super) transaction_version: i16,
     pub(super) operator: OperatorPlan,
     /// The faults, in order of time.
-    pub(super) blows: Vec<PlannedBlow>,
+    pub(super) faults: Vec<PlannedFault>,
     /// The time during which writers write.
     pub(super) length: Duration,
     /// True if the run is a long one, and also checks that the ISR is stable once nothing fails.
@@ -112,94 +112,86 @@ const COMPRESSIONS: [Compression; 4] =
 impl Plan {
     /// Draws the plan of this seed, for a single node or for a cluster.
     pub(super) fn of(seed: u64, is_cluster: bool) -> Self {
-        let mut chance = SmallRng::seed_from_u64(seed);
-        let shape = if is_cluster { Shape::draw(&mut chance) } else { Shape::alone() };
-        let is_long = !is_cluster || chance.random_ratio(1, 16);
-        let length = Duration::from_secs(chance.random_range(if is_long { 8..30 } else { 4..10 }));
+        let mut rng = SmallRng::seed_from_u64(seed);
+        let shape = if is_cluster { Shape::draw(&mut rng) } else { Shape::alone() };
+        let is_long = !is_cluster || rng.random_ratio(1, 16);
+        let length = Duration::from_secs(rng.random_range(if is_long { 8..30 } else { 4..10 }));
         let retentions = [None, None, Some(Duration::from_secs(4)), Some(Duration::from_secs(12))];
-        let retention = *retentions.choose(&mut chance).expect("not empty");
-        let (members, is_cooperative) =
-            ([0, 0, 1, 2, 3][chance.random_range(0..5)], chance.random());
+        let retention = *retentions.choose(&mut rng).expect("not empty");
+        let (members, is_cooperative) = ([0, 0, 1, 2, 3][rng.random_range(0..5)], rng.random());
         // Two copiers take partitions over from each other. Copiers make a run longer, so not every run has them.
-        let copiers = [0, 0, 0, 1, 2][chance.random_range(0..5)];
+        let copiers = [0, 0, 0, 1, 2][rng.random_range(0..5)];
         Self {
-            settings: settings(&mut chance, &shape),
-            writers: writers(&mut chance, retention),
+            settings: settings(&mut rng, &shape),
+            writers: writers(&mut rng, retention),
             retention,
             members,
             is_cooperative,
-            subscribers: [0, 0, 0, 1, 2][chance.random_range(0..5)],
+            subscribers: [0, 0, 0, 1, 2][rng.random_range(0..5)],
             copiers,
-            transaction_version: chance.random_range(1..3),
-            operator: OperatorPlan::draw(&mut chance, is_cluster),
-            blows: blows(&mut chance, &shape, length),
+            transaction_version: rng.random_range(1..3),
+            operator: OperatorPlan::draw(&mut rng, is_cluster),
+            faults: faults(&mut rng, &shape, length),
             length,
             is_long,
-            has_tenant: chance.random_ratio(1, 3),
+            has_tenant: rng.random_ratio(1, 3),
             shape,
         }
     }
 }
 
 impl OperatorPlan {
-    fn draw(chance: &mut SmallRng, is_cluster: bool) -> Self {
-        let possible = DEEDS.iter().filter(|deed| is_cluster || deed.suits_one_broker());
-        let mut deeds: Vec<Deed> = possible.copied().filter(|_| chance.random_bool(0.4)).collect();
-        if deeds.is_empty() {
-            deeds.push(if is_cluster { Deed::Reassign } else { Deed::Trim });
+    fn draw(rng: &mut SmallRng, is_cluster: bool) -> Self {
+        let possible = ACTIONS.iter().filter(|action| is_cluster || action.suits_one_broker());
+        let mut actions: Vec<Action> = possible.copied().filter(|_| rng.random_bool(0.4)).collect();
+        if actions.is_empty() {
+            actions.push(if is_cluster { Action::Reassign } else { Action::Trim });
         }
-        let pause_max =
-            Duration::from_millis(*[300, 1_500, 4_000].choose(chance).expect("not empty"));
-        Self { deeds, pause_max, replicas_min: chance.random_range(1..=2) }
+        let pause_max = Duration::from_millis(*[300, 1_500, 4_000].choose(rng).expect("not empty"));
+        Self { actions, pause_max, replicas_min: rng.random_range(1..=2) }
     }
 }
 
-fn settings(chance: &mut SmallRng, shape: &Shape) -> Vec<String> {
-    let segment_bytes = *[2 << 10, 16 << 10, 1 << 20].choose(chance).expect("not empty");
-    let checkpoints_ms = *[500, 2_000, 5_000, 60_000].choose(chance).expect("not empty");
-    let expiration_ms = *[15_000, 604_800_000].choose(chance).expect("not empty");
+fn settings(rng: &mut SmallRng, shape: &Shape) -> Vec<String> {
+    let segment_bytes = *[2 << 10, 16 << 10, 1 << 20].choose(rng).expect("not empty");
+    let checkpoints_ms = *[500, 2_000, 5_000, 60_000].choose(rng).expect("not empty");
+    let expiration_ms = *[15_000, 604_800_000].choose(rng).expect("not empty");
     let mut settings = vec![
-        format!("log.roll.ms={}", [300, 1_000, 4_000, 15_000].choose(chance).expect("not empty")),
+        format!("log.roll.ms={}", [300, 1_000, 4_000, 15_000].choose(rng).expect("not empty")),
         format!("offsets.topic.segment.bytes={segment_bytes}"),
         "log.index.interval.bytes=512".into(),
         "log.cleaner.backoff.ms=2000".into(),
         "log.segment.delete.delay.ms=3000".into(),
-        format!(
-            "log.retention.check.interval.ms={}",
-            [700, 5_000].choose(chance).expect("not empty")
-        ),
+        format!("log.retention.check.interval.ms={}", [700, 5_000].choose(rng).expect("not empty")),
         format!("log.flush.offset.checkpoint.interval.ms={checkpoints_ms}"),
         format!("transactional.id.expiration.ms={expiration_ms}"),
         "transaction.remove.expired.transaction.cleanup.interval.ms=5000".into(),
-        format!(
-            "metadata.log.max.record.bytes.between.snapshots={}",
-            chance.random_range(1..8) * 256
-        ),
+        format!("metadata.log.max.record.bytes.between.snapshots={}", rng.random_range(1..8) * 256),
     ];
     if shape.roles.len() > 1 {
         // Short, so that followers fall out of sync within a run, but long enough for a healthy one to fetch and sync twice.
-        let lag = Duration::from_secs(chance.random_range(2..6))
-            + 12 * (shape.latency_max + shape.work_max);
+        let lag =
+            Duration::from_secs(rng.random_range(2..6)) + 12 * (shape.latency_max + shape.work_max);
         settings.extend([
             format!("replica.lag.time.max.ms={}", lag.as_millis()),
-            format!("broker.session.timeout.ms={}", chance.random_range(4..8) * 1_000),
+            format!("broker.session.timeout.ms={}", rng.random_range(4..8) * 1_000),
             format!(
                 "leader.imbalance.check.interval.seconds={}",
-                [5, 300].choose(chance).expect("not empty")
+                [5, 300].choose(rng).expect("not empty")
             ),
         ]);
     }
     settings
 }
 
-fn writers(chance: &mut SmallRng, retention: Option<Duration>) -> Vec<WriterPlan> {
+fn writers(rng: &mut SmallRng, retention: Option<Duration>) -> Vec<WriterPlan> {
     let mut writer = |id, topic, promise| WriterPlan {
         id,
         topic,
         promise,
-        compression: *COMPRESSIONS.choose(chance).expect("not empty"),
-        burst: chance.random_range(1..8),
-        padding: chance.random_range(0..600),
+        compression: *COMPRESSIONS.choose(rng).expect("not empty"),
+        burst: rng.random_range(1..8),
+        padding: rng.random_range(0..600),
         retention: retention.filter(|_| topic == JOURNAL),
     };
     let mut writers = vec![
@@ -210,19 +202,19 @@ fn writers(chance: &mut SmallRng, retention: Option<Duration>) -> Vec<WriterPlan
         writer(4, SETTINGS, Promise::Once),
         writer(5, JOURNAL, Promise::Once),
     ];
-    writers.retain(|one| one.id == 0 || one.topic == JOURNAL || chance.random_bool(0.4));
+    writers.retain(|one| one.id == 0 || one.topic == JOURNAL || rng.random_bool(0.4));
     writers
 }
 
-fn blows(chance: &mut SmallRng, shape: &Shape, length: Duration) -> Vec<PlannedBlow> {
-    let kinds = draw_kinds(chance, shape.roles.len(), shape.log_dirs);
-    let mut blows = Vec::new();
-    let mut at = chance.random_range(Duration::ZERO..length / 3);
+fn faults(rng: &mut SmallRng, shape: &Shape, length: Duration) -> Vec<PlannedFault> {
+    let kinds = draw_kinds(rng, shape.roles.len(), shape.log_dirs);
+    let mut faults = Vec::new();
+    let mut at = rng.random_range(Duration::ZERO..length / 3);
     while at < length {
-        let kind = kinds.choose(chance).expect("not empty");
-        let (blow, victim) = (kind.draw(chance), chance.random_range(0..60));
-        blows.push(PlannedBlow { at, kind: kind.name, blow, victim });
-        at += chance.random_range(Duration::from_millis(200)..length / 2);
+        let kind = kinds.choose(rng).expect("not empty");
+        let (fault, victim) = (kind.draw(rng), rng.random_range(0..60));
+        faults.push(PlannedFault { at, kind: kind.name, fault, victim });
+        at += rng.random_range(Duration::from_millis(200)..length / 2);
     }
-    blows
+    faults
 }

@@ -27,7 +27,7 @@ use super::world::{CONTROLLER_PORT, PORT, World, host};
 
 /// The time limit for startup, for shutdown, and for the tasks of a dead process to end. They may wait for minutes for a slow disk, or
 /// for a response that never comes.
-const PATIENCE: Duration = Duration::from_secs(600);
+const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The longest time that a slow disk delays a piece of work. The work runs at once and waits afterwards, so the sum of its syncs would
 /// outlast the fault by minutes.
@@ -38,7 +38,7 @@ pub(super) const REST: Duration = Duration::from_secs(1);
 
 /// The way in which a process ends unexpectedly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Death {
+pub(super) enum Crash {
     /// SIGKILL: everything that was written survives.
     Killed,
     /// Only parts of the unsynced data survive.
@@ -86,7 +86,7 @@ impl Process {
     pub(super) async fn start(&mut self) -> bool {
         self.lives += 1;
         let disk = self.disk.this_life();
-        match timeout(PATIENCE, self.come_up()).await {
+        match timeout(TIMEOUT, self.boot()).await {
             Ok(Ok(node)) => {
                 self.running = Some(node);
                 self.world.note(Event::Struck(format!("{} serves", self.host)));
@@ -103,7 +103,7 @@ impl Process {
         false
     }
 
-    async fn come_up(&self) -> Result<Node, StartError> {
+    async fn boot(&self) -> Result<Node, StartError> {
         let network = &self.world.network;
         let endpoint = |listener: &str, port| Endpoint {
             listener: listener.into(),
@@ -143,9 +143,9 @@ impl Process {
     fn platform(&self) -> Platform {
         let disk = self.disk.this_life();
         let seed = self.seed(0);
-        let (asked, mut chance) = (disk.clone(), SmallRng::seed_from_u64(seed));
+        let (asked, mut rng) = (disk.clone(), SmallRng::seed_from_u64(seed));
         let slowest = u64::try_from(self.world.shape.work_max.as_micros()).expect("fits a u64");
-        let jitter = move || Duration::from_micros(chance.random_range(0..slowest));
+        let jitter = move || Duration::from_micros(rng.random_range(0..slowest));
         let jitter = parking_lot::Mutex::new(jitter);
         Platform {
             clock: Clock::simulated(self.world.date(), self.clock_error),
@@ -251,7 +251,7 @@ impl Process {
             }
             node.stop().await;
         };
-        if timeout(PATIENCE, end).await.is_err() {
+        if timeout(TIMEOUT, end).await.is_err() {
             self.world.broken(format!("{} hangs while it shuts down", self.host));
         }
         // The end of a process releases its file locks.
@@ -261,11 +261,11 @@ impl Process {
     }
 
     /// Ends the process at once.
-    pub(super) fn die(&mut self, death: Death) {
+    pub(super) fn die(&mut self, death: Crash) {
         let listeners = self.world.network.unplug(&self.host);
         match death {
-            Death::Killed => self.disk.kill(),
-            Death::PowerCut => {
+            Crash::Killed => self.disk.kill(),
+            Crash::PowerCut => {
                 self.disk.crash(self.seed(500));
                 self.world.note(Event::UnsyncedLost);
             }
@@ -283,7 +283,7 @@ impl Process {
     }
 
     /// Waits while the machine is down. If it is silent, the others only notice that when its session expires.
-    pub(super) async fn stay_away(&self, time: Duration, is_silent: bool) {
+    pub(super) async fn stay_down(&self, time: Duration, is_silent: bool) {
         let ways = if is_silent { Way::of(&self.host) } else { Vec::new() };
         self.world.network.trouble(&ways, Trouble::Silence);
         sleep(time).await;
@@ -291,7 +291,7 @@ impl Process {
     }
 
     /// Waits for the end of earlier processes, and checks that they have freed their memory.
-    pub(super) async fn bury(&mut self) {
+    pub(super) async fn reap(&mut self) {
         for (number, (end, broker)) in std::mem::take(&mut self.remains).into_iter().enumerate() {
             let life = number + 1;
             // Tasks that still wait for a response or for a disk end after their own timeouts.
@@ -300,9 +300,9 @@ impl Process {
                     sleep(REST).await;
                 }
             };
-            if timeout(PATIENCE, end).await.is_err() {
+            if timeout(TIMEOUT, end).await.is_err() {
                 self.world.broken(format!("process {life} of a broker never ends"));
-            } else if timeout(PATIENCE, forgotten).await.is_err() {
+            } else if timeout(TIMEOUT, forgotten).await.is_err() {
                 self.world.broken(format!("process {life} of a broker does not free its memory"));
             }
         }

@@ -5,13 +5,13 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::check::{Evidence, Violation};
-use super::crowd::{Crowd, Found, PATIENCE, READER, READER_OF_COPIES, groups};
 use super::fleet::Fleet;
 use super::history::{Event, Timed, trace};
-use super::nemesis::{Struck, rage};
+use super::nemesis::{FaultCounts, inject_faults};
 use super::plan::Plan;
+use super::workload::{Found, READER, READER_OF_COPIES, TIMEOUT, Workload, groups};
 use super::world::World;
-use super::{replication, trouble};
+use super::{panics, replication};
 
 /// The longest time that a broker can remain unaware of its successor, because of silent or slow links, or a disk that hangs.
 const TAKEOVER: Duration = Duration::from_secs(60);
@@ -26,14 +26,20 @@ pub struct Outcome {
     /// All events.
     pub events: Vec<Timed>,
     /// The faults that struck.
-    pub struck: Struck,
+    pub fault_counts: FaultCounts,
     /// The promises that were broken.
     pub violations: Vec<Violation>,
 }
 
 impl Outcome {
     fn unfinished(seed: u64) -> Self {
-        Self { seed, trace: 0, events: Vec::new(), struck: Struck::new(), violations: Vec::new() }
+        Self {
+            seed,
+            trace: 0,
+            events: Vec::new(),
+            fault_counts: FaultCounts::new(),
+            violations: Vec::new(),
+        }
     }
 }
 
@@ -50,7 +56,7 @@ pub enum Scale {
 
 /// Runs the simulation for a seed to completion. Blocks, and needs a thread of its own.
 pub fn run(seed: u64, scale: Scale) -> Outcome {
-    let (outcome, panics) = trouble::watched(|| {
+    let (outcome, panics) = panics::watched(|| {
         if scale == Scale::Replicas {
             return replication::run(seed);
         }
@@ -59,7 +65,7 @@ pub fn run(seed: u64, scale: Scale) -> Outcome {
             .start_paused(true)
             .build()
             .expect("the runtime starts");
-        runtime.block_on(live(seed, scale))
+        runtime.block_on(simulate(seed, scale))
     });
     let mut outcome = outcome.unwrap_or_else(|| Outcome::unfinished(seed));
     outcome
@@ -68,17 +74,17 @@ pub fn run(seed: u64, scale: Scale) -> Outcome {
     outcome
 }
 
-async fn live(seed: u64, scale: Scale) -> Outcome {
+async fn simulate(seed: u64, scale: Scale) -> Outcome {
     let plan = Plan::of(seed, scale == Scale::Cluster);
     let world = World::new(seed, plan.shape.clone());
     let version = plan.transaction_version;
     let settings = format!("transaction.version={version} {}", plan.settings.join(" "));
     world.note(Event::Struck(format!("{:?} with {settings}", plan.shape)));
-    let (mut struck, mut found) = (Struck::new(), Found::default());
+    let (mut fault_counts, mut found) = (FaultCounts::new(), Found::default());
     tokio::select! {
         biased;
         () = world.durability.watch(&world) => {}
-        () = live_to_the_end(&world, &plan, &mut struck, &mut found) => {}
+        () = run_to_the_end(&world, &plan, &mut fault_counts, &mut found) => {}
     }
 
     let events = world.history.events();
@@ -94,20 +100,25 @@ async fn live(seed: u64, scale: Scale) -> Outcome {
         takeover: if scale == Scale::Cluster { TAKEOVER } else { Duration::ZERO },
     };
     let violations = evidence.violations();
-    Outcome { seed, trace: trace(&events), events, struck, violations }
+    Outcome { seed, trace: trace(&events), events, fault_counts, violations }
 }
 
-async fn live_to_the_end(world: &World, plan: &Plan, struck: &mut Struck, found: &mut Found) {
+async fn run_to_the_end(
+    world: &World,
+    plan: &Plan,
+    fault_counts: &mut FaultCounts,
+    found: &mut Found,
+) {
     let mut fleet = Fleet::new(world, &plan.settings);
     if fleet.start().await {
-        let crowd = Crowd::begin(world, plan).await;
-        *struck = rage(world, &mut fleet, plan).await;
+        let workload = Workload::begin(world, plan).await;
+        *fault_counts = inject_faults(world, &mut fleet, plan).await;
         tokio::select! {
             biased;
-            logs = crowd.finish(world, plan.is_long) => *found = logs,
-            () = fleet.attend(Instant::now() + 10 * PATIENCE) => world.broken("the run does not end"),
+            logs = workload.finish(world, plan.is_long) => *found = logs,
+            () = fleet.supervise(Instant::now() + 10 * TIMEOUT) => world.broken("the run does not end"),
         }
     }
     fleet.stop().await;
-    fleet.bury().await;
+    fleet.reap().await;
 }

@@ -19,13 +19,13 @@ const NAME: &str = "seesaw";
 const ID: u32 = 95;
 
 /// The time for which the brokers are separated. The follower has left the ISR by then.
-pub(super) const LASTS: Duration = Duration::from_secs(10);
+pub(super) const DURATION: Duration = Duration::from_secs(10);
 
 /// Moves the leadership back and forth between two brokers. Gives up if other faults get in the way.
 pub(super) async fn swing(world: World, pair: [NodeId; 2], turns: u32) {
     let [one, other] = pair.map(host);
     let ways = [Way::to_port(&one, &other, PORT), Way::to_port(&other, &one, PORT)];
-    let until = Instant::now() + LASTS;
+    let until = Instant::now() + DURATION;
     world.network.trouble(&ways, Trouble::Silence);
     let _ = timeout_at(until, take_turns(&world, pair, turns)).await;
     sleep_until(until).await;

@@ -67,20 +67,20 @@ impl Shape {
     }
 
     /// Draws a cluster. Three nodes with both roles are the most common, and the cheapest.
-    pub(super) fn draw(chance: &mut SmallRng) -> Self {
+    pub(super) fn draw(rng: &mut SmallRng) -> Self {
         use Role::{Both, Broker, Controller};
-        let roles = match chance.random_range(0..10) {
+        let roles = match rng.random_range(0..10) {
             0..6 => vec![Both; 3],
             6 => vec![Both, Both, Both, Broker],
             7 => vec![Controller, Both, Both, Broker],
             8 => vec![Controller, Broker, Broker, Broker],
             _ => vec![Both; 5],
         };
-        let log_dirs = *[1, 1, 2, 3].choose(chance).expect("not empty");
-        let in_sync_min = *[1, 2, 2, 2, 3].choose(chance).expect("not empty");
-        let mut time = |slow: &[u64]| match chance.random_bool(0.5) {
+        let log_dirs = *[1, 1, 2, 3].choose(rng).expect("not empty");
+        let in_sync_min = *[1, 2, 2, 2, 3].choose(rng).expect("not empty");
+        let mut time = |slow: &[u64]| match rng.random_bool(0.5) {
             true => FAST,
-            false => Duration::from_millis(*slow.choose(chance).expect("not empty")),
+            false => Duration::from_millis(*slow.choose(rng).expect("not empty")),
         };
         let (latency_max, work_max) = (time(&[20, 100]), time(&[15, 60]));
         Self { roles, log_dirs, in_sync_min, latency_max, work_max }

@@ -61,7 +61,7 @@ const CLIENT: &str = "client/src";
 const CLIENTS_PLATFORM: &str = "client/src/platform";
 
 /// Things that the client must take from its platform, so that a simulation can replace them.
-const OF_THE_PLATFORM: &[(&str, &str)] = &[
+const PLATFORM_ONLY: &[(&str, &str)] = &[
     ("SystemTime", "the date comes from the platform"),
     ("std::time::Instant", "tokio's clock can be paused"),
     ("rand", "randomness comes from the platform"),
@@ -90,7 +90,7 @@ fn undetermined(source: &Source) -> Vec<Finding> {
         findings.push(Finding { path: source.path.clone(), line, what });
     };
     for (line, text) in source.lines() {
-        for (word, why) in OF_THE_PLATFORM.iter().filter(|(word, _)| has_word(text, word)) {
+        for (word, why) in PLATFORM_ONLY.iter().filter(|(word, _)| has_word(text, word)) {
             find(line, format!("the client must not use `{word}`: {why}"));
         }
     }
@@ -208,36 +208,43 @@ fn is_walked(line: &str, name: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn whats(path: &str, text: &str) -> usize {
+    fn count_findings(path: &str, text: &str) -> usize {
         findings(&[Source::new(path, text)]).len()
     }
 
     #[test]
     fn clocks_are_allowed_only_in_the_shell() {
-        assert_eq!(whats("broker/src/group/x.rs", "let a = Instant::now();"), 1);
-        assert_eq!(whats("broker/src/net/x.rs", "let a = Instant::now();"), 0);
-        assert_eq!(whats("broker/src/group/x.rs", "// Instant::now()\nlet random = 1;"), 0);
+        assert_eq!(count_findings("broker/src/group/x.rs", "let a = Instant::now();"), 1);
+        assert_eq!(count_findings("broker/src/net/x.rs", "let a = Instant::now();"), 0);
+        assert_eq!(
+            count_findings("broker/src/group/x.rs", "// Instant::now()\nlet random = 1;"),
+            0
+        );
     }
 
     #[test]
     fn the_client_gets_time_and_randomness_only_from_its_platform() {
-        assert_eq!(whats("client/src/retry.rs", "let chance = rand::rng();"), 1);
-        assert_eq!(whats("client/src/platform/chance.rs", "let chance = rand::rng();"), 0);
-        assert_eq!(whats("client/cli/src/lines.rs", "let chance = rand::rng();"), 0);
-        assert_eq!(whats("client/src/a.rs", "tokio::select! {\n biased;\n a = b => {}\n}"), 0);
-        assert_eq!(whats("client/src/a.rs", "tokio::select! {\n a = b => {}\n}"), 1);
+        assert_eq!(count_findings("client/src/retry.rs", "let chance = rand::rng();"), 1);
+        assert_eq!(count_findings("client/src/platform/chance.rs", "let chance = rand::rng();"), 0);
+        assert_eq!(count_findings("client/cli/src/lines.rs", "let chance = rand::rng();"), 0);
+        assert_eq!(
+            count_findings("client/src/a.rs", "tokio::select! {\n biased;\n a = b => {}\n}"),
+            0
+        );
+        assert_eq!(count_findings("client/src/a.rs", "tokio::select! {\n a = b => {}\n}"), 1);
     }
 
     #[test]
     fn only_the_disk_module_may_access_files() {
-        assert_eq!(whats("storage/src/disk/os.rs", "use std::fs;"), 0);
-        assert_eq!(whats("storage/src/log/append.rs", "use std::fs;"), 1);
+        assert_eq!(count_findings("storage/src/disk/os.rs", "use std::fs;"), 0);
+        assert_eq!(count_findings("storage/src/log/append.rs", "use std::fs;"), 1);
     }
 
     #[test]
     fn iterating_over_a_hash_map_is_reported_but_lookups_are_not() {
         let declared = "struct A { members: HashMap<u8, u8>, sorted: BTreeMap<u8, u8> }\n";
-        let walk = |line: &str| whats("broker/src/group/x.rs", &format!("{declared}{line}"));
+        let walk =
+            |line: &str| count_findings("broker/src/group/x.rs", &format!("{declared}{line}"));
         assert_eq!(walk("for (a, b) in &self.members {"), 1);
         assert_eq!(walk("self.members.values().count()"), 1);
         assert_eq!(walk("self.members.get(&1)"), 0);
@@ -248,8 +255,15 @@ mod tests {
     #[test]
     fn only_listed_crates_may_be_used_in_the_rings() {
         for name in ["client", "cli", "tokio", "rand", "tokio_rustls"] {
-            assert_eq!(whats("broker/src/auth/x.rs", &format!("use {name}::x;")), 1, "{name}");
+            assert_eq!(
+                count_findings("broker/src/auth/x.rs", &format!("use {name}::x;")),
+                1,
+                "{name}"
+            );
         }
-        assert_eq!(whats("broker/src/auth/x.rs", "use protocol::sasl; let client = 1;"), 0);
+        assert_eq!(
+            count_findings("broker/src/auth/x.rs", "use protocol::sasl; let client = 1;"),
+            0
+        );
     }
 }

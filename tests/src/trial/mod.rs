@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use crate::peers::Endurance;
 use crate::process::lab::{Host, Lab};
-use crate::process::{Child, Properties, Said, wait};
+use crate::process::{Child, CmdOutput, Properties, wait};
 
 /// The session timeout of brokers, after which another broker takes over their partitions.
 pub const SESSION: Duration = Duration::from_secs(3);
@@ -37,7 +37,7 @@ pub struct Trial {
 }
 
 /// Settings with which silent brokers are noticed within [`SESSION`].
-pub fn impatient(_: Host, properties: &mut Properties) {
+pub fn short_timeouts(_: Host, properties: &mut Properties) {
     let session = SESSION.as_millis().to_string();
     properties
         .set("broker.session.timeout.ms", &session)
@@ -49,7 +49,7 @@ pub fn impatient(_: Host, properties: &mut Properties) {
 impl Trial {
     /// Starts three brokers and the clients. Prints that the test is skipped and returns `None` if this machine does not allow it.
     pub fn begin(test: &str) -> Option<Self> {
-        Self::begin_with(test, impatient)
+        Self::begin_with(test, short_timeouts)
     }
 
     /// Like [`Trial::begin`], with other settings.
@@ -57,7 +57,7 @@ impl Trial {
         let lab = Lab::start_or_skip(3, test, change)?;
         let mut endurance = Endurance::on(lab.bootstrap(), TOPIC).expect("the client");
         let rows = "1:2:3,1:3:2,1:2:3";
-        let created = lab.said(&["topic", "create", TOPIC, "--replica-assignment", rows]);
+        let created = lab.run_cli(&["topic", "create", TOPIC, "--replica-assignment", rows]);
         assert_eq!(created.code, Some(0), "{created:?}");
         endurance = endurance.under_power_cuts();
         let shipping = lab.clients.run(|| endurance.ship()).expect("the client starts");
@@ -88,16 +88,16 @@ impl Trial {
     /// Waits until every broker reports that the cluster is healthy. Returns how long it took.
     pub fn await_health(&self) -> Duration {
         let began = wait::now();
-        let ask = || -> Vec<Said> {
+        let ask = || -> Vec<CmdOutput> {
             let hosts = self.lab.machines.iter().map(|machine| machine.host);
-            hosts.map(|host| self.lab.said_by(host, &["cluster", "health"])).collect()
+            hosts.map(|host| self.lab.run_cli_via(host, &["cluster", "health"])).collect()
         };
-        let is_well = || ask().iter().all(|said| said.code == Some(0)).then_some(());
+        let is_well = || ask().iter().all(|output| output.code == Some(0)).then_some(());
         wait::until("every broker to report a healthy cluster", HEALED_MAX, is_well)
             .unwrap_or_else(|late| {
-                let said: BTreeSet<String> =
+                let output: BTreeSet<String> =
                     ask().into_iter().map(|one| one.out + &one.err).collect();
-                panic!("{late}: {}", said.into_iter().collect::<Vec<_>>().join("\n"))
+                panic!("{late}: {}", output.into_iter().collect::<Vec<_>>().join("\n"))
             });
         began.elapsed()
     }

@@ -18,7 +18,7 @@ const LENGTHS_MS: std::ops::Range<u64> = 100..6_000;
 
 /// A fault of a machine, which ends with the step.
 #[derive(Clone, Copy, Debug)]
-enum Mishap {
+enum Fault {
     Nothing,
     Killed,
     Frozen,
@@ -28,47 +28,47 @@ enum Mishap {
     NarrowLink,
 }
 
-const MISHAPS: [Mishap; 7] = [
-    Mishap::Nothing,
-    Mishap::Killed,
-    Mishap::Frozen,
-    Mishap::WithoutPower,
-    Mishap::FullDisk,
-    Mishap::HangingDisk,
-    Mishap::NarrowLink,
+const FAULTS: [Fault; 7] = [
+    Fault::Nothing,
+    Fault::Killed,
+    Fault::Frozen,
+    Fault::WithoutPower,
+    Fault::FullDisk,
+    Fault::HangingDisk,
+    Fault::NarrowLink,
 ];
 
 /// A random sequence of faults.
 #[derive(Debug)]
 pub struct Walk {
-    dice: StdRng,
+    rng: StdRng,
 }
 
 impl Walk {
     /// Creates a walk. The same seed gives the same steps.
     pub fn new(seed: u64) -> Self {
-        Self { dice: StdRng::seed_from_u64(seed) }
+        Self { rng: StdRng::seed_from_u64(seed) }
     }
 
     /// Takes the next step, and prints what it does.
     pub fn step(&mut self, lab: &mut Lab) {
         let hosts: Vec<Host> = lab.machines.iter().map(|machine| machine.host).collect();
         let cut = self.cut(&hosts);
-        let mishap = *MISHAPS.choose(&mut self.dice).expect("the list is not empty");
+        let fault = *FAULTS.choose(&mut self.rng).expect("the list is not empty");
         // One time in five, all machines are affected.
-        let victims = match self.dice.random_ratio(1, 5) {
+        let victims = match self.rng.random_ratio(1, 5) {
             true => hosts,
-            false => vec![*hosts.choose(&mut self.dice).expect("the list is not empty")],
+            false => vec![*hosts.choose(&mut self.rng).expect("the list is not empty")],
         };
-        let length = Duration::from_millis(self.dice.random_range(LENGTHS_MS));
-        println!("{mishap:?} {victims:?} for {length:?}, cut {cut:?}");
+        let length = Duration::from_millis(self.rng.random_range(LENGTHS_MS));
+        println!("{fault:?} {victims:?} for {length:?}, cut {cut:?}");
         lab.network.cut(cut).expect("cut the network");
         for victim in &victims {
-            begin(mishap, *victim, lab);
+            begin(fault, *victim, lab);
         }
         wait::pause(length);
         for victim in &victims {
-            end(mishap, *victim, lab);
+            end(fault, *victim, lab);
         }
     }
 
@@ -79,14 +79,14 @@ impl Walk {
 
     /// Chooses the directions to cut: none, one host from all others or from clients, or random ones.
     fn cut(&mut self, hosts: &[Host]) -> BTreeSet<Way> {
-        let one = [*hosts.choose(&mut self.dice).expect("the list is not empty")];
+        let one = [*hosts.choose(&mut self.rng).expect("the list is not empty")];
         let all = between(hosts, hosts);
-        match self.dice.random_range(0..6) {
+        match self.rng.random_range(0..6) {
             0 | 1 => BTreeSet::new(),
             2 => between(&one, hosts),
             3 => between(&one, &[CLIENTS]),
             4 => between(&one, hosts).into_iter().filter(|(from, _)| one[0] == *from).collect(),
-            _ => all.into_iter().filter(|_| self.dice.random_ratio(1, 3)).collect(),
+            _ => all.into_iter().filter(|_| self.rng.random_ratio(1, 3)).collect(),
         }
     }
 }
@@ -95,41 +95,41 @@ fn machine(lab: &mut Lab, Host(id): Host) -> &mut Machine {
     &mut lab.machines[usize::from(id) - 1]
 }
 
-fn begin(mishap: Mishap, victim: Host, lab: &mut Lab) {
-    let begun = match mishap {
-        Mishap::Nothing => Ok(()),
-        Mishap::Killed => machine(lab, victim).kill(),
-        Mishap::Frozen => {
+fn begin(fault: Fault, victim: Host, lab: &mut Lab) {
+    let begun = match fault {
+        Fault::Nothing => Ok(()),
+        Fault::Killed => machine(lab, victim).kill(),
+        Fault::Frozen => {
             machine(lab, victim).freeze();
             Ok(())
         }
-        Mishap::WithoutPower => {
+        Fault::WithoutPower => {
             let Lab { machines, network, .. } = lab;
             machines[usize::from(victim.0) - 1].cut_power(network)
         }
-        Mishap::FullDisk => machine(lab, victim).disk.fill(0),
-        Mishap::HangingDisk => machine(lab, victim).disk.hang(),
-        Mishap::NarrowLink => lab.network.narrow(victim, Some(500)),
+        Fault::FullDisk => machine(lab, victim).disk.fill(0),
+        Fault::HangingDisk => machine(lab, victim).disk.hang(),
+        Fault::NarrowLink => lab.network.narrow(victim, Some(500)),
     };
-    begun.unwrap_or_else(|error| panic!("{mishap:?} {victim:?}: {error:#}"));
+    begun.unwrap_or_else(|error| panic!("{fault:?} {victim:?}: {error:#}"));
 }
 
-fn end(mishap: Mishap, victim: Host, lab: &mut Lab) {
-    let ended = match mishap {
-        Mishap::Nothing => Ok(()),
-        Mishap::Killed => machine(lab, victim).restart_alone(),
-        Mishap::Frozen => {
+fn end(fault: Fault, victim: Host, lab: &mut Lab) {
+    let ended = match fault {
+        Fault::Nothing => Ok(()),
+        Fault::Killed => machine(lab, victim).restart_alone(),
+        Fault::Frozen => {
             machine(lab, victim).thaw();
             Ok(())
         }
-        Mishap::WithoutPower => {
+        Fault::WithoutPower => {
             let Lab { machines, network, .. } = lab;
             let machine = &mut machines[usize::from(victim.0) - 1];
             machine.power_on(network).and_then(|()| machine.restart_alone())
         }
-        Mishap::FullDisk => machine(lab, victim).disk.make_room(),
-        Mishap::HangingDisk => machine(lab, victim).disk.go_on(),
-        Mishap::NarrowLink => lab.network.narrow(victim, None),
+        Fault::FullDisk => machine(lab, victim).disk.make_room(),
+        Fault::HangingDisk => machine(lab, victim).disk.go_on(),
+        Fault::NarrowLink => lab.network.narrow(victim, None),
     };
-    ended.unwrap_or_else(|error| panic!("after {mishap:?} {victim:?}: {error:#}"));
+    ended.unwrap_or_else(|error| panic!("after {fault:?} {victim:?}: {error:#}"));
 }

@@ -4,10 +4,10 @@ use sapwood_tests::peers::Endurance;
 use sapwood_tests::process::{Cluster, wait};
 use std::time::Duration;
 
-use super::impatient;
+use super::short_timeouts;
 
 /// The most records that `endurance.py` has in flight.
-const UNDER_WAY_MAX: usize = 500;
+const IN_FLIGHT_MAX: usize = 500;
 
 /// Several times the session timeout of brokers.
 const OUTAGE: Duration = Duration::from_secs(12);
@@ -16,7 +16,7 @@ const OUTAGE: Duration = Duration::from_secs(12);
 /// had 58,644 copies of 3,848 records.
 #[test]
 fn retries_are_not_appended_while_most_replicas_are_down() {
-    let mut cluster = Cluster::start_with(3, impatient).expect("three brokers");
+    let mut cluster = Cluster::start_with(3, short_timeouts).expect("three brokers");
     let endurance = Endurance::on(cluster.bootstrap(), "copies").expect("the client");
     let endurance = endurance.with(vec!["enable.idempotence=false".to_owned()]);
     endurance.run("create").expect("the topic");
@@ -33,9 +33,9 @@ fn retries_are_not_appended_while_most_replicas_are_down() {
     endurance.await_more(1_000, &mut shipping).expect("all brokers serve");
     endurance.finish(&mut shipping).expect("the client saw no faults");
     let told = endurance.run("copies").expect("no acknowledged record is lost");
-    println!("{told}{}", survivor.child().last_words());
+    println!("{told}{}", survivor.child().output_tail());
     let again = told.split_whitespace().skip_while(|word| *word != "again").nth(1);
     let again: usize = again.and_then(|count| count.parse().ok()).expect("a count");
     // Records in flight when the brokers died may have been appended, with the response lost.
-    assert!(again <= UNDER_WAY_MAX, "{told}");
+    assert!(again <= IN_FLIGHT_MAX, "{told}");
 }

@@ -8,7 +8,7 @@ use sapwood_tests::process::{Cluster, Sapwood, signal, wait};
 use sapwood_tests::raw_client::{RawClient, one_record};
 use std::time::Duration;
 
-use super::{impatient, said};
+use super::{run_cli, short_timeouts};
 
 const LIMIT: Duration = Duration::from_secs(30);
 const TIMED_OUT: i16 = 7;
@@ -54,9 +54,9 @@ fn write(leader: &Sapwood, count: usize) {
 /// Previously, the response was sent as soon as the leader had deleted the records, and the next leader still had them.
 #[test]
 fn deleted_records_do_not_reappear_with_a_new_leader() {
-    let mut cluster = Cluster::start_with(3, impatient).expect("three brokers");
+    let mut cluster = Cluster::start_with(3, short_timeouts).expect("three brokers");
     let words = ["topic", "create", "deleted", "--replica-assignment", "1:2:3"];
-    assert_eq!(said(&cluster, &words).code, Some(0));
+    assert_eq!(run_cli(&cluster, &words).code, Some(0));
     write(&cluster.brokers[0], 20);
     for before in [5, 10, 15] {
         let leads = |broker: &Sapwood| start(broker).is_some();
@@ -76,7 +76,7 @@ fn deleted_records_do_not_reappear_with_a_new_leader() {
 
 #[test]
 fn a_deletion_waits_for_a_silent_replica_until_it_leaves_the_isr() {
-    let cluster = Cluster::start_with(3, impatient).expect("three brokers");
+    let cluster = Cluster::start_with(3, short_timeouts).expect("three brokers");
     let words = [
         "topic",
         "create",
@@ -86,7 +86,7 @@ fn a_deletion_waits_for_a_silent_replica_until_it_leaves_the_isr() {
         "-c",
         "min.insync.replicas=1",
     ];
-    assert_eq!(said(&cluster, &words).code, Some(0));
+    assert_eq!(run_cli(&cluster, &words).code, Some(0));
     write(&cluster.brokers[0], 10);
     let follower = cluster.brokers[1].pid();
     signal::freeze(follower);
@@ -100,7 +100,7 @@ fn a_deletion_waits_for_a_silent_replica_until_it_leaves_the_isr() {
 /// Below `min.insync.replicas`, a replica that leaves the ISR may still be elected, and would bring the records back.
 #[test]
 fn a_deletion_is_not_confirmed_while_an_eligible_replica_has_the_records() {
-    let mut cluster = Cluster::start_with(3, impatient).expect("three brokers");
+    let mut cluster = Cluster::start_with(3, short_timeouts).expect("three brokers");
     let words = [
         "topic",
         "create",
@@ -110,7 +110,7 @@ fn a_deletion_is_not_confirmed_while_an_eligible_replica_has_the_records() {
         "-c",
         "min.insync.replicas=2",
     ];
-    assert_eq!(said(&cluster, &words).code, Some(0));
+    assert_eq!(run_cli(&cluster, &words).code, Some(0));
     write(&cluster.brokers[0], 10);
     cluster.brokers[1].stop().expect("a clean shutdown");
     assert_eq!(delete(&cluster.brokers[0], 5, 3_000), (TIMED_OUT, -1));

@@ -15,9 +15,9 @@ const COULD_NOT_START: i32 = 1;
 fn refuses(broker: &mut Sapwood) -> String {
     broker.restart_alone().expect("sapwood starts");
     let status = broker.child().wait(LIMIT).expect("sapwood exits by itself");
-    let said = broker.child().last_words();
-    assert_eq!(status.code(), Some(COULD_NOT_START), "the broker must not start: {said}");
-    said
+    let output = broker.child().output_tail();
+    assert_eq!(status.code(), Some(COULD_NOT_START), "the broker must not start: {output}");
+    output
 }
 
 pub(super) fn copy(from: &Path, to: &Path) {
@@ -45,9 +45,9 @@ fn a_node_restored_from_an_old_backup_refuses_to_start_until_its_disk_is_empty()
         cluster.brokers[number].stop().expect("a clean shutdown");
         fs::remove_dir_all(&dir).expect("remove the disk's data");
         copy(&backup, &dir);
-        let said = refuses(&mut cluster.brokers[number]);
-        assert!(said.contains("this disk is out of date"), "{said}");
-        assert!(said.contains("Start this node with an empty disk"), "{said}");
+        let output = refuses(&mut cluster.brokers[number]);
+        assert!(output.contains("this disk is out of date"), "{output}");
+        assert!(output.contains("Start this node with an empty disk"), "{output}");
 
         fs::remove_dir_all(&dir).expect("remove the disk's data");
         cluster.brokers[number].restart().expect("the broker restarts");
@@ -58,7 +58,7 @@ fn a_node_restored_from_an_old_backup_refuses_to_start_until_its_disk_is_empty()
 }
 
 /// Three stopped brokers, each of which has run as a cluster of its own.
-fn strangers(home: &Path) -> Vec<Sapwood> {
+fn separate_clusters(home: &Path) -> Vec<Sapwood> {
     let start = |id: usize| {
         let home = home.join(id.to_string());
         fs::create_dir(&home).expect("a folder");
@@ -95,7 +95,7 @@ fn naming(brokers: &[Sapwood], with_numbers: bool) -> (&'static str, String) {
 fn brokers_of_separate_clusters_refuse_to_form_one() {
     for with_numbers in [true, false] {
         let home = tempfile::tempdir().expect("a directory");
-        let mut brokers = strangers(home.path());
+        let mut brokers = separate_clusters(home.path());
         let (key, all) = naming(&brokers, with_numbers);
         std::thread::scope(|scope| {
             for broker in &mut brokers {
@@ -104,8 +104,8 @@ fn brokers_of_separate_clusters_refuse_to_form_one() {
                     broker.configure(|properties| {
                         properties.set("controller.quorum.bootstrap.servers", "").set(key, all);
                     });
-                    let said = refuses(broker);
-                    assert!(said.contains("INCONSISTENT_CLUSTER_ID"), "{said}");
+                    let output = refuses(broker);
+                    assert!(output.contains("INCONSISTENT_CLUSTER_ID"), "{output}");
                 });
             }
         });
@@ -116,7 +116,7 @@ fn brokers_of_separate_clusters_refuse_to_form_one() {
 #[test]
 fn a_single_broker_can_be_joined_only_by_empty_ones() {
     let home = tempfile::tempdir().expect("a directory");
-    let mut brokers = strangers(home.path());
+    let mut brokers = separate_clusters(home.path());
     let (key, all) = naming(&brokers, true);
     for broker in &mut brokers {
         broker.configure(|properties| {
@@ -125,8 +125,8 @@ fn a_single_broker_can_be_joined_only_by_empty_ones() {
     }
     brokers[0].restart().expect("the broker restarts alone");
     for broker in &mut brokers[1..] {
-        let said = refuses(broker);
-        assert!(said.contains("belongs to cluster"), "{said}");
+        let output = refuses(broker);
+        assert!(output.contains("belongs to cluster"), "{output}");
         fs::remove_dir_all(broker.properties().log_dir()).expect("remove the disk's data");
     }
     for broker in &mut brokers[1..] {
@@ -134,8 +134,12 @@ fn a_single_broker_can_be_joined_only_by_empty_ones() {
     }
     let servers = brokers[0].address().to_string();
     let votes = || {
-        let told =
-            sapwood_tests::process::Said::by_sapwood(&["cluster", "quorum", "--brokers", &servers]);
+        let told = sapwood_tests::process::CmdOutput::by_sapwood(&[
+            "cluster",
+            "quorum",
+            "--brokers",
+            &servers,
+        ]);
         (told.expect("sapwood runs").out.matches("voter").count() >= 2).then_some(())
     };
     wait::until("three controllers to vote", LIMIT, votes).expect("in time");

@@ -17,7 +17,7 @@ use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::{BrokerId, FetchRequest, ProduceResponse, TopicName};
 use rand::{RngExt, SeedableRng};
 use sapwood_tests::peers::Endurance;
-use sapwood_tests::process::{Cluster, Properties, Said, signal, wait};
+use sapwood_tests::process::{Cluster, CmdOutput, Properties, signal, wait};
 use sapwood_tests::raw_client::{RawClient, one_record};
 use std::fs;
 use std::os::unix::fs::FileExt;
@@ -27,7 +27,7 @@ use std::time::Duration;
 const KILLS: u32 = 20;
 const STOPS: u32 = 9;
 /// Half the client's socket timeout: a response that never comes must fail the test, not count as a pause.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[test]
 fn no_record_is_lost_duplicated_or_reordered_while_brokers_are_killed_and_restarted() {
@@ -35,11 +35,11 @@ fn no_record_is_lost_duplicated_or_reordered_while_brokers_are_killed_and_restar
     let endurance = Endurance::on(cluster.bootstrap(), "cluster").expect("the client");
     endurance.run("create").expect("the topic");
     let mut shipping = endurance.ship().expect("the client starts");
-    let mut dice = rand::rngs::StdRng::seed_from_u64(3);
+    let mut rng = rand::rngs::StdRng::seed_from_u64(3);
     let mut slowest = [Duration::ZERO; 2];
     for turn in 0..KILLS + STOPS {
         endurance.await_more(100, &mut shipping).expect("records are acknowledged");
-        let victim = &mut cluster.brokers[dice.random_range(0..3)];
+        let victim = &mut cluster.brokers[rng.random_range(0..3)];
         let is_killed = turn < KILLS;
         match is_killed {
             true => victim.kill(),
@@ -47,11 +47,11 @@ fn no_record_is_lost_duplicated_or_reordered_while_brokers_are_killed_and_restar
         }
         let dead = wait::now();
         // More records than were in flight when the broker died.
-        endurance.await_more_within(PATIENCE, 50, &mut shipping).expect("the other brokers serve");
+        endurance.await_more_within(TIMEOUT, 50, &mut shipping).expect("the other brokers serve");
         let pause = &mut slowest[usize::from(is_killed)];
         *pause = dead.elapsed().max(*pause);
         victim.restart().expect("the broker restarts");
-        wait::pause(Duration::from_millis(dice.random_range(0..1_000)));
+        wait::pause(Duration::from_millis(rng.random_range(0..1_000)));
     }
     println!("the longest pause was {:?} after a kill, {:?} after a stop", slowest[1], slowest[0]);
     endurance.run("commits").expect("no acknowledged commit is lost");
@@ -81,7 +81,7 @@ fn three_brokers_killed_at_once_lose_nothing() {
 
 /// The numbers of voters and observers in the controller quorum.
 fn quorum(cluster: &Cluster) -> (usize, usize) {
-    let table = said(cluster, &["cluster", "quorum"]).out;
+    let table = run_cli(cluster, &["cluster", "quorum"]).out;
     let role = |line: &str| line.split_whitespace().nth(1).map(str::to_owned);
     let roles: Vec<String> =
         table.lines().skip_while(|line| !line.starts_with("NODE")).filter_map(role).collect();
@@ -102,7 +102,7 @@ fn a_single_broker_grows_into_a_cluster_that_survives_its_loss() {
     }
     let votes = || (quorum(&cluster) == (3, 1)).then_some(());
     wait::until("three controllers to vote", Duration::from_secs(30), votes)
-        .unwrap_or_else(|late| panic!("{late:?}, {:?}", said(&cluster, &["cluster", "quorum"])));
+        .unwrap_or_else(|late| panic!("{late:?}, {:?}", run_cli(&cluster, &["cluster", "quorum"])));
     succeeds_in_time(&cluster, &["topic", "alter", "grows", "--replicas", "3"]);
     succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", "1"]);
     // The clients know only the first broker until they refresh their metadata.
@@ -115,31 +115,31 @@ fn a_single_broker_grows_into_a_cluster_that_survives_its_loss() {
 }
 
 /// Runs `sapwood` with these arguments against this cluster, and returns its output.
-fn said(cluster: &Cluster, words: &[&str]) -> Said {
+fn run_cli(cluster: &Cluster, words: &[&str]) -> CmdOutput {
     let servers = cluster.bootstrap();
-    Said::by_sapwood(&[words, &["--brokers", &servers]].concat()).expect("the command runs")
+    CmdOutput::by_sapwood(&[words, &["--brokers", &servers]].concat()).expect("the command runs")
 }
 
 /// Repeats a command until it succeeds, like a script for rolling restarts.
 fn succeeds_in_time(cluster: &Cluster, words: &[&str]) {
-    let ends_well = || (said(cluster, words).code == Some(0)).then_some(());
+    let ends_well = || (run_cli(cluster, words).code == Some(0)).then_some(());
     wait::until("the command to succeed", Duration::from_secs(30), ends_well)
-        .unwrap_or_else(|late| panic!("{words:?}: {late:?}, {:?}", said(cluster, words)));
+        .unwrap_or_else(|late| panic!("{words:?}: {late:?}, {:?}", run_cli(cluster, words)));
 }
 
 #[test]
 fn a_health_check_tells_whether_a_broker_can_be_stopped() {
     let mut cluster = Cluster::start(3).expect("three brokers");
-    let created = said(&cluster, &["topic", "create", "orders", "-p", "3"]);
+    let created = run_cli(&cluster, &["topic", "create", "orders", "-p", "3"]);
     assert_eq!(created.code, Some(0), "{created:?}");
     succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", "1"]);
     cluster.brokers[2].kill();
-    let refused = || said(&cluster, &["cluster", "health", "--can-stop", "1"]);
+    let refused = || run_cli(&cluster, &["cluster", "health", "--can-stop", "1"]);
     assert_ne!(refused().code, Some(0), "another broker is already down");
     let is_explained = || refused().out.contains("1 of 3 voters would remain").then_some(());
     wait::until("the silence to be noticed", Duration::from_secs(30), is_explained)
         .unwrap_or_else(|late| panic!("{late:?}, {:?}", refused()));
-    let unknown = said(&cluster, &["cluster", "health", "--can-stop", "9"]);
+    let unknown = run_cli(&cluster, &["cluster", "health", "--can-stop", "9"]);
     assert!(unknown.out.contains("broker 9 is not running"), "{unknown:?}");
     cluster.brokers[2].restart().expect("the broker comes back");
     succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", "1"]);
@@ -150,13 +150,13 @@ fn a_cluster_with_dedicated_controllers_survives_the_loss_of_one() {
     let mut cluster = Cluster::with_controllers(3).expect("six nodes");
     assert_eq!(quorum(&cluster), (3, 3));
     let controller = &cluster.controllers_at()[1];
-    let asked = |words: &[&str]| Said::by_sapwood(&[words, &[controller]].concat());
+    let asked = |words: &[&str]| CmdOutput::by_sapwood(&[words, &[controller]].concat());
     let told = asked(&["cluster", "quorum", "--bootstrap-controller"]).expect("sapwood runs");
     assert!(told.out.contains("102  ") && told.out.contains("observer"), "{told:?}");
     let told = asked(&["topic", "create", "apart", "--brokers"]).expect("sapwood runs");
     assert!(told.err.contains("is a controller, not a broker"), "{told:?}");
     let endurance = Endurance::on(cluster.bootstrap(), "apart").expect("the client");
-    let created = said(&cluster, &["topic", "create", "apart", "-p", "3", "-r", "3"]);
+    let created = run_cli(&cluster, &["topic", "create", "apart", "-p", "3", "-r", "3"]);
     assert_eq!(created.code, Some(0), "{created:?}");
     let mut shipping = endurance.ship().expect("the client starts");
     endurance.await_more(300, &mut shipping).expect("records are acknowledged");
@@ -173,13 +173,13 @@ fn a_cluster_with_dedicated_controllers_survives_the_loss_of_one() {
 fn a_broker_can_be_drained_forgotten_and_added_again() {
     let mut cluster = Cluster::start(3).expect("three brokers");
     let does = |cluster: &Cluster, words: &str| {
-        let said = said(cluster, &words.split(' ').collect::<Vec<_>>());
-        assert_eq!(said.code, Some(0), "{words}: {said:?}");
-        said.out
+        let output = run_cli(cluster, &words.split(' ').collect::<Vec<_>>());
+        assert_eq!(output.code, Some(0), "{words}: {output:?}");
+        output.out
     };
     does(&cluster, "topic create kept -p 6 -r 2");
     does(&cluster, "bench produce -t kept --no-create --verify -n 3000");
-    let stuck = said(&cluster, &["cluster", "forget", "3", "--yes"]);
+    let stuck = run_cli(&cluster, &["cluster", "forget", "3", "--yes"]);
     assert!(stuck.err.contains("it is running"), "{stuck:?}");
     does(&cluster, "cluster drain 3 --yes --wait");
     cluster.brokers[2].stop().expect("a clean shutdown");
@@ -203,25 +203,26 @@ fn an_isolated_broker_reports_that_it_is_isolated() {
     let others = [cluster.brokers[1].pid(), cluster.brokers[2].pid()];
     others.iter().copied().for_each(signal::freeze);
     let alone = cluster.brokers[0].address().to_string();
-    let health = || Said::by_sapwood(&["cluster", "health", "--brokers", &alone]).expect("output");
+    let health =
+        || CmdOutput::by_sapwood(&["cluster", "health", "--brokers", &alone]).expect("output");
     let is_told = || health().out.contains("no majority of the controllers responds").then_some(());
     let told = wait::until("the isolation to be noticed", Duration::from_secs(30), is_told);
     let last = health();
     others.iter().copied().for_each(signal::thaw);
     told.unwrap_or_else(|late| panic!("{late:?}, {last:?}"));
     assert_eq!(last.code, Some(10), "{last:?}");
-    assert!(last.out.contains("broker 2 does not answer"), "{last:?}");
+    assert!(last.out.contains("broker 2 does not respond"), "{last:?}");
     succeeds_in_time(&cluster, &["cluster", "health"]);
 }
 
 /// Settings that detect an unresponsive broker after three seconds.
-fn impatient(_: usize, properties: &mut Properties) {
+fn short_timeouts(_: usize, properties: &mut Properties) {
     properties.set("broker.session.timeout.ms", "3000").set("broker.heartbeat.interval.ms", "500");
 }
 
 #[test]
 fn a_leader_that_was_frozen_does_not_continue_as_leader() {
-    let cluster = Cluster::start_with(3, impatient).expect("three brokers");
+    let cluster = Cluster::start_with(3, short_timeouts).expect("three brokers");
     let endurance = Endurance::on(cluster.bootstrap(), "frozen").expect("the client");
     endurance.run("create").expect("the topic");
     let mut shipping = endurance.ship().expect("the client starts");
@@ -243,7 +244,7 @@ fn a_leader_that_was_frozen_does_not_continue_as_leader() {
 #[test]
 fn pipelined_produce_requests_time_out_together() {
     let cluster = Cluster::start(3).expect("three brokers");
-    let created = said(&cluster, &["topic", "create", "late", "--replica-assignment", "1:2:3"]);
+    let created = run_cli(&cluster, &["topic", "create", "late", "--replica-assignment", "1:2:3"]);
     assert_eq!(created.code, Some(0), "{created:?}");
     let mut client = RawClient::connect(cluster.brokers[0].address());
     let mut write = |count| -> Vec<i16> {
@@ -267,8 +268,8 @@ fn pipelined_produce_requests_time_out_together() {
 fn replication_is_throttled_to_the_configured_rate() {
     let cluster = Cluster::start(2).expect("two brokers");
     let does = |words: &str| {
-        let said = said(&cluster, &words.split(' ').collect::<Vec<_>>());
-        assert_eq!(said.code, Some(0), "{words}: {said:?}");
+        let output = run_cli(&cluster, &words.split(' ').collect::<Vec<_>>());
+        assert_eq!(output.code, Some(0), "{words}: {output:?}");
     };
     let held_back = "-c follower.replication.throttled.replicas=*";
     does(&format!("topic create slow --replica-assignment 1 {held_back}"));
@@ -289,10 +290,10 @@ fn in_racks(id: usize, properties: &mut Properties) {
 #[test]
 fn a_consumer_fetches_from_the_replica_in_its_rack() {
     let cluster = Cluster::start_with(3, in_racks).expect("three brokers");
-    let created = said(&cluster, &["topic", "create", "near", "--replica-assignment", "1:2:3"]);
+    let created = run_cli(&cluster, &["topic", "create", "near", "--replica-assignment", "1:2:3"]);
     assert_eq!(created.code, Some(0), "{created:?}");
     let words = "bench produce -t near --no-create -n 500".split(' ').collect::<Vec<_>>();
-    assert_eq!(said(&cluster, &words).code, Some(0));
+    assert_eq!(run_cli(&cluster, &words).code, Some(0));
     let fetch = |broker: usize, rack: &'static str| {
         let partition = FetchPartition::default().with_partition_max_bytes(1 << 20);
         let topic = FetchTopic::default()
@@ -320,17 +321,17 @@ fn a_consumer_fetches_from_the_replica_in_its_rack() {
 #[test]
 fn the_replication_factor_can_change_while_a_topic_is_written() {
     let cluster = Cluster::start(3).expect("three brokers");
-    let created = said(&cluster, &["topic", "create", "moved", "-p", "3", "-r", "1"]);
+    let created = run_cli(&cluster, &["topic", "create", "moved", "-p", "3", "-r", "1"]);
     assert_eq!(created.code, Some(0), "{created:?}");
     let words = "bench produce -t moved --no-create --verify -r 500 -n 3000";
     let words: Vec<&str> = words.split(' ').collect();
     std::thread::scope(|scope| {
-        let writing = scope.spawn(|| said(&cluster, &words));
+        let writing = scope.spawn(|| run_cli(&cluster, &words));
         for replicas in ["3", "1", "2"] {
-            let altered = said(&cluster, &["topic", "alter", "moved", "--replicas", replicas]);
+            let altered = run_cli(&cluster, &["topic", "alter", "moved", "--replicas", replicas]);
             assert_eq!(altered.code, Some(0), "{altered:?}");
             let in_sync = || {
-                let health = said(&cluster, &["cluster", "health"]).out;
+                let health = run_cli(&cluster, &["cluster", "health"]).out;
                 let check = health.lines().find(|line| line.starts_with("replicas are in sync"));
                 check.is_some_and(|line| line.contains(" yes ")).then_some(())
             };
@@ -340,8 +341,8 @@ fn the_replication_factor_can_change_while_a_topic_is_written() {
         let written = writing.join().expect("the command runs");
         assert_eq!(written.code, Some(0), "{written:?}");
     });
-    let listed = said(&cluster, &["topic", "describe", "moved"]);
-    let read = said(&cluster, &["bench", "consume", "-t", "moved", "--verify"]);
+    let listed = run_cli(&cluster, &["topic", "describe", "moved"]);
+    let read = run_cli(&cluster, &["bench", "consume", "-t", "moved", "--verify"]);
     assert_eq!(read.code, Some(0), "{read:?} {listed:?}");
 }
 
@@ -353,10 +354,10 @@ fn often_verified(_: usize, properties: &mut Properties) {
 #[test]
 fn a_damaged_segment_is_restored_from_another_replica() {
     let cluster = Cluster::start_with(3, often_verified).expect("three brokers");
-    let created = said(&cluster, &["topic", "create", "old", "--replica-assignment", "1:2:3"]);
+    let created = run_cli(&cluster, &["topic", "create", "old", "--replica-assignment", "1:2:3"]);
     assert_eq!(created.code, Some(0), "{created:?}");
     let words = "bench produce -t old --no-create -s 1000 -n 4000".split(' ').collect::<Vec<_>>();
-    assert_eq!(said(&cluster, &words).code, Some(0));
+    assert_eq!(run_cli(&cluster, &words).code, Some(0));
     let leader_and_follower = [1, 2];
     for broker in leader_and_follower {
         let dir = cluster.brokers[broker - 1].properties().log_dir();

@@ -5,22 +5,22 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use protocol::ids::{NodeId, TopicName};
-use sapwood_tests::process::{Cluster, Said, Sapwood, free_port, http, wait};
-use sapwood_tests::visitor::Visitor;
+use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, free_port, http, wait};
+use sapwood_tests::test_client::TestClient;
 
 use super::identity::copy;
 use super::replicas::{count, create, until, write};
-use super::{said, succeeds_in_time};
+use super::{run_cli, succeeds_in_time};
 
 const PARTITIONS: i32 = 3;
 const LIMIT: Duration = Duration::from_secs(60);
 
 /// Creates a topic on all three brokers, with 100 records.
-async fn fill(cluster: &Cluster) -> (Visitor, TopicName) {
-    let visitor = Visitor::to(cluster.brokers[0].address());
-    let topic = create(&visitor, PARTITIONS as usize, &[1, 2, 3], 2).await;
-    write(&visitor, &topic, PARTITIONS, 0..100).await;
-    (visitor, topic)
+async fn fill(cluster: &Cluster) -> (TestClient, TopicName) {
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = create(&client, PARTITIONS as usize, &[1, 2, 3], 2).await;
+    write(&client, &topic, PARTITIONS, 0..100).await;
+    (client, topic)
 }
 
 fn stop_and_back_up(broker: &mut Sapwood) {
@@ -45,7 +45,7 @@ fn start_all(cluster: &mut Cluster) {
 }
 
 /// Restores all nodes. Returns a new client: the old ones know leader epochs that the cluster has forgotten.
-fn restore_all(cluster: &mut Cluster) -> Visitor {
+fn restore_all(cluster: &mut Cluster) -> TestClient {
     for broker in &mut cluster.brokers {
         stop_and_restore(broker);
         // The file does not exist on a node that has never received a confirmation.
@@ -53,68 +53,68 @@ fn restore_all(cluster: &mut Cluster) -> Visitor {
             fs::remove_file(broker.properties().log_dir().join("__cluster_metadata-0/confirmed"));
     }
     start_all(cluster);
-    Visitor::to(cluster.brokers[0].address())
+    TestClient::to(cluster.brokers[0].address())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_single_broker_is_restored_from_its_backup() {
     let mut broker = Sapwood::start().expect("a broker");
-    let visitor = Visitor::to(broker.address());
-    let topic = create(&visitor, 1, &[1], 1).await;
-    write(&visitor, &topic, 1, 0..100).await;
+    let client = TestClient::to(broker.address());
+    let topic = create(&client, 1, &[1], 1).await;
+    write(&client, &topic, 1, 0..100).await;
     stop_and_back_up(&mut broker);
     broker.restart().expect("the broker restarts");
-    write(&visitor, &topic, 1, 100..200).await;
+    write(&client, &topic, 1, 100..200).await;
     stop_and_restore(&mut broker);
     broker.restart().expect("the broker starts on its backup");
-    assert_eq!(count(&Visitor::to(broker.address()), &topic, 1).await, 100);
+    assert_eq!(count(&TestClient::to(broker.address()), &topic, 1).await, 100);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_is_restored_from_simultaneous_backups() {
     let mut cluster = Cluster::start(3).expect("three brokers");
-    let (visitor, topic) = fill(&cluster).await;
+    let (client, topic) = fill(&cluster).await;
     cluster.brokers.iter_mut().for_each(stop_and_back_up);
     start_all(&mut cluster);
-    write(&visitor, &topic, PARTITIONS, 100..200).await;
-    let visitor = restore_all(&mut cluster);
-    until(&visitor, &topic, |leader, isr| leader.is_some() && isr.len() == 3).await;
-    assert_eq!(count(&visitor, &topic, PARTITIONS).await, 100);
+    write(&client, &topic, PARTITIONS, 100..200).await;
+    let client = restore_all(&mut cluster);
+    until(&client, &topic, |leader, isr| leader.is_some() && isr.len() == 3).await;
+    assert_eq!(count(&client, &topic, PARTITIONS).await, 100);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_is_restored_from_backups_that_were_made_one_after_the_other() {
     let mut cluster = Cluster::start(3).expect("three brokers");
-    let (visitor, topic) = fill(&cluster).await;
+    let (client, topic) = fill(&cluster).await;
     for broker in &mut cluster.brokers {
         stop_and_back_up(broker);
         broker.restart().expect("the broker restarts");
-        until(&visitor, &topic, |_, isr| isr.len() == 3).await;
+        until(&client, &topic, |_, isr| isr.len() == 3).await;
     }
-    let visitor = restore_all(&mut cluster);
+    let client = restore_all(&mut cluster);
     succeeds_in_time(&cluster, &["topic", "elect", &topic, "--unclean", "--yes"]);
-    until(&visitor, &topic, |leader, isr| leader.is_some() && isr.len() == 3).await;
-    assert_eq!(count(&visitor, &topic, PARTITIONS).await, 100);
+    until(&client, &topic, |leader, isr| leader.is_some() && isr.len() == 3).await;
+    assert_eq!(count(&client, &topic, PARTITIONS).await, 100);
 }
 
 /// The moved directory holds the only replica. If that counted as lost, the partition would have no leader.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_moved_data_directory_keeps_its_replicas() {
     let mut cluster = Cluster::start(3).expect("three brokers");
-    let visitor = Visitor::to(cluster.brokers[0].address());
-    let topic = create(&visitor, 1, &[2], 1).await;
-    write(&visitor, &topic, 1, 0..100).await;
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = create(&client, 1, &[2], 1).await;
+    write(&client, &topic, 1, 0..100).await;
     let broker = &mut cluster.brokers[1];
     stop_and_back_up(broker);
     let moved = broker.properties().log_dir().with_extension("backup").display().to_string();
-    let verified = Said::by_sapwood(&["log", "verify", &moved]).expect("sapwood runs");
+    let verified = CmdOutput::by_sapwood(&["log", "verify", &moved]).expect("sapwood runs");
     assert_eq!(verified.code, Some(0), "{verified:?}");
     broker.configure(|properties| {
         properties.set("log.dirs", &moved);
     });
     broker.restart().expect("the broker starts on the copy");
-    until(&visitor, &topic, |leader, _| leader == Some(NodeId(2))).await;
-    assert_eq!(count(&visitor, &topic, 1).await, 100);
+    until(&client, &topic, |leader, _| leader == Some(NodeId(2))).await;
+    assert_eq!(count(&client, &topic, 1).await, 100);
 }
 
 /// Restarts each broker once the previous one reports ready, and writes while it is down.
@@ -125,25 +125,25 @@ async fn a_rolling_restart_can_rely_on_the_readiness_probe() {
         properties.set("http.listener", &probes[id - 1].to_string());
     });
     let mut cluster = cluster.expect("three brokers");
-    let (visitor, topic) = fill(&cluster).await;
+    let (client, topic) = fill(&cluster).await;
     for ((id, broker), probe) in (1..).zip(&mut cluster.brokers).zip(probes) {
         broker.stop().expect("a clean shutdown");
-        write(&visitor, &topic, PARTITIONS, id * 100..id * 100 + 100).await;
+        write(&client, &topic, PARTITIONS, id * 100..id * 100 + 100).await;
         broker.restart().expect("the broker restarts");
         let is_ready = || http::get(probe, "/readyz").ok().filter(|answer| answer.status == 200);
         wait::until("the broker to be ready", LIMIT, is_ready).expect("in time");
     }
-    assert_eq!(count(&visitor, &topic, PARTITIONS).await, 400);
+    assert_eq!(count(&client, &topic, PARTITIONS).await, 400);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_without_a_majority_recovers_when_one_controller_is_started() {
     let mut cluster = Cluster::start(3).expect("three brokers");
-    let (visitor, topic) = fill(&cluster).await;
+    let (client, topic) = fill(&cluster).await;
     cluster.brokers[1..].iter_mut().for_each(Sapwood::kill);
     cluster.brokers[2].restart().expect("the broker restarts");
-    write(&visitor, &topic, PARTITIONS, 100..200).await;
-    assert_eq!(count(&visitor, &topic, PARTITIONS).await, 200);
+    write(&client, &topic, PARTITIONS, 100..200).await;
+    assert_eq!(count(&client, &topic, PARTITIONS).await, 200);
 }
 
 #[test]
@@ -160,11 +160,11 @@ fn a_second_broker_with_the_same_node_id_is_refused_until_it_has_its_own() {
     renumber(second, "1");
     second.restart_alone().expect("sapwood starts");
     let is_refused =
-        || second.child().last_words().contains("node.id 1 is already in use").then_some(());
+        || second.child().output_tail().contains("node.id 1 is already in use").then_some(());
     wait::until("the broker to be refused", LIMIT, is_refused).expect("in time");
     second.kill();
     renumber(second, "3");
     second.restart().expect("the broker joins");
-    let created = said(&cluster, &["topic", "create", "orders", "-r", "2"]);
+    let created = run_cli(&cluster, &["topic", "create", "orders", "-r", "2"]);
     assert_eq!(created.code, Some(0), "{created:?}");
 }

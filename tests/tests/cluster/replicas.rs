@@ -11,10 +11,10 @@ use client::cluster::Wanted;
 use client::producer::Record;
 use protocol::ids::{NodeId, TopicName, TopicPartition};
 use sapwood_tests::process::{Cluster, Properties, Sapwood, free_port, signal, wait};
-use sapwood_tests::visitor::{Visitor, partitions_of};
+use sapwood_tests::test_client::{TestClient, partitions_of};
 
 use super::identity::copy;
-use super::{said, succeeds_in_time};
+use super::{run_cli, succeeds_in_time};
 
 const LIMIT: Duration = Duration::from_secs(60);
 const LOGS: &str = "logs";
@@ -25,7 +25,7 @@ pub(super) fn nodes(ids: &[i32]) -> Vec<NodeId> {
 
 /// Creates a topic whose partitions all have these replicas.
 pub(super) async fn create(
-    visitor: &Visitor,
+    client: &TestClient,
     partitions: usize,
     replicas: &[i32],
     min: u8,
@@ -33,11 +33,11 @@ pub(super) async fn create(
     let assignment = vec![nodes(replicas); partitions];
     let topic = NewTopic { assignment, ..NewTopic::new(LOGS) };
     let topic = topic.config("min.insync.replicas", min.to_string());
-    visitor.create(topic).await.expect("the topic is created")
+    client.create(topic).await.expect("the topic is created")
 }
 
 pub(super) async fn write(
-    visitor: &Visitor,
+    client: &TestClient,
     topic: &TopicName,
     partitions: i32,
     numbers: Range<usize>,
@@ -47,28 +47,28 @@ pub(super) async fn write(
         let of = &all[number % all.len()];
         Record::new(topic.clone(), number.to_string()).partition(of.partition)
     });
-    visitor.write(records).await.expect("records are acknowledged");
+    client.write(records).await.expect("records are acknowledged");
 }
 
 /// The number of distinct records.
-pub(super) async fn count(visitor: &Visitor, topic: &TopicName, partitions: i32) -> usize {
-    let read = visitor.read_all(topic, partitions).await.expect("the topic is read");
+pub(super) async fn count(client: &TestClient, topic: &TopicName, partitions: i32) -> usize {
+    let read = client.read_all(topic, partitions).await.expect("the topic is read");
     let values = read.into_values().flatten().filter_map(|record| record.value);
     values.collect::<BTreeSet<_>>().len()
 }
 
-/// Waits until `is_so` holds for the leader and ISR of every partition.
+/// Waits until `is_met` holds for the leader and ISR of every partition.
 pub(super) async fn until(
-    visitor: &Visitor,
+    client: &TestClient,
     topic: &TopicName,
-    is_so: impl Fn(Option<NodeId>, &[NodeId]) -> bool,
+    is_met: impl Fn(Option<NodeId>, &[NodeId]) -> bool,
 ) {
     let started = wait::now();
     loop {
-        let view = visitor.cluster().refresh(Wanted::Topics(vec![topic.clone()])).await;
+        let view = client.cluster().refresh(Wanted::Topics(vec![topic.clone()])).await;
         let partitions = view.ok().and_then(|view| view.topics.get(topic).cloned());
         let all = partitions.iter().flat_map(|topic| &topic.partitions);
-        if partitions.is_some() && all.clone().all(|one| is_so(one.leader, &one.in_sync)) {
+        if partitions.is_some() && all.clone().all(|one| is_met(one.leader, &one.in_sync)) {
             return;
         }
         let state: Vec<_> = all.map(|one| (one.leader, one.in_sync.clone())).take(5).collect();
@@ -83,10 +83,10 @@ pub(super) async fn until(
 async fn a_replica_that_is_removed_and_added_again_starts_empty() {
     const PARTITIONS: i32 = 50;
     let cluster = Cluster::start(3).expect("three brokers");
-    let visitor = Visitor::to(cluster.brokers[0].address());
-    let topic = create(&visitor, PARTITIONS as usize, &[2, 3], 1).await;
-    write(&visitor, &topic, PARTITIONS, 0..1_000).await;
-    let admin = visitor.admin();
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = create(&client, PARTITIONS as usize, &[2, 3], 1).await;
+    write(&client, &topic, PARTITIONS, 0..1_000).await;
+    let admin = client.admin();
     let reassign = async |replicas: &[i32]| {
         let moves = partitions_of(&topic, PARTITIONS).map(|of| (of, nodes(replicas)));
         admin.reassign(&moves.collect::<Vec<_>>()).await.expect("the reassignment is accepted");
@@ -95,10 +95,10 @@ async fn a_replica_that_is_removed_and_added_again_starts_empty() {
         reassign(&[2]).await;
         tokio::time::sleep(Duration::from_millis(pause)).await;
         reassign(&[3]).await;
-        until(&visitor, &topic, |leader, isr| leader == Some(NodeId(3)) && isr.len() == 1).await;
-        assert_eq!(count(&visitor, &topic, PARTITIONS).await, 1_000, "after {pause} ms");
+        until(&client, &topic, |leader, isr| leader == Some(NodeId(3)) && isr.len() == 1).await;
+        assert_eq!(count(&client, &topic, PARTITIONS).await, 1_000, "after {pause} ms");
         reassign(&[2, 3]).await;
-        until(&visitor, &topic, |_, isr| isr.len() == 2).await;
+        until(&client, &topic, |_, isr| isr.len() == 2).await;
     }
 }
 
@@ -125,46 +125,46 @@ fn add_log_dir(broker: &mut Sapwood) -> [PathBuf; 2] {
 async fn an_empty_replica_on_a_replaced_disk_does_not_become_leader() {
     const PARTITIONS: i32 = 8;
     let mut cluster = Cluster::with_controllers(3).expect("three brokers");
-    let visitor = Visitor::to(cluster.brokers[0].address());
+    let client = TestClient::to(cluster.brokers[0].address());
     let [first, second] = add_log_dir(&mut cluster.brokers[1]);
-    let topic = create(&visitor, PARTITIONS as usize, &[2, 3], 2).await;
-    write(&visitor, &topic, PARTITIONS, 0..400).await;
-    leave_broker_2_alone(&mut cluster, &visitor, &topic).await;
+    let topic = create(&client, PARTITIONS as usize, &[2, 3], 2).await;
+    write(&client, &topic, PARTITIONS, 0..400).await;
+    leave_broker_2_alone(&mut cluster, &client, &topic).await;
     cluster.brokers[1].kill();
     // As docs/operating.md describes for a disk that is permanently lost.
     assert!(holds_partitions(&first) && holds_partitions(&second));
     fs::remove_dir_all(&second).expect("remove the disk's data");
     fs::remove_file(first.join("sapwood-log-dirs")).expect("remove the list of log dirs");
-    restart_both(&mut cluster, &visitor, &topic).await;
-    assert_eq!(count(&visitor, &topic, PARTITIONS).await, 400);
+    restart_both(&mut cluster, &client, &topic).await;
+    assert_eq!(count(&client, &topic, PARTITIONS).await, 400);
 }
 
 /// Kills broker 3, which stays eligible, and returns when broker 2 is the only in-sync replica.
-async fn leave_broker_2_alone(cluster: &mut Cluster, visitor: &Visitor, topic: &TopicName) {
+async fn leave_broker_2_alone(cluster: &mut Cluster, client: &TestClient, topic: &TopicName) {
     cluster.brokers[2].kill();
-    until(visitor, topic, |leader, isr| leader == Some(NodeId(2)) && isr == nodes(&[2])).await;
+    until(client, topic, |leader, isr| leader == Some(NodeId(2)) && isr == nodes(&[2])).await;
 }
 
 /// Starts broker 2 before broker 3, and returns when both are in sync.
-async fn restart_both(cluster: &mut Cluster, visitor: &Visitor, topic: &TopicName) {
+async fn restart_both(cluster: &mut Cluster, client: &TestClient, topic: &TopicName) {
     cluster.brokers[1].restart().expect("the broker restarts");
     cluster.brokers[2].restart().expect("the broker restarts");
-    until(visitor, topic, |leader, isr| leader.is_some() && isr.len() == 2).await;
+    until(client, topic, |leader, isr| leader.is_some() && isr.len() == 2).await;
 }
 
 /// A missing folder was only noticed if a periodic checkpoint had listed it, up to a minute after its creation.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_replica_whose_new_folder_was_deleted_does_not_become_leader() {
     let mut cluster = Cluster::with_controllers(3).expect("three brokers");
-    let visitor = Visitor::to(cluster.brokers[0].address());
-    let topic = create(&visitor, 1, &[2, 3], 2).await;
-    write(&visitor, &topic, 1, 0..100).await;
-    leave_broker_2_alone(&mut cluster, &visitor, &topic).await;
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = create(&client, 1, &[2, 3], 2).await;
+    write(&client, &topic, 1, 0..100).await;
+    leave_broker_2_alone(&mut cluster, &client, &topic).await;
     cluster.brokers[1].kill();
     let folder = cluster.brokers[1].properties().log_dir().join("logs-0");
     fs::remove_dir_all(folder).expect("remove the partition's folder");
-    restart_both(&mut cluster, &visitor, &topic).await;
-    assert_eq!(count(&visitor, &topic, 1).await, 100);
+    restart_both(&mut cluster, &client, &topic).await;
+    assert_eq!(count(&client, &topic, 1).await, 100);
 }
 
 /// A copy of one disk was only recognized if the broker had been restarted since it was made.
@@ -172,63 +172,63 @@ async fn a_replica_whose_new_folder_was_deleted_does_not_become_leader() {
 async fn a_replica_on_a_snapshot_of_a_running_broker_does_not_become_leader() {
     const PARTITIONS: i32 = 4;
     let mut cluster = Cluster::with_controllers(3).expect("three brokers");
-    let visitor = Visitor::to(cluster.brokers[0].address());
+    let client = TestClient::to(cluster.brokers[0].address());
     let [_, second] = add_log_dir(&mut cluster.brokers[1]);
-    let topic = create(&visitor, PARTITIONS as usize, &[2, 3], 2).await;
-    write(&visitor, &topic, PARTITIONS, 0..100).await;
+    let topic = create(&client, PARTITIONS as usize, &[2, 3], 2).await;
+    write(&client, &topic, PARTITIONS, 0..100).await;
     let snapshot = second.with_extension("snapshot");
     signal::freeze(cluster.brokers[1].pid());
     copy(&second, &snapshot);
     signal::thaw(cluster.brokers[1].pid());
     assert!(holds_partitions(&snapshot));
-    write(&visitor, &topic, PARTITIONS, 100..200).await;
-    leave_broker_2_alone(&mut cluster, &visitor, &topic).await;
+    write(&client, &topic, PARTITIONS, 100..200).await;
+    leave_broker_2_alone(&mut cluster, &client, &topic).await;
     cluster.brokers[1].stop().expect("the broker stops");
     fs::remove_dir_all(&second).expect("remove the disk's data");
     copy(&snapshot, &second);
-    restart_both(&mut cluster, &visitor, &topic).await;
-    assert_eq!(count(&visitor, &topic, PARTITIONS).await, 200);
+    restart_both(&mut cluster, &client, &topic).await;
+    assert_eq!(count(&client, &topic, PARTITIONS).await, 200);
 }
 
 /// The first step that docs/clusters.md gives for a partition without a leader.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_eligible_replica_leads_as_soon_as_its_broker_is_started() {
     let mut cluster = Cluster::with_controllers(3).expect("three brokers");
-    let visitor = Visitor::to(cluster.brokers[0].address());
-    let topic = create(&visitor, 1, &[2, 3], 2).await;
-    write(&visitor, &topic, 1, 0..100).await;
-    leave_broker_2_alone(&mut cluster, &visitor, &topic).await;
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = create(&client, 1, &[2, 3], 2).await;
+    write(&client, &topic, 1, 0..100).await;
+    leave_broker_2_alone(&mut cluster, &client, &topic).await;
     cluster.brokers[1].kill();
-    until(&visitor, &topic, |leader, _| leader.is_none()).await;
+    until(&client, &topic, |leader, _| leader.is_none()).await;
     cluster.brokers[2].restart().expect("the broker restarts");
-    until(&visitor, &topic, |leader, _| leader == Some(NodeId(3))).await;
+    until(&client, &topic, |leader, _| leader == Some(NodeId(3))).await;
     cluster.brokers[1].restart().expect("the broker restarts");
-    until(&visitor, &topic, |_, isr| isr.len() == 2).await;
-    assert_eq!(count(&visitor, &topic, 1).await, 100);
+    until(&client, &topic, |_, isr| isr.len() == 2).await;
+    assert_eq!(count(&client, &topic, 1).await, 100);
 }
 
 /// Broker 2 has records that broker 3 lacks, but comes back with an empty disk. Previously, an unclean election still chose it, and the
 /// records of broker 3 were destroyed as well.
 async fn elect_after_losing_the_last_complete_copy(unregister: bool) {
     let mut cluster = Cluster::with_controllers(3).expect("three brokers");
-    let visitor = Visitor::to(cluster.brokers[0].address());
-    let topic = create(&visitor, 1, &[2, 3], 1).await;
-    write(&visitor, &topic, 1, 0..100).await;
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = create(&client, 1, &[2, 3], 1).await;
+    write(&client, &topic, 1, 0..100).await;
     cluster.brokers[2].kill();
-    until(&visitor, &topic, |_, isr| isr == nodes(&[2])).await;
-    write(&visitor, &topic, 1, 0..150).await;
+    until(&client, &topic, |_, isr| isr == nodes(&[2])).await;
+    write(&client, &topic, 1, 0..150).await;
     cluster.brokers[1].kill();
-    until(&visitor, &topic, |leader, _| leader.is_none()).await;
+    until(&client, &topic, |leader, _| leader.is_none()).await;
     if unregister {
-        visitor.admin().unregister_broker(NodeId(2)).await.expect("the broker was registered");
+        client.admin().unregister_broker(NodeId(2)).await.expect("the broker was registered");
     }
     let disk = cluster.brokers[1].properties().log_dir();
     fs::remove_dir_all(&disk).expect("remove the disk's data");
     cluster.brokers[1].restart().expect("the broker restarts with an empty disk");
     cluster.brokers[2].restart().expect("the broker restarts");
-    until(&visitor, &topic, |leader, _| leader.is_none()).await;
+    until(&client, &topic, |leader, _| leader.is_none()).await;
 
-    let shown = said(&cluster, &["topic", "elect", LOGS, "--unclean", "--dry-run"]);
+    let shown = run_cli(&cluster, &["topic", "elect", LOGS, "--unclean", "--dry-run"]);
     let line = |broker: &str| {
         let words = |line: &str| line.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
         let mut lines = shown.out.lines().map(words);
@@ -237,8 +237,8 @@ async fn elect_after_losing_the_last_complete_copy(unregister: bool) {
     assert!(line("3").join(" ").contains("would lead 0 100"), "{shown:?}");
     assert!(!line("2").join(" ").contains("would lead"), "{shown:?}");
     succeeds_in_time(&cluster, &["topic", "elect", LOGS, "--unclean", "--yes"]);
-    until(&visitor, &topic, |leader, isr| leader == Some(NodeId(3)) && isr.len() == 2).await;
-    assert_eq!(count(&visitor, &topic, 1).await, 100);
+    until(&client, &topic, |leader, isr| leader == Some(NodeId(3)) && isr.len() == 2).await;
+    assert_eq!(count(&client, &topic, 1).await, 100);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -255,24 +255,24 @@ async fn an_unregistered_broker_that_lost_its_disk_does_not_become_leader() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn any_replica_can_lead_after_all_brokers_were_killed_at_once() {
     let mut cluster = Cluster::start(3).expect("three brokers");
-    let visitor = Visitor::to(cluster.brokers[0].address());
-    let topic = create(&visitor, 12, &[1, 2, 3], 1).await;
-    write(&visitor, &topic, 12, 0..400).await;
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = create(&client, 12, &[1, 2, 3], 1).await;
+    write(&client, &topic, 12, 0..400).await;
     cluster.brokers.iter_mut().for_each(|broker| broker.kill());
     std::thread::scope(|scope| {
         for broker in &mut cluster.brokers[..2] {
             scope.spawn(|| broker.restart().expect("the broker restarts"));
         }
     });
-    until(&visitor, &topic, |leader, _| leader.is_some_and(|id| id != NodeId(3))).await;
-    assert_eq!(count(&visitor, &topic, 12).await, 400);
+    until(&client, &topic, |leader, _| leader.is_some_and(|id| id != NodeId(3))).await;
+    assert_eq!(count(&client, &topic, 12).await, 400);
 }
 
 /// Previously, the broker led its share of the partitions, and writes to them hung.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_broker_that_the_others_cannot_reach_does_not_lead() {
     let mut cluster = Cluster::start(3).expect("three brokers");
-    let visitor = Visitor::to(cluster.brokers[0].address());
+    let client = TestClient::to(cluster.brokers[0].address());
     let advertise = |address: String| {
         move |properties: &mut Properties| {
             properties.set("advertised.listeners", &format!("PLAINTEXT://{address}"));
@@ -281,12 +281,11 @@ async fn a_broker_that_the_others_cannot_reach_does_not_lead() {
     let (right, wrong) = (cluster.brokers[2].address(), format!("127.0.0.1:{}", free_port()));
     cluster.brokers[2].stop().expect("a clean shutdown");
     cluster.brokers[2].restart_with(advertise(wrong)).expect("the broker restarts");
-    let topic = create(&visitor, 1, &[3, 1, 2], 2).await;
-    until(&visitor, &topic, |leader, in_sync| leader == Some(NodeId(1)) && in_sync.len() == 2)
-        .await;
-    write(&visitor, &topic, 1, 0..100).await;
+    let topic = create(&client, 1, &[3, 1, 2], 2).await;
+    until(&client, &topic, |leader, in_sync| leader == Some(NodeId(1)) && in_sync.len() == 2).await;
+    write(&client, &topic, 1, 0..100).await;
 
     cluster.brokers[2].stop().expect("a clean shutdown");
     cluster.brokers[2].restart_with(advertise(right.to_string())).expect("the broker restarts");
-    until(&visitor, &topic, |_, in_sync| in_sync.len() == 3).await;
+    until(&client, &topic, |_, in_sync| in_sync.len() == 3).await;
 }

@@ -1,6 +1,6 @@
 //! Secures an open cluster, broker by broker, while clients write and read.
 
-use super::{said, succeeds_in_time};
+use super::{run_cli, succeeds_in_time};
 use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::peers::Endurance;
 use sapwood_tests::process::{Child, Cluster, Properties, free_port};
@@ -81,7 +81,7 @@ fn a_cluster_can_be_secured_one_broker_at_a_time() {
     let mut addresses = Vec::new();
     change(&mut cluster, &mut [(&open, &mut still_open)], |one| addresses.push(add_logins(one)));
     for user in [["ada", "hers"], ["broker", "theirs"]] {
-        let made = said(&cluster, &["user", "create", user[0], "--password", user[1]]);
+        let made = run_cli(&cluster, &["user", "create", user[0], "--password", user[1]]);
         assert_eq!(made.code, Some(0), "{made:?}");
     }
     let moved = Endurance::on(addresses.join(","), "moved").expect("the client").with(vec![
@@ -108,7 +108,7 @@ fn a_cluster_can_be_secured_one_broker_at_a_time() {
             .set("allow.everyone.if.no.acl.found", "true");
     });
     let rights = ["--producer", "--consumer", "--topic", "moved", "--group", "*"];
-    let granted = said(&cluster, &[&["acl", "create", "--allow", "ada"], &rights[..]].concat());
+    let granted = run_cli(&cluster, &[&["acl", "create", "--allow", "ada"], &rights[..]].concat());
     assert_eq!(granted.code, Some(0), "{granted:?}");
     // All clients have moved. Now the certificate changes under open connections, and brokers use another SASL mechanism.
     open.finish(&mut still_open).expect("the client saw no faults");

@@ -52,7 +52,7 @@ fn clients(cluster: &Cluster) -> Vec<Client> {
 }
 
 /// Waits until every client has made progress since `began`, and records the longest times.
-fn all_go_on(clients: &mut [Client], kind: usize, began: Instant) {
+fn await_progress(clients: &mut [Client], kind: usize, began: Instant) {
     std::thread::scope(|scope| {
         for client in clients {
             scope.spawn(move || {
@@ -74,7 +74,7 @@ fn ten_rolling_restarts_and_ten_minutes_of_kills_lose_nothing() {
         let broker = &mut cluster.brokers[turn % 3];
         let began = wait::now();
         broker.stop().expect("a clean shutdown");
-        all_go_on(&mut clients, 0, began);
+        await_progress(&mut clients, 0, began);
         broker.restart().expect("the broker restarts");
     }
     let siege = wait::now();
@@ -82,7 +82,7 @@ fn ten_rolling_restarts_and_ten_minutes_of_kills_lose_nothing() {
         let broker = &mut cluster.brokers[turn % 3];
         broker.kill();
         let dead = wait::now();
-        all_go_on(&mut clients, 1, dead);
+        await_progress(&mut clients, 1, dead);
         broker.restart().expect("the broker restarts");
         if siege.elapsed() > SIEGE {
             break;

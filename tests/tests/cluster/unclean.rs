@@ -1,6 +1,6 @@
 //! An unclean election: an operator gives up records that only a dead broker has, and a consumer reads what is written in their place.
 
-use super::{said, succeeds_in_time};
+use super::{run_cli, succeeds_in_time};
 use sapwood_tests::peers::Endurance;
 use sapwood_tests::process::{Cluster, wait};
 use std::fmt::Write as _;
@@ -8,12 +8,12 @@ use std::time::Duration;
 
 const LIMIT: Duration = Duration::from_secs(60);
 
-struct Story {
+struct Scenario {
     cluster: Cluster,
     reader: Endurance,
 }
 
-impl Story {
+impl Scenario {
     /// Writes records that consist of `word` and a number.
     fn write(&self, word: &str, count: usize) {
         let mut lines = String::new();
@@ -35,12 +35,12 @@ impl Story {
 
     fn await_line(&self, words: &[&str], line: &str) {
         let has_it = || {
-            let out = said(&self.cluster, words).out;
+            let out = run_cli(&self.cluster, words).out;
             let plain = |line: &str| line.split_whitespace().collect::<Vec<_>>().join(" ");
             out.lines().any(|one| plain(one).starts_with(line)).then_some(())
         };
         wait::until(line, LIMIT, has_it)
-            .unwrap_or_else(|late| panic!("{late:?}, {:?}", said(&self.cluster, words)));
+            .unwrap_or_else(|late| panic!("{late:?}, {:?}", run_cli(&self.cluster, words)));
     }
 }
 
@@ -48,7 +48,7 @@ impl Story {
 fn consumers_continue_after_an_unclean_election_has_lost_records() {
     let cluster = Cluster::start(3).expect("three brokers");
     let reader = Endurance::on(cluster.bootstrap(), "t").expect("librdkafka");
-    let mut story = Story { cluster, reader };
+    let mut story = Scenario { cluster, reader };
     let settings = ["-c", "min.insync.replicas=1"];
     let create = [&["topic", "create", "t", "--replica-assignment", "1:2"], &settings[..]].concat();
     succeeds_in_time(&story.cluster, &create);
@@ -65,8 +65,8 @@ fn consumers_continue_after_an_unclean_election_has_lost_records() {
     story.cluster.brokers[1].restart().expect("the broker restarts");
     story.await_line(&["topic", "describe", "t"], "0 - ");
 
-    let refused = said(&story.cluster, &["topic", "elect", "t", "--unclean"]);
-    assert!(refused.err.contains("cannot ask without a terminal: elect"), "{refused:?}");
+    let refused = run_cli(&story.cluster, &["topic", "elect", "t", "--unclean"]);
+    assert!(refused.err.contains("confirmation requires a terminal: elect"), "{refused:?}");
     succeeds_in_time(&story.cluster, &["topic", "elect", "t", "--unclean", "--yes"]);
     story.write("new", 80);
     story.await_read("new", 80);
@@ -76,7 +76,8 @@ fn consumers_continue_after_an_unclean_election_has_lost_records() {
     // The broker that had more records has truncated them, so both logs are now the same.
     succeeds_in_time(&story.cluster, &["topic", "elect", "t"]);
     story.await_line(&["topic", "describe", "t"], "0 1 ");
-    let all = said(&story.cluster, &["topic", "consume", "t", "-o", "start", "-e", "-f", "%v\\n"]);
+    let all =
+        run_cli(&story.cluster, &["topic", "consume", "t", "-o", "start", "-e", "-f", "%v\\n"]);
     let count = |word: &str| all.out.lines().filter(|line| line.starts_with(word)).count();
     assert_eq!([count("kept"), count("lost"), count("new")], [100, 0, 80], "{all:?}");
     story.reader.finish(&mut reading).expect("the reader saw no faults");

@@ -1,6 +1,6 @@
 //! Two releases in one cluster, during an upgrade as described in docs/clusters.md.
 
-use super::{said, succeeds_in_time};
+use super::{run_cli, succeeds_in_time};
 use sapwood_tests::peers::{Copiers, Endurance, earlier_release};
 use sapwood_tests::process::Cluster;
 
@@ -9,7 +9,7 @@ const COPIED: u32 = 10_000;
 
 /// Returns whether the cluster has enabled transaction version 2 and the consumer protocol.
 fn has_features(cluster: &Cluster) -> bool {
-    let told = said(cluster, &["cluster", "features", "-o", "json"]);
+    let told = run_cli(cluster, &["cluster", "features", "-o", "json"]);
     let features: serde_json::Value = serde_json::from_str(&told.out).expect("JSON");
     let is_at = |name: &str, level: i64| {
         let all = features.as_array().into_iter().flatten();
@@ -58,7 +58,7 @@ fn a_rolling_upgrade_can_be_rolled_back() {
     cluster.brokers[0].kill();
     cluster.brokers[0].restart_as(under_test).expect("the broker restarts");
     assert!(!has_features(&cluster), "new features must wait for the last broker");
-    let upgraded = said(&cluster, &["cluster", "upgrade", "--yes"]);
+    let upgraded = run_cli(&cluster, &["cluster", "upgrade", "--yes"]);
     assert_eq!(upgraded.code, Some(0), "{upgraded:?}");
     assert!(has_features(&cluster));
     copiers.fill(COPIED..2 * COPIED);

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use sapwood_tests::peers::{Connect, Worker};
-use sapwood_tests::process::{Cluster, committed_numbers, operated, signal, wait};
+use sapwood_tests::process::{Cluster, committed_numbers, run_sapwood, signal, wait};
 use serde_json::Value;
 
 const LIMIT: Duration = Duration::from_secs(120);
@@ -63,7 +63,7 @@ fn kafka_connect_copies_each_line_once_while_workers_and_brokers_are_killed() {
         written
     };
     let committed = || committed_numbers(bootstrap, TOPIC).expect("numbers");
-    operated(bootstrap, &format!("topic create {TOPIC} -p 1")).expect("a topic");
+    run_sapwood(bootstrap, &format!("topic create {TOPIC} -p 1")).expect("a topic");
     let mut workers = ["one", "two"].map(|name| start(&connect, bootstrap, dir.path(), name));
     let configuration = serde_json::json!({
         "connector.class": "org.apache.kafka.connect.file.FileStreamSourceConnector",
@@ -93,7 +93,7 @@ fn kafka_connect_copies_each_line_once_while_workers_and_brokers_are_killed() {
         }
         // A thawed worker believes that it still runs its old task, until it hears from the others.
         let are_both_there = || {
-            let group = operated(bootstrap, "group describe connect").expect("a group");
+            let group = run_sapwood(bootstrap, "group describe connect").expect("a group");
             (group.contains("Stable") && group.contains("count  2")).then_some(())
         };
         wait::until("both workers to join", LIMIT, are_both_there).expect("in time");

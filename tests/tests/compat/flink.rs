@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sapwood_tests::peers::flink_job;
 use sapwood_tests::process::{
-    Cluster, committed_numbers, has_each_number_once, operated, wait, write_numbers,
+    Cluster, committed_numbers, has_each_number_once, run_sapwood, wait, write_numbers,
 };
 
 const RECORDS: usize = 6_000;
@@ -28,7 +28,7 @@ fn writes_each_once(naming: &str) {
     let mut cluster = Cluster::start(3).expect("three brokers");
     let bootstrap = &cluster.bootstrap();
     for topic in ["from", "to"] {
-        operated(bootstrap, &format!("topic create {topic} -p 3")).expect("a topic");
+        run_sapwood(bootstrap, &format!("topic create {topic} -p 3")).expect("a topic");
     }
     write_numbers(bootstrap, "from", 0..RECORDS).expect("records");
     let dir = tempfile::tempdir().expect("a directory");
@@ -43,6 +43,6 @@ fn writes_each_once(naming: &str) {
         broker.restart().expect("the broker restarts");
     }
     let status = job.wait(LIMIT).expect("the job ends");
-    assert!(status.success(), "{}", job.last_words());
+    assert!(status.success(), "{}", job.output_tail());
     has_each_number_once(bootstrap, "to", RECORDS).expect("exactly once");
 }

@@ -17,10 +17,10 @@ fn broker(auto_create: bool) -> Broker {
 }
 
 /// Returns whether the suite has run our `kafka-topics.sh` with this argument.
-fn has_called(said: &str, word: &str) -> bool {
+fn has_called(output: &str, word: &str) -> bool {
     let is_call =
         |line: &str| line.contains("Executing: ") && line.contains("/kafka/bin/kafka-topics.sh ");
-    said.lines().any(|line| is_call(line) && line.contains(word))
+    output.lines().any(|line| is_call(line) && line.contains(word))
 }
 
 #[test]
@@ -28,17 +28,18 @@ fn has_called(said: &str, word: &str) -> bool {
 fn librdkafkas_suite_accepts_our_links_as_kafkas_scripts() {
     let suite = Suite::new().expect("the suite");
     let tests = ["0052_msg_timestamps", "0077_compaction"];
-    let said = suite.run(&broker(true).bootstrap(), &tests, &["-Q"]).expect("topics with settings");
-    assert!(has_called(&said, "--config message.timestamp.type=LogAppendTime"), "{said}");
-    assert!(has_called(&said, "--config cleanup.policy=compact"), "{said}");
+    let output =
+        suite.run(&broker(true).bootstrap(), &tests, &["-Q"]).expect("topics with settings");
+    assert!(has_called(&output, "--config message.timestamp.type=LogAppendTime"), "{output}");
+    assert!(has_called(&output, "--config cleanup.policy=compact"), "{output}");
 
     let tests =
         ["0045_subscribe_update_topic_remove", "0045_subscribe_update_non_exist_and_partchange"];
-    let said = suite.run(&broker(false).bootstrap(), &tests, &["-s", "noautocreate"]);
-    let said = said.expect("topics are altered and deleted");
+    let output = suite.run(&broker(false).bootstrap(), &tests, &["-s", "noautocreate"]);
+    let output = output.expect("topics are altered and deleted");
     assert!(
-        has_called(&said, "--alter --topic ") && has_called(&said, "--delete --topic "),
-        "{said}"
+        has_called(&output, "--alter --topic ") && has_called(&output, "--delete --topic "),
+        "{output}"
     );
 }
 

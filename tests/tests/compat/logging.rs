@@ -3,7 +3,7 @@
 use sapwood_tests::examples::page;
 use sapwood_tests::peers::debian::Root;
 use sapwood_tests::peers::{Broker, maven};
-use sapwood_tests::process::{Child, Cluster, Sapwood, free_port, operated, ran, wait};
+use sapwood_tests::process::{Child, Cluster, Sapwood, free_port, ran, run_sapwood, wait};
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::{Read, Write};
@@ -56,7 +56,7 @@ fn rsyslog_configured_as_documented_loses_no_line_while_brokers_restart() {
     let mut cluster = Cluster::start(3).expect("three brokers");
     // As on the page, rsyslog knows the address of one broker.
     let bootstrap = cluster.brokers[0].address().to_string();
-    operated(&bootstrap, "topic create apache_logs -p 3").expect("the topic");
+    run_sapwood(&bootstrap, "topic create apache_logs -p 3").expect("the topic");
     let (root, dir) = (rsyslog(), tempfile::tempdir().expect("a directory"));
     let mut input = fs::File::create(dir.path().join("access.log")).expect("the access log");
     let [shipper, reader] = documented(dir.path(), &bootstrap);
@@ -79,7 +79,7 @@ fn rsyslog_configured_as_documented_loses_no_line_while_brokers_restart() {
         let received = || lines_of(&dir.path().join("from-kafka.log"));
         let arrived = wait::until("all lines", LIMIT, || (received() == *sent).then_some(()));
         let (missing, logs) =
-            (sent.difference(&received()).count(), [ship.last_words(), read.last_words()]);
+            (sent.difference(&received()).count(), [ship.output_tail(), read.output_tail()]);
         assert!(arrived.is_ok(), "{missing} lines are missing: {logs:?}");
     };
     write_more(&mut sent);
@@ -121,14 +121,14 @@ fn start_zookeeper(dir: &Path, port: u16) -> Child {
         Child::start("ZooKeeper", &mut java, &dir.join("zookeeper.log")).expect("ZooKeeper starts");
     // It listens before it serves, so wait until it answers.
     let serves = wait::until("ZooKeeper", LIMIT, || {
-        (told_by(port).contains("Mode:") || child.ended().is_some()).then_some(())
+        (zookeeper_status(port).contains("Mode:") || child.ended().is_some()).then_some(())
     });
-    assert!(serves.is_ok() && child.ended().is_none(), "{}", child.last_words());
+    assert!(serves.is_ok() && child.ended().is_none(), "{}", child.output_tail());
     child
 }
 
 /// ZooKeeper's response to the command `srvr`, or an empty string.
-fn told_by(port: u16) -> String {
+fn zookeeper_status(port: u16) -> String {
     let mut answer = String::new();
     if let Ok(mut stream) = TcpStream::connect(("127.0.0.1", port)) {
         // A connection that was accepted too early never gets a response.
@@ -210,7 +210,7 @@ min-distance=1
             (answer["status"]["totallag"].as_u64() == Some(wanted)).then_some(())
         });
         let log = fs::read_to_string(dir.path().join("burrow.log")).unwrap_or_default();
-        assert!(told.is_ok(), "{}\n{log}", burrow.last_words());
+        assert!(told.is_ok(), "{}\n{log}", burrow.output_tail());
     };
     ship();
     read();

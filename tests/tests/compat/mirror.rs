@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use sapwood_tests::peers::{Broker, Connect};
 use sapwood_tests::process::{
-    committed_numbers, free_port, has_each_number_once, operated, wait, write_numbers,
+    committed_numbers, free_port, has_each_number_once, run_sapwood, wait, write_numbers,
 };
 
 const RECORDS: usize = 3_000;
@@ -56,13 +56,14 @@ fn mirror_maker_copies_each_record_once_and_groups_continue_in_the_target_cluste
     let settings = dir.path().join("mirror.properties");
     std::fs::write(&settings, mirroring(&from, &to)).expect("write the settings");
     let create = "topic create orders -p 3 -c max.message.bytes=123456";
-    operated(source, create).expect("a topic");
+    run_sapwood(source, create).expect("a topic");
     write_numbers(source, "orders", 0..RECORDS).expect("records");
-    operated(source, "topic consume orders -g readers -e -q").expect("a group reads the records");
+    run_sapwood(source, "topic consume orders -g readers -e -q")
+        .expect("a group reads the records");
     let mut mirror = connect.mirror("mirror", &settings).expect("MirrorMaker");
     let await_records = |count: usize| {
         let there = || {
-            let topics = operated(target, "topic list").expect("topics");
+            let topics = run_sapwood(target, "topic list").expect("topics");
             let count_of = |topic| committed_numbers(target, topic).expect("numbers").len();
             (topics.contains("a.orders") && count_of("a.orders") >= count).then_some(())
         };
@@ -71,7 +72,7 @@ fn mirror_maker_copies_each_record_once_and_groups_continue_in_the_target_cluste
     await_records(RECORDS);
     // MirrorMaker cannot translate most offsets from before its start.
     let group = || {
-        let lag = operated(target, "group lag -t --no-headers").expect("the groups");
+        let lag = run_sapwood(target, "group lag -t --no-headers").expect("the groups");
         (lag.split_whitespace().nth(2) == Some("3")).then_some(())
     };
     wait::until("the group in the other cluster", LIMIT, group).expect("in time");
@@ -83,11 +84,11 @@ fn mirror_maker_copies_each_record_once_and_groups_continue_in_the_target_cluste
     mirror = connect.mirror("mirror", &settings).expect("MirrorMaker");
     await_records(2 * RECORDS);
     has_each_number_once(target, "a.orders", 2 * RECORDS).expect("exactly once");
-    let config = operated(target, "topic config list a.orders").expect("the topic's settings");
+    let config = run_sapwood(target, "topic config list a.orders").expect("the topic's settings");
     assert!(config.contains("123456"), "{config}");
     mirror.stop(LIMIT).expect("a clean shutdown");
     let read = "topic consume a.orders -g readers -e -q --read-committed";
-    let rest = operated(target, read).expect("the group continues");
+    let rest = run_sapwood(target, read).expect("the group continues");
     let rest: BTreeSet<usize> = rest.lines().map(|line| line.parse().expect("a number")).collect();
     let is_read = |number| rest.contains(&number);
     assert!((RECORDS..2 * RECORDS).all(is_read), "the group skips records");

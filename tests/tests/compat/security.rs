@@ -8,14 +8,16 @@ mod tls;
 
 use sapwood_tests::peers::Peer;
 
-use secured::{Words, logs_in};
+use secured::{Refusals, logs_in};
 
 const MECHANISMS: &[&str] = &["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"];
 
 /// The Java client, with the settings of Logstash's plugin.
 fn java(version: &str) {
-    let words =
-        Words { stranger: "SaslAuthenticationException", forbidden: "TopicAuthorizationException" };
+    let words = Refusals {
+        stranger: "SaslAuthenticationException",
+        forbidden: "TopicAuthorizationException",
+    };
     logs_in(&Peer::logstash(version).expect("the peer"), "auto-create", MECHANISMS, &words);
 }
 
@@ -31,12 +33,12 @@ fn logstash_8_on_the_java_client_3_9_logs_in() {
 
 #[test]
 fn confluent_kafka_logs_in() {
-    let words = Words { stranger: "_AUTHENTICATION", forbidden: "TOPIC_AUTHORIZATION_FAILED" };
+    let words = Refusals { stranger: "_AUTHENTICATION", forbidden: "TOPIC_AUTHORIZATION_FAILED" };
     logs_in(&Peer::confluent_kafka().expect("the peer"), "auto-create", MECHANISMS, &words);
 }
 
 fn kafka_python(version: &str, scenario: &str, stranger: &'static str) {
-    let words = Words { stranger, forbidden: "TopicAuthorizationFailedError" };
+    let words = Refusals { stranger, forbidden: "TopicAuthorizationFailedError" };
     logs_in(&Peer::kafka_python(version).expect("the peer"), scenario, MECHANISMS, &words);
 }
 
@@ -55,21 +57,25 @@ fn the_newest_kafka_python_logs_in() {
 
 #[test]
 fn aiokafka_logs_in() {
-    let words =
-        Words { stranger: "SaslAuthenticationFailed", forbidden: "TopicAuthorizationFailedError" };
+    let words = Refusals {
+        stranger: "SaslAuthenticationFailed",
+        forbidden: "TopicAuthorizationFailedError",
+    };
     logs_in(&Peer::aiokafka().expect("the peer"), "auto-create", MECHANISMS, &words);
 }
 
 #[test]
 fn franz_go_logs_in() {
-    let words =
-        Words { stranger: "SASL_AUTHENTICATION_FAILED", forbidden: "TOPIC_AUTHORIZATION_FAILED" };
+    let words = Refusals {
+        stranger: "SASL_AUTHENTICATION_FAILED",
+        forbidden: "TOPIC_AUTHORIZATION_FAILED",
+    };
     logs_in(&Peer::go("franz-go").expect("the peer"), "auto-create", MECHANISMS, &words);
 }
 
 #[test]
 fn sarama_logs_in() {
-    let words = Words {
+    let words = Refusals {
         stranger: "SASL Authentication failed",
         forbidden: "not authorized to access this topic",
     };
@@ -78,14 +84,16 @@ fn sarama_logs_in() {
 
 #[test]
 fn kafka_go_logs_in() {
-    let words =
-        Words { stranger: "SASL Authentication Failed", forbidden: "Topic Authorization Failed" };
+    let words = Refusals {
+        stranger: "SASL Authentication Failed",
+        forbidden: "Topic Authorization Failed",
+    };
     logs_in(&Peer::go("kafka-go").expect("the peer"), "codec-none", MECHANISMS, &words);
 }
 
 #[test]
 fn kafkajs_logs_in() {
-    let words = Words {
+    let words = Refusals {
         stranger: "KafkaJSSASLAuthenticationError",
         forbidden: "Not authorized to access topics",
     };
@@ -95,6 +103,6 @@ fn kafkajs_logs_in() {
 #[test]
 fn rskafka_logs_in() {
     let words =
-        Words { stranger: "SaslAuthenticationFailed", forbidden: "TopicAuthorizationFailed" };
+        Refusals { stranger: "SaslAuthenticationFailed", forbidden: "TopicAuthorizationFailed" };
     logs_in(&Peer::rust("rskafka").expect("the peer"), "codec-none", MECHANISMS, &words);
 }

@@ -38,5 +38,5 @@ fn survives(version: &str) {
         processes[turn % 2] = start(names[turn % 2]);
     }
     let status = driver.wait(LIMIT).expect("the driver ends");
-    assert!(status.success(), "{version}: {}", driver.last_words());
+    assert!(status.success(), "{version}: {}", driver.output_tail());
 }

@@ -5,15 +5,15 @@
 //! forgotten. [`unauthorized`] uses the same recipes to check what a user without permissions can learn.
 
 mod bystander;
-mod crowd;
 mod fixture;
+mod items;
 mod recipes;
 mod siege;
 mod unauthorized;
 
 use siege::{Attacker, Siege};
 
-fn besiege(attacker: Attacker) {
+fn attack(attacker: Attacker) {
     let mut siege = Siege::begin(attacker);
     recipes::all(&mut siege);
     siege.end();
@@ -24,5 +24,5 @@ fn besiege(attacker: Attacker) {
 fn no_request_delays_others_or_costs_many_times_its_size() {
     [Attacker::SuperUser, Attacker::Unauthorized, Attacker::Unauthenticated]
         .into_iter()
-        .for_each(besiege);
+        .for_each(attack);
 }

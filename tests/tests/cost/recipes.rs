@@ -1,4 +1,4 @@
-//! The recipes: for each API, a request that names a crowd.
+//! The recipes: for each API, a request that names many items.
 //!
 //! They name existing things where they can, and change nothing that later recipes need.
 
@@ -9,12 +9,12 @@ use protocol::StrBytes;
 use protocol::message::RequestBody;
 use protocol::messages::{self, *};
 
-use super::crowd::{Crowd, Kind};
+use super::items::{Items, Kind};
 
 /// A test that sends the request of every recipe.
 pub(crate) trait Sender {
-    /// Sends requests of one API. `request` creates one for a version and a crowd.
-    fn every<R: RequestBody<Response: Debug>>(&mut self, request: impl Fn(i16, Crowd<'_>) -> R);
+    /// Sends requests of one API. `request` creates one for a version and its items.
+    fn every<R: RequestBody<Response: Debug>>(&mut self, request: impl Fn(i16, Items<'_>) -> R);
 }
 
 /// Passes the recipe of every API to the sender.
@@ -42,61 +42,61 @@ fn security(sender: &mut impl Sender) {
             .with_operation(ANY)
             .with_permission_type(ANY)
     });
-    sender.every::<CreateAclsRequest>(|_, crowd| {
+    sender.every::<CreateAclsRequest>(|_, items| {
         let entry = |name| create_acls_request::AclCreation::default().with_resource_name(name);
-        CreateAclsRequest::default().with_creations(crowd.things(entry))
+        CreateAclsRequest::default().with_creations(items.things(entry))
     });
-    sender.every::<DeleteAclsRequest>(|_, crowd| {
+    sender.every::<DeleteAclsRequest>(|_, items| {
         use delete_acls_request::DeleteAclsFilter;
         let filter = |name| DeleteAclsFilter::default().with_resource_name_filter(Some(name));
-        DeleteAclsRequest::default().with_filters(crowd.things(filter))
+        DeleteAclsRequest::default().with_filters(items.things(filter))
     });
-    sender.every::<DescribeUserScramCredentialsRequest>(|_, crowd| {
+    sender.every::<DescribeUserScramCredentialsRequest>(|_, items| {
         use describe_user_scram_credentials_request::UserName;
-        let users = crowd.things(|name| UserName::default().with_name(name));
+        let users = items.things(|name| UserName::default().with_name(name));
         DescribeUserScramCredentialsRequest::default().with_users(Some(users))
     });
-    sender.every::<AlterUserScramCredentialsRequest>(|_, crowd| {
+    sender.every::<AlterUserScramCredentialsRequest>(|_, items| {
         use alter_user_scram_credentials_request::ScramCredentialDeletion;
         let user = |name| ScramCredentialDeletion::default().with_name(name).with_mechanism(1);
-        AlterUserScramCredentialsRequest::default().with_deletions(crowd.things(user))
+        AlterUserScramCredentialsRequest::default().with_deletions(items.things(user))
     });
-    sender.every::<DescribeClientQuotasRequest>(|_, crowd| {
+    sender.every::<DescribeClientQuotasRequest>(|_, items| {
         use describe_client_quotas_request::ComponentData;
         let part =
             |name| ComponentData::default().with_entity_type(text("user")).with_match(Some(name));
-        DescribeClientQuotasRequest::default().with_components(crowd.things(part))
+        DescribeClientQuotasRequest::default().with_components(items.things(part))
     });
-    sender.every::<AlterClientQuotasRequest>(|_, crowd| {
+    sender.every::<AlterClientQuotasRequest>(|_, items| {
         use alter_client_quotas_request::{EntityData, EntryData};
         let entry = |name| {
             let user = EntityData::default().with_entity_type(text("user"));
             EntryData::default().with_entity(vec![user.with_entity_name(Some(name))])
         };
-        AlterClientQuotasRequest::default().with_entries(crowd.things(entry))
+        AlterClientQuotasRequest::default().with_entries(items.things(entry))
     });
-    sender.every::<CreateDelegationTokenRequest>(|_, crowd| {
+    sender.every::<CreateDelegationTokenRequest>(|_, items| {
         use create_delegation_token_request::CreatableRenewers;
         let renewer = |name| {
             CreatableRenewers::default().with_principal_type(text("User")).with_principal_name(name)
         };
-        CreateDelegationTokenRequest::default().with_renewers(crowd.things(renewer))
+        CreateDelegationTokenRequest::default().with_renewers(items.things(renewer))
     });
     sender.every::<RenewDelegationTokenRequest>(|_, _| RenewDelegationTokenRequest::default());
     sender.every::<ExpireDelegationTokenRequest>(|_, _| ExpireDelegationTokenRequest::default());
-    sender.every::<DescribeDelegationTokenRequest>(|_, crowd| {
+    sender.every::<DescribeDelegationTokenRequest>(|_, items| {
         use describe_delegation_token_request::DescribeDelegationTokenOwner;
         let owner = |name| DescribeDelegationTokenOwner::default().with_principal_name(name);
-        DescribeDelegationTokenRequest::default().with_owners(Some(crowd.things(owner)))
+        DescribeDelegationTokenRequest::default().with_owners(Some(items.things(owner)))
     });
 }
 
 /// Records and offsets.
 fn data(sender: &mut impl Sender) {
     sender.every::<ApiVersionsRequest>(|_, _| ApiVersionsRequest::default());
-    sender.every::<MetadataRequest>(|version, crowd| {
+    sender.every::<MetadataRequest>(|version, items| {
         use metadata_request::MetadataRequestTopic;
-        let topics = crowd.topics(|name| MetadataRequestTopic::default().with_name(Some(name)));
+        let topics = items.topics(|name| MetadataRequestTopic::default().with_name(Some(name)));
         let request = MetadataRequest::default().with_topics(Some(topics));
         let request = request.with_allow_auto_topic_creation(version < 4);
         match version {
@@ -104,69 +104,69 @@ fn data(sender: &mut impl Sender) {
             _ => request,
         }
     });
-    sender.every::<ProduceRequest>(|version, crowd| {
+    sender.every::<ProduceRequest>(|version, items| {
         use produce_request::{PartitionProduceData, TopicProduceData};
-        let topics = crowd.topics(|name| {
-            let partitions = crowd.parts(|index| {
+        let topics = items.topics(|name| {
+            let partitions = items.parts(|index| {
                 PartitionProduceData::default().with_index(index).with_records(Some(Bytes::new()))
             });
             let topic = TopicProduceData::default().with_partition_data(partitions);
-            let id = crowd.id(&name);
+            let id = items.id(&name);
             if version >= 13 { topic.with_topic_id(id) } else { topic.with_name(name) }
         });
         ProduceRequest::default().with_acks(-1).with_timeout_ms(1000).with_topic_data(topics)
     });
-    sender.every::<FetchRequest>(|version, crowd| {
+    sender.every::<FetchRequest>(|version, items| {
         use fetch_request::{FetchPartition, FetchTopic};
-        let topics = crowd.topics(|name| {
-            let partitions = crowd.parts(|index| {
+        let topics = items.topics(|name| {
+            let partitions = items.parts(|index| {
                 FetchPartition::default().with_partition(index).with_partition_max_bytes(1024)
             });
             let topic = FetchTopic::default().with_partitions(partitions);
-            let id = crowd.id(&name);
+            let id = items.id(&name);
             if version >= 13 { topic.with_topic_id(id) } else { topic.with_topic(name) }
         });
         let request = FetchRequest::default().with_max_bytes(4096).with_topics(topics);
         if version >= 15 { request } else { request.with_replica_id(BrokerId(-1)) }
     });
-    sender.every::<ListOffsetsRequest>(|_, crowd| {
+    sender.every::<ListOffsetsRequest>(|_, items| {
         use list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-        let topics = crowd.topics(|name| {
-            let partitions = crowd.parts(|index| {
+        let topics = items.topics(|name| {
+            let partitions = items.parts(|index| {
                 ListOffsetsPartition::default().with_partition_index(index).with_timestamp(0)
             });
             ListOffsetsTopic::default().with_name(name).with_partitions(partitions)
         });
         ListOffsetsRequest::default().with_replica_id(BrokerId(-1)).with_topics(topics)
     });
-    sender.every::<OffsetForLeaderEpochRequest>(|_, crowd| {
+    sender.every::<OffsetForLeaderEpochRequest>(|_, items| {
         use offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
-        let topics = crowd.topics(|name| {
+        let topics = items.topics(|name| {
             let partitions =
-                crowd.parts(|index| OffsetForLeaderPartition::default().with_partition(index));
+                items.parts(|index| OffsetForLeaderPartition::default().with_partition(index));
             OffsetForLeaderTopic::default().with_topic(name).with_partitions(partitions)
         });
         OffsetForLeaderEpochRequest::default().with_topics(topics)
     });
-    sender.every::<InitProducerIdRequest>(|_, crowd| {
-        let id = crowd.things(TransactionalId).into_iter().next();
+    sender.every::<InitProducerIdRequest>(|_, items| {
+        let id = items.things(TransactionalId).into_iter().next();
         InitProducerIdRequest::default().with_transactional_id(id)
     });
-    sender.every::<DeleteRecordsRequest>(|_, crowd| {
+    sender.every::<DeleteRecordsRequest>(|_, items| {
         use delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
-        let topics = crowd.topics(|name| {
+        let topics = items.topics(|name| {
             let partitions =
-                crowd.parts(|index| DeleteRecordsPartition::default().with_partition_index(index));
+                items.parts(|index| DeleteRecordsPartition::default().with_partition_index(index));
             DeleteRecordsTopic::default().with_name(name).with_partitions(partitions)
         });
         DeleteRecordsRequest::default().with_topics(topics)
     });
     transactions(sender);
-    sender.every::<DescribeProducersRequest>(|_, crowd| {
-        let topics = crowd.topics(|name| {
+    sender.every::<DescribeProducersRequest>(|_, items| {
+        let topics = items.topics(|name| {
             describe_producers_request::TopicRequest::default()
                 .with_name(name)
-                .with_partition_indexes(crowd.parts(|index| index))
+                .with_partition_indexes(items.parts(|index| index))
         });
         DescribeProducersRequest::default().with_topics(topics)
     });
@@ -175,12 +175,12 @@ fn data(sender: &mut impl Sender) {
 /// Transactions that do not exist.
 fn transactions(sender: &mut impl Sender) {
     let id = || TransactionalId(text("nobody"));
-    sender.every::<AddPartitionsToTxnRequest>(|version, crowd| {
+    sender.every::<AddPartitionsToTxnRequest>(|version, items| {
         use add_partitions_to_txn_request::{
             AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
         };
-        let topics = crowd.topics(|name| {
-            let partitions = crowd.parts(|index| index);
+        let topics = items.topics(|name| {
+            let partitions = items.parts(|index| index);
             AddPartitionsToTxnTopic::default().with_name(name).with_partitions(partitions)
         });
         let request = AddPartitionsToTxnRequest::default();
@@ -198,12 +198,12 @@ fn transactions(sender: &mut impl Sender) {
     sender.every::<AddOffsetsToTxnRequest>(|_, _| {
         AddOffsetsToTxnRequest::default().with_transactional_id(id()).with_group_id(group())
     });
-    sender.every::<TxnOffsetCommitRequest>(|_, crowd| {
+    sender.every::<TxnOffsetCommitRequest>(|_, items| {
         use txn_offset_commit_request::{
             TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
         };
-        let topics = crowd.topics(|name| {
-            let partitions = crowd.parts(|index| {
+        let topics = items.topics(|name| {
+            let partitions = items.parts(|index| {
                 TxnOffsetCommitRequestPartition::default().with_partition_index(index)
             });
             TxnOffsetCommitRequestTopic::default().with_name(name).with_partitions(partitions)
@@ -214,11 +214,11 @@ fn transactions(sender: &mut impl Sender) {
             .with_topics(topics)
     });
     sender.every::<EndTxnRequest>(|_, _| EndTxnRequest::default().with_transactional_id(id()));
-    sender.every::<WriteTxnMarkersRequest>(|_, crowd| {
+    sender.every::<WriteTxnMarkersRequest>(|_, items| {
         use write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
         // The partitions do not exist: a marker would change what later recipes find.
-        let partition_indexes = crowd.parts(|index| -1 - index);
-        let topics = crowd.topics(|name| WritableTxnMarkerTopic {
+        let partition_indexes = items.parts(|index| -1 - index);
+        let topics = items.topics(|name| WritableTxnMarkerTopic {
             name,
             partition_indexes: partition_indexes.clone(),
             ..Default::default()
@@ -226,32 +226,32 @@ fn transactions(sender: &mut impl Sender) {
         WriteTxnMarkersRequest::default()
             .with_markers(vec![WritableTxnMarker { topics, ..Default::default() }])
     });
-    sender.every::<DescribeTransactionsRequest>(|_, crowd| {
-        DescribeTransactionsRequest::default().with_transactional_ids(crowd.things(TransactionalId))
+    sender.every::<DescribeTransactionsRequest>(|_, items| {
+        DescribeTransactionsRequest::default().with_transactional_ids(items.things(TransactionalId))
     });
-    sender.every::<ListTransactionsRequest>(|version, crowd| {
+    sender.every::<ListTransactionsRequest>(|version, items| {
         let request = ListTransactionsRequest::default();
-        match (version, crowd.kind) {
+        match (version, items.kind) {
             (2.., Kind::Parts) => {
-                let pattern = StrBytes::from_string(r"(\w{1,50}){1,20}".repeat(crowd.size));
+                let pattern = StrBytes::from_string(r"(\w{1,50}){1,20}".repeat(items.size));
                 request.with_transactional_id_pattern(Some(pattern))
             }
             (_, Kind::OnePart) => request,
-            _ => request.with_state_filters(crowd.things(|name| name)),
+            _ => request.with_state_filters(items.things(|name| name)),
         }
     });
 }
 
 /// Groups, their members and their offsets.
 fn groups(sender: &mut impl Sender) {
-    sender.every::<FindCoordinatorRequest>(|version, crowd| {
-        let keys = crowd.things(|name| name);
+    sender.every::<FindCoordinatorRequest>(|version, items| {
+        let keys = items.things(|name| name);
         match version {
             0..=3 => FindCoordinatorRequest::default().with_key(text("t0")),
             _ => FindCoordinatorRequest::default().with_coordinator_keys(keys),
         }
     });
-    sender.every::<JoinGroupRequest>(|_, crowd| {
+    sender.every::<JoinGroupRequest>(|_, items| {
         use join_group_request::JoinGroupRequestProtocol;
         let protocol = |name| {
             JoinGroupRequestProtocol::default()
@@ -262,14 +262,14 @@ fn groups(sender: &mut impl Sender) {
             .with_group_id(GroupId(text("joined")))
             .with_protocol_type(text("consumer"))
             .with_session_timeout_ms(6_000)
-            .with_protocols(crowd.things(protocol))
+            .with_protocols(items.things(protocol))
     });
-    sender.every::<SyncGroupRequest>(|version, crowd| {
+    sender.every::<SyncGroupRequest>(|version, items| {
         use sync_group_request::SyncGroupRequestAssignment;
         let share = |name| SyncGroupRequestAssignment::default().with_member_id(name);
         let request = SyncGroupRequest::default()
             .with_group_id(GroupId(text("joined")))
-            .with_assignments(crowd.things(share));
+            .with_assignments(items.things(share));
         match version {
             0..=4 => request,
             _ => request
@@ -278,48 +278,48 @@ fn groups(sender: &mut impl Sender) {
         }
     });
     sender.every::<HeartbeatRequest>(|_, _| HeartbeatRequest::default().with_group_id(group()));
-    sender.every::<ConsumerGroupHeartbeatRequest>(|_, crowd| {
+    sender.every::<ConsumerGroupHeartbeatRequest>(|_, items| {
         ConsumerGroupHeartbeatRequest::default()
             .with_group_id(GroupId(text("consumers")))
             .with_member_id(text("one"))
             .with_rebalance_timeout_ms(60_000)
             .with_topic_partitions(Some(Vec::new()))
-            .with_subscribed_topic_names(Some(crowd.topics(|name| name)))
+            .with_subscribed_topic_names(Some(items.topics(|name| name)))
     });
-    sender.every::<ConsumerGroupDescribeRequest>(|_, crowd| {
-        ConsumerGroupDescribeRequest::default().with_group_ids(crowd.groups(|group| group))
+    sender.every::<ConsumerGroupDescribeRequest>(|_, items| {
+        ConsumerGroupDescribeRequest::default().with_group_ids(items.groups(|group| group))
     });
-    sender.every::<LeaveGroupRequest>(|version, crowd| {
+    sender.every::<LeaveGroupRequest>(|version, items| {
         use leave_group_request::MemberIdentity;
         let request = LeaveGroupRequest::default().with_group_id(GroupId(text("joined")));
         match version {
             0..=2 => request,
             _ => request
-                .with_members(crowd.things(|name| MemberIdentity::default().with_member_id(name))),
+                .with_members(items.things(|name| MemberIdentity::default().with_member_id(name))),
         }
     });
-    sender.every::<OffsetCommitRequest>(|version, crowd| {
+    sender.every::<OffsetCommitRequest>(|version, items| {
         use offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
-        let topics = crowd.topics(|name| {
-            let partitions = crowd
+        let topics = items.topics(|name| {
+            let partitions = items
                 .parts(|index| OffsetCommitRequestPartition::default().with_partition_index(index));
             let topic = OffsetCommitRequestTopic::default().with_partitions(partitions);
-            let id = crowd.id(&name);
+            let id = items.id(&name);
             if version >= 10 { topic.with_topic_id(id) } else { topic.with_name(name) }
         });
         OffsetCommitRequest::default().with_group_id(GroupId(text("commits"))).with_topics(topics)
     });
-    sender.every::<OffsetFetchRequest>(|version, crowd| match version {
+    sender.every::<OffsetFetchRequest>(|version, items| match version {
         0..=7 => {
-            let topics = crowd.topics(|name| {
+            let topics = items.topics(|name| {
                 offset_fetch_request::OffsetFetchRequestTopic::default()
                     .with_name(name)
-                    .with_partition_indexes(crowd.parts(|index| index))
+                    .with_partition_indexes(items.parts(|index| index))
             });
             OffsetFetchRequest::default().with_group_id(group()).with_topics(Some(topics))
         }
         _ => {
-            let groups = crowd.groups(|group| {
+            let groups = items.groups(|group| {
                 offset_fetch_request::OffsetFetchRequestGroup::default()
                     .with_group_id(group)
                     .with_topics(None)
@@ -327,67 +327,67 @@ fn groups(sender: &mut impl Sender) {
             OffsetFetchRequest::default().with_groups(groups)
         }
     });
-    sender.every::<OffsetDeleteRequest>(|_, crowd| {
+    sender.every::<OffsetDeleteRequest>(|_, items| {
         use offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
-        let topics = crowd.topics(|name| {
-            let partitions = crowd
+        let topics = items.topics(|name| {
+            let partitions = items
                 .parts(|index| OffsetDeleteRequestPartition::default().with_partition_index(index));
             OffsetDeleteRequestTopic::default().with_name(name).with_partitions(partitions)
         });
         OffsetDeleteRequest::default().with_group_id(GroupId(text("commits"))).with_topics(topics)
     });
-    sender.every::<DescribeGroupsRequest>(|_, crowd| {
-        DescribeGroupsRequest::default().with_groups(crowd.groups(|group| group))
+    sender.every::<DescribeGroupsRequest>(|_, items| {
+        DescribeGroupsRequest::default().with_groups(items.groups(|group| group))
     });
-    sender.every::<ListGroupsRequest>(|version, crowd| match version {
+    sender.every::<ListGroupsRequest>(|version, items| match version {
         0..=3 => ListGroupsRequest::default(),
-        _ => ListGroupsRequest::default().with_states_filter(crowd.things(|state| state)),
+        _ => ListGroupsRequest::default().with_states_filter(items.things(|state| state)),
     });
-    sender.every::<DeleteGroupsRequest>(|_, crowd| {
+    sender.every::<DeleteGroupsRequest>(|_, items| {
         let unknown = |name: GroupId| GroupId(StrBytes::from_string(format!("{}?", &**name)));
-        DeleteGroupsRequest::default().with_groups_names(crowd.groups(unknown))
+        DeleteGroupsRequest::default().with_groups_names(items.groups(unknown))
     });
 }
 
 /// Topics, configs, and the cluster.
 fn administration(sender: &mut impl Sender) {
     const TOPIC: i8 = 2;
-    sender.every::<CreateTopicsRequest>(|_, crowd| {
+    sender.every::<CreateTopicsRequest>(|_, items| {
         use create_topics_request::{CreatableTopic, CreatableTopicConfig};
-        let topics = crowd.topics(|name| {
+        let topics = items.topics(|name| {
             let config = |index| {
                 CreatableTopicConfig::default()
-                    .with_name(crowd.text(index))
+                    .with_name(items.text(index))
                     .with_value(Some(text("1")))
             };
             CreatableTopic::default()
                 .with_name(name)
                 .with_num_partitions(1)
                 .with_replication_factor(1)
-                .with_configs(crowd.parts(config).split_off(1))
+                .with_configs(items.parts(config).split_off(1))
         });
         CreateTopicsRequest::default()
             .with_topics(topics)
             .with_timeout_ms(1000)
             .with_validate_only(true)
     });
-    sender.every::<CreatePartitionsRequest>(|_, crowd| {
+    sender.every::<CreatePartitionsRequest>(|_, items| {
         use create_partitions_request::{CreatePartitionsAssignment, CreatePartitionsTopic};
-        let topics = crowd.topics(|name| {
+        let topics = items.topics(|name| {
             let assigned =
                 |id| CreatePartitionsAssignment::default().with_broker_ids(vec![BrokerId(id)]);
             CreatePartitionsTopic::default()
                 .with_name(name)
                 .with_count(11)
-                .with_assignments(Some(crowd.parts(assigned)))
+                .with_assignments(Some(items.parts(assigned)))
         });
         CreatePartitionsRequest::default()
             .with_topics(topics)
             .with_timeout_ms(1000)
             .with_validate_only(true)
     });
-    sender.every::<DescribeTopicPartitionsRequest>(|_, crowd| {
-        let topics = crowd.topics(|name| {
+    sender.every::<DescribeTopicPartitionsRequest>(|_, items| {
+        let topics = items.topics(|name| {
             describe_topic_partitions_request::TopicRequest::default().with_name(name)
         });
         DescribeTopicPartitionsRequest::default()
@@ -395,101 +395,101 @@ fn administration(sender: &mut impl Sender) {
             .with_response_partition_limit(i32::MAX)
     });
     sender.every::<DescribeClusterRequest>(|_, _| DescribeClusterRequest::default());
-    sender.every::<DescribeConfigsRequest>(|_, crowd| {
-        let resources = crowd.things(|name| {
+    sender.every::<DescribeConfigsRequest>(|_, items| {
+        let resources = items.things(|name| {
             describe_configs_request::DescribeConfigsResource::default()
                 .with_resource_type(TOPIC)
                 .with_resource_name(name)
-                .with_configuration_keys(Some(crowd.parts(|index| crowd.text(index))))
+                .with_configuration_keys(Some(items.parts(|index| items.text(index))))
         });
         DescribeConfigsRequest::default().with_resources(resources).with_include_synonyms(true)
     });
-    sender.every::<AlterConfigsRequest>(|_, crowd| {
+    sender.every::<AlterConfigsRequest>(|_, items| {
         use alter_configs_request::{AlterConfigsResource, AlterableConfig};
-        let resources = crowd.things(|name| {
+        let resources = items.things(|name| {
             let config = |index| {
                 AlterableConfig::default()
-                    .with_name(crowd.text(index))
-                    .with_value(Some(crowd.text(index)))
+                    .with_name(items.text(index))
+                    .with_value(Some(items.text(index)))
             };
             AlterConfigsResource::default()
                 .with_resource_type(TOPIC)
                 .with_resource_name(name)
-                .with_configs(crowd.parts(config))
+                .with_configs(items.parts(config))
         });
         AlterConfigsRequest::default().with_resources(resources).with_validate_only(true)
     });
-    sender.every::<IncrementalAlterConfigsRequest>(|_, crowd| {
+    sender.every::<IncrementalAlterConfigsRequest>(|_, items| {
         use incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
         const APPEND: i8 = 2;
-        let resources = crowd.things(|name| {
+        let resources = items.things(|name| {
             let config = |index| {
                 AlterableConfig::default()
-                    .with_name(if index == 0 { text("cleanup.policy") } else { crowd.text(index) })
+                    .with_name(if index == 0 { text("cleanup.policy") } else { items.text(index) })
                     .with_config_operation(APPEND)
-                    .with_value(Some(crowd.text(index)))
+                    .with_value(Some(items.text(index)))
             };
             AlterConfigsResource::default()
                 .with_resource_type(TOPIC)
                 .with_resource_name(name)
-                .with_configs(crowd.parts(config))
+                .with_configs(items.parts(config))
         });
         IncrementalAlterConfigsRequest::default().with_resources(resources).with_validate_only(true)
     });
-    sender.every::<ListConfigResourcesRequest>(|version, crowd| match version {
+    sender.every::<ListConfigResourcesRequest>(|version, items| match version {
         0 => ListConfigResourcesRequest::default(),
         _ => ListConfigResourcesRequest::default()
-            .with_resource_types(crowd.parts(|index| if index % 2 == 0 { TOPIC } else { 4 })),
+            .with_resource_types(items.parts(|index| if index % 2 == 0 { TOPIC } else { 4 })),
     });
-    sender.every::<DescribeLogDirsRequest>(|_, crowd| {
-        let topics = crowd.topics(|name| {
+    sender.every::<DescribeLogDirsRequest>(|_, items| {
+        let topics = items.topics(|name| {
             describe_log_dirs_request::DescribableLogDirTopic::default()
                 .with_topic(name)
-                .with_partitions(crowd.parts(|index| index))
+                .with_partitions(items.parts(|index| index))
         });
         DescribeLogDirsRequest::default().with_topics(Some(topics))
     });
-    sender.every::<DescribeQuorumRequest>(|_, crowd| {
+    sender.every::<DescribeQuorumRequest>(|_, items| {
         let topic = messages::TopicName(text("__cluster_metadata"));
-        let topics = crowd.topics(|_| {
+        let topics = items.topics(|_| {
             let partition = |index| {
                 describe_quorum_request::PartitionData::default().with_partition_index(index)
             };
             describe_quorum_request::TopicData::default()
                 .with_topic_name(topic.clone())
-                .with_partitions(crowd.parts(partition))
+                .with_partitions(items.parts(partition))
         });
         DescribeQuorumRequest::default().with_topics(topics)
     });
-    sender.every::<ElectLeadersRequest>(|_, crowd| {
-        let topics = crowd.topics(|name| {
+    sender.every::<ElectLeadersRequest>(|_, items| {
+        let topics = items.topics(|name| {
             elect_leaders_request::TopicPartitions::default()
                 .with_topic(name)
-                .with_partitions(crowd.parts(|index| index))
+                .with_partitions(items.parts(|index| index))
         });
         ElectLeadersRequest::default().with_topic_partitions(Some(topics)).with_timeout_ms(1000)
     });
-    sender.every::<AlterPartitionReassignmentsRequest>(|_, crowd| {
+    sender.every::<AlterPartitionReassignmentsRequest>(|_, items| {
         use alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
-        let topics = crowd.topics(|name| {
+        let topics = items.topics(|name| {
             let stays = |index| {
                 ReassignablePartition::default()
                     .with_partition_index(index)
                     .with_replicas(Some(vec![BrokerId(1)]))
             };
-            ReassignableTopic::default().with_name(name).with_partitions(crowd.parts(stays))
+            ReassignableTopic::default().with_name(name).with_partitions(items.parts(stays))
         });
         AlterPartitionReassignmentsRequest::default().with_topics(topics).with_timeout_ms(1000)
     });
-    sender.every::<ListPartitionReassignmentsRequest>(|_, crowd| {
-        let topics = crowd.topics(|name| {
+    sender.every::<ListPartitionReassignmentsRequest>(|_, items| {
+        let topics = items.topics(|name| {
             list_partition_reassignments_request::ListPartitionReassignmentsTopics::default()
                 .with_name(name)
-                .with_partition_indexes(crowd.parts(|index| index))
+                .with_partition_indexes(items.parts(|index| index))
         });
         ListPartitionReassignmentsRequest::default().with_topics(Some(topics)).with_timeout_ms(1000)
     });
-    sender.every::<AddRaftVoterRequest>(|_, crowd| {
+    sender.every::<AddRaftVoterRequest>(|_, items| {
         let listener = |name| {
             add_raft_voter_request::Listener::default().with_name(name).with_host(text("nowhere"))
         };
@@ -497,33 +497,33 @@ fn administration(sender: &mut impl Sender) {
             .with_cluster_id(None)
             .with_voter_id(1)
             .with_voter_directory_id(uuid::Uuid::from_u128(7 << 64))
-            .with_listeners(crowd.things(listener))
+            .with_listeners(items.things(listener))
     });
     sender.every::<RemoveRaftVoterRequest>(|_, _| RemoveRaftVoterRequest::default());
     sender.every::<UnregisterBrokerRequest>(|_, _| {
         UnregisterBrokerRequest::default().with_broker_id(BrokerId(7))
     });
-    sender.every::<UpdateFeaturesRequest>(|_, crowd| {
+    sender.every::<UpdateFeaturesRequest>(|_, items| {
         use update_features_request::FeatureUpdateKey;
-        let updates = crowd.things(|name| FeatureUpdateKey::default().with_feature(name));
+        let updates = items.things(|name| FeatureUpdateKey::default().with_feature(name));
         UpdateFeaturesRequest::default().with_feature_updates(updates)
     });
     security(sender);
     sender.every::<SaslHandshakeRequest>(|_, _| SaslHandshakeRequest::default());
-    sender.every::<SaslAuthenticateRequest>(|_, crowd| {
-        SaslAuthenticateRequest::default().with_auth_bytes(vec![0; crowd.size].into())
+    sender.every::<SaslAuthenticateRequest>(|_, items| {
+        SaslAuthenticateRequest::default().with_auth_bytes(vec![0; items.size].into())
     });
-    sender.every::<DeleteTopicsRequest>(|version, crowd| {
+    sender.every::<DeleteTopicsRequest>(|version, items| {
         let unknown = |name: TopicName| TopicName(StrBytes::from_string(format!("{}?", &**name)));
         let request = DeleteTopicsRequest::default().with_timeout_ms(30_000);
         match version {
-            0..=5 => request.with_topic_names(crowd.topics(unknown)),
+            0..=5 => request.with_topic_names(items.topics(unknown)),
             _ => {
                 let topic = |name| {
                     delete_topics_request::DeleteTopicState::default()
                         .with_name(Some(unknown(name)))
                 };
-                request.with_topics(crowd.topics(topic))
+                request.with_topics(items.topics(topic))
             }
         }
     });

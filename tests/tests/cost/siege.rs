@@ -10,8 +10,8 @@ use sapwood_tests::raw_client::{Advertised, RawClient, frame};
 use uuid::Uuid;
 
 use super::bystander::Bystander;
-use super::crowd::{Crowd, Kind};
 use super::fixture::{PASSWORD, USER, guard, populate};
+use super::items::{Items, Kind};
 use super::recipes::Sender;
 
 /// The size of a request.
@@ -122,8 +122,8 @@ impl Siege {
 }
 
 impl Sender for Siege {
-    /// Sends a megabyte of each kind of crowd in every supported version. An unprivileged attacker sends only the oldest and the newest.
-    fn every<R: RequestBody>(&mut self, request: impl Fn(i16, Crowd<'_>) -> R) {
+    /// Sends a megabyte of each kind of item in every supported version. An unprivileged attacker sends only the oldest and the newest.
+    fn every<R: RequestBody>(&mut self, request: impl Fn(i16, Items<'_>) -> R) {
         let mut versions: Vec<_> = self.advertised.take(R::KEY).collect();
         if self.attacker != Attacker::SuperUser && versions.len() > 2 {
             versions.drain(1..versions.len() - 1);
@@ -135,7 +135,7 @@ impl Sender for Siege {
             versions.into_iter().flat_map(|version| Kind::ALL.map(|kind| (version, kind)))
         {
             let frame =
-                |size| frame(version, &request(version, Crowd { kind, size, ids: &self.ids }));
+                |size| frame(version, &request(version, Items { kind, size, ids: &self.ids }));
             if let Some(frame) = of_length(bytes, frame) {
                 self.send(&format!("{:?} {version} {kind:?}", R::KEY), &frame);
             }

@@ -13,8 +13,8 @@ use sapwood_tests::process::{Sapwood, free_port};
 use sapwood_tests::raw_client::{Advertised, RawClient, frame};
 use uuid::Uuid;
 
-use super::crowd::{Crowd, Kind};
 use super::fixture::{PASSWORD, USER, guard, populate};
+use super::items::{Items, Kind};
 use super::recipes::{self, Sender};
 
 /// The responses of a broker as text, by API, version and kind of request. `None` means that the broker closed the connection.
@@ -41,7 +41,7 @@ impl Prober<'_> {
 }
 
 impl Sender for Prober<'_> {
-    fn every<R: RequestBody<Response: Debug>>(&mut self, request: impl Fn(i16, Crowd<'_>) -> R) {
+    fn every<R: RequestBody<Response: Debug>>(&mut self, request: impl Fn(i16, Items<'_>) -> R) {
         let versions = self.advertised.take(R::KEY);
         // These APIs are part of authentication, and the metadata log offset in ApiVersions is public.
         if [ApiKey::ApiVersions, ApiKey::SaslHandshake, ApiKey::SaslAuthenticate].contains(&R::KEY)
@@ -50,14 +50,14 @@ impl Sender for Prober<'_> {
         }
         for version in versions {
             for kind in [Kind::Things, Kind::Parts] {
-                let request = request(version, Crowd { kind, size: 2, ids: self.ids });
+                let request = request(version, Items { kind, size: 2, ids: self.ids });
                 self.ask(version, &format!("{kind:?}"), &request);
             }
             // Without names, many requests are about everything that exists.
             self.ask(
                 version,
                 "nothing",
-                &request(version, Crowd { kind: Kind::Things, size: 0, ids: self.ids }),
+                &request(version, Items { kind: Kind::Things, size: 0, ids: self.ids }),
             );
         }
     }

@@ -35,8 +35,8 @@ fn log_dirs_of_apache_kafka_are_refused_and_left_unchanged() {
         {
             let mut properties = Properties::alone(dir.path());
             properties.set("log.dirs", log_dir).set("metadata.log.dir", metadata_log_dir);
-            let said = refused(&properties);
-            assert!(said.contains(&format!("{kafkas_dir} belongs to Apache Kafka")), "{said}");
+            let output = refused(&properties);
+            assert!(output.contains(&format!("{kafkas_dir} belongs to Apache Kafka")), "{output}");
             assert!(contents(&kafkas) == before, "{name}: Kafka's files have changed");
             assert!(!other.exists(), "{name}: another directory was created");
         }

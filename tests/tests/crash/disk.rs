@@ -6,7 +6,7 @@ use protocol::ids::{NodeId, PartitionIndex};
 use sapwood_tests::peers::Endurance;
 use sapwood_tests::process::loop_fs::{LoopFs, ballast};
 use sapwood_tests::process::{Cluster, Properties, Sapwood, wait_until_serving};
-use sapwood_tests::visitor::Visitor;
+use sapwood_tests::test_client::TestClient;
 use std::path::PathBuf;
 use std::process::Command;
 use std::sync::OnceLock;
@@ -28,7 +28,7 @@ fn a_full_disk_stops_only_writes_and_only_until_space_is_freed() {
     ballast(&disk.path().join("ballast"), 96).expect("fill half of the disk");
     endurance
         .run("full_disk")
-        .unwrap_or_else(|error| panic!("{error:#}\n{}", broker.child().last_words()));
+        .unwrap_or_else(|error| panic!("{error:#}\n{}", broker.child().output_tail()));
     broker.stop().expect("a clean shutdown of the same process");
 }
 
@@ -42,10 +42,10 @@ async fn a_failed_write_takes_only_its_log_dir_offline() {
         properties.set("log.dirs", &format!("{well},{}", data.display()));
     })
     .expect("a broker with two disks");
-    let visitor = Visitor::to(broker.address());
-    let topic = visitor.create(NewTopic::new("halves").partitions(2)).await.expect("the topic");
+    let client = TestClient::to(broker.address());
+    let topic = client.create(NewTopic::new("halves").partitions(2)).await.expect("the topic");
     let to = |index| Record::new(topic.clone(), "x").partition(PartitionIndex(index));
-    visitor.write([to(0), to(1)]).await.expect("both disks work");
+    client.write([to(0), to(1)]).await.expect("both disks work");
     let failing = i32::from(data.join("halves-1").exists());
     disk.cut_power().expect("one disk fails");
     let options = ProducerOptions {
@@ -57,14 +57,14 @@ async fn a_failed_write_takes_only_its_log_dir_offline() {
     // More concurrent requests than the broker has threads, each on its own connection.
     let refused: JoinSet<_> = (0..16)
         .map(|_| {
-            let producer = Visitor::to(broker.address()).producer(options.clone());
+            let producer = TestClient::to(broker.address()).producer(options.clone());
             let (producer, record) = (producer.expect("a producer"), to(failing));
             async move { producer.write(record).await.expect_err("the write fails") }
         })
         .collect();
     let refused = refused.join_all().await;
     assert!(refused.iter().all(client::Error::is_retriable), "{refused:?}");
-    visitor.write([to(1 - failing)]).await.expect("the other disk works");
+    client.write([to(1 - failing)]).await.expect("the other disk works");
 }
 
 /// The path of the failing log directory of broker 1, which has two.
@@ -85,17 +85,17 @@ async fn partitions_on_a_failed_disk_are_led_by_another_broker() {
     };
     let data = FAILING.get_or_init(|| disk.path().join("data"));
     let cluster = Cluster::start_with(3, on_two_disks).expect("three brokers");
-    let visitor = Visitor::to(cluster.brokers[1].address());
+    let client = TestClient::to(cluster.brokers[1].address());
     let assignment = vec![[1, 2, 3].map(NodeId).to_vec(); 4];
     let topic = NewTopic { assignment, ..NewTopic::new("spread") };
-    let topic = visitor.create(topic).await.expect("the topic");
+    let topic = client.create(topic).await.expect("the topic");
     let one_each =
         || (0..4).map(|index| Record::new(topic.clone(), "x").partition(PartitionIndex(index)));
-    visitor.write(one_each()).await.expect("both disks work");
+    client.write(one_each()).await.expect("both disks work");
     let there = (0..4).filter(|index| data.join(format!("spread-{index}")).exists()).count();
     assert!((1..4).contains(&there), "{there} partitions are on the disk that fails");
     disk.cut_power().expect("the disk fails");
-    visitor.write(one_each()).await.expect("other brokers take over");
+    client.write(one_each()).await.expect("other brokers take over");
 }
 
 #[test]
@@ -121,7 +121,7 @@ fn after_a_failed_sync_nothing_is_acknowledged_and_nothing_acknowledged_is_lost(
     strace.arg(sapwood_tests::process::binary().expect("the binary"));
     let mut failing = Sapwood::launch(&properties, strace).expect("the broker under strace");
     wait_until_serving(properties.address(), LIMIT).expect("the broker serves");
-    endurance.run("refused").unwrap_or_else(|error| panic!("{error:#}\n{}", failing.last_words()));
+    endurance.run("refused").unwrap_or_else(|error| panic!("{error:#}\n{}", failing.output_tail()));
     failing.stop(LIMIT).ok();
     drop(failing);
     let mut broker = Sapwood::start_from(properties).expect("a broker on the repaired disk");

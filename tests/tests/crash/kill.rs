@@ -14,16 +14,16 @@ fn no_record_is_lost_duplicated_or_reordered_by_a_hundred_kills() {
     let endurance = Endurance::new(broker.address(), "kills").expect("the client");
     endurance.run("create").expect("the topic");
     let mut shipping = endurance.ship().expect("the client starts");
-    let mut dice = rand::rngs::StdRng::seed_from_u64(100);
+    let mut rng = rand::rngs::StdRng::seed_from_u64(100);
     let mut slowest = Duration::ZERO;
     for kill in 0..KILLS {
         // Sometimes before the client has reconnected, sometimes while it is writing.
         if kill % 3 != 0 {
             endurance
-                .await_more(dice.random_range(1..200), &mut shipping)
+                .await_more(rng.random_range(1..200), &mut shipping)
                 .expect("records are acknowledged");
         }
-        wait::pause(Duration::from_millis(dice.random_range(0..60)));
+        wait::pause(Duration::from_millis(rng.random_range(0..60)));
         broker.kill();
         let down = wait::now();
         broker.restart().expect("the broker restarts");

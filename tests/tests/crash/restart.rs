@@ -12,7 +12,7 @@ use protocol::messages::{ListOffsetsRequest, OffsetForLeaderEpochRequest};
 use protocol::{ErrorCode, StrBytes};
 use sapwood_tests::peers::{Endurance, stored_batches};
 use sapwood_tests::process::{Properties, Sapwood, binary, wait};
-use sapwood_tests::visitor::Visitor;
+use sapwood_tests::test_client::TestClient;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
@@ -47,20 +47,20 @@ async fn two_hundred_megabytes_in_eight_partitions_survive_a_crash() {
     const RECORD_BYTES: usize = 64 << 10;
     const RECORDS: usize = (200 << 20) / RECORD_BYTES;
     let mut broker = Sapwood::start().expect("a broker");
-    let visitor = Visitor::to(broker.address());
+    let client = TestClient::to(broker.address());
     let topic = NewTopic::new("heavy").partitions(PARTITIONS);
-    let topic = visitor.create(topic).await.expect("the topic");
+    let topic = client.create(topic).await.expect("the topic");
     let record = |number: usize| {
         let index = i32::try_from(number).expect("a few thousand") % PARTITIONS;
         let byte = u8::try_from(number % 251).expect("below 251");
         Record::new(topic.clone(), vec![byte; RECORD_BYTES]).partition(PartitionIndex(index))
     };
-    visitor.write((0..RECORDS).map(record)).await.expect("200 MB are acknowledged");
+    client.write((0..RECORDS).map(record)).await.expect("200 MB are acknowledged");
     broker.kill();
     let started = wait::now();
     broker.restart().expect("the broker recovers");
     println!("8 partitions with 200 MB are available {:?} after a crash", started.elapsed());
-    let read = visitor.read_all(&topic, PARTITIONS).await.expect("the topic is read");
+    let read = client.read_all(&topic, PARTITIONS).await.expect("the topic is read");
     for (of, records) in read {
         let found = records.iter().map(|record| record.value.clone());
         let index = usize::try_from(of.partition.get()).expect("not negative");
@@ -116,8 +116,8 @@ fn a_second_broker_with_the_same_log_dir_refuses_to_start() {
     let mut properties = Properties::alone(other.path());
     let log_dir = broker.properties().log_dir().display().to_string();
     properties.set("log.dirs", &log_dir);
-    let said = refused(&properties);
-    assert!(said.contains(&log_dir), "the directory is not named: {said}");
+    let output = refused(&properties);
+    assert!(output.contains(&log_dir), "the directory is not named: {output}");
     broker.stop().expect("a clean shutdown of the first broker");
 }
 
@@ -130,8 +130,8 @@ fn a_broker_refuses_to_start_without_a_log_dir_but_finds_it_at_another_path() {
     let mut broker = Sapwood::start_from(properties.clone()).expect("a broker with two log dirs");
     broker.stop().expect("a clean shutdown");
     properties.set("log.dirs", &at("a"));
-    let said = refused(&properties);
-    assert!(said.contains(&at("b")) && said.contains("sapwood-log-dirs"), "{said}");
+    let output = refused(&properties);
+    assert!(output.contains(&at("b")) && output.contains("sapwood-log-dirs"), "{output}");
     fs::rename(at("b"), at("c")).expect("move the log dir");
     properties.set("log.dirs", &format!("{},{}", at("a"), at("c")));
     let mut broker = Sapwood::start_from(properties.clone()).expect("the moved log dir is found");
@@ -150,19 +150,20 @@ async fn log_dirs_can_be_reordered_but_a_broker_refuses_to_start_without_its_met
     let mut properties = Properties::alone(dir.path());
     properties.set("log.dirs", &format!("{},{}", at("a"), at("b")));
     let mut broker = Sapwood::start_from(properties.clone()).expect("a broker with two log dirs");
-    let visitor = Visitor::to(broker.address());
-    let topic = visitor.create(NewTopic::new("kept").partitions(2)).await.expect("the topic");
-    visitor.write([Record::new(topic.clone(), "x")]).await.expect("a record");
+    let client = TestClient::to(broker.address());
+    let topic = client.create(NewTopic::new("kept").partitions(2)).await.expect("the topic");
+    client.write([Record::new(topic.clone(), "x")]).await.expect("a record");
     broker.stop().expect("a clean shutdown");
     // Also with an empty directory first.
     properties.set("log.dirs", &format!("{},{},{}", at("c"), at("b"), at("a")));
     let mut broker = Sapwood::start_from(properties.clone()).expect("any order of log dirs");
-    let read = Visitor::to(broker.address()).read_all(&topic, 2).await.expect("the topic is read");
+    let read =
+        TestClient::to(broker.address()).read_all(&topic, 2).await.expect("the topic is read");
     assert_eq!(read.values().map(Vec::len).sum::<usize>(), 1);
     broker.stop().expect("a clean shutdown");
     properties.set("metadata.log.dir", &at("b"));
-    let said = refused(&properties);
-    assert!(said.contains(&at("a")) && said.contains("metadata.log.dir"), "{said}");
+    let output = refused(&properties);
+    assert!(output.contains(&at("a")) && output.contains("metadata.log.dir"), "{output}");
     assert!(dir.path().join("a/kept-0").exists() || dir.path().join("b/kept-0").exists());
 }
 
@@ -173,8 +174,8 @@ async fn the_partitions_of_a_new_topic_are_spread_over_the_log_dirs() {
     let mut properties = Properties::alone(dir.path());
     properties.set("log.dirs", &dirs.join(","));
     let broker = Sapwood::start_from(properties).expect("a broker with three log dirs");
-    let visitor = Visitor::to(broker.address());
-    visitor.create(NewTopic::new("spread").partitions(6)).await.expect("the topic");
+    let client = TestClient::to(broker.address());
+    client.create(NewTopic::new("spread").partitions(6)).await.expect("the topic");
     let partitions = |log_dir: &String| {
         let folders = fs::read_dir(log_dir).expect("the directory").flatten();
         let names = folders.map(|folder| folder.file_name());
@@ -186,15 +187,15 @@ async fn the_partitions_of_a_new_topic_are_spread_over_the_log_dirs() {
 #[tokio::test]
 async fn a_partition_that_could_not_be_opened_is_not_reported_as_unknown() {
     let mut broker = Sapwood::start().expect("a broker");
-    let visitor = Visitor::to(broker.address());
-    visitor.create(NewTopic::new("shut").partitions(1)).await.expect("the topic");
+    let client = TestClient::to(broker.address());
+    client.create(NewTopic::new("shut").partitions(1)).await.expect("the topic");
     broker.stop().expect("a clean shutdown");
     let log = broker.properties().log_dir().join("shut-0/00000000000000000000.log");
     fs::remove_file(&log).expect("the segment's file");
     fs::create_dir(&log).expect("put a directory in its place");
     broker.restart().expect("the broker starts without the broken log");
-    let visitor = Visitor::to(broker.address());
-    let answer = |topic, index| earliest(&visitor, topic, index);
+    let client = TestClient::to(broker.address());
+    let answer = |topic, index| earliest(&client, topic, index);
     assert_eq!(answer("shut", 0).await, ErrorCode::NotLeaderOrFollower.code());
     assert_eq!(answer("shut", 1).await, ErrorCode::UnknownTopicOrPartition.code());
     assert_eq!(answer("never", 0).await, ErrorCode::UnknownTopicOrPartition.code());
@@ -206,16 +207,16 @@ async fn a_partition_that_could_not_be_opened_is_not_reported_as_unknown() {
 async fn an_epoch_without_records_ends_at_the_log_end_offset() {
     const LATEST: i64 = -1;
     let mut broker = Sapwood::start().expect("a broker");
-    let topic = Visitor::to(broker.address()).create(NewTopic::new("quiet").partitions(2)).await;
+    let topic = TestClient::to(broker.address()).create(NewTopic::new("quiet").partitions(2)).await;
     let record = Record::new(topic.expect("the topic"), "x").partition(PartitionIndex(0));
-    Visitor::to(broker.address()).write([record]).await.expect("one partition has a record");
+    TestClient::to(broker.address()).write([record]).await.expect("one partition has a record");
     for _ in 0..2 {
         broker.stop().expect("a clean shutdown");
         broker.restart().expect("the broker restarts in a new epoch");
     }
-    let visitor = Visitor::to(broker.address());
+    let client = TestClient::to(broker.address());
     for (index, end) in [(0, 1), (1, 0)] {
-        let epoch = listed(&visitor, "quiet", index, LATEST).await.leader_epoch - 1;
+        let epoch = listed(&client, "quiet", index, LATEST).await.leader_epoch - 1;
         let wanted = OffsetForLeaderPartition::default()
             .with_partition(index)
             .with_current_leader_epoch(-1)
@@ -224,7 +225,7 @@ async fn an_epoch_without_records_ends_at_the_log_end_offset() {
             .with_topic(StrBytes::from_static_str("quiet").into())
             .with_partitions(vec![wanted]);
         let request = OffsetForLeaderEpochRequest::default().with_topics(vec![topic]);
-        let connection = visitor.cluster().any().await.expect("a connection");
+        let connection = client.cluster().any().await.expect("a connection");
         let answer = connection.call(&request).await.expect("an answer");
         let answer = &answer.topics[0].partitions[0];
         assert!(answer.leader_epoch <= epoch && answer.end_offset == end, "{epoch}: {answer:?}");
@@ -232,14 +233,14 @@ async fn an_epoch_without_records_ends_at_the_log_end_offset() {
 }
 
 /// The error code of a request for a partition's first offset.
-async fn earliest(visitor: &Visitor, topic: &'static str, index: i32) -> i16 {
+async fn earliest(client: &TestClient, topic: &'static str, index: i32) -> i16 {
     const EARLIEST: i64 = -2;
-    listed(visitor, topic, index, EARLIEST).await.error_code
+    listed(client, topic, index, EARLIEST).await.error_code
 }
 
 /// The ListOffsets response for a partition.
 async fn listed(
-    visitor: &Visitor,
+    client: &TestClient,
     topic: &'static str,
     index: i32,
     timestamp: i64,
@@ -253,7 +254,7 @@ async fn listed(
         .with_partitions(vec![partition]);
     let request =
         ListOffsetsRequest::default().with_replica_id((-1).into()).with_topics(vec![topic]);
-    let connection = visitor.cluster().any().await.expect("a connection");
+    let connection = client.cluster().any().await.expect("a connection");
     let mut answer = connection.call(&request).await.expect("an answer");
     answer.topics.remove(0).partitions.remove(0)
 }
@@ -290,9 +291,9 @@ fn a_log_dir_of_another_cluster_is_refused_and_left_unchanged() {
     let ours = meta.lines().find_map(|line| line.strip_prefix("cluster.id="));
     let ours = ours.expect("meta.properties names the cluster");
     properties.set("cluster.id", "another-cluster");
-    let said = refused(&properties);
+    let output = refused(&properties);
     for named in [ours, "another-cluster", &log_dir.display().to_string()] {
-        assert!(said.contains(named), "{named} is not named: {said}");
+        assert!(output.contains(named), "{named} is not named: {output}");
     }
     assert_eq!(contents(&log_dir), before, "files of the other cluster were changed");
     broker.restart().expect("the owner of the directory starts");
@@ -303,7 +304,7 @@ fn a_log_dir_of_another_node_is_refused_and_left_unchanged() {
     let (_dir, mut properties) = stopped();
     let before = contents(&properties.log_dir());
     properties.set("node.id", "77");
-    let said = refused(&properties);
-    assert!(said.contains("77"), "the other node is not named: {said}");
+    let output = refused(&properties);
+    assert!(output.contains("77"), "the other node is not named: {output}");
     assert_eq!(contents(&properties.log_dir()), before, "files of the other node were changed");
 }

@@ -3,7 +3,7 @@
 use crate::normal;
 use crate::row::{Row, row, words};
 use anyhow::{Context, Result, ensure};
-use sapwood_tests::peers::{Broker, KafkaTools, Ran};
+use sapwood_tests::peers::{Broker, KafkaTools, ToolOutput};
 use sapwood_tests::process::{Child, binary, run, wait, workspace};
 use std::cell::RefCell;
 use std::fs::{self, File};
@@ -34,8 +34,9 @@ impl Bench {
         let dir = TempDir::new().context("a directory")?;
         let shims = dir.path().join("shims");
         let mut install = Command::new(binary()?);
-        let (status, said) = run("install-shims", install.arg("install-shims").arg(&shims), LIMIT)?;
-        ensure!(status.success(), "{said}");
+        let (status, printed) =
+            run("install-shims", install.arg("install-shims").arg(&shims), LIMIT)?;
+        ensure!(status.success(), "{printed}");
         let broker = Broker::start_with(|properties| {
             properties
                 .set("authorizer.class.name", AUTHORIZER)
@@ -73,7 +74,7 @@ impl Bench {
         let kafka = self.run_rows(&rows, |name, words| self.kafka_tool(name, words))?;
         let ours = self.run_rows(&rows, |name, words| self.script(name, words))?;
         ensure!(kafka.len() == ours.len(), "both tools must run the same commands");
-        let differs = |((line, kafka), (_, ours)): ((String, Ran), (String, Ran))| {
+        let differs = |((line, kafka), (_, ours)): ((String, ToolOutput), (String, ToolOutput))| {
             let (kafka, ours) = (normal::of(&kafka), normal::of(&ours));
             (kafka != ours).then(|| format!("$ {line}\n{}", normal::told(&kafka, &ours)))
         };
@@ -83,8 +84,8 @@ impl Bench {
     fn run_rows(
         &self,
         rows: &[Row],
-        tool: impl Fn(&str, &[String]) -> Result<Ran>,
-    ) -> Result<Vec<(String, Ran)>> {
+        tool: impl Fn(&str, &[String]) -> Result<ToolOutput>,
+    ) -> Result<Vec<(String, ToolOutput)>> {
         let (mut ran, mut members) = (Vec::new(), Vec::new());
         self.empty_files()?;
         for row in rows {
@@ -106,15 +107,15 @@ impl Bench {
         Ok(ran)
     }
 
-    fn kafka_tool(&self, name: &str, arguments: &[String]) -> Result<Ran> {
+    fn kafka_tool(&self, name: &str, arguments: &[String]) -> Result<ToolOutput> {
         let script = broker::commands::kafka_scripts::all().find(|script| script.name == name);
         let class = script.with_context(|| format!("unknown script {name}"))?.classes[0];
         self.kafka.borrow_mut().run(class, arguments)
     }
 
-    fn script(&self, name: &str, arguments: &[String]) -> Result<Ran> {
+    fn script(&self, name: &str, arguments: &[String]) -> Result<ToolOutput> {
         let output = self.shim(name).args(arguments).stdin(Stdio::null()).output()?;
-        Ok(Ran {
+        Ok(ToolOutput {
             code: output.status.code().unwrap_or(-1),
             out: String::from_utf8(output.stdout)?,
             err: String::from_utf8(output.stderr)?,
@@ -133,7 +134,7 @@ impl Bench {
         wait::until("a member's first record", LIMIT, || {
             (member.output().contains('\n') || member.ended().is_some()).then_some(())
         })?;
-        ensure!(member.ended().is_none(), "{}", member.last_words());
+        ensure!(member.ended().is_none(), "{}", member.output_tail());
         Ok(member)
     }
 
@@ -156,8 +157,8 @@ impl Bench {
         let mut sapwood = Command::new(binary()?);
         sapwood.args(words).env("SAPWOOD_BROKERS", self.broker.bootstrap());
         let output = sapwood.stdin(File::open(&file)?).output()?;
-        let said = String::from_utf8_lossy(&output.stderr);
-        ensure!(output.status.success(), "sapwood {}: {said}", words.join(" "));
+        let printed = String::from_utf8_lossy(&output.stderr);
+        ensure!(output.status.success(), "sapwood {}: {printed}", words.join(" "));
         Ok(())
     }
 

@@ -47,9 +47,9 @@ impl Shell {
 
     /// Runs a line that must succeed, and returns its output.
     fn ran(&self, line: &str) -> String {
-        let (code, said) = self.run(line);
-        assert_eq!(code, Some(0), "{line}: {said}");
-        said
+        let (code, output) = self.run(line);
+        assert_eq!(code, Some(0), "{line}: {output}");
+        output
     }
 
     /// Starts a line whose input is a pipe that stays open.
@@ -67,8 +67,8 @@ impl Shell {
 
     /// The number of records that a group has not read yet.
     fn lag(&self, group: &str) -> String {
-        let said = self.ran(&format!("sapwood group lag {group} -o csv --no-headers"));
-        said.trim_end().rsplit(',').next().unwrap_or_default().to_owned()
+        let output = self.ran(&format!("sapwood group lag {group} -o csv --no-headers"));
+        output.trim_end().rsplit(',').next().unwrap_or_default().to_owned()
     }
 }
 
@@ -78,12 +78,16 @@ fn records_that_could_not_be_printed_are_not_committed() {
     let shell = Shell::new();
     shell.ran("sapwood topic create t -p 1");
     shell.ran("seq 5 | sapwood topic produce t");
-    let (code, said) = shell.run("sapwood topic consume t -g ours > /dev/full");
-    assert_eq!((code, said.contains("cannot write to standard output")), (Some(1), true), "{said}");
+    let (code, output) = shell.run("sapwood topic consume t -g ours > /dev/full");
+    assert_eq!(
+        (code, output.contains("cannot write to standard output")),
+        (Some(1), true),
+        "{output}"
+    );
     let line = "kafka-console-consumer --bootstrap-server $AT --topic t --from-beginning";
-    let (code, said) = shell.run(&format!("{line} --group kafkas > /dev/full"));
-    let told = said.contains("Unable to write to standard out, closing consumer.");
-    assert_eq!((code, told), (Some(0), true), "{said}");
+    let (code, output) = shell.run(&format!("{line} --group kafkas > /dev/full"));
+    let told = output.contains("Unable to write to standard out, closing consumer.");
+    assert_eq!((code, told), (Some(0), true), "{output}");
     assert_eq!((shell.lag("ours"), shell.lag("kafkas")), ("5".into(), "5".into()));
 }
 
@@ -96,9 +100,9 @@ fn a_consumer_exits_when_its_output_is_closed_even_without_new_records() {
         "sapwood topic consume t",
         "kafka-console-consumer --bootstrap-server $AT --topic t --from-beginning",
     ] {
-        let said =
+        let output =
             shell.ran(&format!("sh -c '{{ timeout 50 {line}; echo code $? >&2; }} | head -n 2'"));
-        assert!(said.contains("1\n2\n") && said.ends_with("code 0\n"), "{line}: {said}");
+        assert!(output.contains("1\n2\n") && output.ends_with("code 0\n"), "{line}: {output}");
     }
 }
 
@@ -110,8 +114,8 @@ fn records_after_one_that_cannot_be_deserialized_are_not_committed() {
     shell.ran("printf '%s\\n' four no four four | sapwood topic produce t");
     let line = "kafka-console-consumer --bootstrap-server $AT --topic t --from-beginning --group g";
     let class = "org.apache.kafka.common.serialization.IntegerDeserializer";
-    let (code, said) = shell.run(&format!("{line} --value-deserializer {class}"));
-    assert_eq!((code, said.contains("SerializationException")), (Some(1), true), "{said}");
+    let (code, output) = shell.run(&format!("{line} --value-deserializer {class}"));
+    assert_eq!((code, output.contains("SerializationException")), (Some(1), true), "{output}");
     assert_eq!(shell.lag("g"), "2");
 }
 
@@ -120,8 +124,8 @@ fn the_console_consumer_warns_that_it_has_only_the_classic_protocol() {
     let shell = Shell::new();
     shell.ran("sapwood topic create t");
     let read = "kafka-console-consumer --bootstrap-server $AT --topic t --timeout-ms 1000";
-    let said = shell.ran(&format!("{read} --command-property group.protocol=consumer"));
-    assert!(said.contains("WARN group.protocol=consumer is ignored"), "{said}");
+    let output = shell.ran(&format!("{read} --command-property group.protocol=consumer"));
+    assert!(output.contains("WARN group.protocol=consumer is ignored"), "{output}");
     assert!(!shell.ran(read).contains("WARN group.protocol"));
 }
 
@@ -142,7 +146,7 @@ fn a_producer_stopped_by_a_signal_sends_its_unfinished_batches() {
         let record = "x".repeat(10_000);
         write!(input, "{record}\n{record}\n").expect("write to the pipe");
         wait::until("the first record", LIMIT, || (shell.records(topic) == 1).then_some(()))
-            .unwrap_or_else(|late| panic!("{late}\n{}", producer.last_words()));
+            .unwrap_or_else(|late| panic!("{late}\n{}", producer.output_tail()));
         let status = producer.stop(LIMIT).expect("the command exits");
         assert_eq!((status.code(), shell.records(topic)), (Some(code), 2), "{line}");
     }
@@ -163,7 +167,7 @@ fn a_failed_write_is_reported_without_waiting_for_more_input() {
         let (producer, mut input) = shell.start_with_input(line);
         writeln!(input, "{}", "x".repeat(5_000)).expect("write to the pipe");
         wait::until("the error", LIMIT, || producer.output().contains(told).then_some(()))
-            .unwrap_or_else(|late| panic!("{late}\n{}", producer.last_words()));
+            .unwrap_or_else(|late| panic!("{late}\n{}", producer.output_tail()));
     }
 }
 
@@ -174,8 +178,8 @@ fn kafkas_formatter_prints_the_transaction_log() {
     let formatter = "org.apache.kafka.tools.consumer.TransactionLogMessageFormatter";
     let topic = "--topic __transaction_state --from-beginning --timeout-ms 1000";
     let read = "kafka-console-consumer --bootstrap-server $AT";
-    let said = shell.ran(&format!("{read} {topic} --formatter {formatter}"));
+    let output = shell.ran(&format!("{read} {topic} --formatter {formatter}"));
     let key = r#"{"key":{"type":0,"data":{"transactionalId":"bank"}},"value":{"version":"#;
-    assert!(said.contains(key), "{said}");
-    assert!(said.contains(r#""transactionStatus":"PrepareCommit""#), "{said}");
+    assert!(output.contains(key), "{output}");
+    assert!(output.contains(r#""transactionStatus":"PrepareCommit""#), "{output}");
 }

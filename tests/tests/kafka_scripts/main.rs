@@ -41,7 +41,7 @@ fn our_applets_print_what_kafkas_own_tools_print() {
 }
 
 /// Runs a command, and returns its standard output, standard error and exit code.
-fn says(mut command: Command) -> (String, String, Option<i32>) {
+fn output_of(mut command: Command) -> (String, String, Option<i32>) {
     let output = command.stdin(Stdio::null()).output().expect("the command runs");
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("text");
     (text(output.stdout), text(output.stderr), output.status.code())
@@ -57,24 +57,24 @@ fn sapwood(arguments: &[&str]) -> Command {
 fn install_shims_links_every_script_and_replaces_files_only_if_forced() {
     let dir = TempDir::new().expect("a directory");
     let path = dir.path().join("bin").display().to_string();
-    let (told, _, code) = says(sapwood(&["install-shims", &path]));
+    let (told, _, code) = output_of(sapwood(&["install-shims", &path]));
     assert_eq!(code, Some(0));
     for name in
         broker::commands::kafka_scripts::all().map(|script| script.name).chain(["kafka-run-class"])
     {
         assert!(told.contains(&format!("created {path}/{name}.sh\n")), "{told}");
     }
-    let again = says(sapwood(&["install-shims", &path])).0;
+    let again = output_of(sapwood(&["install-shims", &path])).0;
     assert!(again.lines().all(|line| line.starts_with("already exists: ")), "{again}");
 
     let theirs = dir.path().join("bin/kafka-topics.sh");
     fs::remove_file(&theirs).expect("remove the link");
     fs::write(&theirs, "theirs").expect("write a script");
-    let (_, complaint, code) = says(sapwood(&["install-shims", &path]));
+    let (_, complaint, code) = output_of(sapwood(&["install-shims", &path]));
     assert_eq!(code, Some(1), "{complaint}");
     assert!(complaint.contains("kafka-topics.sh") && complaint.contains("--force"), "{complaint}");
     assert_eq!(fs::read_to_string(&theirs).expect("read it"), "theirs");
-    let (told, _, code) = says(sapwood(&["install-shims", "--force", &path]));
+    let (told, _, code) = output_of(sapwood(&["install-shims", "--force", &path]));
     assert_eq!(code, Some(0));
     assert!(told.contains("replaced ") && told.contains("kafka-topics.sh"), "{told}");
 }
@@ -83,11 +83,11 @@ fn install_shims_links_every_script_and_replaces_files_only_if_forced() {
 fn a_class_runs_by_name_and_replacements_for_outdated_options_are_suggested() {
     let dir = TempDir::new().expect("a directory");
     let path = dir.path().display().to_string();
-    assert_eq!(says(sapwood(&["install-shims", &path])).2, Some(0));
+    assert_eq!(output_of(sapwood(&["install-shims", &path])).2, Some(0));
     let script = |name: &str, arguments: &str| {
         let mut script = Command::new(dir.path().join(name));
         script.args(words(arguments));
-        says(script)
+        output_of(script)
     };
     let version = script("kafka-run-class.sh", "kafka.admin.TopicCommand --version");
     assert_eq!(version, ("4.4.0\n".into(), String::new(), Some(0)));
@@ -102,7 +102,7 @@ fn a_class_runs_by_name_and_replacements_for_outdated_options_are_suggested() {
     let line =
         "kafka-topics.sh --create --bootstrap-server zk1:9092,zk2:9092 --topic logs --partitions 3";
     assert_eq!((told.as_str(), code), ("", Some(1)));
-    assert!(answer.lines().any(|said| said.trim() == line), "{answer}");
+    assert!(answer.lines().any(|printed| printed.trim() == line), "{answer}");
     let (_, answer, _) =
         script("kafka-consumer-groups.sh", "--zookeeper zk:2181 --list --new-consumer");
     assert!(

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use regex::Regex;
-use sapwood_tests::peers::Ran;
+use sapwood_tests::peers::ToolOutput;
 
 /// Normalizes the result of a command: removes ids, times and log lines.
-pub(super) fn of(ran: &Ran) -> Ran {
+pub(super) fn of(ran: &ToolOutput) -> ToolOutput {
     /// Text that differs between runs, and its replacement. Nothing else may differ.
     const RULES: &[(&str, &str)] = &[
         (r"TopicId: [A-Za-z0-9_-]{22}", "TopicId: ID"),
@@ -45,7 +45,7 @@ pub(super) fn of(ran: &Ran) -> Ran {
     let log = Regex::new(log).expect("the rule is an expression");
     let err: Vec<&str> =
         ran.err.lines().filter(|line| !line.trim().is_empty() && !log.is_match(line)).collect();
-    Ran { code: ran.code, out: in_order(out), err: in_order(err.join("\n")) }
+    ToolOutput { code: ran.code, out: in_order(out), err: in_order(err.join("\n")) }
 }
 
 /// Sorts the lines of output about ACLs: Kafka keeps entries and operations in sets, whose order differs between runs.
@@ -69,8 +69,8 @@ fn event(line: &str) -> String {
 }
 
 /// Shows the differences between two results, line by line.
-pub(super) fn told(kafka: &Ran, ours: &Ran) -> String {
-    let code = |ran: &Ran| format!("exit code {}", ran.code);
+pub(super) fn told(kafka: &ToolOutput, ours: &ToolOutput) -> String {
+    let code = |ran: &ToolOutput| format!("exit code {}", ran.code);
     let mut told = Vec::new();
     for (kafka, ours) in [
         (code(kafka), code(ours)),

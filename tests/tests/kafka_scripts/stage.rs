@@ -2,7 +2,7 @@
 
 use crate::normal;
 use crate::row::words;
-use sapwood_tests::peers::{KafkaTools, Ran};
+use sapwood_tests::peers::{KafkaTools, ToolOutput};
 use sapwood_tests::process::{Cluster, binary};
 use std::fs;
 use std::process::Command;
@@ -45,16 +45,17 @@ impl Stage {
     pub(super) fn ours(&self, name: &str, line: &str) -> String {
         let mut script = Command::new(self.dir.path().join(format!("{name}.sh")));
         let output = script.args(self.arguments(line)).output().expect("the script runs");
-        let said = String::from_utf8(output.stdout).expect("text");
-        assert!(output.status.success(), "{name} {line}: {said}");
-        said
+        let printed = String::from_utf8(output.stdout).expect("text");
+        assert!(output.status.success(), "{name} {line}: {printed}");
+        printed
     }
 
     /// Runs both tools, and returns their output, which must be the same.
     pub(super) fn both(&mut self, name: &str, line: &str) -> String {
         let ours = self.ours(name, line);
         let theirs = self.kafkas(name, line);
-        let normal = |out: &str| normal::of(&Ran { code: 0, out: out.into(), err: String::new() });
+        let normal =
+            |out: &str| normal::of(&ToolOutput { code: 0, out: out.into(), err: String::new() });
         assert_eq!(normal(&ours), normal(&theirs), "{name} {line}");
         ours
     }

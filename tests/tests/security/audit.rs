@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
-use sapwood_tests::process::{Said, Sapwood, wait};
+use sapwood_tests::process::{CmdOutput, Sapwood, wait};
 use serde_json::Value;
 
 use super::rights::AUTHORIZER;
@@ -25,9 +25,10 @@ fn the_audit_log_records_allowed_and_denied_operations() {
     let broker = broker.expect("a broker");
     let open = broker.address().to_string();
     let done = |arguments: &[&str]| {
-        let said = Said::by_sapwood(&[&["-b", &open], arguments].concat()).expect("sapwood runs");
-        assert_eq!(said.code, Some(0), "{said:?}");
-        said.out
+        let output =
+            CmdOutput::by_sapwood(&[&["-b", &open], arguments].concat()).expect("sapwood runs");
+        assert_eq!(output.code, Some(0), "{output:?}");
+        output.out
     };
     done(&["topic", "create", "logs"]);
     done(&["user", "create", "eve", "--password", "hers"]);
@@ -36,10 +37,10 @@ fn the_audit_log_records_allowed_and_denied_operations() {
     assert_eq!(with(&login(&address, "PLAIN", "eve", "his"), &["topic", "list"]).code, Some(4));
 
     // The principal, the operation, the resource, and whether it was allowed.
-    let is_told = |lines: &str, deed: [&str; 3], may: bool| {
+    let is_told = |lines: &str, action: [&str; 3], may: bool| {
         let lines = lines.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
         lines.into_iter().any(|line| {
-            let [principal, operation, name] = deed;
+            let [principal, operation, name] = action;
             line["principal"] == principal
                 && line["operation"] == operation
                 && line["name"] == name

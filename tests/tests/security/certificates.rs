@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use sapwood_tests::authority::{Authority, text};
-use sapwood_tests::process::{Properties, Said, ran, wait};
+use sapwood_tests::process::{CmdOutput, Properties, ran, wait};
 use tempfile::TempDir;
 
 use super::rights::AUTHORIZER;
@@ -52,7 +52,8 @@ impl OpenSsl {
 
     /// Since OpenSSL 3.2, version 1 has to be requested.
     fn has_option_for_version_1() -> bool {
-        let help = Said::by(Command::new("openssl").args(["req", "-help"])).expect("openssl runs");
+        let help =
+            CmdOutput::by(Command::new("openssl").args(["req", "-help"])).expect("openssl runs");
         (help.out + &help.err).contains("-x509v1")
     }
 
@@ -65,16 +66,16 @@ impl OpenSsl {
 }
 
 /// Runs `check-config` for a broker with a TLS listener. If that fails, a start must fail for the same reason.
-fn check(key_store: &Path, change: impl FnOnce(&mut Properties)) -> Said {
+fn check(key_store: &Path, change: impl FnOnce(&mut Properties)) -> CmdOutput {
     let dir = TempDir::new().expect("a directory");
     let mut properties = Properties::alone(dir.path());
     add_tls(&mut properties, key_store);
     change(&mut properties);
     let file = text(&properties.write().expect("the settings"));
-    let checked = Said::by_sapwood(&["server", "check-config", &file]).expect("sapwood runs");
+    let checked = CmdOutput::by_sapwood(&["server", "check-config", &file]).expect("sapwood runs");
     if checked.code != Some(0) {
         let started =
-            Said::by_sapwood(&["server", "start", "--config", &file]).expect("sapwood runs");
+            CmdOutput::by_sapwood(&["server", "start", "--config", &file]).expect("sapwood runs");
         let why = checked.err.lines().find_map(|line| line.strip_prefix("  why: "));
         assert!(why.is_some_and(|why| started.err.contains(why)), "{checked:?} {started:?}");
         assert_eq!((checked.code, started.code), (Some(2), Some(2)));
@@ -116,7 +117,7 @@ fn a_certificate_that_other_nodes_would_reject_prevents_the_start() {
             .set("controller.quorum.bootstrap.servers", "127.0.0.1:1,127.0.0.1:2");
     };
     for (extension, why) in [
-        ("basicConstraints=CA:FALSE", "a host name in the CN does not count"),
+        ("basicConstraints=CA:FALSE", "a host name in the CN is not accepted"),
         ("subjectAltName=DNS:elsewhere", "its certificate is for another host"),
     ] {
         let key_store = openssl.sign("/CN=127.0.0.1", Some(extension));
@@ -146,7 +147,7 @@ fn a_certificate_of_version_1_is_refused_with_the_reason() {
         });
     let mut client = Command::new("openssl");
     client.args(["s_client", "-connect", &address, "-cert"]).arg(openssl.path("store.pem"));
-    Said::by(client.arg("-ign_eof")).expect("openssl runs");
+    CmdOutput::by(client.arg("-ign_eof")).expect("openssl runs");
     let logged = wait::until(WHY, LIMIT, || broker.child().output().contains(WHY).then_some(()));
     logged.expect("the broker logs the reason");
 }
@@ -175,8 +176,8 @@ fn the_principal_of_a_certificate_is_the_same_as_in_kafka() {
             format!("ssl.ca.location={}", text(&authority.certificate())),
             format!("ssl.keystore.location={}", text(&key_store)),
         ];
-        let said = super::users::with(&settings, &["acl", "list"]);
-        assert_eq!(said.code, Some(code), "{subject}: {said:?}");
+        let output = super::users::with(&settings, &["acl", "list"]);
+        assert_eq!(output.code, Some(code), "{subject}: {output:?}");
     }
 }
 

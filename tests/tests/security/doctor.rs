@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 use sapwood_tests::authority::{Authority, text};
-use sapwood_tests::process::{Properties, Said, Sapwood, free_port, ran};
+use sapwood_tests::process::{CmdOutput, Properties, Sapwood, free_port, ran};
 
 use super::rights::AUTHORIZER;
 use super::{LIMIT, add};
@@ -24,7 +24,7 @@ fn doctor_distinguishes_bad_certificates_wrong_passwords_and_missing_permissions
     let broker = broker.expect("a broker");
     let open = broker.address().to_string();
     let made = ["-b", &open, "user", "create", "ada", "--password", "hers"];
-    assert_eq!(Said::by_sapwood(&made).expect("sapwood runs").code, Some(0));
+    assert_eq!(CmdOutput::by_sapwood(&made).expect("sapwood runs").code, Some(0));
     let doctor = |authority: &Authority, password: &str| {
         let settings = [
             "security.protocol=SASL_SSL".to_owned(),
@@ -36,9 +36,9 @@ fn doctor_distinguishes_bad_certificates_wrong_passwords_and_missing_permissions
         let mut arguments = vec!["-b", &address];
         arguments.extend(settings.iter().flat_map(|setting| ["-X", setting]));
         arguments.extend(["doctor", "-o", "json"]);
-        let said = Said::by_sapwood(&arguments).expect("sapwood runs");
-        assert_ne!(said.code, Some(0), "{said:?}");
-        said.out
+        let output = CmdOutput::by_sapwood(&arguments).expect("sapwood runs");
+        assert_ne!(output.code, Some(0), "{output:?}");
+        output.out
     };
     let certificate = doctor(&theirs, "hers");
     assert!(certificate.contains("not signed by a trusted authority"), "{certificate}");

@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::peers::{Peer, apache};
-use sapwood_tests::process::{Cluster, Properties, Said, Sapwood, free_port, ran, wait};
+use sapwood_tests::process::{Cluster, CmdOutput, Properties, Sapwood, free_port, ran, wait};
 
 const LIMIT: Duration = Duration::from_secs(120);
 
@@ -54,13 +54,13 @@ fn start(authority: &Authority, change: impl FnOnce(&mut Properties)) -> (Sapwoo
 }
 
 /// Lists the topics with our own command line.
-fn list(address: &str, settings: &[(&str, &Path)]) -> Said {
+fn list(address: &str, settings: &[(&str, &Path)]) -> CmdOutput {
     let settings = settings.iter().map(|(key, path)| format!("{key}={}", path.display()));
     let settings: Vec<String> = settings.collect();
     let mut arguments = vec!["-b", address, "-X", "security.protocol=SSL"];
     arguments.extend(settings.iter().flat_map(|setting| ["-X", setting]));
     arguments.extend(["topic", "list"]);
-    Said::by_sapwood(&arguments).expect("sapwood runs")
+    CmdOutput::by_sapwood(&arguments).expect("sapwood runs")
 }
 
 fn librdkafka(topic: &str, settings: &[String]) -> Command {
@@ -76,8 +76,9 @@ fn copies(cluster: &Cluster) {
     let settings = [format!("bootstrap.servers={}", cluster.bootstrap()), "acks=all".into()];
     ran("librdkafka", &mut librdkafka("copied", &settings), LIMIT).expect("a round trip");
     let in_sync = wait::until("three in-sync replicas", LIMIT, || {
-        let said = Said::by_sapwood(&["-b", &cluster.bootstrap(), "cluster", "health"]).ok()?;
-        (said.code == Some(0)).then_some(())
+        let output =
+            CmdOutput::by_sapwood(&["-b", &cluster.bootstrap(), "cluster", "health"]).ok()?;
+        (output.code == Some(0)).then_some(())
     });
     in_sync.expect("all replicas are in sync");
 }
@@ -126,15 +127,15 @@ fn a_client_without_a_required_certificate_is_rejected() {
     let others = others.expect("a certificate");
     let other = list(&address, &[("ssl.ca.location", &ca), ("ssl.keystore.location", &others)]);
     assert_ne!(other.code, Some(0), "{other:?}");
-    let said = broker.child().output();
-    assert!(said.contains("a certificate is required, but none was presented"), "{said}");
+    let output = broker.child().output();
+    assert!(output.contains("a certificate is required, but none was presented"), "{output}");
 }
 
 #[test]
 fn a_mix_up_of_tls_and_plaintext_is_named_in_the_log() {
     let authority = Authority::new("ours").expect("an authority");
     let (mut broker, address) = start(&authority, |_| {});
-    let plain = Said::by_sapwood(&["-b", &address, "--timeout", "5s", "topic", "list"]);
+    let plain = CmdOutput::by_sapwood(&["-b", &address, "--timeout", "5s", "topic", "list"]);
     assert_ne!(plain.expect("sapwood runs").code, Some(0));
     let ca = authority.certificate();
     let secured = list(&broker.address().to_string(), &[("ssl.ca.location", &ca)]);
@@ -144,11 +145,11 @@ fn a_mix_up_of_tls_and_plaintext_is_named_in_the_log() {
         "TLS handshake failed: it does not speak TLS",
         "the peer speaks TLS; this listener does not",
     ];
-    let said = wait::until("the broker's log", LIMIT, || {
-        let said = broker.child().output();
-        told.iter().all(|line| said.contains(line)).then_some(())
+    let output = wait::until("the broker's log", LIMIT, || {
+        let output = broker.child().output();
+        told.iter().all(|line| output.contains(line)).then_some(())
     });
-    said.expect("both errors are logged");
+    output.expect("both errors are logged");
 }
 
 #[test]
@@ -159,8 +160,8 @@ fn a_replaced_certificate_is_used_for_new_connections() {
     assert_eq!(list(&address, &[("ssl.ca.location", &ca)]).code, Some(0));
     authority.sign("broker", &["elsewhere"]).expect("another certificate");
     let refused = wait::until("the new certificate", LIMIT, || {
-        let said = list(&address, &[("ssl.ca.location", &ca)]);
-        (said.code != Some(0)).then_some(said)
+        let output = list(&address, &[("ssl.ca.location", &ca)]);
+        (output.code != Some(0)).then_some(output)
     });
     let refused = refused.expect("the new certificate is used");
     assert!(refused.err.contains("its certificate is for another host"), "{refused:?}");
@@ -171,11 +172,11 @@ fn a_replaced_certificate_is_used_for_new_connections() {
     taken.expect("the new certificate is used");
     authority.sign_for_the_past("broker", &["127.0.0.1"]).expect("an expired certificate");
     let told = wait::until("the expired certificate", LIMIT, || {
-        let said = list(&address, &[("ssl.ca.location", &ca)]);
-        (said.err.contains("its certificate has expired")).then_some(())
+        let output = list(&address, &[("ssl.ca.location", &ca)]);
+        (output.err.contains("its certificate has expired")).then_some(())
     });
     told.expect("clients see the expiry");
-    assert!(broker.child().last_words().contains("2020-01-01T00:00:00Z"), "no date in the log");
+    assert!(broker.child().output_tail().contains("2020-01-01T00:00:00Z"), "no date in the log");
 }
 
 #[test]
@@ -247,7 +248,8 @@ fn java_key_stores_and_trust_stores_are_accepted() {
         let trust = format!("ssl.truststore.location={}", store.display());
         let settings = ["-X", "security.protocol=SSL", "-X", &trust, "-X"];
         let command = ["-b", &address, "topic", "list"];
-        let with = |password| Said::by_sapwood(&[&settings[..], &[password], &command].concat());
+        let with =
+            |password| CmdOutput::by_sapwood(&[&settings[..], &[password], &command].concat());
         let listed = with(password).expect("sapwood runs");
         assert_eq!(listed.code, Some(0), "{kind}: {listed:?}");
         let refused = with("ssl.truststore.password=another").expect("sapwood runs");
@@ -298,13 +300,14 @@ fn only_clients_with_a_valid_password_can_log_in() {
     let arguments = ["--bootstrap-server", &address, "--command-config", &file, "--list"];
     let listed = apache::run_tool("org.apache.kafka.tools.TopicCommand", &arguments);
     assert!(listed.expect("Java's client logs in").contains("logged-in"));
-    let listed = Said::by_sapwood(&["-b", &address, "--command-config", &file, "topic", "list"]);
+    let listed =
+        CmdOutput::by_sapwood(&["-b", &address, "--command-config", &file, "topic", "list"]);
     assert_eq!(listed.expect("sapwood runs").code, Some(0));
 
     let with = |more: &[&str]| {
         let mut arguments = vec!["-b", &address, "-X", &ca];
         arguments.extend(more.iter().flat_map(|setting| ["-X", setting]));
-        Said::by_sapwood(&[&arguments[..], &["topic", "list"]].concat()).expect("sapwood runs")
+        CmdOutput::by_sapwood(&[&arguments[..], &["topic", "list"]].concat()).expect("sapwood runs")
     };
     let mut wrong = vec!["security.protocol=SASL_SSL", "sasl.mechanism=PLAIN", "sasl.username=ada"];
     wrong.push("sasl.password=his");

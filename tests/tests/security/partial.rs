@@ -7,7 +7,7 @@ use std::time::Duration;
 use protocol::acl::{Operation, PatternType, Permission, ResourceType};
 use protocol::messages::*;
 use protocol::{ErrorCode, StrBytes};
-use sapwood_tests::process::{Said, Sapwood, wait};
+use sapwood_tests::process::{CmdOutput, Sapwood, wait};
 use sapwood_tests::raw_client::RawClient;
 use tempfile::TempDir;
 
@@ -53,9 +53,9 @@ impl Stage {
     fn run(&self, command: &str) -> String {
         let address = self.broker.address().to_string();
         let words: Vec<_> = ["-b", &address].into_iter().chain(command.split(' ')).collect();
-        let said = Said::by_sapwood(&words).expect("sapwood runs");
-        assert_eq!(said.code, Some(0), "{said:?}");
-        said.out
+        let output = CmdOutput::by_sapwood(&words).expect("sapwood runs");
+        assert_eq!(output.code, Some(0), "{output:?}");
+        output.out
     }
 
     fn user(&self, name: &str) -> RawClient {

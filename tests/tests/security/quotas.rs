@@ -4,13 +4,13 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use sapwood_tests::peers::apache;
-use sapwood_tests::process::{Said, Sapwood, sapwood_command, wait};
+use sapwood_tests::process::{CmdOutput, Sapwood, sapwood_command, wait};
 
 /// Runs a command that writes or reads a few megabytes, and returns how long it took.
 fn takes(command: &mut Command) -> Duration {
     let began = wait::now();
-    let said = Said::by(command.stdin(Stdio::null())).expect("sapwood runs");
-    assert_eq!(said.code, Some(0), "{said:?}");
+    let output = CmdOutput::by(command.stdin(Stdio::null())).expect("sapwood runs");
+    assert_eq!(output.code, Some(0), "{output:?}");
     began.elapsed()
 }
 
@@ -53,10 +53,12 @@ fn produce_and_fetch_quotas_limit_a_client() {
     assert!(read("noisy") >= Duration::from_secs(5));
     read("quiet");
 
-    let listed = Said::by(&mut sapwood(&["quota", "list", "--no-headers"])).expect("output").out;
+    let listed =
+        CmdOutput::by(&mut sapwood(&["quota", "list", "--no-headers"])).expect("output").out;
     assert!(listed.contains("noisy"), "{listed}");
     done(&["quota", "unset", "--client", "noisy"]);
-    let listed = Said::by(&mut sapwood(&["quota", "list", "--no-headers"])).expect("output").out;
+    let listed =
+        CmdOutput::by(&mut sapwood(&["quota", "list", "--no-headers"])).expect("output").out;
     assert_eq!(listed, "");
 }
 
@@ -67,12 +69,12 @@ fn topics_connections_and_mutations_can_have_quotas_too() {
     let address = broker.address().to_string();
     let sapwood = |arguments: &[&str]| {
         let mut sapwood = sapwood_command().expect("the binary");
-        Said::by(sapwood.args(["-b", &address]).args(arguments)).expect("sapwood runs")
+        CmdOutput::by(sapwood.args(["-b", &address]).args(arguments)).expect("sapwood runs")
     };
     let done = |arguments: &[&str]| {
-        let said = sapwood(arguments);
-        assert_eq!(said.code, Some(0), "{said:?}");
-        said
+        let output = sapwood(arguments);
+        assert_eq!(output.code, Some(0), "{output:?}");
+        output
     };
     done(&["topic", "create", "logs"]);
     done(&["quota", "set", "--topic", "logs", "--produce", "1MB"]);

@@ -10,7 +10,7 @@ use protocol::messages::{
 };
 use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::peers::apache;
-use sapwood_tests::process::{Properties, Said, Sapwood, free_port, http, ran, run};
+use sapwood_tests::process::{CmdOutput, Properties, Sapwood, free_port, http, ran, run};
 use sapwood_tests::raw_client::{RawClient, member};
 use sapwood_tests::raw_producer::RawProducer;
 
@@ -32,7 +32,7 @@ fn start() -> (Sapwood, String, String) {
     let broker = broker.expect("a broker");
     let open = broker.address().to_string();
     let made = ["-b", &open, "user", "create", "ada", "--password", "hers"];
-    assert_eq!(Said::by_sapwood(&made).expect("sapwood runs").code, Some(0));
+    assert_eq!(CmdOutput::by_sapwood(&made).expect("sapwood runs").code, Some(0));
     (broker, open, address)
 }
 
@@ -41,10 +41,10 @@ fn raw(address: &str) -> RawClient {
     RawClient::log_in(address.parse().expect("an address"), "ada", "hers")
 }
 
-fn operator(open: &str, command: &[&str]) -> Said {
-    let said = Said::by_sapwood(&[&["-b", open], command].concat()).expect("sapwood runs");
-    assert_eq!(said.code, Some(0), "{said:?}");
-    said
+fn operator(open: &str, command: &[&str]) -> CmdOutput {
+    let output = CmdOutput::by_sapwood(&[&["-b", open], command].concat()).expect("sapwood runs");
+    assert_eq!(output.code, Some(0), "{output:?}");
+    output
 }
 
 #[test]
@@ -56,9 +56,9 @@ fn acls_limit_what_a_user_can_do_and_see() {
     let ada = login(&address, "SCRAM-SHA-256", "ada", "hers");
     let may = |command: &[&str]| with(&ada, command);
     let refused = |command: &[&str]| {
-        let said = may(command);
-        assert_eq!(said.code, Some(4), "{command:?}: {said:?}");
-        said
+        let output = may(command);
+        assert_eq!(output.code, Some(4), "{command:?}: {output:?}");
+        output
     };
     assert_eq!(may(&["topic", "list", "--no-headers"]).out, "");
     refused(&["topic", "describe", "logs"]);

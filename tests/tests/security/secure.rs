@@ -9,15 +9,16 @@ use std::process::Command;
 
 use sapwood_tests::authority::text;
 use sapwood_tests::peers::apache;
-use sapwood_tests::process::{Properties, Said, Sapwood, binary, free_port, ran, wait};
+use sapwood_tests::process::{CmdOutput, Properties, Sapwood, binary, free_port, ran, wait};
 
 use super::{LIMIT, librdkafka};
 
 /// Runs `sapwood` with these arguments, and returns its output. It must succeed.
 fn sapwood(words: &str) -> String {
-    let said = Said::by_sapwood(&words.split(' ').collect::<Vec<_>>()).expect("sapwood runs");
-    assert_eq!(said.code, Some(0), "{words}: {said:?}");
-    said.out
+    let output =
+        CmdOutput::by_sapwood(&words.split(' ').collect::<Vec<_>>()).expect("sapwood runs");
+    assert_eq!(output.code, Some(0), "{words}: {output:?}");
+    output.out
 }
 
 /// Starts a host's node with its generated file. Each host is a separate loopback address.
@@ -72,7 +73,7 @@ fn three_hosts_replicate_their_topics_and_a_fourth_can_join() {
 
         let doctor = || {
             let admin = text(&folder.join("admin.properties"));
-            Said::by_sapwood(&["--command-config", &admin, "doctor", "-o", "csv"])
+            CmdOutput::by_sapwood(&["--command-config", &admin, "doctor", "-o", "csv"])
                 .expect("output")
                 .out
         };
@@ -115,8 +116,9 @@ fn the_group_of_the_service_can_read_the_files_of_a_broker_but_no_other_secrets(
         .expect("a copy");
     let mut check = Command::new(program);
     check.env_clear().uid(SERVICE).gid(SERVICE).args(["server", "check-config", "--strict"]);
-    let said = Said::by(check.arg(folder.join("localhost.properties"))).expect("sapwood runs");
-    assert_eq!(said.code, Some(0), "{said:?}");
+    let output =
+        CmdOutput::by(check.arg(folder.join("localhost.properties"))).expect("sapwood runs");
+    assert_eq!(output.code, Some(0), "{output:?}");
     let mode = |name: &str| fs::metadata(folder.join(name)).expect(name).mode() & 0o777;
     let names = ["localhost.pem", "localhost.properties", "ca.key", "admin.properties"];
     assert_eq!(names.map(mode), [0o640, 0o640, 0o600, 0o600]);
@@ -128,7 +130,7 @@ fn one_command_creates_all_files_for_a_secure_broker_and_its_clients() {
     let (folder, port) = (dir.path().join("safe"), free_port());
     let made = text(&folder);
     sapwood(&format!("server secure {made} --port {port} --host 127.0.0.8"));
-    let again = Said::by_sapwood(&["server", "secure", &made]).expect("sapwood runs");
+    let again = CmdOutput::by_sapwood(&["server", "secure", &made]).expect("sapwood runs");
     assert!(
         again.err.contains("choose another directory"),
         "existing files must be kept: {again:?}"
@@ -137,9 +139,9 @@ fn one_command_creates_all_files_for_a_secure_broker_and_its_clients() {
     let _broker = start(&folder, "127.0.0.8", port);
     let admin = folder.join("admin.properties").display().to_string();
     let operator = |command: &[&str]| {
-        let said = Said::by_sapwood(&[&["--command-config", &admin], command].concat());
-        let said = said.expect("sapwood runs");
-        assert_eq!(said.code, Some(0), "{said:?}");
+        let output = CmdOutput::by_sapwood(&[&["--command-config", &admin], command].concat());
+        let output = output.expect("sapwood runs");
+        assert_eq!(output.code, Some(0), "{output:?}");
     };
     operator(&["user", "create", "ada", "--password", "hers"]);
     let rights = ["--producer", "--consumer", "--topic", "logs", "--group", "*"];

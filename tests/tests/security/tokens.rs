@@ -3,7 +3,7 @@
 use std::os::unix::process::CommandExt;
 
 use sapwood_tests::peers::apache;
-use sapwood_tests::process::{Properties, Said, Sapwood, ran, sapwood_command};
+use sapwood_tests::process::{CmdOutput, Properties, Sapwood, ran, sapwood_command};
 use sapwood_tests::provider::{AUDIENCE, Provider};
 
 use super::rights::AUTHORIZER;
@@ -87,7 +87,7 @@ fn a_client_reauthenticates_without_losing_records() {
     let broker = broker.expect("a broker");
     let open = broker.address().to_string();
     let made = ["-b", &open, "user", "create", "ada", "--password", "hers"];
-    assert_eq!(Said::by_sapwood(&made).expect("sapwood runs").code, Some(0));
+    assert_eq!(CmdOutput::by_sapwood(&made).expect("sapwood runs").code, Some(0));
     let dir = tempfile::tempdir().expect("a directory");
     let jaas = format!("sasl.jaas.config={MODULE} username=\"ada\" password=\"hers\";");
     let bootstrap = format!("bootstrap.servers={address}");
@@ -102,9 +102,9 @@ fn a_client_reauthenticates_without_losing_records() {
     let file = apache::settings(dir.path(), "client.properties", &lines).expect("a file");
     let arguments = ["--topic", "logs", "--num-records", "600", "--throughput", "100"];
     let arguments = [&arguments[..], &["--record-size", "10", "--command-config", &file]].concat();
-    let said = apache::run_tool("org.apache.kafka.tools.ProducerPerformance", &arguments);
-    let said = said.expect("Kafka's tool runs");
-    assert!(said.contains("600 records sent") && !said.contains("Exception"), "{said}");
+    let output = apache::run_tool("org.apache.kafka.tools.ProducerPerformance", &arguments);
+    let output = output.expect("Kafka's tool runs");
+    assert!(output.contains("600 records sent") && !output.contains("Exception"), "{output}");
 
     // Our own client switches to a new connection in time.
     let settings = login(&address, "SCRAM-SHA-256", "ada", "hers");
@@ -122,8 +122,8 @@ fn a_client_reauthenticates_without_losing_records() {
         "-X",
         "retries=0",
     ]);
-    let said = Said::by(&mut produce).expect("sapwood runs");
-    assert_eq!(said.code, Some(0), "{said:?}");
+    let output = CmdOutput::by(&mut produce).expect("sapwood runs");
+    assert_eq!(output.code, Some(0), "{output:?}");
 }
 
 #[test]
@@ -140,7 +140,7 @@ fn clients_log_in_with_delegation_tokens_from_kafkas_script_or_ours() {
     let open = broker.address().to_string();
     for user in ["ada", "bob"] {
         let made = ["-b", &open, "user", "create", user, "--password", "his"];
-        assert_eq!(Said::by_sapwood(&made).expect("sapwood runs").code, Some(0));
+        assert_eq!(CmdOutput::by_sapwood(&made).expect("sapwood runs").code, Some(0));
     }
     let dir = tempfile::tempdir().expect("a directory");
     let settings = |user: &str, password: &str, more: &str| {
@@ -153,7 +153,7 @@ fn clients_log_in_with_delegation_tokens_from_kafkas_script_or_ours() {
     let script = |file: &str, arguments: &[&str]| {
         let mut ours = sapwood_command().expect("the binary");
         ours.arg0("kafka-delegation-tokens.sh").args(["--bootstrap-server", &address]);
-        Said::by(ours.args(["--command-config", file]).args(arguments)).expect("sapwood runs")
+        CmdOutput::by(ours.args(["--command-config", file]).args(arguments)).expect("sapwood runs")
     };
     let theirs = |file: &str, arguments: &[&str]| {
         let arguments =
@@ -162,8 +162,8 @@ fn clients_log_in_with_delegation_tokens_from_kafkas_script_or_ours() {
     };
     let create = ["--create", "--max-life-time-period", "-1", "--renewer-principal", "User:bob"];
     // The last row of the table: id, secret, owner…
-    let row = |said: &str| {
-        let last = said.lines().rfind(|line| line.contains("User:ada")).expect("a token");
+    let row = |output: &str| {
+        let last = output.lines().rfind(|line| line.contains("User:ada")).expect("a token");
         last.split_whitespace().map(str::to_owned).collect::<Vec<_>>()
     };
     let made = row(&theirs(&ada, &create).expect("a token"));
@@ -173,7 +173,7 @@ fn clients_log_in_with_delegation_tokens_from_kafkas_script_or_ours() {
     let listed = apache::run_tool("org.apache.kafka.tools.TopicCommand", &listed);
     listed.expect("Java's client logs in as ada");
     let list = ["-b", &address, "--command-config", &by_token, "acl", "list"];
-    let by_ours = || Said::by_sapwood(&list).expect("sapwood runs");
+    let by_ours = || CmdOutput::by_sapwood(&list).expect("sapwood runs");
     assert_eq!(by_ours().code, Some(0), "{:?}", by_ours());
     let another = script(&by_token, &create);
     assert!(another.err.contains("not allowed on PLAINTEXT"), "{another:?}");

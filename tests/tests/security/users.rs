@@ -3,7 +3,7 @@
 use std::os::unix::process::CommandExt;
 
 use sapwood_tests::peers::apache;
-use sapwood_tests::process::{Cluster, Properties, Said, Sapwood, ran, sapwood_command};
+use sapwood_tests::process::{Cluster, CmdOutput, Properties, Sapwood, ran, sapwood_command};
 
 use super::rights::AUTHORIZER;
 use super::{LIMIT, add, copies, librdkafka};
@@ -28,10 +28,10 @@ pub(super) fn login(address: &str, mechanism: &str, user: &str, password: &str) 
     ]
 }
 
-pub(super) fn with(settings: &[String], command: &[&str]) -> Said {
+pub(super) fn with(settings: &[String], command: &[&str]) -> CmdOutput {
     let mut arguments: Vec<&str> = settings.iter().flat_map(|setting| ["-X", setting]).collect();
     arguments.extend(command);
-    Said::by_sapwood(&arguments).expect("sapwood runs")
+    CmdOutput::by_sapwood(&arguments).expect("sapwood runs")
 }
 
 #[test]
@@ -42,7 +42,7 @@ fn a_user_can_log_in_with_every_mechanism_until_deleted() {
     let open = broker.address().to_string();
     let user = |arguments: &[&str]| {
         let arguments = [&["-b", &open, "user"], arguments].concat();
-        Said::by_sapwood(&arguments).expect("sapwood runs")
+        CmdOutput::by_sapwood(&arguments).expect("sapwood runs")
     };
     let created = user(&["create", "a,b=c", "--password", "it is his"]);
     assert_eq!(created.out, "created user \"a,b=c\"\n", "{created:?}");
@@ -77,8 +77,8 @@ fn java_clients_log_in_as_users_created_by_kafkas_own_script() {
     let arguments = ["--bootstrap-server", &open, "--alter", "--entity-type", "users"];
     let arguments =
         [&arguments[..], &["--entity-name", "ada", "--add-config", credentials]].concat();
-    let said = apache::run_tool("org.apache.kafka.tools.ConfigCommand", &arguments);
-    assert!(said.expect("Kafka's tool runs").contains("Completed updating config for user ada."));
+    let output = apache::run_tool("org.apache.kafka.tools.ConfigCommand", &arguments);
+    assert!(output.expect("Kafka's tool runs").contains("Completed updating config for user ada."));
 
     let dir = tempfile::tempdir().expect("a directory");
     for mechanism in ["SCRAM-SHA-256", "SCRAM-SHA-512"] {
@@ -90,7 +90,7 @@ fn java_clients_log_in_as_users_created_by_kafkas_own_script() {
         let listed = apache::run_tool("org.apache.kafka.tools.TopicCommand", &arguments);
         listed.expect("Java's client logs in");
         let listed =
-            Said::by_sapwood(&["-b", &address, "--command-config", &file, "topic", "list"]);
+            CmdOutput::by_sapwood(&["-b", &address, "--command-config", &file, "topic", "list"]);
         assert_eq!(listed.expect("sapwood runs").code, Some(0));
     }
 }
@@ -108,7 +108,7 @@ fn brokers_log_in_as_a_user_of_their_cluster() {
     let mut cluster = cluster.expect("three brokers");
     let bootstrap = cluster.bootstrap();
     let made = ["-b", &bootstrap, "user", "create", "broker", "--password", "theirs"];
-    assert_eq!(Said::by_sapwood(&made).expect("sapwood runs").code, Some(0));
+    assert_eq!(CmdOutput::by_sapwood(&made).expect("sapwood runs").code, Some(0));
     for broker in &mut cluster.brokers {
         let restarted = broker.restart_with(|properties| {
             properties.set("inter.broker.listener.name", "SASL_PLAINTEXT");
@@ -130,8 +130,8 @@ fn a_cluster_has_the_users_that_it_was_formatted_with() {
         format.args(["--add-scram", "SCRAM-SHA-256=[name=ada,password=replaced]"]);
         format.args(["--add-scram", "SCRAM-SHA-256=[name=ada,password=hers]"]);
         format.args(["--add-scram", "SCRAM-SHA-512=[name=bob,password=his]"]);
-        let said = Said::by(&mut format).expect("sapwood runs");
-        assert_eq!(said.code, Some(0), "{said:?}");
+        let output = CmdOutput::by(&mut format).expect("sapwood runs");
+        assert_eq!(output.code, Some(0), "{output:?}");
     });
     let mut broker = broker.expect("a broker");
     let ada = login(&address, "SCRAM-SHA-256", "ada", "hers");
@@ -139,7 +139,7 @@ fn a_cluster_has_the_users_that_it_was_formatted_with() {
         assert_eq!(with(user, &["topic", "list"]).code, Some(0), "{user:?}");
     }
     let open = broker.address().to_string();
-    let deleted = Said::by_sapwood(&["-b", &open, "user", "delete", "ada", "-y"]);
+    let deleted = CmdOutput::by_sapwood(&["-b", &open, "user", "delete", "ada", "-y"]);
     assert_eq!(deleted.expect("sapwood runs").code, Some(0));
     broker.restart().expect("the broker restarts");
     assert_eq!(with(&ada, &["topic", "list"]).code, Some(4), "a deleted user must be rejected");

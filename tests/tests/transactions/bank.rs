@@ -14,7 +14,7 @@ use protocol::ids::TopicName;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use sapwood_tests::process::Cluster;
-use sapwood_tests::visitor::{Visitor, partition, partitions_of};
+use sapwood_tests::test_client::{TestClient, partition, partitions_of};
 
 const ACCOUNTS: i32 = 10;
 const TELLERS: u64 = 3;
@@ -41,8 +41,8 @@ impl Bank {
 }
 
 /// Moves coins until the bank closes.
-async fn teller(number: u64, visitor: Visitor, ledger: TopicName, bank: Arc<Bank>) {
-    let mut dice = StdRng::seed_from_u64(number);
+async fn teller(number: u64, client: TestClient, ledger: TopicName, bank: Arc<Bank>) {
+    let mut rng = StdRng::seed_from_u64(number);
     let mut transfers = 0;
     // A commit is acknowledged before all its markers are written. They must exist by the time the next transaction commits.
     let mut promised = None;
@@ -52,12 +52,12 @@ async fn teller(number: u64, visitor: Visitor, ledger: TopicName, bank: Arc<Bank
             transaction_timeout: Duration::from_secs(10),
             ..ProducerOptions::default()
         };
-        let producer = visitor.producer(options).expect("a producer");
+        let producer = client.producer(options).expect("a producer");
         let mut is_well = producer.init_transactions().await.is_ok();
         while is_well && bank.is_open() {
             transfers += 1;
             let name = format!("{number}.{transfers}");
-            match transfer(&producer, &ledger, &name, &mut dice, &bank).await {
+            match transfer(&producer, &ledger, &name, &mut rng, &bank).await {
                 Ok(()) => bank.settle(promised.replace(name)),
                 Err(_) => is_well = abort(&producer).await,
             }
@@ -70,11 +70,11 @@ async fn transfer(
     producer: &Producer,
     ledger: &TopicName,
     name: &str,
-    dice: &mut StdRng,
+    rng: &mut StdRng,
     bank: &Bank,
 ) -> Result<(), Error> {
-    let (coins, from) = (dice.random_range(1..100), dice.random_range(0..ACCOUNTS));
-    let to = (from + dice.random_range(1..ACCOUNTS)) % ACCOUNTS;
+    let (coins, from) = (rng.random_range(1..100), rng.random_range(0..ACCOUNTS));
+    let to = (from + rng.random_range(1..ACCOUNTS)) % ACCOUNTS;
     producer.begin_transaction()?;
     for (account, change) in [(from, -coins), (to, coins)] {
         let of = partition(ledger, account);
@@ -107,10 +107,10 @@ fn text(bytes: Option<&[u8]>) -> String {
 
 /// Reads the ledger while it is being written, and must not see a transfer before its commit was requested. This rules out cycles of
 /// transactions in which each one has read what another one wrote.
-async fn watch(visitor: Visitor, ledger: TopicName, bank: Arc<Bank>) -> usize {
+async fn watch(client: TestClient, ledger: TopicName, bank: Arc<Bank>) -> usize {
     let (reset, isolation) = (Some(OffsetAt::Start), Isolation::ReadCommitted);
     let options = ConsumerOptions { reset, isolation, ..ConsumerOptions::default() };
-    let mut consumer = Consumer::new(visitor.cluster(), options);
+    let mut consumer = Consumer::new(client.cluster(), options);
     consumer.assign(partitions_of(&ledger, ACCOUNTS));
     let mut seen = 0;
     while bank.is_open() {
@@ -124,8 +124,8 @@ async fn watch(visitor: Visitor, ledger: TopicName, bank: Arc<Bank>) -> usize {
 }
 
 /// The changes of each transfer, as a `read_committed` consumer sees them now.
-async fn transfers(visitor: &Visitor, ledger: &TopicName) -> BTreeMap<String, Vec<i64>> {
-    let read = visitor.read_as(ledger, ACCOUNTS, Isolation::ReadCommitted).await;
+async fn transfers(client: &TestClient, ledger: &TopicName) -> BTreeMap<String, Vec<i64>> {
+    let read = client.read_as(ledger, ACCOUNTS, Isolation::ReadCommitted).await;
     let mut transfers: BTreeMap<String, Vec<i64>> = BTreeMap::new();
     for record in read.expect("the ledger is read").into_values().flatten() {
         let change = text(record.value.as_deref()).parse().expect("a number");
@@ -135,9 +135,9 @@ async fn transfers(visitor: &Visitor, ledger: &TopicName) -> BTreeMap<String, Ve
 }
 
 /// Checks that each settled transfer is complete, and returns the number of all transfers.
-async fn audit(visitor: &Visitor, ledger: &TopicName, bank: &Bank) -> usize {
+async fn audit(client: &TestClient, ledger: &TopicName, bank: &Bank) -> usize {
     let settled = bank.settled.lock().expect("no teller has panicked").clone();
-    let transfers = transfers(visitor, ledger).await;
+    let transfers = transfers(client, ledger).await;
     for name in &settled {
         let changes = transfers.get(name).map(Vec::as_slice).unwrap_or_default();
         assert!(changes.len() == 2 && changes.iter().sum::<i64>() == 0, "{name}: {changes:?}");
@@ -149,31 +149,31 @@ async fn audit(visitor: &Visitor, ledger: &TopicName, bank: &Bank) -> usize {
 #[ignore = "slow tier"]
 async fn no_coin_is_lost_or_created_while_brokers_are_killed() {
     let mut cluster = Cluster::start(3).expect("three brokers");
-    let visitor = Visitor::to(cluster.brokers[0].address());
-    let ledger = visitor.create(NewTopic::new("ledger").partitions(ACCOUNTS)).await;
+    let client = TestClient::to(cluster.brokers[0].address());
+    let ledger = client.create(NewTopic::new("ledger").partitions(ACCOUNTS)).await;
     let ledger = ledger.expect("the topic");
     let bank = Arc::new(Bank::default());
     let tellers: Vec<_> = (0..TELLERS)
         .map(|number| {
-            tokio::spawn(teller(number, visitor.clone(), ledger.clone(), Arc::clone(&bank)))
+            tokio::spawn(teller(number, client.clone(), ledger.clone(), Arc::clone(&bank)))
         })
         .collect();
-    let watching = tokio::spawn(watch(visitor.clone(), ledger.clone(), Arc::clone(&bank)));
-    let mut dice = StdRng::seed_from_u64(11);
+    let watching = tokio::spawn(watch(client.clone(), ledger.clone(), Arc::clone(&bank)));
+    let mut rng = StdRng::seed_from_u64(11);
     for _ in 0..KILLS {
-        tokio::time::sleep(Duration::from_millis(dice.random_range(1_000..4_000))).await;
-        let at = dice.random_range(0..cluster.brokers.len());
+        tokio::time::sleep(Duration::from_millis(rng.random_range(1_000..4_000))).await;
+        let at = rng.random_range(0..cluster.brokers.len());
         cluster.brokers[at].kill();
-        tokio::time::sleep(Duration::from_millis(dice.random_range(0..800))).await;
+        tokio::time::sleep(Duration::from_millis(rng.random_range(0..800))).await;
         cluster.brokers[at].restart().expect("the broker restarts");
-        audit(&visitor, &ledger, &bank).await;
+        audit(&client, &ledger, &bank).await;
     }
     bank.is_closing.store(true, Ordering::Relaxed);
     for teller in tellers {
         teller.await.expect("the teller ends");
     }
     assert!(watching.await.expect("no transaction is visible early") > 0);
-    let found = audit(&visitor, &ledger, &bank).await;
+    let found = audit(&client, &ledger, &bank).await;
     let committed = bank.settled.lock().expect("no teller has panicked").len();
     assert_eq!(found, committed, "exactly the committed transfers");
     println!("{committed} transfers");

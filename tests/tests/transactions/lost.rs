@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use protocol::ErrorCode;
-use sapwood_tests::process::{Cluster, Properties, operated, signal, wait};
-use sapwood_tests::raw_producer::{RawProducer, Speaker};
+use sapwood_tests::process::{Cluster, Properties, run_sapwood, signal, wait};
+use sapwood_tests::raw_producer::{IdAndEpoch, RawProducer};
 
 const LIMIT: Duration = Duration::from_secs(30);
 /// The longest time that a coordinator lets a request wait for markers.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 /// Transactional ids in different partitions of `__transaction_state`.
 const IDS: [&str; 4] = ["a", "b", "c", "d"];
 
@@ -24,7 +24,7 @@ fn producer(
     all.find(|one| one.coordinator_at() == at(coordinator)).expect("each broker coordinates an id")
 }
 
-fn write(producer: &mut RawProducer, teller: Speaker) {
+fn write(producer: &mut RawProducer, teller: IdAndEpoch) {
     let is_taken = || (producer.write(teller, 0) == ErrorCode::None).then_some(());
     wait::until("the record to be accepted", LIMIT, is_taken).expect("in time");
 }
@@ -35,15 +35,15 @@ fn await_commit(producer: &mut RawProducer) {
 }
 
 /// Settings that detect an unresponsive broker after three seconds.
-fn impatient(_: usize, properties: &mut Properties) {
+fn short_timeouts(_: usize, properties: &mut Properties) {
     properties.set("broker.session.timeout.ms", "3000").set("broker.heartbeat.interval.ms", "500");
 }
 
 /// Previously, the coordinator waited a minute for the old leader's response, and blocked all `read_committed` consumers.
 #[test]
 fn a_transaction_completes_soon_after_a_leader_has_frozen() {
-    let cluster = Cluster::start_with(3, impatient).expect("three brokers");
-    operated(&cluster.bootstrap(), "topic create money --replica-assignment 2:3:1")
+    let cluster = Cluster::start_with(3, short_timeouts).expect("three brokers");
+    run_sapwood(&cluster.bootstrap(), "topic create money --replica-assignment 2:3:1")
         .expect("the topic");
     let mut bank = producer(&cluster, 1, 2, "money");
     let first = bank.init(60_000);
@@ -63,7 +63,7 @@ fn markers_do_not_wait_for_those_of_other_transactions() {
     let mut cluster = Cluster::start(3).expect("three brokers");
     for topic in ["one 1", "two 2", "lost 3"] {
         let words = topic.replace(' ', " --replica-assignment ");
-        operated(&cluster.bootstrap(), &format!("topic create {words}")).expect("the topic");
+        run_sapwood(&cluster.bootstrap(), &format!("topic create {words}")).expect("the topic");
     }
     let mut stuck = producer(&cluster, 2, 1, "one");
     let teller = stuck.init(60_000);
@@ -90,5 +90,5 @@ fn markers_do_not_wait_for_those_of_other_transactions() {
     let began = wait::now();
     let answers = stuck.add_partition_at_once(4, teller, "one");
     assert_eq!(answers, [ErrorCode::ConcurrentTransactions; 4]);
-    assert!(began.elapsed() < 3 * PATIENCE, "they must wait in parallel: {:?}", began.elapsed());
+    assert!(began.elapsed() < 3 * TIMEOUT, "they must wait in parallel: {:?}", began.elapsed());
 }

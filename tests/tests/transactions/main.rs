@@ -18,7 +18,7 @@ use protocol::ids::{Offset, TopicName};
 use rand::{RngExt, SeedableRng};
 use sapwood_tests::peers::{Copiers, Peer, apache};
 use sapwood_tests::process::{Cluster, Properties, Sapwood, wait};
-use sapwood_tests::visitor::{Visitor, partition, partitions_of};
+use sapwood_tests::test_client::{TestClient, partition, partitions_of};
 
 const PARTITIONS: i32 = 4;
 const RECORDS: u32 = 20_000;
@@ -43,7 +43,7 @@ fn each_record_is_copied_once_by_java_clients_in_the_consumer_protocol() {
         java.args([bootstrap, name]);
         java
     };
-    copied_once(1, |bootstrap| Copiers::who_run(bootstrap, copier));
+    copied_once(1, |bootstrap| Copiers::with_command(bootstrap, copier));
 }
 
 /// Kafka's own test program for transactions. It aborts every third transaction.
@@ -60,30 +60,30 @@ fn each_record_is_copied_once_by_kafkas_own_copier() {
         java.arg("--enable-random-aborts");
         java
     };
-    copied_once(1, |bootstrap| Copiers::who_run(bootstrap, copier));
+    copied_once(1, |bootstrap| Copiers::with_command(bootstrap, copier));
 }
 
 /// Settings that quickly detect a killed member of the consumer protocol.
-fn impatient(_: usize, properties: &mut Properties) {
+fn short_timeouts(_: usize, properties: &mut Properties) {
     properties
         .set("group.consumer.session.timeout.ms", "6000")
         .set("group.consumer.heartbeat.interval.ms", "1000");
 }
 
 fn copied_once(rounds: u32, copiers: impl FnOnce(String) -> anyhow::Result<Copiers>) {
-    let mut cluster = Cluster::start_with(3, impatient).expect("three brokers");
+    let mut cluster = Cluster::start_with(3, short_timeouts).expect("three brokers");
     let mut copiers = copiers(cluster.bootstrap()).expect("the client");
-    let mut dice = rand::rngs::StdRng::seed_from_u64(7);
+    let mut rng = rand::rngs::StdRng::seed_from_u64(7);
     for round in 0..rounds {
         copiers.fill(round * RECORDS..(round + 1) * RECORDS);
         for turn in 0..KILLS {
-            wait::pause(Duration::from_millis(dice.random_range(500..2_500)));
-            let at = dice.random_range(0..3);
+            wait::pause(Duration::from_millis(rng.random_range(500..2_500)));
+            let at = rng.random_range(0..3);
             match turn % 3 {
                 0 => copiers.kill(turn % 2),
                 _ => {
                     cluster.brokers[at].kill();
-                    wait::pause(Duration::from_millis(dice.random_range(0..800)));
+                    wait::pause(Duration::from_millis(rng.random_range(0..800)));
                     cluster.brokers[at].restart().expect("the broker restarts");
                 }
             }
@@ -104,16 +104,16 @@ async fn send(producer: &Producer, topic: &TopicName, value: &'static str) -> Re
 
 async fn aborts_commits_and_is_fenced(version: i16) {
     let broker = Sapwood::start().expect("a broker");
-    let visitor = Visitor::to(broker.address());
+    let client = TestClient::to(broker.address());
     let level = FeatureChange { name: "transaction.version".into(), level: version };
-    let (admin, downgrade) = (visitor.admin(), UpgradeType::SafeDowngrade);
+    let (admin, downgrade) = (client.admin(), UpgradeType::SafeDowngrade);
     admin.update_features(&[level], downgrade, false).await.expect("the feature is updated");
-    let coins = visitor.create(NewTopic::new("coins").partitions(PARTITIONS)).await;
+    let coins = client.create(NewTopic::new("coins").partitions(PARTITIONS)).await;
     let coins = coins.expect("the topic");
     let options =
         || ProducerOptions { transactional_id: Some("bank".into()), ..ProducerOptions::default() };
-    let visitor = Visitor::to(broker.address());
-    let bank = visitor.producer(options()).expect("a producer");
+    let client = TestClient::to(broker.address());
+    let bank = client.producer(options()).expect("a producer");
     assert!(matches!(bank.begin_transaction(), Err(Error::Invalid(_))), "it is not initialized");
     bank.init_transactions().await.expect("the producer is initialized");
     assert!(matches!(send(&bank, &coins, "none").await, Err(Error::Invalid(_))));
@@ -130,7 +130,7 @@ async fn aborts_commits_and_is_fenced(version: i16) {
             }
         }
     }
-    let read = visitor.read_as(&coins, PARTITIONS, Isolation::ReadCommitted).await;
+    let read = client.read_as(&coins, PARTITIONS, Isolation::ReadCommitted).await;
     for (of, records) in read.expect("the topic is read") {
         let values: Vec<_> = records.iter().filter_map(|record| record.value.as_deref()).collect();
         assert_eq!(values, [b"first".as_slice(), b"last"], "{of}");
@@ -151,11 +151,11 @@ async fn aborts_commits_and_is_fenced(version: i16) {
             false => bank.abort_transaction().await.expect("the abort succeeds"),
         }
     }
-    let committed = visitor.admin().committed_offsets("tellers").await.expect("the offsets");
+    let committed = client.admin().committed_offsets("tellers").await.expect("the offsets");
     let committed = committed[&partition(&coins, 0)].as_ref().map(|at| at.offset);
     assert_eq!(committed, Some(Offset(1)));
 
-    let other = visitor.producer(options()).expect("a producer");
+    let other = client.producer(options()).expect("a producer");
     other.init_transactions().await.expect("the second producer fences the first");
     bank.begin_transaction().expect("the fenced producer does not know yet");
     send(&bank, &coins, "of nobody").await.expect("the records are accepted");
@@ -179,11 +179,11 @@ async fn our_producer_also_supports_the_first_transaction_version() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn records_sent_during_a_commit_are_part_of_the_transaction() {
     let broker = Sapwood::start().expect("a broker");
-    let visitor = Visitor::to(broker.address());
-    let coins = visitor.create(NewTopic::new("coins").partitions(1)).await.expect("the topic");
+    let client = TestClient::to(broker.address());
+    let coins = client.create(NewTopic::new("coins").partitions(1)).await.expect("the topic");
     let transactional_id = Some("bank".into());
     let options = ProducerOptions { transactional_id, ..ProducerOptions::default() };
-    let bank = Arc::new(visitor.producer(options).expect("a producer"));
+    let bank = Arc::new(client.producer(options).expect("a producer"));
     bank.init_transactions().await.expect("the producer is initialized");
     let mut taken = 0;
     for _ in 0..10 {
@@ -201,7 +201,7 @@ async fn records_sent_during_a_commit_are_part_of_the_transaction() {
         bank.commit_transaction().await.expect("the commit succeeds");
         taken += teller.await.expect("the task sees the end of the transaction");
     }
-    let read = visitor.read_as(&coins, 1, Isolation::ReadCommitted).await.expect("read the topic");
+    let read = client.read_as(&coins, 1, Isolation::ReadCommitted).await.expect("read the topic");
     assert_eq!(read[&partition(&coins, 0)].len(), taken);
 }
 

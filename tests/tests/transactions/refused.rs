@@ -2,7 +2,7 @@
 
 use protocol::ErrorCode;
 use protocol::messages::InitProducerIdRequest;
-use sapwood_tests::process::{Said, Sapwood};
+use sapwood_tests::process::{CmdOutput, Sapwood};
 use sapwood_tests::raw_client::RawClient;
 use sapwood_tests::raw_producer::{self, RawProducer};
 
@@ -11,7 +11,8 @@ use sapwood_tests::raw_producer::{self, RawProducer};
 fn batches_after_a_rejected_one_are_not_stored_before_it() {
     let broker = Sapwood::start().expect("a broker");
     let address = broker.address().to_string();
-    let made = Said::by_sapwood(&["-b", &address, "topic", "create", "money"]).expect("output");
+    let made =
+        CmdOutput::by_sapwood(&["-b", &address, "topic", "create", "money"]).expect("output");
     assert_eq!(made.code, Some(0), "{made:?}");
     let mut client = RawClient::connect(broker.address());
     let anybody = InitProducerIdRequest::default().with_transactional_id(None);

@@ -29,7 +29,7 @@ pub(super) struct Files {
 impl Files {
     /// Opens the directory, or creates it. `group` is a name or a number; for root, the default is the group of the service.
     pub(super) fn open(dir: &Path, group: Option<&str>) -> Result<Self, Failure> {
-        let unknown = |name| Failure::usage(format!("there is no group {name:?} in /etc/group"));
+        let unknown = |name| Failure::usage(format!("group {name:?} not found in /etc/group"));
         let group = match group {
             Some(name) => Some(group_id(name).ok_or_else(|| unknown(name))?),
             None => group_id(SERVICE_GROUP).filter(|_| rustix::process::geteuid().is_root()),

@@ -102,7 +102,7 @@ fn extend(files: &Files, mut hosts: Vec<String>, out: &mut dyn Write) -> Result<
     hosts.retain(|host| !dir.join(format!("{host}.properties")).exists());
     let Some(first) = hosts.first() else {
         return Err(Failure::failed(format!(
-            "{} already has the files of a cluster",
+            "{} already contains a cluster's files",
             dir.display()
         ))
         .advise("add a broker with --host NAME, or choose another directory"));
@@ -110,7 +110,7 @@ fn extend(files: &Files, mut hosts: Vec<String>, out: &mut dyn Write) -> Result<
     let read = |name: &str| {
         fs::read_to_string(dir.join(name)).map_err(|error| {
             Failure::other(&format!("read {}", dir.join(name).display()), &error)
-                .advise("put the file back: it is needed to add a broker")
+                .advise("restore the file: it is required to add a broker")
         })
     };
     let authority = Authority::new(Some(&read("ca.key")?))
@@ -119,7 +119,7 @@ fn extend(files: &Files, mut hosts: Vec<String>, out: &mut dyn Write) -> Result<
     let settings =
         admin.and_then(|admin| ClusterSettings::parse(dir, &admin, &nodes)).ok_or_else(|| {
             Failure::failed(format!("cannot find the hosts and passwords in {}", dir.display()))
-                .advise("restore admin.properties and the file of a broker as they were created")
+                .advise("restore admin.properties and one broker's file to their original state")
         })?;
     let ids = nodes.iter().filter_map(|node| node.get("node.id")?.parse().ok());
     let last = ids.fold(settings.hosts.len(), usize::max);
@@ -127,7 +127,7 @@ fn extend(files: &Files, mut hosts: Vec<String>, out: &mut dyn Write) -> Result<
 
     explain_start(files, first, out)?;
     let allowed: String = hosts.iter().map(|host| format!(" --allow User:CN={host}")).collect();
-    writeln!(out, "A new broker joins once the administrator has allowed it:\n")?;
+    writeln!(out, "Before a new broker can join, authorize it as the administrator:\n")?;
     writeln!(
         out,
         "  sapwood --command-config {} acl create{allowed} --cluster --operation cluster-action",

@@ -30,8 +30,7 @@ pub(super) const NO_FETCH_MINIMUM: &str =
     "a leader responds to its followers as soon as it has a record";
 pub(super) const NO_GROUP_LIMITS: &str = "there are no separate limits for the settings of a group";
 pub(super) const NO_JAVA_CLASSES: &str = "Sapwood cannot load Java classes, and ignoring this one would silently disable what it enforces";
-pub(super) const NO_JVM: &str =
-    "there is no JVM and no such thread pool: connections are served by one thread per core";
+pub(super) const NO_JVM: &str = "Sapwood has no JVM, and sizes its thread pools itself";
 pub(super) const NO_OWN_THREAD: &str = "this task needs no thread or timer of its own";
 pub(super) const NO_PURGATORY: &str =
     "completed requests are removed immediately, so there is nothing to purge";
@@ -63,7 +62,7 @@ pub(super) const SNAPSHOTS: &str =
     "the metadata log is truncated at each snapshot, and only contains later records";
 pub(super) const SNAPSHOTS_BY_SIZE: &str =
     "snapshots only depend on metadata.log.max.record.bytes.between.snapshots";
-pub(super) const UNCOMPRESSED: &str = "records of groups are small, and are not compressed";
+pub(super) const UNCOMPRESSED: &str = "group records are small and are not compressed";
 pub(super) const UNSTABLE: &str = "there are no unstable versions to enable";
 pub(super) const WITH_RECOVERY_POINTS: &str =
-    "it is saved with the recovery points, and immediately when records are deleted on request";
+    "this checkpoint has no timer of its own: it is written together with the recovery points";

@@ -124,6 +124,7 @@ fn charts(console: &Console) -> Markup {
 fn facts(console: &Console, broker: &Arc<Broker>) -> Markup {
     let image = broker.image();
     let quorum = broker.controller.quorum();
+    let brokers = image.brokers().active().count();
     let endpoints = image.brokers().get(broker.node_id).map(|known| {
         let each = known.endpoints.iter();
         let each = each.map(|at| format!("{}://{}:{}", at.listener, at.host, at.port));
@@ -131,7 +132,7 @@ fn facts(console: &Console, broker: &Arc<Broker>) -> Markup {
     });
     html! {
         dl.facts {
-            dt { "Cluster" } dd { code { (broker.cluster_id) } ", " a href="/brokers" { (image.brokers().active().count()) " broker(s)" } }
+            dt { "Cluster" } dd { code { (broker.cluster_id) } ", " a href="/brokers" { (brokers) @if brokers == 1 { " broker" } @else { " brokers" } } }
             dt { "Controller" } dd { (quorum.leader.map_or_else(|| "none".to_owned(), |leader| format!("node {leader}"))) }
             dt { "Clients connect to" } dd { code { (endpoints.unwrap_or_default()) } }
             dt { "Uptime" } dd { (numbers::duration(console.served_for(broker))) }

@@ -74,7 +74,7 @@ fn facts(broker: &Broker, topic: &Topic) -> Markup {
                             code { (key) "=" (value) }
                         }
                     }
-                    _ => span.quiet { "only the broker's defaults" }
+                    _ => span.quiet { "broker defaults only" }
                 }
             }
         }

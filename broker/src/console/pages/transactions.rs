@@ -20,7 +20,7 @@ pub(super) async fn page(State(console): State<Console>) -> Response {
     let waiting = blocking_transactions(broker);
     let content = html! {
         h1 { "Transactions" }
-        h2 { "Partitions where read_committed consumers wait" }
+        h2 { "Partitions blocking read_committed consumers" }
         @if waiting.is_empty() {
             p.quiet { "None on this broker." }
         } @else {
@@ -57,7 +57,7 @@ fn places(broker: &Broker, waiting: &[BlockingTransaction]) -> Markup {
             }
         }
     };
-    scrolling_table("Partitions where consumers wait", &head, &body)
+    scrolling_table("Partitions blocking consumers", &head, &body)
 }
 
 fn open(broker: &Broker, known: &Coordinated) -> Markup {

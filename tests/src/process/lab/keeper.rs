@@ -45,10 +45,10 @@ impl Keeper {
             .stdout(Stdio::piped())
             .spawn()
             .context("run unshare (util-linux)")?;
-        let mut said = String::new();
+        let mut output = String::new();
         let out = process.stdout.take().expect("stdout is piped");
-        BufReader::new(out).read_line(&mut said).context("read from the keeper")?;
-        ensure!(said == "ready\n", "the keeper exited with {}", process.wait()?);
+        BufReader::new(out).read_line(&mut output).context("read from the keeper")?;
+        ensure!(output == "ready\n", "the keeper exited with {}", process.wait()?);
         let place = Place::of_children(process.id())?;
         Ok(Self { process, dir, place })
     }

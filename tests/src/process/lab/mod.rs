@@ -27,7 +27,7 @@ use anyhow::{Result, anyhow, ensure};
 use self::keeper::Keeper;
 use self::machine::{Bare, CONTROLLERS};
 use super::loop_fs::may_mount;
-use super::{Properties, Said, binary};
+use super::{CmdOutput, Properties, binary};
 
 /// The host on which clients run.
 pub const CLIENTS: Host = Host(0);
@@ -94,26 +94,27 @@ impl Lab {
     }
 
     /// Runs `sapwood` with these arguments on the clients' host, and returns its output.
-    pub fn said(&self, words: &[&str]) -> Said {
-        self.said_at(&self.bootstrap(), words)
+    pub fn run_cli(&self, words: &[&str]) -> CmdOutput {
+        self.run_cli_at(&self.bootstrap(), words)
     }
 
-    /// Like [`Lab::said`], with this broker as the only bootstrap address.
-    pub fn said_by(&self, Host(broker): Host, words: &[&str]) -> Said {
+    /// Like [`Lab::run_cli`], with this broker as the only bootstrap address.
+    pub fn run_cli_via(&self, Host(broker): Host, words: &[&str]) -> CmdOutput {
         let broker = &self.machines[usize::from(broker) - 1].broker;
-        self.said_at(&broker.address().to_string(), words)
+        self.run_cli_at(&broker.address().to_string(), words)
     }
 
-    fn said_at(&self, servers: &str, words: &[&str]) -> Said {
+    fn run_cli_at(&self, servers: &str, words: &[&str]) -> CmdOutput {
         let words = [words, &["--brokers", servers]].concat();
-        self.clients.run(|| Said::by_sapwood(&words)).expect("the command runs")
+        self.clients.run(|| CmdOutput::by_sapwood(&words)).expect("the command runs")
     }
 }
 
 fn is_allowed() -> Result<()> {
     ensure!(may_mount(), "not root, or no /dev/loop-control");
-    let said =
-        Said::by(Command::new("unshare").args(["--net", "--mount", "--pid", "--fork", "true"]))?;
-    ensure!(said.code == Some(0), "{}", said.err.trim());
+    let output = CmdOutput::by(
+        Command::new("unshare").args(["--net", "--mount", "--pid", "--fork", "true"]),
+    )?;
+    ensure!(output.code == Some(0), "{}", output.err.trim());
     Ok(())
 }

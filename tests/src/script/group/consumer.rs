@@ -12,10 +12,10 @@ use protocol::consumer::Assignment;
 use protocol::ids::{TopicName, TopicPartition};
 
 use super::super::Command;
-use super::{Story, duration, partition_name};
+use super::{Scenario, duration, partition_name};
 use crate::topics;
 
-impl Story {
+impl Scenario {
     /// Sets the cluster's topics and their partition counts.
     pub(super) fn set_topics(&mut self, command: &Command) -> Result<(), String> {
         let count = |(name, count): &(String, String)| Some((name.clone(), count.parse().ok()?));
@@ -37,8 +37,8 @@ impl Story {
         let epoch = epoch.map_err(|_| "invalid epoch")?.unwrap_or(client.generation.max(0));
         let joins = epoch == 0;
         let pattern = command.get("pattern");
-        let said = |key, default| command.get(key).or(joins.then_some(default));
-        let wanted = said("topics", if pattern.is_some() { "" } else { "logs" });
+        let field = |key, default| command.get(key).or(joins.then_some(default));
+        let wanted = field("topics", if pattern.is_some() { "" } else { "logs" });
         let heartbeat = ConsumerHeartbeat {
             group: client.group.as_str().into(),
             member_id: client.id.as_str().into(),
@@ -47,7 +47,7 @@ impl Story {
             rack: None,
             client_id: who.as_str().into(),
             client_host: "/127.0.0.1".into(),
-            rebalance_timeout: said("rebalance", "60s").map(duration).transpose()?,
+            rebalance_timeout: field("rebalance", "60s").map(duration).transpose()?,
             topics: wanted.map(|names| {
                 names.split(',').filter_map(|name| TopicName::new(name).ok()).collect()
             }),
@@ -56,7 +56,7 @@ impl Story {
                 .filter(|text| !text.is_empty())
                 .map(|text| (text.into(), self.behind(text))),
             assignor: command.get("assignor").map(Into::into),
-            owned: said("reads", "").map(places),
+            owned: field("reads", "").map(places),
             session_timeout: self.config.consumer_session_timeout,
             image: Arc::clone(&self.image),
             classic: None,

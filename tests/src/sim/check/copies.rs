@@ -48,11 +48,11 @@ pub(in crate::sim) struct Copied {
 
 pub(super) fn check(evidence: &Evidence<'_>) -> Vec<Violation> {
     let copies = evidence.copies.iter().filter_map(violation);
-    copies.chain(strangers(evidence)).collect()
+    copies.chain(unexpected(evidence)).collect()
 }
 
 /// Finds a record that a `read_committed` reader saw, but that is not committed in the end.
-fn strangers(evidence: &Evidence<'_>) -> Option<Violation> {
+fn unexpected(evidence: &Evidence<'_>) -> Option<Violation> {
     evidence.events.iter().find_map(|timed| {
         let Event::Read { reader, partition, offset, mark } = &timed.event else { return None };
         let content = evidence.committed.get(partition)?;

@@ -10,7 +10,7 @@ use super::{Evidence, Group, Violation};
 use crate::sim::history::Event;
 
 /// The longest time that an unanswered request may remain in flight.
-const ON_ITS_WAY: Duration = Duration::from_secs(60);
+const IN_FLIGHT_MAX: Duration = Duration::from_secs(60);
 
 pub(super) fn check(evidence: &Evidence<'_>) -> Vec<Violation> {
     evidence.groups.iter().flat_map(|group| check_group(evidence, group)).collect()
@@ -48,7 +48,7 @@ fn commits<'a>(evidence: &'a Evidence<'_>, group: &Group) -> Vec<Commit<'a>> {
                 if !group.members.contains(member) => {}
             Event::Commits { member, generation, offsets } => commits.push(Commit {
                 asked: timed.at,
-                settled: timed.at + ON_ITS_WAY,
+                settled: timed.at + IN_FLIGHT_MAX,
                 repeated: Duration::ZERO,
                 is_accepted: false,
                 generation: *generation,

@@ -33,7 +33,7 @@ pub(super) fn check(evidence: &Evidence<'_>) -> Vec<Violation> {
         }
     }
     let known: BTreeSet<Mark> = acknowledged.iter().map(|record| record.mark).collect();
-    violations.extend(strangers(evidence));
+    violations.extend(unexpected(evidence));
     violations.extend(copies(evidence));
     violations.extend(disorder(evidence, &known));
     violations
@@ -71,7 +71,7 @@ fn is_covered(record: &Acknowledged<'_>, content: &Content) -> bool {
     later.filter_map(|(_, mark)| *mark).any(|mark| mark.key() == record.mark.key())
 }
 
-fn strangers(evidence: &Evidence<'_>) -> Vec<Violation> {
+fn unexpected(evidence: &Evidence<'_>) -> Vec<Violation> {
     let mut violations = Vec::new();
     for (partition, content) in &evidence.logs {
         for (offset, mark) in &content.records {

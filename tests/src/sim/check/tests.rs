@@ -226,7 +226,7 @@ fn a_partition_may_have_only_one_owner_per_generation() {
     let late = good().all_read().owns(one, 1).owns(other, 2).commits(one, 1, 1);
     assert_eq!(late.clone().committed(one, false).broken(), [promise]);
     assert_eq!(late.committed(one, true).broken(), [""; 0], "the commit was refused");
-    let refused = Some("the cluster has no such group (GROUP_ID_NOT_FOUND, 69)".to_owned());
+    let refused = Some("the group does not exist (GROUP_ID_NOT_FOUND, 69)".to_owned());
     let over = |case: Case| case.then(Event::Committed { member: one, refused: refused.clone() });
     let anew = over(good().all_read().owns(one, 1)).owns(other, 1);
     assert_eq!(anew.broken(), [""; 0], "the next group with this name starts with generation 1");

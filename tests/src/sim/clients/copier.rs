@@ -25,7 +25,7 @@ pub(in crate::sim) const COPIERS: &str = "copiers";
 struct Copier {
     consumer: Consumer,
     producer: Producer,
-    chance: SmallRng,
+    rng: SmallRng,
     /// Records that it read under an earlier membership and tries to copy later, like a thread that was paused during a rebalance.
     stale: Option<(Vec<consumer::Record>, GroupMetadata)>,
 }
@@ -37,7 +37,7 @@ type Alive = bool;
 pub(in crate::sim) async fn copy(world: World, id: u32, mut done: watch::Receiver<bool>) {
     for life in 0.. {
         let mut copier = Copier::begin(&world, id, life);
-        let turns = copier.chance.random_range(10..60);
+        let turns = copier.rng.random_range(10..60);
         let mut is_alive = copier.producer.init_transactions().await.is_ok();
         for _ in 0..turns {
             if *done.borrow_and_update() {
@@ -48,10 +48,10 @@ pub(in crate::sim) async fn copy(world: World, id: u32, mut done: watch::Receive
                 break;
             }
             is_alive = copier.turn(&world, id).await;
-            sleep(Duration::from_millis(copier.chance.random_range(0..400))).await;
+            sleep(Duration::from_millis(copier.rng.random_range(0..400))).await;
         }
         // A copier that cannot continue leaves the group. Others may just disappear at any point.
-        if !is_alive || copier.chance.random() {
+        if !is_alive || copier.rng.random() {
             let _ = copier.consumer.close().await;
         }
         sleep(Duration::from_millis(500)).await;
@@ -70,8 +70,8 @@ impl Copier {
         };
         let producer = Producer::new(world.cluster(id * 100 + life), options);
         let producer = producer.expect("the options are valid");
-        let chance = SmallRng::seed_from_u64(world.seed_of(seed + 5_000));
-        Self { consumer, producer, chance, stale: None }
+        let rng = SmallRng::seed_from_u64(world.seed_of(seed + 5_000));
+        Self { consumer, producer, rng, stale: None }
     }
 
     async fn turn(&mut self, world: &World, id: u32) -> Alive {
@@ -87,10 +87,10 @@ impl Copier {
         }
         let group = self.consumer.group_metadata();
         if let Ok(group) = &group
-            && self.chance.random_ratio(1, 20)
+            && self.rng.random_ratio(1, 20)
         {
             self.stale = Some((polled, group.clone()));
-            let successor = member(world.cluster(self.chance.random_range(10_000..20_000)));
+            let successor = member(world.cluster(self.rng.random_range(10_000..20_000)));
             let _ = std::mem::replace(&mut self.consumer, successor).close().await;
             return true;
         }
@@ -134,7 +134,7 @@ impl Copier {
             ends.insert(record.partition.clone(), next);
         }
         self.producer.send_offsets_to_transaction(&ends, group).await?;
-        if self.chance.random_ratio(1, 10) { Err(Error::Closed) } else { self.commit().await }
+        if self.rng.random_ratio(1, 10) { Err(Error::Closed) } else { self.commit().await }
     }
 
     /// Commits, and retries until the outcome is known.

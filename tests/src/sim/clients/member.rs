@@ -22,7 +22,7 @@ pub(in crate::sim) struct Member {
     world: World,
     id: u32,
     consumer: Consumer,
-    chance: SmallRng,
+    rng: SmallRng,
     /// The generation and the number of partitions that were last recorded in the history.
     known: Option<(i32, usize)>,
     /// True if records were read since the last commit.
@@ -45,8 +45,8 @@ impl Member {
         let mut consumer = Consumer::new(world.cluster(id * 100 + life), options);
         let topic = TopicName::new(EVENTS).expect("a valid topic name");
         consumer.subscribe([topic]).expect("it has a group id");
-        let chance = SmallRng::seed_from_u64(world.seed_of(u64::from(id * 100 + life) + 3_000));
-        Self { world: world.clone(), id, consumer, chance, known: None, owes: false }
+        let rng = SmallRng::seed_from_u64(world.seed_of(u64::from(id * 100 + life) + 3_000));
+        Self { world: world.clone(), id, consumer, rng, known: None, owes: false }
     }
 
     /// Takes part until `done` is true. Sometimes the member dies or leaves, and comes back as a new one.
@@ -58,24 +58,24 @@ impl Member {
     ) {
         for life in 0.. {
             let mut member = Self::join(&world, id, life, is_cooperative);
-            let polls = member.chance.random_range(15..100);
+            let polls = member.rng.random_range(15..100);
             for _ in 0..polls {
                 if *done.borrow_and_update() {
                     let _ = member.consumer.close().await;
                     return;
                 }
                 member.turn().await;
-                let work = Duration::from_millis(member.chance.random_range(0..500));
+                let work = Duration::from_millis(member.rng.random_range(0..500));
                 tokio::time::sleep(work).await;
             }
-            if member.chance.random() {
+            if member.rng.random() {
                 let _ = member.consumer.close().await;
             }
         }
     }
 
     async fn turn(&mut self) {
-        let patience = Duration::from_millis(self.chance.random_range(10..600));
+        let patience = Duration::from_millis(self.rng.random_range(10..600));
         let polled = self.consumer.poll(patience).await;
         self.note_ownership();
         let records = match polled {
@@ -93,7 +93,7 @@ impl Member {
             });
         }
         self.owes |= !records.is_empty();
-        if self.owes && self.chance.random_ratio(2, 3) {
+        if self.owes && self.rng.random_ratio(2, 3) {
             self.commit().await;
         }
     }

@@ -10,8 +10,8 @@ mod writer;
 
 pub(super) use copier::{COPIERS, copy};
 pub(super) use member::{GROUP, Member};
-pub(super) use operator::{DEEDS, Deed, elect_uncleanly, operate};
+pub(super) use operator::{ACTIONS, Action, elect_uncleanly, operate};
 pub(super) use reader::Reader;
 pub(super) use subscriber::{SUBSCRIBERS, subscribe};
-pub(super) use tenant::live_with_topics;
+pub(super) use tenant::churn_topics;
 pub(super) use writer::write;

@@ -17,14 +17,14 @@ use crate::sim::world::World;
 
 const ID: u32 = 75;
 /// The time limit for the last reassignments, as for everything else after the last fault.
-const PATIENCE: Duration = Duration::from_secs(400);
+const TIMEOUT: Duration = Duration::from_secs(400);
 
 /// The time after the last fault until the operator triggers unclean elections. Slow disks have worked off their backlog by then.
 const UNLED: Duration = Duration::from_secs(20);
 
 /// An action of the operator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::sim) enum Deed {
+pub(in crate::sim) enum Action {
     /// Reassigns partitions.
     Reassign,
     /// Removes the replicas of one broker, and adds them again as soon as they are gone.
@@ -42,17 +42,17 @@ pub(in crate::sim) enum Deed {
 }
 
 /// All actions.
-pub(in crate::sim) const DEEDS: &[Deed] = &[
-    Deed::Reassign,
-    Deed::Bounce,
-    Deed::Cancel,
-    Deed::ElectPreferred,
-    Deed::Unregister,
-    Deed::Trim,
-    Deed::ChangeMinimum,
+pub(in crate::sim) const ACTIONS: &[Action] = &[
+    Action::Reassign,
+    Action::Bounce,
+    Action::Cancel,
+    Action::ElectPreferred,
+    Action::Unregister,
+    Action::Trim,
+    Action::ChangeMinimum,
 ];
 
-impl Deed {
+impl Action {
     /// Returns whether the action makes sense with a single broker.
     pub(in crate::sim) fn suits_one_broker(self) -> bool {
         self == Self::Trim
@@ -64,7 +64,7 @@ struct Operator {
     world: World,
     admin: Admin,
     plan: OperatorPlan,
-    chance: SmallRng,
+    rng: SmallRng,
     /// All partitions that are used.
     partitions: Vec<TopicPartition>,
     brokers: Vec<NodeId>,
@@ -81,7 +81,7 @@ pub(in crate::sim) async fn operate(
 ) {
     let mut operator = Operator {
         admin: Admin::new(world.cluster(ID)),
-        chance: SmallRng::seed_from_u64(world.seed_of(u64::from(ID))),
+        rng: SmallRng::seed_from_u64(world.seed_of(u64::from(ID))),
         brokers: world.shape.brokers(),
         trimmed: BTreeMap::new(),
         world,
@@ -90,10 +90,10 @@ pub(in crate::sim) async fn operate(
     };
     while Instant::now() < until {
         let pause = u64::try_from(operator.plan.pause_max.as_millis()).expect("fits a u64");
-        sleep(Duration::from_millis(operator.chance.random_range(0..=pause))).await;
+        sleep(Duration::from_millis(operator.rng.random_range(0..=pause))).await;
         operator.act().await;
     }
-    if timeout(PATIENCE, operator.settle()).await.is_err() {
+    if timeout(TIMEOUT, operator.settle()).await.is_err() {
         let without = operator.without_replicas();
         operator.world.broken(format!("not all partitions get their replicas in sync: {without}"));
     }
@@ -121,35 +121,35 @@ pub(in crate::sim) async fn elect_uncleanly(world: World) {
 impl Operator {
     /// Carries out one action. The response does not matter: it may be lost.
     async fn act(&mut self) {
-        match *self.plan.deeds.choose(&mut self.chance).expect("not empty") {
-            Deed::Reassign => {
+        match *self.plan.actions.choose(&mut self.rng).expect("not empty") {
+            Action::Reassign => {
                 self.reassign().await;
                 // Change the reassignment before it is done.
-                if self.chance.random_bool(0.5) {
-                    let haste = Duration::from_millis(self.chance.random_range(0..300));
+                if self.rng.random_bool(0.5) {
+                    let haste = Duration::from_millis(self.rng.random_range(0..300));
                     sleep(haste).await;
                     self.reassign().await;
                 }
             }
-            Deed::Bounce => self.bounce().await,
-            Deed::Cancel => {
+            Action::Bounce => self.bounce().await,
+            Action::Cancel => {
                 let targets = self.some_partitions().into_iter().map(|of| (of, None));
                 self.change(targets.collect()).await;
             }
-            Deed::ElectPreferred => {
+            Action::ElectPreferred => {
                 self.note("elects the preferred leaders");
                 let _ = self.admin.elect_leaders(Election::Preferred, None).await;
             }
-            Deed::Unregister => {
-                let id = *self.brokers.choose(&mut self.chance).expect("not empty");
+            Action::Unregister => {
+                let id = *self.brokers.choose(&mut self.rng).expect("not empty");
                 self.note(&format!("unregisters broker {id}"));
                 let _ = self.admin.unregister_broker(id).await;
             }
-            Deed::Trim => self.trim().await,
-            Deed::ChangeMinimum => {
+            Action::Trim => self.trim().await,
+            Action::ChangeMinimum => {
                 let topic =
-                    self.partitions.choose(&mut self.chance).expect("not empty").topic.to_string();
-                let minimum = self.chance.random_range(1..=self.world.shape.replicas()).to_string();
+                    self.partitions.choose(&mut self.rng).expect("not empty").topic.to_string();
+                let minimum = self.rng.random_range(1..=self.world.shape.replicas()).to_string();
                 self.note(&format!("sets min.insync.replicas={minimum} for {topic}"));
                 let change = ("min.insync.replicas".to_owned(), ConfigChange::Set(minimum));
                 let _ = self.admin.alter_configs(&Resource::Topic(topic), &[change], false).await;
@@ -159,8 +159,8 @@ impl Operator {
 
     async fn reassign(&mut self) {
         let targets = self.some_partitions().into_iter().map(|of| {
-            self.brokers.shuffle(&mut self.chance);
-            let count = self.chance.random_range(self.plan.replicas_min..=self.brokers.len());
+            self.brokers.shuffle(&mut self.rng);
+            let count = self.rng.random_range(self.plan.replicas_min..=self.brokers.len());
             (of, Some(self.brokers[..count].to_vec()))
         });
         let targets = targets.collect();
@@ -169,7 +169,7 @@ impl Operator {
 
     async fn bounce(&mut self) {
         let partitions = self.some_partitions();
-        self.brokers.shuffle(&mut self.chance);
+        self.brokers.shuffle(&mut self.rng);
         let to =
             |ids: &[NodeId]| partitions.iter().map(|of| (of.clone(), Some(ids.to_vec()))).collect();
         self.change(to(&self.brokers[1..])).await;
@@ -187,9 +187,9 @@ impl Operator {
     /// Returns some partitions, often all of them, so that changes overlap.
     fn some_partitions(&mut self) -> Vec<TopicPartition> {
         let mut some = self.partitions.clone();
-        if self.chance.random_bool(0.5) {
-            some.shuffle(&mut self.chance);
-            some.truncate(self.chance.random_range(1..=some.len()));
+        if self.rng.random_bool(0.5) {
+            some.shuffle(&mut self.rng);
+            some.truncate(self.rng.random_range(1..=some.len()));
         }
         some
     }
@@ -215,7 +215,7 @@ impl Operator {
         let mut before = BTreeMap::new();
         for of in self.some_partitions().into_iter().filter(|of| &*of.topic == JOURNAL) {
             if let Some(end) = self.world.durability.end(&of) {
-                let offset = Offset(self.chance.random_range(0..=end.get()));
+                let offset = Offset(self.rng.random_range(0..=end.get()));
                 self.world.durability.release(&of, offset);
                 before.insert(of, Some(offset));
             }

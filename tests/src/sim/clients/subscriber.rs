@@ -37,7 +37,7 @@ struct Subscriber {
     id: u32,
     cluster: Cluster,
     consumer: Consumer,
-    chance: SmallRng,
+    rng: SmallRng,
     member: StrBytes,
     /// The member epoch, or 0 if this is not a member.
     epoch: i32,
@@ -50,14 +50,14 @@ struct Subscriber {
 pub(in crate::sim) async fn subscribe(world: World, id: u32, mut done: watch::Receiver<bool>) {
     for life in 0.. {
         let mut subscriber = Subscriber::begin(&world, id, life);
-        for _ in 0..subscriber.chance.random_range(15..100) {
+        for _ in 0..subscriber.rng.random_range(15..100) {
             if *done.borrow_and_update() {
                 return subscriber.leave().await;
             }
             subscriber.turn().await;
-            sleep(Duration::from_millis(subscriber.chance.random_range(100..600))).await;
+            sleep(Duration::from_millis(subscriber.rng.random_range(100..600))).await;
         }
-        if subscriber.chance.random() {
+        if subscriber.rng.random() {
             subscriber.leave().await;
         }
     }
@@ -77,7 +77,7 @@ impl Subscriber {
             id,
             consumer: Consumer::new(cluster.clone(), options),
             cluster,
-            chance: SmallRng::seed_from_u64(world.seed_of(u64::from(id * 100 + life) + 7_000)),
+            rng: SmallRng::seed_from_u64(world.seed_of(u64::from(id * 100 + life) + 7_000)),
             member: StrBytes::from_string(format!("subscriber-{id}-{life}")),
             epoch: 0,
             reads: Vec::new(),
@@ -117,7 +117,7 @@ impl Subscriber {
             }
             Err(error) => self.world.broken(format!("subscriber {} failed: {error}", self.id)),
         }
-        if self.chance.random_ratio(2, 3) {
+        if self.rng.random_ratio(2, 3) {
             self.commit().await;
         }
     }

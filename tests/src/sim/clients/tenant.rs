@@ -19,17 +19,17 @@ const ID: u32 = 90;
 /// The number of records in each topic.
 const RECORDS: u32 = 5;
 /// The time limit for each topic. No fault lasts longer.
-const PATIENCE: Duration = Duration::from_secs(300);
+const TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Runs until the deadline. Each topic must have only its own records, and none of an earlier topic with the same name.
-pub(in crate::sim) async fn live_with_topics(world: World, until: Instant) {
+pub(in crate::sim) async fn churn_topics(world: World, until: Instant) {
     for round in 0.. {
         if Instant::now() >= until {
             return;
         }
         // New connections, so that the client does not know the previous topic.
-        let admin = Admin::new(world.cluster_for(ID * 1_000 + round, PATIENCE / 2));
-        match timeout(PATIENCE, live_once(&world, &admin, round)).await {
+        let admin = Admin::new(world.cluster_for(ID * 1_000 + round, TIMEOUT / 2));
+        match timeout(TIMEOUT, run_round(&world, &admin, round)).await {
             Ok(Ok(true)) => {}
             Ok(Ok(false)) => return,
             Ok(Err(error)) => world.broken(format!("topic {round} failed: {error}")),
@@ -40,7 +40,7 @@ pub(in crate::sim) async fn live_with_topics(world: World, until: Instant) {
 }
 
 /// Returns whether the name can be used again. An attempt without a response may still be in flight, and could hit the next topic.
-async fn live_once(world: &World, admin: &Admin, round: u32) -> Result<bool, Error> {
+async fn run_round(world: &World, admin: &Admin, round: u32) -> Result<bool, Error> {
     let created_at_once =
         persist(&[ErrorCode::TopicAlreadyExists], || create(admin.clone())).await?;
     world.note(Event::Struck(format!("topic {round} is created")));

@@ -15,7 +15,7 @@ use crate::sim::world::World;
 
 /// Writes until the deadline, and waits until every record is acknowledged or has failed.
 pub(in crate::sim) async fn write(world: World, plan: WriterPlan, until: Instant) {
-    let mut chance = SmallRng::seed_from_u64(world.seed_of(u64::from(plan.id) + 2_000));
+    let mut rng = SmallRng::seed_from_u64(world.seed_of(u64::from(plan.id) + 2_000));
     let producer = match Producer::new(world.cluster(plan.id), options(&plan)) {
         Ok(producer) => producer,
         Err(error) => return world.broken(format!("cannot create a producer: {error}")),
@@ -25,10 +25,10 @@ pub(in crate::sim) async fn write(world: World, plan: WriterPlan, until: Instant
     let is_safe = plan.promise != Promise::UntilPowerCut;
     let mut number = 0;
     while Instant::now() < until {
-        for _ in 0..chance.random_range(1..=plan.burst) {
+        for _ in 0..rng.random_range(1..=plan.burst) {
             let mark = Mark { writer: plan.id, number };
             number += 1;
-            let value = mark.to_value(chance.random_range(0..=plan.padding));
+            let value = mark.to_value(rng.random_range(0..=plan.padding));
             let record = Record::new(topic.clone(), value).key(mark.key().to_string());
             world.note(Event::Sent(mark));
             let until = plan.retention.map(|retention| world.history.now() + retention);
@@ -50,7 +50,7 @@ pub(in crate::sim) async fn write(world: World, plan: WriterPlan, until: Instant
                 Err(error) => world.note(Event::GivenUp { mark, why: error.to_string() }),
             }
         }
-        sleep(Duration::from_millis(chance.random_range(1..900))).await;
+        sleep(Duration::from_millis(rng.random_range(1..900))).await;
     }
     producer.flush().await;
     while settling.join_next().await.is_some() {}

@@ -25,7 +25,7 @@ use self::node::{Node, Replica};
 use self::steps::{HEALING, Message, STEPS, Step};
 use super::check::Violation;
 use super::history::{Event, Timed, trace};
-use super::nemesis::Struck;
+use super::nemesis::FaultCounts;
 use super::run::Outcome;
 
 /// The number of random steps in a run.
@@ -36,7 +36,7 @@ const HEALING_ROUNDS: usize = 500;
 
 /// The replicas, the controller, and the messages between them.
 struct World {
-    chance: SmallRng,
+    rng: SmallRng,
     control: Control,
     nodes: BTreeMap<NodeId, Node>,
     /// The messages in flight, oldest first.
@@ -46,22 +46,28 @@ struct World {
     /// The numbers of the acknowledged records, by offset.
     acknowledged: Vec<u64>,
     events: Vec<Timed>,
-    struck: Struck,
+    fault_counts: FaultCounts,
 }
 
 /// Runs the simulation for a seed to completion.
 pub(super) fn run(seed: u64) -> Outcome {
     let mut world = World::new(seed);
-    let found = world.rage().and_then(|()| world.heal()).err();
+    let found = world.run_randomly().and_then(|()| world.heal()).err();
     let violations = found.map(|found| Violation { promise: "replicas keep every record", found });
-    let World { events, struck, .. } = world;
-    Outcome { seed, trace: trace(&events), events, struck, violations: Vec::from_iter(violations) }
+    let World { events, fault_counts, .. } = world;
+    Outcome {
+        seed,
+        trace: trace(&events),
+        events,
+        fault_counts,
+        violations: Vec::from_iter(violations),
+    }
 }
 
 impl World {
     fn new(seed: u64) -> Self {
-        let mut chance = SmallRng::seed_from_u64(seed);
-        let ids: Vec<NodeId> = (1..=chance.random_range(2..=4)).map(NodeId).collect();
+        let mut rng = SmallRng::seed_from_u64(seed);
+        let ids: Vec<NodeId> = (1..=rng.random_range(2..=4)).map(NodeId).collect();
         let mut world = Self {
             control: Control::new(),
             nodes: ids.iter().map(|id| (*id, Node::new(*id))).collect(),
@@ -69,24 +75,24 @@ impl World {
             serial: 0,
             acknowledged: Vec::new(),
             events: Vec::new(),
-            struck: Struck::new(),
-            chance,
+            fault_counts: FaultCounts::new(),
+            rng,
         };
         for id in &ids {
             world.start(*id);
             world.beat(*id);
         }
-        world.control.create_topic(ids.len().min(3), world.chance.random_range(1..=2));
+        world.control.create_topic(ids.len().min(3), world.rng.random_range(1..=2));
         world
     }
 
     /// Takes random steps. Each seed scales their weights: some bugs only show if fetches are rare and crashes are frequent.
-    fn rage(&mut self) -> Result<(), String> {
-        let weights = STEPS.iter().map(|step| step.weight(&mut self.chance));
+    fn run_randomly(&mut self) -> Result<(), String> {
+        let weights = STEPS.iter().map(|step| step.weight(&mut self.rng));
         let habits = WeightedIndex::new(weights).expect("some steps always have a weight");
         for _ in 0..LENGTH {
-            self.control.pass(Duration::from_millis(self.chance.random_range(0..200)));
-            let step = &STEPS[habits.sample(&mut self.chance)];
+            self.control.pass(Duration::from_millis(self.rng.random_range(0..200)));
+            let step = &STEPS[habits.sample(&mut self.rng)];
             let id = self.any_node();
             self.take(step, id)?;
         }
@@ -120,7 +126,7 @@ impl World {
     /// Takes a step, and checks the invariant if it had an effect.
     fn take(&mut self, step: &Step, id: NodeId) -> Result<(), String> {
         let Some(what) = (step.take)(self, id) else { return Ok(()) };
-        *self.struck.entry(step.name).or_default() += 1;
+        *self.fault_counts.entry(step.name).or_default() += 1;
         let event = Event::Struck(format!("{}: {what}", step.name));
         self.events.push(Timed { at: self.control.now().0, event });
         self.note_acknowledged();
@@ -160,7 +166,7 @@ impl World {
 
     fn any_node(&mut self) -> NodeId {
         let count = i32::try_from(self.nodes.len()).expect("there are few nodes");
-        NodeId(self.chance.random_range(1..=count))
+        NodeId(self.rng.random_range(1..=count))
     }
 
     fn node(&mut self, id: NodeId) -> &mut Node {

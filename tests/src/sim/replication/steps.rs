@@ -83,9 +83,9 @@ pub(super) const HEALING: &[Step] =
 
 impl Step {
     /// Draws the relative frequency for one run. Half of the runs leave out each fault.
-    pub(super) fn weight(&self, chance: &mut SmallRng) -> u32 {
-        let is_left_out = self.usual == 1 && chance.random();
-        if is_left_out { 0 } else { self.usual * [1, 2, 4][chance.random_range(0..3)] }
+    pub(super) fn weight(&self, rng: &mut SmallRng) -> u32 {
+        let is_left_out = self.usual == 1 && rng.random();
+        if is_left_out { 0 } else { self.usual * [1, 2, 4][rng.random_range(0..3)] }
     }
 }
 
@@ -154,7 +154,7 @@ impl World {
     fn learn(&mut self, id: NodeId) -> Option<String> {
         let (node, images) = (self.nodes.get_mut(&id)?, &self.control.images);
         let process = node.process.as_mut().filter(|one| one.image + 1 < images.len())?;
-        process.image = self.chance.random_range(process.image + 1..images.len());
+        process.image = self.rng.random_range(process.image + 1..images.len());
         let image = &images[process.image];
         node.reconcile(image, self.control.now());
         Some(format!("broker {id} learns {:?}", image.partition(TOPIC, PARTITION)))
@@ -223,14 +223,14 @@ impl World {
 impl World {
     fn send(&mut self, asker: (NodeId, u64), content: Content) {
         // Proposals are rare and matter most, so many of them are late.
-        let is_late = matches!(content, Content::Proposal(_)) && self.chance.random_ratio(1, 4);
+        let is_late = matches!(content, Content::Proposal(_)) && self.rng.random_ratio(1, 4);
         self.network.push(Message { asker, content, is_late });
     }
 
     fn any_message(&mut self, is_late: bool) -> Option<usize> {
         let those = self.network.iter().enumerate().filter(|(_, one)| one.is_late == is_late);
         let those: Vec<usize> = those.map(|(index, _)| index).collect();
-        those.get(self.chance.random_range(0..those.len().max(1))).copied()
+        those.get(self.rng.random_range(0..those.len().max(1))).copied()
     }
 
     fn delay(&mut self) -> Option<String> {
@@ -306,7 +306,7 @@ impl World {
 
     fn decide(&mut self, request: AlterPartition) -> Result<(), ErrorCode> {
         // The disk of the controller is full for a moment.
-        if self.chance.random_ratio(1, 10) {
+        if self.rng.random_ratio(1, 10) {
             return Err(ErrorCode::OperationNotAttempted);
         }
         let outcome = self.control.ask(request).and_then(|mut outcomes| outcomes.remove(0));
@@ -331,7 +331,7 @@ impl World {
 impl World {
     fn crash(&mut self, id: NodeId) -> Option<String> {
         self.node(id).process.as_ref()?;
-        let seed = self.chance.random();
+        let seed = self.rng.random();
         self.node(id).crash(seed);
         Some(format!("broker {id}"))
     }
@@ -367,9 +367,9 @@ impl World {
     fn reassign(&mut self) -> Option<String> {
         self.nodes.values().all(|node| !node.has_unreported_loss).then_some(())?;
         let mut target: Vec<NodeId> = self.nodes.keys().copied().collect();
-        target.shuffle(&mut self.chance);
-        target.truncate(self.chance.random_range(1..=target.len()));
-        let replicas = self.chance.random_ratio(4, 5).then_some(target);
+        target.shuffle(&mut self.rng);
+        target.truncate(self.rng.random_range(1..=target.len()));
+        let replicas = self.rng.random_ratio(4, 5).then_some(target);
         let what = format!("to {replicas:?}");
         let partitions = vec![Reassign { topic: TOPIC.into(), partition: PARTITION, replicas }];
         self.control.ask(AlterReassignments { partitions, may_change_factor: true });

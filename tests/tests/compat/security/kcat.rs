@@ -6,7 +6,7 @@ use sapwood_tests::peers::debian::Root;
 use sapwood_tests::process::run;
 
 use super::MECHANISMS;
-use super::secured::{Secured, Way, Words, comes_in};
+use super::secured::{Refusals, Secured, Way, connects};
 
 const LIMIT: Duration = Duration::from_secs(60);
 const LINES: &str = "one\ntwo\nthree\n";
@@ -41,8 +41,9 @@ fn kcat_logs_in() {
         let (status, output) = run("kcat", command.args(arguments), LIMIT).expect("kcat runs");
         if status.success() { Ok(output) } else { Err(output) }
     };
-    let words = Words { stranger: "SASL authentication error", forbidden: "authorization failed" };
-    comes_in(MECHANISMS, &words, |way, password, topic| {
+    let words =
+        Refusals { stranger: "SASL authentication error", forbidden: "authorization failed" };
+    connects(MECHANISMS, &words, |way, password, topic| {
         // By default, it would retry for five minutes.
         let patience = "message.timeout.ms=3000";
         kcat(way, password, &["-P", "-t", topic, "-X", patience, "-l", &file])?;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use sapwood_tests::peers::Peer;
 use sapwood_tests::process::{
-    Child, Properties, Said, Sapwood, free_port, ran, target_dir, workspace,
+    Child, CmdOutput, Properties, Sapwood, free_port, ran, target_dir, workspace,
 };
 
 const REALM: &str = "SAPWOOD.TEST";
@@ -115,8 +115,8 @@ fn a_kerberos_client_is_authenticated_as_its_principal() {
     let open = broker.address().to_string();
     let rights = ["--producer", "--consumer", "--topic", "logs-", "--group", "logs-"];
     let allow = ["-b", &open, "acl", "create", "--allow", "ada", "--prefixed"];
-    let said = Said::by_sapwood(&[&allow[..], &rights].concat()).expect("sapwood runs");
-    assert_eq!(said.code, Some(0), "{said:?}");
+    let output = CmdOutput::by_sapwood(&[&allow[..], &rights].concat()).expect("sapwood runs");
+    assert_eq!(output.code, Some(0), "{output:?}");
 
     let java = Peer::logstash("4.2.0").expect("the peer");
     let comes = |name: &str, keytab: &str| {

@@ -2,7 +2,7 @@
 
 use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::peers::Peer;
-use sapwood_tests::process::{Properties, Said, Sapwood, free_port};
+use sapwood_tests::process::{CmdOutput, Properties, Sapwood, free_port};
 
 const MECHANISMS: &str = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512";
 const PASSWORD: &str = "it is hers";
@@ -22,7 +22,7 @@ pub(super) struct Way {
 }
 
 /// The errors that a client reports when it is refused.
-pub(super) struct Words {
+pub(super) struct Refusals {
     /// For a wrong password.
     pub(super) stranger: &'static str,
     /// For a topic that the user may not access.
@@ -62,8 +62,9 @@ impl Secured {
     /// Runs a command through the listener without security, which allows everything.
     fn operator(&self, command: &[&str]) {
         let open = self.broker.address().to_string();
-        let said = Said::by_sapwood(&[&["-b", &open], command].concat()).expect("sapwood runs");
-        assert_eq!(said.code, Some(0), "{said:?}");
+        let output =
+            CmdOutput::by_sapwood(&[&["-b", &open], command].concat()).expect("sapwood runs");
+        assert_eq!(output.code, Some(0), "{output:?}");
     }
 
     pub(super) fn address(&self, protocol: &str) -> &str {
@@ -121,9 +122,9 @@ pub(super) fn ways(mechanisms: &[&'static str]) -> Vec<Way> {
 }
 
 /// Runs the scenario once for each way to connect. Also checks the errors that the peer reports for a wrong password and a forbidden topic.
-pub(super) fn logs_in(peer: &Peer, scenario: &str, mechanisms: &[&'static str], words: &Words) {
+pub(super) fn logs_in(peer: &Peer, scenario: &str, mechanisms: &[&'static str], words: &Refusals) {
     let secured = Secured::start();
-    comes_in(mechanisms, words, |way, password, prefix| {
+    connects(mechanisms, words, |way, password, prefix| {
         let variables = secured.variables(way, password);
         let outcome = peer.try_as(&variables, secured.address(way.protocol), prefix, scenario);
         outcome.expect("the peer runs")
@@ -131,9 +132,9 @@ pub(super) fn logs_in(peer: &Peer, scenario: &str, mechanisms: &[&'static str], 
 }
 
 /// Like [`logs_in`], but `attempt` runs the client, given a password and a topic prefix.
-pub(super) fn comes_in(
+pub(super) fn connects(
     mechanisms: &[&'static str],
-    words: &Words,
+    words: &Refusals,
     mut attempt: impl FnMut(Way, &str, &str) -> Result<(), String>,
 ) {
     let mut faults = Vec::new();
@@ -141,7 +142,7 @@ pub(super) fn comes_in(
         let outcome = attempt(way, password, &format!("{topics}-{way}-"));
         let is_right = match (&outcome, word) {
             (Ok(()), None) => true,
-            (Err(said), Some(word)) => said.contains(word),
+            (Err(output), Some(word)) => output.contains(word),
             _ => false,
         };
         if !is_right {

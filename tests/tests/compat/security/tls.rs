@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use sapwood_tests::peers::python_packages;
-use sapwood_tests::process::{Said, run};
+use sapwood_tests::process::{CmdOutput, run};
 
 use super::secured::Secured;
 
@@ -23,7 +23,7 @@ fn only_tls_1_2_and_1_3_are_accepted() {
         let mut openssl = Command::new("openssl");
         openssl.args(["s_client", "-connect", secured.address("SASL_SSL"), "-verify_return_error"]);
         openssl.args(["-CAfile", &secured.authority()]).args(options);
-        Said::by(&mut openssl).expect("openssl runs")
+        CmdOutput::by(&mut openssl).expect("openssl runs")
     };
     for (version, name) in [("-tls1_2", "TLSv1.2"), ("-tls1_3", "TLSv1.3")] {
         let spoken = openssl(&[version]);
@@ -46,12 +46,12 @@ fn sslyze_finds_no_weakness() {
     sslyze.env("PYTHONPATH", scanner).args(["-m", "sslyze", "--mozilla_config", "intermediate"]);
     let address = secured.address("SASL_SSL").replace("127.0.0.1", "localhost");
     sslyze.args(["--certinfo_ca_file", &secured.authority(), &address]);
-    let (_, said) = run("sslyze", &mut sslyze, LIMIT).expect("sslyze runs");
-    let (_, verdict) = said.split_once("Mozilla's \"intermediate\"").expect("a verdict");
+    let (_, output) = run("sslyze", &mut sslyze, LIMIT).expect("sslyze runs");
+    let (_, verdict) = output.split_once("Mozilla's \"intermediate\"").expect("a verdict");
     // The certificate authority, not the broker, decides what the certificate contains.
     let faults = verdict.lines().filter(|line| line.trim().starts_with("* "));
     let faults: Vec<_> = faults.filter(|line| !line.contains("certificate_")).collect();
-    assert!(faults.is_empty() && verdict.contains(": "), "{said}");
+    assert!(faults.is_empty() && verdict.contains(": "), "{output}");
 }
 
 /// Connects with TLS 1.2 and this cipher only. Returns the type of the response record, and the description if it is an alert.

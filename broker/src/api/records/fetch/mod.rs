@@ -190,16 +190,12 @@ impl FetchContext {
     ) -> Result<Records, ErrorCode> {
         let throttled_follower =
             hosted.ok().and_then(|hosted| self.throttled_follower(topics, hosted));
+        let now = || self.broker.platform.clock.instant();
         let fetched = pass.visit(wanted, |fetch| {
             let mut partition = hosted?.lock()?;
             if let Reader::Replica { id, broker_epoch } = fetch.reader
                 && partition.following().is_none()
-                && partition.update_follower(
-                    id,
-                    broker_epoch,
-                    wanted,
-                    self.broker.platform.clock.instant(),
-                )?
+                && partition.update_follower(id, broker_epoch, wanted, now())?
             {
                 self.broker.replication.candidates.note(hosted?);
             }

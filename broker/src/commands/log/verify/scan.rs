@@ -165,5 +165,5 @@ fn content(batch: &RecordBatch, counted: &mut u64) -> Option<String> {
     *counted += count;
     let declared = batch.header().record_count;
     (i64::from(declared) != count as i64)
-        .then(|| format!("the batch header says {declared} records, not {count}"))
+        .then(|| format!("the batch header declares {declared} records, but found {count}"))
 }

@@ -101,7 +101,7 @@ async fn brokers(admin: &Admin, view: &ClusterView) -> (Check, Vec<NodeId>) {
             Err(problem) => problems.push(problem),
         }
     }
-    (Check { name: "brokers answer", problems }, responding)
+    (Check { name: "brokers respond", problems }, responding)
 }
 
 async fn fenced(admin: &Admin) -> Check {

@@ -148,7 +148,7 @@ pub(in crate::commands) async fn registered(admin: &Admin, id: NodeId) -> Result
         Some(broker) => Ok(!broker.fenced),
         None => {
             let ids = brokers.iter().map(|broker| broker.id.to_string()).collect::<Vec<_>>();
-            Err(Failure::missing(format!("there is no broker {id}"))
+            Err(Failure::missing(format!("broker {id} does not exist"))
                 .because(format!("registered brokers: {}", ids.join(", "))))
         }
     }

@@ -30,7 +30,7 @@ async fn unresolved(address: &Address) -> Option<Finding> {
     let cause = match tokio::net::lookup_host((address.host.as_str(), address.port)).await {
         Ok(mut found) => match found.next() {
             Some(_) => return None,
-            None => "the name has no address".to_owned(),
+            None => "the host name does not resolve to an address".to_owned(),
         },
         Err(error) => error.to_string(),
     };

@@ -144,7 +144,7 @@ impl Seek {
             let before = wanted.len();
             wanted.extend(partitions.into_iter().flatten().filter(|of| argument.covers(of)));
             if wanted.len() == before {
-                let what = format!("the cluster has no \"{}\"", argument.shown());
+                let what = format!("topic or partition \"{}\" does not exist", argument.shown());
                 return Err(Failure::missing(what).advise("`sapwood topic list` lists the topics"));
             }
         }

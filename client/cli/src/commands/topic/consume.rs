@@ -197,9 +197,13 @@ impl Consume {
     fn check_group(&self) -> Result<(), Failure> {
         match (&self.group, self.begin()) {
             (None, _) | (_, None | Some(OffsetArg::Start | OffsetArg::End)) => Ok(()),
-            (Some(group), Some(_)) => Err(Failure::usage("a group starts at committed offsets")
-                .because("with -g, -o only takes start and end, for partitions without a commit")
-                .advise(format!("`sapwood group seek {group} --to …` changes them"))),
+            (Some(group), Some(_)) => {
+                Err(Failure::usage("a consumer group resumes from its committed offsets")
+                    .because(
+                        "with -g, -o only takes start and end, for partitions without a commit",
+                    )
+                    .advise(format!("`sapwood group seek {group} --to …` changes them")))
+            }
         }
     }
 

@@ -32,7 +32,7 @@ impl Delete {
             return preview(&admin, &topics, out).await;
         }
         let names: Vec<&str> = topics.iter().map(TopicName::as_str).collect();
-        self.confirm.ask(&format!("delete {} with all records?", names.join(", ")))?;
+        self.confirm.ask(&format!("delete {}, including all records?", names.join(", ")))?;
         let mut outcome = Outcome::default();
         for (name, result) in admin.delete_topics(&topics).await? {
             match result {
@@ -56,9 +56,10 @@ async fn preview(
     for topic in topics.iter().filter_map(|name| view.topics.get(name)) {
         let partitions = counted(topic.partitions.len(), "partition");
         let offsets = offsets_of(admin, topic).await?;
+        let records = counted(usize::try_from(offsets).unwrap_or(0), "record");
         writeln!(
             out,
-            "would delete topic \"{}\" with {partitions} and the records at {offsets} offsets",
+            "would delete topic \"{}\" with {partitions} and up to {records}",
             topic.name
         )?;
     }

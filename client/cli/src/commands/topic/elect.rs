@@ -63,7 +63,7 @@ impl Elect {
         if self.unclean {
             let partitions = counted(wanted.len(), "partition");
             self.confirm.ask(&format!(
-                "elect leaders for {partitions}, and lose all records that they lack?"
+                "elect leaders for {partitions}, and lose any records they have not replicated?"
             ))?;
         }
         let election = if self.unclean { Election::Unclean } else { Election::Preferred };

@@ -46,7 +46,7 @@ impl Trim {
         let wanted = chosen(&view, &topics, &self.partitions)?;
         let cuts = self.plan(&admin, &wanted).await?;
         if cuts.is_empty() {
-            return Ok(writeln!(out, "there are no records before that")?);
+            return Ok(writeln!(out, "there are no records to delete")?);
         }
         if self.confirm.dry_run {
             for (of, cut) in &cuts {
@@ -55,8 +55,9 @@ impl Trim {
             return Ok(());
         }
         let offsets: i64 = cuts.values().map(|cut| cut.to.get() - cut.from.get()).sum();
+        let records = counted(usize::try_from(offsets).unwrap_or(0), "record");
         let partitions = counted(cuts.len(), "partition");
-        self.confirm.ask(&format!("delete the records of {offsets} offsets in {partitions}?"))?;
+        self.confirm.ask(&format!("delete up to {records} in {partitions}?"))?;
         let before = cuts.iter().map(|(of, cut)| (of.clone(), Some(cut.to))).collect();
         let mut outcome = Outcome::default();
         for (of, trimmed) in admin.delete_records(&before).await? {
@@ -94,8 +95,10 @@ impl Trim {
                 None => self.offset.offset(from, end).unwrap_or(from),
             };
             if to > end {
-                return Err(Failure::usage(format!("{of} ends at {end}, before {to}"))
-                    .advise("`-o end` deletes all records"));
+                return Err(Failure::usage(format!(
+                    "cannot trim {of} to {to}: its end offset is {end}"
+                ))
+                .advise("`-o end` deletes all records"));
             }
             if to > from {
                 cuts.insert(of, Cut { from, to });

@@ -1,4 +1,4 @@
-//! A crowd: the things that a request names, as many as fit.
+//! The items that a request names, as many as fit.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use protocol::StrBytes;
 use protocol::messages::{GroupId, TopicName};
 use uuid::Uuid;
 
-/// The composition of a crowd.
+/// The composition of the items.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     /// Many different things, the first of which exist.
@@ -28,7 +28,7 @@ impl Kind {
 
 /// The things that a request names, and the parts of each.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Crowd<'a> {
+pub(crate) struct Items<'a> {
     pub(crate) kind: Kind,
     pub(crate) size: usize,
     /// The existing topics.
@@ -37,7 +37,7 @@ pub(crate) struct Crowd<'a> {
 
 const LONG: usize = 30_000;
 
-impl Crowd<'_> {
+impl Items<'_> {
     /// Creates one item for each thing.
     pub(crate) fn things<T>(&self, thing: impl Fn(StrBytes) -> T) -> Vec<T> {
         let things = match self.kind {
@@ -47,7 +47,7 @@ impl Crowd<'_> {
         (0..things).map(|number| thing(self.name(number))).collect()
     }
 
-    /// Like [`Crowd::things`], for topics.
+    /// Like [`Items::things`], for topics.
     pub(crate) fn topics<T>(&self, topic: impl Fn(TopicName) -> T) -> Vec<T> {
         self.things(|name| topic(TopicName(name)))
     }
@@ -57,7 +57,7 @@ impl Crowd<'_> {
         self.ids.get(name).copied().unwrap_or(Uuid::from_u128(name.len() as u128))
     }
 
-    /// Like [`Crowd::things`], for groups.
+    /// Like [`Items::things`], for groups.
     pub(crate) fn groups<T>(&self, group: impl Fn(GroupId) -> T) -> Vec<T> {
         self.things(|name| group(GroupId(name)))
     }

@@ -1,4 +1,4 @@
-//! A visitor: our own client, connected to the broker of a test, with the few operations that most tests need.
+//! Our own client, connected to the broker of a test, with the few operations that most tests need.
 
 use anyhow::{Context, Result, ensure};
 use client::admin::{Admin, Extent, NewTopic};
@@ -21,18 +21,18 @@ pub type Read = BTreeMap<TopicPartition, Vec<Record>>;
 
 /// Connections to one broker.
 #[derive(Clone, Debug)]
-pub struct Visitor {
+pub struct TestClient {
     cluster: Cluster,
 }
 
-impl Visitor {
-    /// Creates a visitor. It connects when it sends a request, so the broker may be down at times.
+impl TestClient {
+    /// Creates a client. It connects when it sends a request, so the broker may be down at times.
     pub fn to(address: SocketAddr) -> Self {
         let address = Address::new(address.ip().to_string(), address.port());
         Self { cluster: Cluster::lazily(ClusterOptions::new(vec![address])) }
     }
 
-    /// The underlying cluster client, for operations that a visitor lacks.
+    /// The underlying cluster client, for operations that this type lacks.
     pub fn cluster(&self) -> Cluster {
         self.cluster.clone()
     }
@@ -99,7 +99,7 @@ impl Visitor {
         self.read_as(topic, partitions, Isolation::ReadUncommitted).await
     }
 
-    /// Like [`Visitor::read_all`], with this isolation level. Reading committed records waits for open transactions.
+    /// Like [`TestClient::read_all`], with this isolation level. Reading committed records waits for open transactions.
     pub async fn read_as(
         &self,
         topic: &TopicName,

@@ -1,4 +1,4 @@
-//! Trouble: catches panics that tasks would swallow. Each run has its own thread, which separates its panics from those of other runs.
+//! Catches panics that tasks would swallow. Each run has its own thread, which separates its panics from those of other runs.
 
 use std::cell::RefCell;
 use std::panic::{self, AssertUnwindSafe};

@@ -1,4 +1,4 @@
-//! The faults of the simulation. Each [`Blow`] is one thing that goes wrong.
+//! The faults of the simulation. Each [`NodeFault`] is one thing that goes wrong.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ pub(super) enum Direction {
 
 /// A fault. Each strikes a victim, which is one of the nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Blow {
+pub(super) enum NodeFault {
     /// The power fails after this many more disk operations, in the middle of any operation.
     PowerCut {
         changes: u64,
@@ -133,13 +133,13 @@ pub(super) struct Kind {
     pub(super) name: &'static str,
     /// The relative frequency.
     weight: u32,
-    takes: Takes,
-    draw: fn(&mut SmallRng) -> Blow,
+    takes: Requires,
+    draw: fn(&mut SmallRng) -> NodeFault,
 }
 
 /// The nodes that a kind of fault requires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Takes {
+enum Requires {
     Node,
     SeveralNodes,
     /// Several nodes, each with several log dirs.
@@ -149,132 +149,132 @@ enum Takes {
 const fn kind(
     name: &'static str,
     weight: u32,
-    takes: Takes,
-    draw: fn(&mut SmallRng) -> Blow,
+    takes: Requires,
+    draw: fn(&mut SmallRng) -> NodeFault,
 ) -> Kind {
     Kind { name, weight, takes, draw }
 }
 
 /// All kinds of faults.
 const KINDS: &[Kind] = &[
-    kind("power cut", 5, Takes::Node, |chance| Blow::PowerCut {
-        changes: chance.random_range(0..80),
-        away: millis(chance, 3_000),
-        again: chance.random_ratio(1, 3).then(|| chance.random_range(0..120)),
-        is_silent: chance.random(),
+    kind("power cut", 5, Requires::Node, |rng| NodeFault::PowerCut {
+        changes: rng.random_range(0..80),
+        away: millis(rng, 3_000),
+        again: rng.random_ratio(1, 3).then(|| rng.random_range(0..120)),
+        is_silent: rng.random(),
     }),
-    kind("kill", 3, Takes::Node, |chance| Blow::Kill {
-        changes: chance.random_range(0..80),
-        away: millis(chance, 3_000),
+    kind("kill", 3, Requires::Node, |rng| NodeFault::Kill {
+        changes: rng.random_range(0..80),
+        away: millis(rng, 3_000),
     }),
-    kind("restart", 2, Takes::Node, |_| Blow::Restart),
-    kind("cut connections", 3, Takes::Node, |chance| Blow::CutConnections {
-        percent: chance.random_range(20..=100),
+    kind("restart", 2, Requires::Node, |_| NodeFault::Restart),
+    kind("cut connections", 3, Requires::Node, |rng| NodeFault::CutConnections {
+        percent: rng.random_range(20..=100),
     }),
-    kind("stalled connections", 3, Takes::Node, |chance| Blow::StallConnections {
-        percent: chance.random_range(5..=50),
-        lasts: millis(chance, 15_000),
+    kind("stalled connections", 3, Requires::Node, |rng| NodeFault::StallConnections {
+        percent: rng.random_range(5..=50),
+        lasts: millis(rng, 15_000),
     }),
-    kind("slow disk", 2, Takes::Node, |chance| {
+    kind("slow disk", 2, Requires::Node, |rng| {
         // Half of the slow disks take longer than clients wait for a response.
-        let is_slow = chance.random();
-        let latency = if is_slow { millis(chance, 900) } else { Duration::from_secs(15) };
-        Blow::SlowDisk { latency, lasts: millis(chance, 8_000) }
+        let is_slow = rng.random();
+        let latency = if is_slow { millis(rng, 900) } else { Duration::from_secs(15) };
+        NodeFault::SlowDisk { latency, lasts: millis(rng, 8_000) }
     }),
-    kind("full disk", 1, Takes::Node, |chance| Blow::FullDisk {
-        left: chance.random_range(0..20_000),
-        lasts: millis(chance, 8_000),
+    kind("full disk", 1, Requires::Node, |rng| NodeFault::FullDisk {
+        left: rng.random_range(0..20_000),
+        lasts: millis(rng, 8_000),
     }),
-    kind("failing disk", 2, Takes::Node, |chance| Blow::FailingDisk {
+    kind("failing disk", 2, Requires::Node, |rng| NodeFault::FailingDisk {
         fault: one_of(
-            chance,
+            rng,
             &[Fault::Write, Fault::Sync, Fault::SyncDir, Fault::Allocate, Fault::Rename],
         ),
-        nth: chance.random_range(1..40),
+        nth: rng.random_range(1..40),
     }),
-    kind("empty page cache", 1, Takes::Node, |_| Blow::Evict),
-    kind("blackout", 3, Takes::SeveralNodes, |chance| {
-        let away = millis(chance, 3_000);
-        let is_longer: bool = chance.random();
-        let longer = if is_longer { millis(chance, 8_000) } else { Duration::ZERO };
-        Blow::Blackout { away, victim_away: away + longer }
+    kind("empty page cache", 1, Requires::Node, |_| NodeFault::Evict),
+    kind("blackout", 3, Requires::SeveralNodes, |rng| {
+        let away = millis(rng, 3_000);
+        let is_longer: bool = rng.random();
+        let longer = if is_longer { millis(rng, 8_000) } else { Duration::ZERO };
+        NodeFault::Blackout { away, victim_away: away + longer }
     }),
-    kind("isolated node", 2, Takes::SeveralNodes, |chance| Blow::Isolate {
-        lasts: millis(chance, 20_000),
+    kind("isolated node", 2, Requires::SeveralNodes, |rng| NodeFault::Isolate {
+        lasts: millis(rng, 20_000),
     }),
-    kind("slow links", 2, Takes::SeveralNodes, |chance| Blow::SlowLinks {
-        latency: millis(chance, 2_500),
-        lasts: millis(chance, 15_000),
+    kind("slow links", 2, Requires::SeveralNodes, |rng| NodeFault::SlowLinks {
+        latency: millis(rng, 2_500),
+        lasts: millis(rng, 15_000),
     }),
-    kind("bad link", 5, Takes::SeveralNodes, |chance| Blow::Link {
-        other: chance.random_range(0..60),
-        direction: one_of(chance, &[Direction::Both, Direction::Out, Direction::In]),
-        latency: chance.random::<bool>().then(|| millis(chance, 2_500)),
-        lasts: millis(chance, 20_000),
+    kind("bad link", 5, Requires::SeveralNodes, |rng| NodeFault::Link {
+        other: rng.random_range(0..60),
+        direction: one_of(rng, &[Direction::Both, Direction::Out, Direction::In]),
+        latency: rng.random::<bool>().then(|| millis(rng, 2_500)),
+        lasts: millis(rng, 20_000),
     }),
-    kind("replaced machine", 2, Takes::SeveralNodes, |chance| Blow::ReplaceMachine {
-        away: millis(chance, 3_000),
-        is_silent: chance.random(),
+    kind("replaced machine", 2, Requires::SeveralNodes, |rng| NodeFault::ReplaceMachine {
+        away: millis(rng, 3_000),
+        is_silent: rng.random(),
     }),
-    kind("full log dir", 2, Takes::SeveralDirs, |chance| Blow::FullDir {
-        dir: chance.random_range(0..60),
-        room: chance.random_range(0..20_000),
-        lasts: millis(chance, 30_000),
+    kind("full log dir", 2, Requires::SeveralDirs, |rng| NodeFault::FullDir {
+        dir: rng.random_range(0..60),
+        room: rng.random_range(0..20_000),
+        lasts: millis(rng, 30_000),
     }),
-    kind("failed log dir", 3, Takes::SeveralDirs, |chance| Blow::BrokenDir {
-        dir: chance.random_range(0..60),
-        lasts: millis(chance, 7_000),
+    kind("failed log dir", 3, Requires::SeveralDirs, |rng| NodeFault::BrokenDir {
+        dir: rng.random_range(0..60),
+        lasts: millis(rng, 7_000),
     }),
-    kind("replaced log dir", 3, Takes::SeveralDirs, |chance| Blow::ReplaceDir {
-        dir: chance.random_range(0..60),
-        is_old: chance.random(),
-        away: millis(chance, 3_000),
+    kind("replaced log dir", 3, Requires::SeveralDirs, |rng| NodeFault::ReplaceDir {
+        dir: rng.random_range(0..60),
+        is_old: rng.random(),
+        away: millis(rng, 3_000),
     }),
-    kind("lost partition", 3, Takes::SeveralNodes, |chance| Blow::LosePartition {
-        nth: chance.random_range(0..600),
-        away: millis(chance, 3_000),
+    kind("lost partition", 3, Requires::SeveralNodes, |rng| NodeFault::LosePartition {
+        nth: rng.random_range(0..600),
+        away: millis(rng, 3_000),
     }),
-    kind("lost last replica", 2, Takes::SeveralNodes, |chance| Blow::LoseLastReplica {
-        gap: millis(chance, 2_000),
+    kind("lost last replica", 2, Requires::SeveralNodes, |rng| NodeFault::LoseLastReplica {
+        gap: millis(rng, 2_000),
     }),
-    kind("seesaw", 1, Takes::SeveralNodes, |chance| Blow::Seesaw {
-        turns: chance.random_range(2..6),
+    kind("seesaw", 1, Requires::SeveralNodes, |rng| NodeFault::Seesaw {
+        turns: rng.random_range(2..6),
     }),
-    kind("wrong clock", 2, Takes::SeveralNodes, |chance| Blow::WrongDate {
+    kind("wrong clock", 2, Requires::SeveralNodes, |rng| NodeFault::WrongDate {
         // Stay less than an hour behind, or the node would reject incoming records because their timestamps are too far in the future.
-        ahead: one_of(chance, &[-30, 10, 120, 200 * 60]) * 60_000,
-        restarts: chance.random(),
-        is_inherited: chance.random(),
+        ahead: one_of(rng, &[-30, 10, 120, 200 * 60]) * 60_000,
+        restarts: rng.random(),
+        is_inherited: rng.random(),
     }),
 ];
 
 /// Draws a duration of less than `most` milliseconds.
-fn millis(chance: &mut SmallRng, most: u64) -> Duration {
-    Duration::from_millis(chance.random_range(0..most))
+fn millis(rng: &mut SmallRng, most: u64) -> Duration {
+    Duration::from_millis(rng.random_range(0..most))
 }
 
-fn one_of<T: Copy>(chance: &mut SmallRng, these: &[T]) -> T {
-    *these.choose(chance).expect("not empty")
+fn one_of<T: Copy>(rng: &mut SmallRng, these: &[T]) -> T {
+    *these.choose(rng).expect("not empty")
 }
 
 /// The maximum number of kinds in one run. With few kinds, each strikes more often, and some bugs only show then.
 const KINDS_MAX: usize = 4;
 
 /// Draws some of the kinds that are possible with this many nodes and log dirs per node.
-pub(super) fn draw_kinds(chance: &mut SmallRng, nodes: usize, dirs: usize) -> Vec<&'static Kind> {
+pub(super) fn draw_kinds(rng: &mut SmallRng, nodes: usize, dirs: usize) -> Vec<&'static Kind> {
     let can_strike = |kind: &&Kind| match kind.takes {
-        Takes::Node => true,
-        Takes::SeveralNodes => nodes > 1,
-        Takes::SeveralDirs => nodes > 1 && dirs > 1,
+        Requires::Node => true,
+        Requires::SeveralNodes => nodes > 1,
+        Requires::SeveralDirs => nodes > 1 && dirs > 1,
     };
     let possible: Vec<&Kind> = KINDS.iter().filter(can_strike).collect();
-    let count = chance.random_range(1..=KINDS_MAX);
-    let chosen = possible.choose_multiple_weighted(chance, count, |kind| kind.weight);
+    let count = rng.random_range(1..=KINDS_MAX);
+    let chosen = possible.sample_weighted(rng, count, |kind| kind.weight);
     chosen.expect("the weights are valid").copied().collect()
 }
 
 impl Kind {
-    pub(super) fn draw(&self, chance: &mut SmallRng) -> Blow {
-        (self.draw)(chance)
+    pub(super) fn draw(&self, rng: &mut SmallRng) -> NodeFault {
+        (self.draw)(rng)
     }
 }

@@ -1,4 +1,4 @@
-//! The crowd: all clients of a run, from their first request until they have received everything that they were promised.
+//! The workload: all clients of a run, from their first request until they have received everything that they were promised.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::check::{Content, Copied, Group, Place};
 use super::clients::{
-    COPIERS, GROUP, Member, Reader, SUBSCRIBERS, copy, elect_uncleanly, live_with_topics, operate,
+    COPIERS, GROUP, Member, Reader, SUBSCRIBERS, churn_topics, copy, elect_uncleanly, operate,
     subscribe, write,
 };
 use super::history::{Event, Mark};
@@ -25,7 +25,7 @@ use super::topics::{events, make_topics, partitions, topic, used_partitions};
 use super::world::World;
 
 /// The time limit for everything after the last fault. Earlier sessions, retries and backoffs have to expire first.
-pub(super) const PATIENCE: Duration = Duration::from_secs(400);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(400);
 
 /// The time limit for replicas to catch up. Disks that were slow first have to work off their backlog.
 const HEALING: Duration = Duration::from_secs(200);
@@ -85,7 +85,7 @@ fn contents(logs: &Logs) -> BTreeMap<TopicPartition, Content> {
 }
 
 /// All clients of a run.
-pub(super) struct Crowd {
+pub(super) struct Workload {
     writers: JoinSet<()>,
     tenant: JoinHandle<()>,
     operator: JoinHandle<()>,
@@ -100,7 +100,7 @@ pub(super) struct Crowd {
     admin: Admin,
 }
 
-impl Crowd {
+impl Workload {
     pub(super) async fn begin(world: &World, plan: &Plan) -> Self {
         let admin = Admin::new(world.cluster(OPERATOR));
         if let Err(error) = make_topics(&admin, plan.retention).await {
@@ -135,7 +135,7 @@ impl Crowd {
             writers,
             members,
             reader_of_copies,
-            tenant: tokio::spawn(live_with_topics(
+            tenant: tokio::spawn(churn_topics(
                 world.clone(),
                 if plan.has_tenant { until } else { Instant::now() },
             )),
@@ -163,13 +163,13 @@ impl Crowd {
         let mut on_call = JoinSet::new();
         on_call.spawn(elect_uncleanly(world.clone()));
         let settled = async { while self.writers.join_next().await.is_some() {} };
-        if timeout(PATIENCE, settled).await.is_err() {
+        if timeout(TIMEOUT, settled).await.is_err() {
             world.broken("a writer hangs");
         }
-        if timeout(PATIENCE, &mut self.tenant).await.is_err() {
+        if timeout(TIMEOUT, &mut self.tenant).await.is_err() {
             world.broken("the tenant hangs");
         }
-        if timeout(2 * PATIENCE, &mut self.operator).await.is_err() {
+        if timeout(2 * TIMEOUT, &mut self.operator).await.is_err() {
             world.broken("the operator hangs");
         }
         replicas::converge(world, &self.admin, HEALING).await;
@@ -183,22 +183,22 @@ impl Crowd {
         };
         world.durability.set_calm(is_calm);
         let last = last_records(&logs);
-        match timeout(PATIENCE, &mut self.reader).await {
+        match timeout(TIMEOUT, &mut self.reader).await {
             Ok(Ok(mut reader)) => {
-                if !reader.read_to(&last, PATIENCE).await {
+                if !reader.read_to(&last, TIMEOUT).await {
                     world.broken("a reader does not reach the ends of the logs");
                 }
             }
             Ok(Err(_)) | Err(_) => world.broken("a reader hangs"),
         }
         for group in &self.groups {
-            if timeout(PATIENCE, drained(&self.admin, group.name, &last)).await.is_err() {
+            if timeout(TIMEOUT, drained(&self.admin, group.name, &last)).await.is_err() {
                 world.broken(format!("group {} does not commit the ends of the logs", group.name));
             }
         }
         let copied = match self.reader_of_copies.take() {
             Some(reader) => {
-                if timeout(PATIENCE, reader).await.is_err() {
+                if timeout(TIMEOUT, reader).await.is_err() {
                     world.broken("the reader of the copies hangs");
                 }
                 self.copies(world, &last).await
@@ -207,8 +207,7 @@ impl Crowd {
         };
         self.done.send_replace(true);
         let left = async { while self.members.join_next().await.is_some() {} };
-        if timeout(PATIENCE, left).await.is_err() || timeout(PATIENCE, self.watcher).await.is_err()
-        {
+        if timeout(TIMEOUT, left).await.is_err() || timeout(TIMEOUT, self.watcher).await.is_err() {
             world.broken("a member hangs");
         }
         world.durability.set_calm(false);
@@ -219,7 +218,7 @@ impl Crowd {
 
     /// Waits until everything is copied, and returns the committed copies.
     async fn copies(&self, world: &World, last: &[(TopicPartition, Place)]) -> Logs {
-        if timeout(PATIENCE, drained(&self.admin, COPIERS, last)).await.is_err() {
+        if timeout(TIMEOUT, drained(&self.admin, COPIERS, last)).await.is_err() {
             world.broken("the copiers do not copy all records");
         }
         events(COPIES).for_each(|of| world.note(Event::Struck(replicas::describe(world, &of))));
@@ -283,7 +282,7 @@ async fn read(
     all: Vec<TopicPartition>,
     isolation: Isolation,
 ) -> Option<Logs> {
-    match timeout(PATIENCE, read_to_ends(world, admin, all, isolation)).await {
+    match timeout(TIMEOUT, read_to_ends(world, admin, all, isolation)).await {
         Ok(Ok(logs)) => return Some(logs),
         Ok(Err(error)) => world.broken(format!("cannot read the logs: {error}")),
         Err(_) => world.broken("cannot read the logs to their ends in time"),

@@ -16,7 +16,7 @@ pub fn sapwood_command() -> Result<Command> {
 
 /// The result of a command.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Said {
+pub struct CmdOutput {
     /// Standard output.
     pub out: String,
     /// Standard error.
@@ -25,7 +25,7 @@ pub struct Said {
     pub code: Option<i32>,
 }
 
-impl Said {
+impl CmdOutput {
     /// Runs `sapwood` with these arguments, in the environment of [`sapwood_command`].
     pub fn by_sapwood(arguments: &[&str]) -> Result<Self> {
         Self::by(sapwood_command()?.args(arguments))
@@ -45,9 +45,9 @@ impl Said {
 }
 
 /// Runs `sapwood` with these arguments against the brokers at `bootstrap`, and returns its output. It must succeed.
-pub fn operated(bootstrap: &str, words: &str) -> Result<String> {
+pub fn run_sapwood(bootstrap: &str, words: &str) -> Result<String> {
     let words: Vec<&str> = words.split(' ').chain(["-b", bootstrap]).collect();
-    let said = Said::by_sapwood(&words)?;
-    ensure!(said.code == Some(0), "{words:?}: {}", said.err);
-    Ok(said.out)
+    let printed = CmdOutput::by_sapwood(&words)?;
+    ensure!(printed.code == Some(0), "{words:?}: {}", printed.err);
+    Ok(printed.out)
 }

@@ -5,7 +5,7 @@ use protocol::ids::NodeId;
 
 /// Returns the partitions that have no leader `now`, although their leader from `before` the blackout is alive.
 /// Only that leader counts, because an in-flight proposal may have removed its followers from the ISR.
-pub(super) fn unled(before: &Image, now: &Image) -> Vec<String> {
+pub(super) fn leaderless(before: &Image, now: &Image) -> Vec<String> {
     let mut found = Vec::new();
     for topic in now.topics().iter() {
         let Some(then) = before.topics().by_id(topic.id) else { continue };
