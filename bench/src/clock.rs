@@ -3,13 +3,13 @@
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// Returns the current instant, to measure durations.
-#[expect(clippy::disallowed_methods, reason = "ring 3: a load generator measures time")]
+#[expect(clippy::disallowed_methods, reason = "a load generator measures time")]
 pub(crate) fn now() -> Instant {
     Instant::now()
 }
 
 /// Returns the wall-clock time in milliseconds since 1970.
-#[expect(clippy::disallowed_methods, reason = "ring 3: reports contain their date")]
+#[expect(clippy::disallowed_methods, reason = "reports contain their date")]
 pub(crate) fn wall_ms() -> i64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_millis()).unwrap_or(i64::MAX)

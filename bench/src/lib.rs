@@ -14,10 +14,10 @@
 //! - [`openmessaging`]: the workload files of OpenMessaging's benchmark;
 //! - [`machine`]: the machine on which a run takes place, and the broker's process on it;
 //! - [`kafka_scripts`]: Kafka's own load tools, such as `kafka-producer-perf-test.sh`;
-//! - [`throttle`], [`payload`], [`latency`]: the building blocks of these tools.
+//! - [`throttle`], [`payload`], [`latency`]: the building blocks of those load tools.
 //!
-//! Apart from the library, `bench/compare` runs workloads with librdkafka's load generator, and `examples/null-broker` is the baseline for
-//! them: a broker that stores what it receives, and does nothing else.
+//! Outside this library, `bench/compare` runs workloads with librdkafka's load generator, and `examples/null-broker` is the baseline for
+//! those runs: a broker that stores what it receives, and does nothing else.
 
 mod clock;
 pub mod command;

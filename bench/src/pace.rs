@@ -24,7 +24,7 @@ pub enum Pace {
     },
     /// Records are due according to rates that change during the run.
     Scheduled(Schedule),
-    /// Each record is due when there is room for it.
+    /// Each record is due as soon as the producer's buffer has room for it.
     Closed,
 }
 
@@ -37,7 +37,7 @@ impl Pace {
         }
     }
 
-    /// Returns the time when a record is due, or `None` if it is due when there is room for it.
+    /// Returns the time when a record is due, or `None` in a closed loop.
     pub fn due(&self, number: u64) -> Option<Duration> {
         match self {
             Self::Open { rate } => Some(Duration::from_secs_f64(number as f64 / rate)),
@@ -46,7 +46,7 @@ impl Pace {
         }
     }
 
-    /// Returns the number of records that are due before `end`. It is 0 if each is due when there is room for it.
+    /// Returns the number of records that are due before `end`. It is 0 in a closed loop.
     pub fn due_before(&self, end: Duration) -> u64 {
         let rate = match self {
             Self::Open { rate } => rate,

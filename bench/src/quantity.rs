@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use cli::scaled;
 
-/// A number of bytes: `100`, `64KiB`, `1k`, `2MB`. Units with an `i` are multiples of 1024, others of 1000.
+/// A number of bytes: `100`, `64KiB`, `1k`, `2MB`. Units with an `i` are powers of 1024; the other units are powers of 1000.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Bytes(pub usize);
 
@@ -13,7 +13,7 @@ pub struct Bytes(pub usize);
 pub enum Rate {
     /// This number per second, for all clients together.
     PerSecond(f64),
-    /// Each record as soon as there is room for it.
+    /// Each record is sent as soon as the producer's buffer has room for it.
     Max,
 }
 

@@ -23,7 +23,7 @@ impl Throttle {
         Self { started: clock::now(), per_second: (per_second >= 0.0).then_some(per_second) }
     }
 
-    /// Waits until the time for `done` operations has passed. At a rate of zero, waits forever.
+    /// Waits until `done` operations are due at the configured rate. At a rate of zero, waits forever.
     pub async fn wait(&self, done: u64) {
         let Some(rate) = self.per_second else { return };
         match due(done, rate) {

@@ -1,7 +1,7 @@
 //! The broker.
 //!
-//! It consists of three rings (docs/architecture.md): `machine`, `metadata`, `controller`, `group`, `txn` and `auth` are pure; `partition`
-//! and `coordinator` are deterministic over an injected disk; the rest is the shell, with sockets, threads and clocks.
+//! It has three layers, called rings in docs/architecture.md: `machine`, `metadata`, `controller`, `group`, `txn` and `auth` are pure;
+//! `partition` and `coordinator` are deterministic, with I/O only through an injected disk; the rest uses sockets, threads and clocks.
 
 pub mod api;
 pub mod auth;

@@ -106,8 +106,8 @@ fn main() -> ExitCode {
 ///
 /// A broker's memory consists of small pieces in the heaps of many threads: when idle it uses 29 MB with huge pages
 /// and 18 MB without (bench/RESULTS.md, W11), with the same CPU time under load. The allocator is built not
-/// to ask for them (`no_thp`), which suffices where the system leaves the choice to programs. This call is for
-/// systems that give them to every process. It must come first, since memory that has been used keeps its pages.
+/// to ask for huge pages (`no_thp`), which suffices where the system leaves the choice to programs. This call is for
+/// systems that enable them for every process. It must run first, because it does not affect memory that is already in use.
 fn use_small_pages() {
     #[cfg(target_os = "linux")]
     // If an old kernel does not support this, the broker still runs.

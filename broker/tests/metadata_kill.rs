@@ -1,7 +1,7 @@
 //! Kills a process that serves metadata with SIGKILL, again and again. Nothing that it acknowledged may be missing.
 //!
 //! The test starts its own executable as the victim. The victim prints every acknowledged topic to its standard output. The test reads some
-//! lines, kills the victim while it works, and starts the next one, which first prints the topics in its log.
+//! lines, kills the victim while it works, and starts a new victim, which first prints the topics in its log.
 
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Write};

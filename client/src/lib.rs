@@ -38,7 +38,7 @@
 //! - [`producer`], [`consumer`], [`admin`]: the clients for applications.
 //! - [`settings`]: their options by the names that Java's client and librdkafka use.
 //!
-//! Ring 3: this crate depends on tokio. Sockets, wall-clock time and randomness come from its [`platform`], so that a
+//! This crate depends on tokio. Sockets, wall-clock time and randomness come from its [`platform`], so that a
 //! simulation can run it. Pure logic is kept separate and tested on its own: [`producer::batches`],
 //! [`producer::partitioner`], [`consumer::assignors`].
 

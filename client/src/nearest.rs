@@ -6,7 +6,7 @@ const SUGGESTIONS_MAX: usize = 3;
 /// The similarity, from 0 to 1, of two names when one contains the other.
 const SUBSTRING_SCORE: f64 = 0.7;
 
-/// Returns the names most similar to `typed`, best first. Returns none if none is similar enough.
+/// Returns the names most similar to `typed`, best first. The result is empty if no name is similar enough.
 pub fn nearest<'a>(typed: &str, names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
     nearest_with(0.6, typed, names)
 }
@@ -20,7 +20,7 @@ pub fn nearest_with<'a>(
     let typed = typed.to_ascii_lowercase();
     let score = |name: &str| {
         let (short, long) = (typed.len().min(name.len()), typed.len().max(name.len()));
-        // Names of very different lengths need too many edits, and counting them is slow.
+        // Names of very different lengths cannot be similar enough, so skip the slow computation of their edit distance.
         let edits = (short as f64 >= min * long as f64)
             .then(|| strsim::normalized_damerau_levenshtein(&typed, &name.to_ascii_lowercase()));
         let is_part = min <= SUBSTRING_SCORE && {

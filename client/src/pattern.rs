@@ -1,6 +1,6 @@
 //! Regular expressions in the syntax of RE2 or Java, as Kafka's users write them.
 //!
-//! In both, `\Q…\E` quotes literal text, and `\w`, `\d`, `\s` and `\b` match only ASCII. The regex crate differs, so patterns are
+//! In both syntaxes, `\Q…\E` quotes literal text, and `\w`, `\d`, `\s` and `\b` match only ASCII. The regex crate differs, so patterns are
 //! translated first.
 //!
 //! Any client can send a pattern to a broker. The limits here keep its compilation to a few milliseconds.

@@ -52,7 +52,7 @@ pub(crate) fn decode<R: Call>(version: i16, mut frame: Bytes) -> Result<R::Respo
     message::decode_response::<R::Response>(version, &mut frame).map_err(|error| error.to_string())
 }
 
-/// Returns whether this is an ApiVersions response in version 0, since the broker does not support the request's version (KIP-511).
+/// Returns whether this is an ApiVersions response that rejects the request's version. Such a response uses version 0 (KIP-511).
 fn is_refusal<R: Call>(body: &[u8]) -> bool {
     let refusal = ErrorCode::UnsupportedVersion.code().to_be_bytes();
     <R as ApiBody>::KEY == ApiKey::ApiVersions && body.starts_with(&refusal)

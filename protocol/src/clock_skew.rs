@@ -7,7 +7,7 @@ use bytes::{Buf, Bytes};
 /// The skew of a broker whose clock differs from those of the other nodes. Such a broker does not delete records by age.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClockSkew {
-    /// The amount by which the clock is ahead of the others; negative if it is behind.
+    /// The amount by which the clock is ahead of the other nodes' clocks; negative if it is behind.
     pub ahead_ms: i64,
 }
 
@@ -15,13 +15,13 @@ impl ClockSkew {
     /// The field's tag in the response. Kafka numbers its own tags from 0.
     const TAG: i32 = 10_003;
 
-    /// Reads it from the tagged fields of a response.
+    /// Reads the skew from the tagged fields of a response.
     pub fn of(fields: &BTreeMap<i32, Bytes>) -> Option<Self> {
         let ahead_ms = fields.get(&Self::TAG)?.clone().try_get_i64().ok()?;
         Some(Self { ahead_ms })
     }
 
-    /// Returns it as tagged fields.
+    /// Returns the skew as tagged fields.
     pub fn to_fields(self) -> BTreeMap<i32, Bytes> {
         let field = Bytes::copy_from_slice(&self.ahead_ms.to_be_bytes());
         BTreeMap::from([(Self::TAG, field)])

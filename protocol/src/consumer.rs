@@ -2,7 +2,7 @@
 //!
 //! A member sends its [`Subscription`] with JoinGroup, and the leader sends every member's [`Assignment`] with
 //! SyncGroup. The broker treats both as opaque bytes. Both start with a version. Newer versions only append fields, so
-//! decoding ignores the rest (KIP-429 added the owned partitions, KIP-792 the generation, KIP-881 the rack).
+//! decoding ignores unknown trailing fields (KIP-429 added the owned partitions, KIP-792 the generation, KIP-881 the rack).
 //!
 //! `kafka-protocol` has these messages too, but it reserves memory for any count that they declare.
 
@@ -15,7 +15,7 @@ use crate::fields::{Field, FieldError, Reader, Writer, text};
 use crate::ids::{PartitionIndex, TopicName, TopicPartition};
 use crate::layout::layouts;
 
-/// The newest known version of both, which is the one that is written.
+/// The newest known version of subscriptions and assignments. Both are encoded in this version.
 pub const VERSION: i16 = 3;
 
 layouts! {
@@ -40,9 +40,9 @@ pub struct Subscription {
     pub topics: Vec<TopicName>,
     /// Data of the assignor.
     pub user_data: Option<Bytes>,
-    /// The partitions that it keeps unless it is told to revoke them (cooperative rebalancing).
+    /// The partitions that the member keeps unless it is told to revoke them (cooperative rebalancing).
     pub owned: Vec<TopicPartition>,
-    /// The generation in which it got the owned partitions; −1 if unknown.
+    /// The generation in which the member got the owned partitions; −1 if unknown.
     pub generation: i32,
     /// `client.rack`.
     pub rack: Option<String>,

@@ -1,4 +1,4 @@
-//! Control records: records that brokers write between those of applications, in batches with the control flag.
+//! Control records: records that brokers write between application records, in batches with the control flag.
 //!
 //! ```text
 //! key    version (2 bytes, 0), kind (2 bytes)

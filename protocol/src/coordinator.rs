@@ -142,7 +142,7 @@ layouts! {
         assigned_partitions: Vec<AssignedTopic>,
         partitions_pending_revocation: Vec<AssignedTopic>,
     }
-    /// Partitions of one topic. Only those that a member owns have epochs.
+    /// Partitions of one topic. Only partitions that a member owns have assignment epochs.
     AssignedTopic { topic_id: Uuid, partitions: Vec<i32>, 0 => assignment_epochs: Option<Vec<i32>>, }
     /// The key of a regular expression that a group subscribes to.
     PatternKey { group_id: StrBytes, regular_expression: StrBytes, }

@@ -1,6 +1,6 @@
 //! Enumerations of the protocol that have a number for each value.
 //!
-//! Error codes have their own table ([`ErrorCode`](crate::ErrorCode)). Numbers that only occur in one message are matched there.
+//! Error codes have their own table ([`ErrorCode`](crate::ErrorCode)). Numbers used by only one message are handled in its code.
 
 use std::fmt;
 
@@ -108,7 +108,7 @@ wire_enum! {
     ConfigSource: i8 {
         /// A source that this version of the protocol does not know.
         Unknown = 0,
-        /// An override of the topic.
+        /// A topic-level override.
         Topic = 1,
         /// A dynamic value of this broker.
         Broker = 2,
@@ -122,7 +122,7 @@ wire_enum! {
         BrokerLogger = 6,
         /// A value of the client metrics subscription.
         ClientMetrics = 7,
-        /// An override of the group.
+        /// A group-level override.
         Group = 8,
     }
 }

@@ -70,7 +70,7 @@ impl Reader {
         T::read(self)
     }
 
-    /// Decodes an array of a message that the guard has checked. Memory is reserved up front: growing costs three times as much.
+    /// Decodes an array of a message that the guard has checked. Reserves memory up front, since growing is three times as slow.
     pub(crate) fn nullable_array<T>(
         &mut self,
         element: impl Fn(&mut Self) -> Result<T, FieldError>,

@@ -14,7 +14,7 @@ use bytes::{Buf, Bytes, BytesMut};
 
 /// The size of the length field before a frame.
 pub const SIZE_LEN: usize = 4;
-/// The space for the first read of a frame. Larger frames get more once it is full.
+/// The space for the first read of a frame. A larger frame gets more space once this is full.
 const FIRST_ROOM: usize = 16 * 1024;
 /// The maximum ratio of a frame's reserved space to the data that has arrived.
 const GROWTH: usize = 8;
@@ -187,7 +187,7 @@ mod tests {
         decoder.feed(&[0; 100_000]);
         decoder.space();
         assert!(decoder.reserved() <= 100_014 * 2 * GROWTH, "{}", decoder.reserved());
-        // It never reserves more than the frame needs.
+        // The decoder never reserves more than the frame needs.
         let mut decoder = FrameDecoder::new(FrameLimits::default());
         decoder.feed(&20_000i32.to_be_bytes());
         decoder.feed(&[0; 19_000]);

@@ -2,7 +2,7 @@
 //!
 //! A request's header must be readable before anything is known about the client: an unknown API or version is not an error
 //! here, because the broker has to answer it. A response's header has a correlation id, followed by tagged fields in
-//! flexible versions; only that of ApiVersions never has tagged fields (see [`versions`]).
+//! flexible versions; the exception is ApiVersions, whose response header never has tagged fields (see [`versions`]).
 
 use bytes::{Buf, Bytes};
 
@@ -73,7 +73,7 @@ fn take_client_id(frame: &mut Bytes) -> Result<Option<StrBytes>, HeaderError> {
     };
     let whole = usize::try_from(len).ok().filter(|whole| *whole <= frame.len());
     let text = frame.split_to(whole.ok_or(HeaderError::ClientIdLength(len))?);
-    // Kafka accepts any bytes, so this does too.
+    // Kafka accepts any bytes, so this decoder does too.
     let replaced = |_| StrBytes::from_string(String::from_utf8_lossy(&text).into_owned());
     Ok(Some(StrBytes::from_utf8(text.clone()).unwrap_or_else(replaced)))
 }

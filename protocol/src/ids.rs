@@ -62,7 +62,7 @@ number! {
     ProducerId(i64)
 }
 number! {
-    /// The incarnation of a producer id. Older ones are fenced (KIP-98, KIP-360).
+    /// The incarnation of a producer id. Producers with an older epoch are fenced (KIP-98, KIP-360).
     ProducerEpoch(i16)
 }
 number! {
@@ -161,7 +161,7 @@ pub struct InvalidTopicId;
 pub struct TopicName(Arc<str>);
 
 impl TopicName {
-    /// The maximum length. A partition's directory adds a dash and the partition's number, and must stay below 255 bytes.
+    /// The maximum length. A partition's directory adds a dash and the partition's number, and must fit into 255 bytes.
     pub const LENGTH_MAX: usize = 249;
 
     /// Validates the name.

@@ -1,4 +1,4 @@
-//! Layouts: structs whose codec and JSON form follow from one list of fields.
+//! Layouts: structs whose codec and JSON form are generated from one list of fields.
 
 use std::ops::RangeBounds;
 

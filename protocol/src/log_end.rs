@@ -10,9 +10,9 @@ use crate::ids::{LeaderEpoch, Offset};
 /// takes precedence over the length of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LogEnd {
-    /// The leader epoch of its last record; −1 if it has none.
+    /// The leader epoch of the log's last record; −1 if the log has no records.
     pub epoch: LeaderEpoch,
-    /// The offset after its last record.
+    /// The offset after the log's last record.
     pub offset: Offset,
     /// The offset before which all in-sync replicas had the records, as far as this replica knows.
     pub high_watermark: Offset,
@@ -22,7 +22,7 @@ impl LogEnd {
     /// The field's tag in a partition of the response. Kafka numbers its own tags from 0.
     const TAG: i32 = 10_002;
 
-    /// Reads it from a partition's tagged fields.
+    /// Reads the log end from a partition's tagged fields.
     pub fn of(fields: &BTreeMap<i32, Bytes>) -> Option<Self> {
         let mut field = fields.get(&Self::TAG)?.clone();
         let epoch = LeaderEpoch(field.try_get_i32().ok()?);
@@ -30,7 +30,7 @@ impl LogEnd {
         Some(Self { epoch, offset, high_watermark: Offset(field.try_get_i64().ok()?) })
     }
 
-    /// Adds it to a partition's tagged fields.
+    /// Adds the log end to a partition's tagged fields.
     pub fn put(self, fields: &mut BTreeMap<i32, Bytes>) {
         let mut field = BytesMut::with_capacity(20);
         field.put_i32(self.epoch.get());

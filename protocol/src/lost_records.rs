@@ -19,14 +19,14 @@ impl LostRecords {
     /// The field's tag in a partition of the response. Kafka numbers its own tags from 0.
     const TAG: i32 = 10_001;
 
-    /// Reads them from a partition's tagged fields.
+    /// Reads the range of lost records from a partition's tagged fields.
     pub fn of(fields: &BTreeMap<i32, Bytes>) -> Option<Self> {
         let mut field = fields.get(&Self::TAG)?.clone();
         let (from, up_to) = (field.try_get_i64().ok()?, field.try_get_i64().ok()?);
         Some(Self { from: Offset(from), up_to: Offset(up_to) })
     }
 
-    /// Returns them as tagged fields.
+    /// Returns the range as tagged fields.
     pub fn to_fields(self) -> BTreeMap<i32, Bytes> {
         let mut field = BytesMut::with_capacity(16);
         field.put_i64(self.from.get());

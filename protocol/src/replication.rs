@@ -11,13 +11,13 @@ use crate::ids::Offset;
 use crate::messages::fetch_request::FetchPartition;
 use crate::messages::fetch_response::PartitionData;
 
-/// "SW", which is greater than all tags that Kafka uses.
+/// The first of these tags: "SW" read as a number, which is greater than all tags that Kafka uses.
 const TAG: i32 = i16::from_be_bytes(*b"SW") as i32;
 
-/// The log start. Brokers of earlier releases do not send it.
+/// The tag of the log start offset. Brokers of earlier releases do not send it.
 const START_TAG: i32 = TAG + 1;
 
-/// The offset up to which all replicas have synced. Brokers of earlier releases do not send it.
+/// The tag of the offset up to which all replicas have synced. Brokers of earlier releases do not send it.
 const ALL_SYNCED_TAG: i32 = TAG + 2;
 
 /// Adds the offsets where the follower's log starts and ends on disk.

@@ -85,7 +85,7 @@ macro_rules! with_apis {
 }
 pub(crate) use with_apis;
 
-/// The placeholder for the first flexible version of an API that has none.
+/// The placeholder for the first flexible version of an API that has no flexible version.
 pub(crate) const NEVER: i16 = i16::MAX;
 
 macro_rules! tables {

@@ -82,7 +82,7 @@ impl<D: Disk> OpenFiles<D> {
         &self.0.disk
     }
 
-    /// Returns the number of open files and maps, as far as the cache knows.
+    /// Returns the number of open files and maps that the cache is tracking.
     pub fn open(&self) -> (usize, usize) {
         let clock = lock(&self.0.clock);
         (clock.open.len(), clock.mapped.len())

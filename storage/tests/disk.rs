@@ -1,4 +1,4 @@
-//! Both disks keep the contract, and the simulated one loses unsynced data.
+//! Checks that the real and the simulated disk keep the `Disk` contract, and that the simulated disk loses unsynced data in a power cut.
 
 use std::io::{Error, IoSlice};
 use std::path::{Path, PathBuf};

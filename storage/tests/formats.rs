@@ -1,7 +1,7 @@
 //! The files of a log dir as the first release wrote them, which every later release must read.
 //!
 //! `fixtures/sapwood-0.1` is the output of [`written`], and its `content.txt` describes in words what must be read from it. A release that
-//! writes different files gets its own fixture; this one never changes. A run with `UPDATE_SCRIPTS=1` writes a fixture that
+//! writes different files gets its own fixture; this fixture never changes. A run with `UPDATE_SCRIPTS=1` writes a fixture that
 //! does not exist yet.
 
 use std::collections::BTreeMap;
@@ -159,7 +159,7 @@ fn write_transactions(log: &mut Log<MemDisk>) {
     append(log, end(5, Outcome::Abort), 4, markers);
 }
 
-/// Writes three keys again and again, and one tombstone of another key.
+/// Writes three keys repeatedly, and one tombstone for a fourth key.
 fn write_keys(log: &mut Log<MemDisk>) {
     for (time, key) in (0..24).zip([b"a", b"b", b"c"].into_iter().cycle()) {
         let mut batch = BatchBuilder::new(BatchOptions::default());
@@ -374,7 +374,7 @@ fn files_of_the_first_release_are_read_after_a_clean_shutdown_and_a_crash() {
     }
 }
 
-/// The codecs are excluded, because their libraries may compress better one day.
+/// The partition `codecs-0` is excluded, because the compression libraries may compress better one day.
 #[test]
 fn this_release_writes_the_same_files_as_the_first_one() {
     if std::env::var_os("UPDATE_SCRIPTS").is_some() && !fixture().exists() {

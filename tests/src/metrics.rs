@@ -23,7 +23,7 @@ pub const RECORD_BYTES: usize = 10_000;
 const UNREAD: usize = 8 * SEGMENT_BYTES / RECORD_BYTES;
 /// The number of records that the group reads.
 pub const READ: usize = 20;
-/// More connections than the test needs, and few enough to exhaust.
+/// The connection limit: more than the test needs, but low enough to reach on purpose.
 const CONNECTIONS_MAX: usize = 24;
 
 /// A metric that appears only after a disk has lost records.

@@ -50,7 +50,7 @@ impl Packages {
         Ok(self.dir.path().join(format!("sapwood_{}_{}.deb", self.version, arch.trim())))
     }
 
-    /// Builds the root of the container image around the same binary, and returns its path.
+    /// Builds the root file system of the container image with the same binary, and returns its path.
     pub fn image(&self) -> Result<PathBuf> {
         let mut build = Command::new(workspace().join("packaging/build"));
         ran("packaging/build", build.env("OUT", self.dir.path()).arg("image"), LIMIT)?;

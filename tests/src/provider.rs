@@ -41,7 +41,7 @@ impl Provider {
                     })
                     .to_string(),
                 };
-                // A client that hangs up early has all it needs.
+                // Ignore errors: a client may close the connection early.
                 let _ = serve(stream, answer);
             }
         });

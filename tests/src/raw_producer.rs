@@ -129,12 +129,12 @@ impl RawProducer {
         code(partitions[0].partition_error_code)
     }
 
-    /// Adds a partition with the request that a partition leader sends (KIP-890). The coordinator may not know the topic yet.
+    /// Adds a partition with the request that a partition leader sends (KIP-890). The coordinator's metadata may not have the topic yet.
     pub fn add_partition_of(&mut self, identity: IdAndEpoch, topic: &'static str) -> ErrorCode {
         self.add_partition_at_once(1, identity, topic)[0]
     }
 
-    /// Sends the same request `count` times before it reads the first response.
+    /// Like `add_partition_of`, but sends the request `count` times before reading the first response.
     pub fn add_partition_at_once(
         &mut self,
         count: usize,

@@ -1,4 +1,4 @@
-//! Builds metadata images with some topics, for machines that need one.
+//! Builds metadata images with some topics, for tests of state machines that need an image.
 
 use std::sync::Arc;
 

@@ -25,7 +25,7 @@ use tempfile::TempDir;
 
 use crate::process::{Sapwood, binary};
 
-/// Stands for an empty line of output, which would otherwise look like one of the transcript itself.
+/// Stands for an empty line of output, which would otherwise look like a blank line between the transcript's commands.
 const EMPTY: &str = ".";
 /// The time limit for a command, in seconds. One that takes longer counts as hung.
 const LINE_LIMIT_SECONDS: &str = "60";

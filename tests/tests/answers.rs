@@ -37,7 +37,7 @@ fn begin(settings: &[(&str, &str)]) -> (Sapwood, RawClient) {
     (broker, client)
 }
 
-/// librdkafka reports the first NOT_COORDINATOR error of a coordinator to the application.
+/// If a coordinator that was just found answers NOT_COORDINATOR, librdkafka reports the error to the application.
 #[test]
 fn a_coordinator_is_returned_only_once_it_is_ready() {
     let (broker, _) = begin(&[]);

@@ -54,7 +54,7 @@ fn records_written_with_verify_are_read_back_without_loss() {
     }
 }
 
-/// Writes records with these sequence numbers, like a producer that lost all others.
+/// Writes records with these sequence numbers, as if the records with the missing numbers had been lost.
 fn write_numbers(broker: &Sapwood, numbers: &[u64]) {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     runtime.block_on(async {

@@ -213,7 +213,7 @@ fn a_commit_without_a_response_is_reported_as_undecided() {
 
 #[test]
 fn a_consumer_without_partitions_does_not_wait_for_records() {
-    // Previously, it waited for a partition forever.
+    // Previously, the consumer waited forever to be assigned a partition.
     nothing_is_left_with("range");
     nothing_is_left_with("cooperative-sticky");
 }
@@ -372,7 +372,7 @@ fn terminating_a_transaction_aborts_it_and_fences_its_producer() {
         assert!(output.err.contains(missing), "{line:?}: {}", output.err);
         assert_eq!(output.code, Some(3), "{line:?} must report an error");
     }
-    // Kafka's own tool creates a mistyped id instead of reporting it.
+    // Given a mistyped transactional id, Kafka's own tool creates that id instead of reporting an error.
     assert_eq!(terminate("bnak", &["-y"]).code, Some(3));
     assert_eq!(json_of(&broker, &["txn", "list"]).as_array().map(Vec::len), Some(1));
     assert_eq!(terminate("bank", &[]).code, Some(2), "there is no terminal");

@@ -56,7 +56,7 @@ async fn ship(
         let record = Record::new(topic.clone(), number.clone()).key(key);
         deliveries.push((number, producer.send(record).await.expect("send the record")));
         if deliveries.len() % 100 == 0 {
-            // Enough for several batches, but not too much for a broker in a debugger.
+            // This pause limits the rate: high enough to produce several batches, but low enough for a debug build of the broker.
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     }
@@ -158,7 +158,7 @@ async fn a_cooperative_member_keeps_the_partitions_that_are_not_revoked() {
     assert_eq!(read, given, "the second member reads the revoked partitions");
 }
 
-/// A consumer that the test polls itself, and that commits only when it must.
+/// A consumer that the test polls itself, and that practically never commits on a timer.
 fn by_hand(
     client: &TestClient,
     topic: &TopicName,

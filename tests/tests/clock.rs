@@ -125,7 +125,7 @@ impl Fixture {
         }
     }
 
-    /// If retention deletes a segment and the clock is then set back, its files must still be removed without waiting for the clock.
+    /// If retention deletes a segment and the clock is then set back, its files must be removed without waiting for the clock to catch up.
     fn old_files_are_removed(&self) {
         let dir = self.broker.properties().log_dir().join("hour-0");
         let gone = wait::until("old files to be removed", LIMIT, || {
@@ -197,7 +197,7 @@ async fn clients_keep_working_when_the_wall_clock_jumps_by_a_day() {
     life.commits_are_kept().await;
 }
 
-/// An open transaction blocks `read_committed` consumers. Its timeout ignores the wall clock, so after a jump it is reported as overdue.
+/// An open transaction blocks `read_committed` consumers. A clock jump does not time it out, so it is reported as overdue.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_overdue_transaction_is_reported() {
     let clock = FakeClock::new().expect("a clock");

@@ -14,7 +14,7 @@ use sapwood_tests::test_client::TestClient;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// Kafka's keys with their owners: the same list that the broker's configuration rows are checked against.
+/// Kafka's keys with their owners: the same list that the broker's key definitions are checked against.
 const KAFKAS_KEYS: &str = include_str!("../../broker/src/config/testdata/kafka_keys.tsv");
 /// A key for Kafka's own tests, which Kafka does not return either.
 const HIDDEN: &str = "internal.segment.bytes";
@@ -99,7 +99,7 @@ impl Asked {
     }
 }
 
-/// Checks that all of Kafka's keys are present, and that exactly the others are described as our own.
+/// Checks that all of Kafka's keys are present, and that all other keys, and only those, are described as Sapwood-specific.
 fn are_kafkas_and_our_own(all: &BTreeMap<String, Entry>, whose: &str) {
     let (released, other) = (kafkas(whose), kafkas("other"));
     let missing: Vec<&&str> = released.iter().filter(|key| !all.contains_key(**key)).collect();
@@ -155,7 +155,7 @@ async fn describing_a_topic_returns_kafkas_configs_and_their_sources() {
         assert_eq!(entry.config_source, expected, "{key}: {:?}", entry.synonyms);
     }
     assert_eq!(all["retention.ms"].value.as_deref(), Some("7200000"));
-    // Kafka omits a value that was set in another unit, and calls this one a default. We report its source.
+    // Kafka omits a value that was set in another unit, and reports `retention.ms` as a default. We report its real source.
     assert_eq!(
         story(&all["retention.ms"]),
         ["log.retention.hours=2 4", "log.retention.hours=168 5"]

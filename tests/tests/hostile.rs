@@ -103,7 +103,7 @@ fn false_lengths_and_counts_in_any_request_do_not_harm_a_broker() {
     for key in 0..=95 {
         for version in 0..=18 {
             for body in oversized_claims() {
-                // Use a new connection for each lie, as the broker may close it. Do not wait for a response: most get none.
+                // Use a new connection for each body, as the broker may close it. Do not wait: most of these requests get no response.
                 let bytes =
                     [frame(key, version, false, &body), frame(key, version, true, &body)].concat();
                 let mut stream = siege.connect();
@@ -185,7 +185,7 @@ fn requests_with_invalid_utf_8_are_answered() {
 #[test]
 fn incomplete_frames_use_no_more_memory_than_was_sent() {
     let mut siege = Siege::new();
-    // Some promise a megabyte and send half of it. Others promise the largest possible frame, and send almost nothing.
+    // Some clients announce a megabyte and send half of it. Others announce the largest possible frame, and send almost nothing.
     let promises = (0..300)
         .map(|_| half_frame(1 << 20, 1 << 19))
         .chain((0..300).map(|_| half_frame(100 << 20, 1 << 10)));

@@ -1,5 +1,5 @@
 //! `sapwood log dump` and `sapwood log verify`, with intact files and with each kind of damage. Also `kafka-dump-log`, whose output must
-//! match that of Kafka's own tool in both cases.
+//! match that of Kafka's own tool for both intact and damaged files.
 
 use anyhow::Result;
 use client::admin::NewTopic;

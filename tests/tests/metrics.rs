@@ -221,7 +221,7 @@ fn started_with(http: &str) -> (Child, Option<i32>, TempDir) {
 
 #[test]
 fn a_port_in_use_is_a_warning_for_the_default_port_and_an_error_otherwise() {
-    // It is just as good if another process already holds the default port.
+    // The bind may fail: the test also works if another process already holds the default port.
     let _taken = TcpListener::bind((Ipv4Addr::LOCALHOST, 9644));
     let (child, ended, _dir) = started_with("127.0.0.1:9644");
     let output = child.output();

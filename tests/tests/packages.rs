@@ -1,4 +1,4 @@
-//! The packages: their contents, and how they behave in a clean root.
+//! The packages: their contents, and the systemd unit, configuration file and container health check that they ship.
 
 use sapwood_tests::authority::{Authority, text};
 use sapwood_tests::packages::{Packages, Packed};

@@ -1,4 +1,4 @@
-//! The shipped packages with the static binary, in clean and in empty roots.
+//! The shipped packages with the static binary, run in a clean Debian root file system and in the container image's minimal one.
 
 use sapwood_tests::packages::{CleanRoot, Packages, static_binary};
 use sapwood_tests::process::{
@@ -38,7 +38,7 @@ fn the_binary_is_static_and_contains_no_paths_of_the_build_machine() {
     assert!(!named, "the binary contains the path {top}");
 }
 
-/// The image's root has nothing else: no shell, no C library, and no host names except those in its own files.
+/// The image's root file system is minimal: no shell, no C library, and no host names except those in its own files.
 #[test]
 #[ignore = "slow tier"]
 fn the_container_image_accepts_kafkas_environment_variables() {
@@ -136,8 +136,8 @@ fn serves(root: &CleanRoot, environment: &[(&str, &str)], client: &str) {
     let create = format!("sapwood {client} topic create made --if-not-exists");
     let created = wait::until("the topic", LIMIT, || root.sh(&create).ok());
     assert!(created.is_ok(), "{}", broker.output_tail());
-    // The child process is `unshare`. Its `--kill-child` no longer covers the broker, which has changed its user. So kill the broker
-    // directly, as a machine that goes down would.
+    // The child process is `unshare`. Its `--kill-child` does not apply to the broker, which has changed its user. So kill the broker
+    // directly, as if the machine had gone down.
     let unshare = broker.pid();
     let children = fs::read_to_string(format!("/proc/{unshare}/task/{unshare}/children"));
     let within = children.expect("its children").trim().parse().expect("a single child");

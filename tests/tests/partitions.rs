@@ -127,7 +127,7 @@ fn with_two_log_dirs(host: Host, properties: &mut Properties) {
     properties.set("log.dirs", &both);
 }
 
-/// Previously, writes to these partitions were refused until an operator freed space, although other brokers had room.
+/// Previously, writes to the partitions on the full disk were refused until an operator freed space, although other brokers had room.
 #[test]
 fn partitions_on_a_full_disk_are_led_by_other_brokers() {
     let test = "one full disk of two";
@@ -318,7 +318,7 @@ fn no_acknowledged_record_is_lost_on_a_long_walk_through_random_faults() {
     walk(2, Duration::from_secs(600));
 }
 
-/// Copiers write each record exactly once, even if brokers freeze, are cut off, or lose data between a commit and its markers.
+/// Transactions copy each record exactly once, even if brokers freeze, are cut off, or lose data between a commit and its markers.
 #[test]
 #[ignore = "slow tier"]
 fn each_record_is_copied_once_on_a_walk_through_random_faults() {

@@ -19,7 +19,7 @@ const RECORD_BYTES: usize = 10_000;
 /// Enough records for six segments.
 const SIX_SEGMENTS: usize = 6 * SEGMENT_BYTES as usize / RECORD_BYTES;
 
-/// A broker that constantly looks for old segments, and a partition with small ones.
+/// A broker that constantly looks for old segments, and a partition with small segments.
 struct Retained {
     broker: Sapwood,
     client: TestClient,
@@ -68,7 +68,7 @@ impl Retained {
         }
     }
 
-    /// Reads all records from the beginning: offsets and marks.
+    /// Reads all records from the beginning, and returns their offsets and their values without padding.
     async fn read(&self) -> Vec<(i64, String)> {
         let read = self.client.read_all(&self.of.topic, 1).await.expect("the topic is read");
         let shown = |record: &client::consumer::Record| {
@@ -162,7 +162,7 @@ async fn a_log_with_only_old_records_becomes_empty_and_keeps_its_end_offset() {
     assert_eq!(kept.extent().await, (150, 153));
 }
 
-/// Previously, this deleted nothing: all records were in the newest segment, which was kept whatever its size.
+/// Previously, `retention.bytes=0` deleted nothing: all records were in the newest segment, which was kept whatever its size.
 #[tokio::test]
 async fn a_topic_with_retention_bytes_of_zero_becomes_empty() {
     let kept = Retained::with(&[("retention.bytes", "0")]).await;
@@ -171,7 +171,7 @@ async fn a_topic_with_retention_bytes_of_zero_becomes_empty() {
     assert_eq!(kept.read().await, []);
 }
 
-/// Previously, a follower deleted records by its own settings and clock, and once it was leader, the others deleted them too.
+/// Previously, a follower deleted records by its own settings and clock, and once it was leader, the other replicas deleted them too.
 #[tokio::test]
 async fn followers_delete_only_what_their_leader_deletes() {
     const EAGER: usize = 2;

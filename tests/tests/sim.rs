@@ -9,7 +9,7 @@ use sapwood_tests::sim::{Outcome, Scale, run, write_log};
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// The seeds that the gate runs. `SAPWOOD_SEEDS=from..to` selects others.
+/// The seeds that run by default. `SAPWOOD_SEEDS=from..to` selects others.
 const SEEDS: std::ops::Range<u64> = 0..200;
 /// The seeds for clusters.
 const CLUSTER_SEEDS: std::ops::Range<u64> = 0..150;
@@ -24,7 +24,7 @@ fn reports() -> u64 {
     wanted.map_or(REPORTS, |text| text.parse().expect("SAPWOOD_REPORTS must be a number"))
 }
 
-/// The selected seeds: one, a range, or the gate's.
+/// The selected seeds: one, a range, or the default ones.
 fn seeds(usual: &std::ops::Range<u64>) -> std::ops::Range<u64> {
     let Ok(text) = std::env::var("SAPWOOD_SEEDS") else { return usual.clone() };
     let number =
@@ -137,7 +137,7 @@ fn judge(
     (seeds == *usual).then_some(fault_counts)
 }
 
-/// The end of the slow tier's range of seeds. The gate runs only the start of that range.
+/// The end of the slow tier's range of seeds. The default tests run only the start of that range.
 const ALL_SEEDS: u64 = 10_000;
 
 #[test]

@@ -63,7 +63,7 @@ impl Unopened {
         })
         .expect("a broker with two log dirs");
         let client = TestClient::to(broker.address());
-        // The next partition goes to the other directory, and so would a replacement for this one.
+        // The next partition goes to the other directory, and so would a wrongly created replacement for this partition.
         let topic = client.create(NewTopic::new("shut").partitions(1)).await.expect("the topic");
         client.create(NewTopic::new("open").partitions(2)).await.expect("another topic");
         let records = (0..EXTENT.1).map(|number| Record::new(topic.clone(), number.to_string()));

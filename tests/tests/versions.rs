@@ -116,7 +116,7 @@ fn produce(asked: &mut Asked, timeout_ms: i32) -> (i16, i64) {
     (answer.error_code, answer.base_offset)
 }
 
-/// Previously, a quarter of the batches were stored but answered with REQUEST_TIMED_OUT, so retries duplicated them. And a topic with one
+/// Previously, a quarter of the batches were stored but answered with REQUEST_TIMED_OUT, so retries duplicated them. Also, a topic with one
 /// replica and `min.insync.replicas=2` accepted nothing at all.
 #[test]
 fn a_slow_disk_causes_no_timeout_and_min_insync_replicas_is_capped() {

@@ -89,7 +89,7 @@ pub(super) struct ProducerArgs {
 }
 
 impl RecordArgs {
-    /// Returns the workload. If records are sealed, their values must have room for the seal.
+    /// Returns the workload. If records are sealed (marked for verification), their values must have room for the seal.
     pub(super) fn workload(&self, is_sealed: bool) -> Result<Workload, Failure> {
         if !(0.0..=1.0).contains(&self.entropy) {
             return Err(Failure::usage(format!(
@@ -121,7 +121,7 @@ impl RecordArgs {
 }
 
 impl ProducerArgs {
-    /// Returns the options. Settings of the profile, the file and `-X` override the defaults, and flags override all of them.
+    /// Returns the options. Settings from the profile, the config file and `-X` override the defaults, and flags override those settings.
     pub(super) fn options(&self, brokers: &BrokerArgs) -> Result<ProducerOptions, Failure> {
         let mut options = ProducerOptions {
             batch_bytes: 64 << 10,
@@ -151,7 +151,7 @@ impl ProducerArgs {
         Ok(options)
     }
 
-    /// Returns the length of transactions, if there are any.
+    /// Returns the duration of each transaction, if transactions are used.
     pub(super) fn transaction_length(&self) -> Option<Duration> {
         self.txn_ms.map(Duration::from_millis)
     }

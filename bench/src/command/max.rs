@@ -174,7 +174,7 @@ impl Max {
     }
 }
 
-/// Returns the error for an interrupted search. It has no result, but may have found a sustained rate.
+/// Returns the error for an interrupted search. Such a search has no final result, but may have found a rate that was sustained.
 fn interrupted(sustained: Option<f64>) -> Failure {
     let failure = Failure::failed("the search was interrupted");
     match sustained {

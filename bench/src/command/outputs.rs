@@ -52,7 +52,7 @@ impl Outputs {
     /// Returns everything that shows or records the progress.
     pub(super) fn observer(&self) -> Result<Observers, Failure> {
         let files = self.files()?;
-        // The panel is drawn on standard error, and lines would garble it, so only one of the two is shown.
+        // The panel is drawn on standard error, and progress lines would garble it, so only one of the two is shown.
         let is_terminal = shows_progress() && std::io::stdout().is_terminal();
         let shown: Box<dyn Observer> = match is_terminal && !self.no_panel {
             true => Box::new(Panel::new()),

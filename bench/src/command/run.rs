@@ -25,7 +25,7 @@ use crate::result::RunInfo;
 use crate::verify::SEAL_LEN;
 use crate::workload::{Content, Sizes, Workload};
 
-/// How long readers wait for records that have been written but not yet read.
+/// The time for which readers wait for records that have been written but not yet read.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// A backlog counts as drained when at most this many records are left.
 const BACKLOG_LEFT: f64 = 1000.0;
@@ -131,7 +131,7 @@ impl Run {
         run: u64,
         topics: &[NewTopic],
     ) -> Result<Plan, Failure> {
-        // End-to-end latency can only be measured for records with a seal, and a value may be too short for a seal.
+        // End-to-end latency can only be measured for records with a seal, which holds the due time. A value may be too short for it.
         let is_sealed = workload.is_read() && workload.message_size >= SEAL_LEN;
         let group = |number| Subscription::Group(format!("sub-{number:03}-{run:016x}"));
         let phases = workload.phases();

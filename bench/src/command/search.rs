@@ -5,11 +5,11 @@
 pub(super) struct Search {
     /// The highest rate that was sustained.
     sustained: Option<f64>,
-    /// The lowest rate that was not.
+    /// The lowest rate that was not sustained.
     exceeded: Option<f64>,
     min: f64,
     max: f64,
-    /// The relative distance between the two at which the search ends.
+    /// The search ends when the relative difference between `sustained` and `exceeded` is at most this value.
     precision: f64,
 }
 

@@ -20,7 +20,7 @@ pub struct Condition {
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Bound {
-    /// A limit on the growth.
+    /// A limit on the change, in percent.
     Percent(f64),
     /// A limit on the value itself.
     Value(f64),

@@ -5,7 +5,7 @@
 //!              (pause)                     (resume)                                           (halt writers)
 //! ```
 //!
-//! A backlog that neither grows nor shrinks when it should is abandoned: the broker is gone, or readers are slower than writers.
+//! The run is abandoned if the backlog stops growing or shrinking as planned: the broker is down, or readers are slower than writers.
 
 use std::time::Duration;
 

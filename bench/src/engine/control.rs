@@ -35,12 +35,12 @@ impl RunControl {
         let _ = self.start.set(Start { at: clock::now(), wall_ms: clock::wall_ms() });
     }
 
-    /// Returns the start. Blocks the thread until the run starts.
+    /// Blocks the thread until the run starts, and returns the start time.
     pub(super) fn started(&self) -> Start {
         *self.start.wait()
     }
 
-    /// Returns the time since the start, which is zero before it.
+    /// Returns the time since the start, or zero if the run has not started yet.
     pub(super) fn elapsed(&self) -> Duration {
         self.start.get().map_or(Duration::ZERO, |start| start.at.elapsed())
     }
@@ -92,17 +92,17 @@ impl StopSignal {
     }
 }
 
-/// The measurements of a lane since the last [`Recorder::take`].
+/// The measurements of a lane (a set of clients that share threads) since the last [`Recorder::take`].
 #[derive(Debug, Default)]
 pub(super) struct Recorder {
     stats: Mutex<Stats>,
     /// The number of records handed to producers.
     pub(super) posted: AtomicU64,
-    /// The number of those that are settled.
+    /// The number of posted records that have been acknowledged or have failed.
     pub(super) settled: AtomicU64,
-    /// The number of partitions in which its readers have a position.
+    /// The number of partitions in which the lane's readers have a position.
     pub(super) positioned: AtomicUsize,
-    /// The number of records between its readers and the ends of their partitions, according to the broker's last responses.
+    /// The number of records between the readers' positions and the ends of their partitions, according to the broker's last responses.
     pub(super) lag: AtomicU64,
 }
 

@@ -1,4 +1,4 @@
-//! A driver: hands each record to its producer when it is due.
+//! A driver: the thread that hands each record to its producer when the record is due.
 
 use std::num::NonZeroU64;
 use std::sync::Arc;
@@ -32,7 +32,7 @@ pub(super) struct ProducerSlot {
     pub(super) source: Source,
     /// The template of its records: only key and value change.
     pub(super) record: Record,
-    /// The run ID in the seals of its records, if they are sealed.
+    /// The run ID in the seals (verification marks) of its records, if they are sealed.
     pub(super) seal: Option<u64>,
     pub(super) share: ProducerShare,
     /// The number of its next record, counted per producer.
@@ -66,7 +66,7 @@ pub(super) struct Driver {
 }
 
 impl Driver {
-    /// Writes until it is halted or has written its last record. Blocks the thread. Returns its slots, which must be closed.
+    /// Writes until the driver is halted or has written its last record. Blocks the thread. Returns the slots, which must be closed.
     pub(super) fn run(mut self) -> Vec<ProducerSlot> {
         minimize_timer_slack();
         let start = self.control.started();
@@ -166,7 +166,7 @@ impl Driver {
         self.end.is_none_or(|end| at < end) && !self.control.writers.is_raised()
     }
 
-    /// Waits for room to hand over a record. Returns `false` if the run ended before there was any.
+    /// Waits for room in the producer's buffer, and hands over the record. Returns `false` if the run ended first.
     fn wait_for_room(&self, slot: &ProducerSlot, note: Note) -> Result<bool, Error> {
         let posted = self.runtime.block_on(async {
             tokio::select! {
@@ -230,7 +230,7 @@ fn minimize_timer_slack() {
     let _ = rustix::thread::set_current_timer_slack(NonZeroU64::new(1));
 }
 
-#[expect(clippy::disallowed_methods, reason = "ring 3: a driver has its own thread to sleep in")]
+#[expect(clippy::disallowed_methods, reason = "a driver has its own thread to sleep in")]
 fn sleep(span: Duration) {
     std::thread::sleep(span);
 }
@@ -265,7 +265,7 @@ mod tests {
         }
     }
 
-    /// Returns the failures of two out of three producers that are halted a millisecond after the start, at a record per microsecond.
+    /// Runs a halted driver for two of three producers, 1 ms into a run of one record per microsecond. Returns the failures.
     async fn failures_after_halt(end: Option<Duration>) -> Vec<(String, u64)> {
         let (control, recorder) = (Arc::new(RunControl::default()), Arc::<Recorder>::default());
         control.go();

@@ -7,8 +7,8 @@
 //!
 //! | a run that | is over when |
 //! |---|---|
-//! | writes | everything is written and acknowledged, or the time is over and all records due by then are acknowledged |
-//! | reads | the given number of records was read, or the time is over, or nothing has arrived for a while |
+//! | writes | everything is written and acknowledged, or the duration has elapsed and all records due by then are acknowledged |
+//! | reads | the given number of records has been read, or the duration has elapsed, or nothing has arrived for a while |
 //! | does both | its writing is over, and everything written was read, or nothing has arrived for a while |
 //!
 //! An interrupt ends any run in the same orderly way, with the measurements so far. Work that is left undone when a limit ends a run
@@ -65,7 +65,7 @@ pub trait Observer {
 /// The reason why a run ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
-    /// The plan is complete, or its time is over.
+    /// The plan is complete, or its duration has elapsed.
     Done,
     /// A signal ended the run in an orderly way.
     Interrupted,
@@ -76,7 +76,7 @@ pub enum End {
 /// The result of a run.
 #[derive(Clone, Debug)]
 pub struct Outcome {
-    /// The reason why it ended. The measurements up to that point are valid either way.
+    /// The reason why the run ended. The measurements up to that point are valid whatever the reason.
     pub end: End,
     /// True if latencies count from due times that were fixed in advance.
     pub is_open: bool,

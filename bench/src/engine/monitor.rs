@@ -41,7 +41,7 @@ pub(super) struct RunMonitor<'a> {
     of_phases: Vec<Total>,
     /// The records written since the start, including the warm-up.
     written: Tally,
-    /// The number of those records that were aborted, and are never read.
+    /// The written records that belong to aborted transactions, and are never read.
     aborted: Tally,
     read: Tally,
     /// The start of the current period in which readers were waiting but received nothing.
@@ -173,7 +173,7 @@ impl<'a> RunMonitor<'a> {
         self.current.broker = broker.zip(self.used.1).map(|(broker, before)| broker.since(before));
     }
 
-    /// Returns the number of unread records: of those that this run wrote or, in a read-only run, of those on the broker.
+    /// Returns how many of the records that this run wrote are unread. In a read-only run, all unread records on the broker count.
     fn left_to_read(&self) -> Option<u64> {
         match self.only_reads() {
             true => Some(self.reader_pool.lag()),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::pace::Stretch;
 
-/// A phase of a run. The first one begins after the warm-up, which has the same rate.
+/// A phase of a run. The first phase begins after the warm-up, which runs at that phase's initial rate.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Phase {
     /// The name in the report.

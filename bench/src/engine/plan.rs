@@ -60,7 +60,7 @@ pub struct Writing {
     pub count: Option<u64>,
     /// The options of producers.
     pub options: ProducerOptions,
-    /// True if records have a seal.
+    /// True if each record carries a seal: the run ID, its producer, its number and a checksum.
     pub is_sealed: bool,
     /// The length of transactions, if there are any. Zero gives each record its own transaction, one after the other.
     pub transaction_length: Option<Duration>,

@@ -48,7 +48,7 @@ pub(super) struct ReadingLane {
     control: Arc<RunControl>,
     recorder: Arc<Recorder>,
     cluster: ClusterOptions,
-    /// True if only records with this run's seal count. The seal is also used to measure the latency.
+    /// True if records are counted only if they carry this run's seal (verification mark). The seal is also used to measure the latency.
     only_this_run: bool,
     slots: Vec<ConsumerSlot>,
 }

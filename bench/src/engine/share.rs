@@ -1,7 +1,7 @@
 //! A producer's share: the records of a run that it writes.
 //!
-//! All producers take turns, whichever lanes they are in. Each of them therefore has the same share of the rate and of the count, even if
-//! some lanes have more producers than others.
+//! All producers take turns, regardless of their threads. Each of them therefore has the same share of the rate and of the count, even if
+//! some threads have more producers than others.
 
 /// The share of one producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

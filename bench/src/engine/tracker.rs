@@ -12,7 +12,7 @@ use super::control::{Recorder, RunControl};
 use crate::measure::Tally;
 use crate::verify::NumberSet;
 
-/// The data that is stored with a record when it is handed over, and returned when the record is settled.
+/// The data that is stored with a record when it is handed over, and returned when the record is acknowledged or fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct RecordContext {
     /// The time when the record was due.
@@ -42,7 +42,7 @@ impl RecordContext {
     }
 }
 
-/// Records a producer's acknowledgements and failures for its lane.
+/// Adds a producer's acknowledgements and failures to the statistics of its lane.
 #[derive(Debug)]
 pub(super) struct DeliveryTracker {
     pub(super) control: Arc<RunControl>,

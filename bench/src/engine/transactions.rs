@@ -25,7 +25,7 @@ const FIRST_ABORT: u64 = 1;
 /// The transactions of a producer.
 #[derive(Debug)]
 pub(super) struct Transactions {
-    /// The length of each transaction. If it is zero, each has one record.
+    /// The duration of each transaction. If it is zero, each transaction has one record.
     length: Duration,
     /// True if some transactions are aborted on purpose.
     aborts_some: bool,

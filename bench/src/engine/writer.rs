@@ -64,8 +64,8 @@ impl Running {
     }
 }
 
-/// Distributes the plan's producers over lanes, at most one per CPU. A producer with transactions has its own lane: it writes nothing while
-/// it commits, and others should not have to wait for that.
+/// Distributes the plan's producers over lanes, with at most one lane per CPU. A transactional producer always gets its own lane: its
+/// driver writes nothing during a commit, and other producers should not have to wait for that.
 pub(super) fn lanes(plan: &Plan, writing: &Writing, control: &Arc<RunControl>) -> Vec<WritingLane> {
     let of_each = writing.producers.max(1);
     let places = (0..of_each).flat_map(|_| plan.topics.iter().cloned());
@@ -169,7 +169,7 @@ impl WritingLane {
         written
     }
 
-    /// Creates a slot for each producer, and connects it to its leaders, so that the first record does not have to wait for that.
+    /// Creates a slot for each producer, and connects to the partition leaders, so that the first record does not wait for a connection.
     async fn slots(&self) -> Result<(Vec<ProducerSlot>, Vec<(u32, Arc<DeliveryTracker>)>), Error> {
         let (mut slots, mut trackers) = (Vec::new(), Vec::new());
         let length = self.writing.transaction_length;

@@ -15,7 +15,7 @@ pub(super) fn print(screen: &mut Screen, name: &str, fields: Value) {
     screen.flush();
 }
 
-/// Returns the class of an exception, as events name it.
+/// Returns the class of an exception in the format that events use.
 pub(super) fn class(thrown: &cli::kafka_scripts::Thrown) -> String {
     format!("class {}", thrown.class())
 }

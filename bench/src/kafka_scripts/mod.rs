@@ -1,4 +1,4 @@
-//! Kafka's own load tools and the verifiable clients of its system tests, based on our client: with the same flags and the same output.
+//! Kafka's load tools and the verifiable clients of its system tests, reimplemented on our client with the same flags and output.
 //!
 //! Each tool has its own module. The rest of this crate does the measuring.
 

@@ -10,7 +10,7 @@ pub(super) const COMMAND_CONFIG: Arg = Arg::value(
     "Config properties file (config options shared with command line parameters will be overridden).",
 );
 
-/// The groups of their arguments.
+/// The argument groups of both tools.
 pub(super) const GROUPS: &[Group] = &[Group {
     title: "Connection Group",
     description: "Group of arguments for connection to brokers",

@@ -1,7 +1,7 @@
-//! The broker's process, if it runs on this machine and may be inspected.
+//! The broker's process, if it runs on this machine and we have permission to inspect it.
 //!
 //! A listening socket has an inode in `/proc/net/tcp`, and the process that owns the socket has a descriptor with that inode. Only root can
-//! read the descriptors of other users' processes. If the process is not found, the result lacks its figures.
+//! read the descriptors of other users' processes. If the process is not found, the result omits the broker's resource usage.
 
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs};

@@ -3,7 +3,7 @@
 use crate::clock::ms;
 use crate::latency::Latencies;
 
-/// The quantiles to report, with their names in OpenMessaging's benchmark (which has no 90th).
+/// The quantiles to report, with their names in OpenMessaging's benchmark (which does not report the 90th percentile).
 pub const QUANTILES: [(&str, f64); 7] = [
     ("50pct", 0.50),
     ("75pct", 0.75),
@@ -14,7 +14,7 @@ pub const QUANTILES: [(&str, f64); 7] = [
     ("9999pct", 0.9999),
 ];
 
-/// Times in milliseconds; all 0 if there were none.
+/// A summary of latencies, in milliseconds. All values are 0 if there are no samples.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Digest {
     /// The number of samples.

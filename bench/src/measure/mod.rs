@@ -1,6 +1,6 @@
 //! Measurements: the records written and read in some period, and their latencies.
 //!
-//! Each lane of a run fills a [`Stats`], which the monitor regularly replaces with an empty one. Each record has four
+//! Each lane (set of clients) of a run fills a [`Stats`], which the monitor regularly replaces with an empty one. Each record has four
 //! latencies, and each latency has a histogram with three significant digits, from 1 µs to ten minutes:
 //!
 //! ```text
@@ -56,7 +56,7 @@ pub struct Period {
 }
 
 impl Period {
-    /// Returns the shortest period that contains both.
+    /// Returns the shortest period that contains both periods.
     fn and(self, other: Self) -> Self {
         Self { began: self.began.min(other.began), ended: self.ended.max(other.ended) }
     }

@@ -1,6 +1,6 @@
 //! The files of OpenMessaging's benchmark: workloads, and the parts of a driver that matter for a Kafka cluster.
 //!
-//! The files are accepted unmodified. Keys that this tool does not support are reported, never silently ignored.
+//! The files are accepted unmodified. Unsupported keys are reported. `randomizedPayloadPoolSize` is accepted, but has no effect.
 
 mod driver;
 mod phases;
@@ -18,7 +18,7 @@ pub use workload::{KeyDistributor, OmbWorkload};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InvalidFile(pub String);
 
-/// Parses a document, with the values in `set` instead of its own. Also returns the unknown keys.
+/// Parses a document. The values in `set` override those in the document. Also returns the unknown keys.
 ///
 /// # Errors
 /// If the text is not YAML, or a value has the wrong type.

@@ -32,7 +32,7 @@ pub struct OmbWorkload {
     pub random_bytes_ratio: f64,
     /// The number of different values. It is ignored, because this tool always uses a large pool.
     pub randomized_payload_pool_size: u64,
-    /// A file with the value of all records.
+    /// A file whose content is used as the value of every record.
     pub payload_file: Option<String>,
     /// The number of groups that read each topic.
     pub subscriptions_per_topic: usize,
@@ -52,9 +52,9 @@ pub struct OmbWorkload {
     pub test_duration_minutes: f64,
     /// The duration of the warm-up.
     pub warmup_duration_minutes: f64,
-    /// The length of transactions, if records are written in transactions. OpenMessaging's files do not have this.
+    /// The duration of each transaction, if transactions are used. This key is an extension of OpenMessaging's format.
     pub transaction_duration_ms: Option<u64>,
-    /// The phases, if the rate changes during the run. OpenMessaging's files do not have these either.
+    /// The phases, if the rate changes during the run. This key is an extension of OpenMessaging's format.
     pub phases: Vec<PhaseEntry>,
 }
 
@@ -121,7 +121,7 @@ const KNOWN: &[&str] = &[
 ];
 
 impl OmbWorkload {
-    /// Parses a workload file, with the values in `set` instead of its own. Also returns the keys that this tool ignores.
+    /// Parses a workload file. The values in `set` override those in the file. Also returns the keys that this tool ignores.
     ///
     /// # Errors
     /// If the text is not a workload file, or its values are invalid.

@@ -72,7 +72,7 @@ fn notes(result: &StoredResult) -> Vec<String> {
         );
     }
     if let Some(verified) = result.at("/verified").and_then(Value::as_object) {
-        // The number of lost records is unknown if only a part was read.
+        // The number of lost records is unknown if only part of the topic was read.
         let known = verified.iter().filter(|(_, count)| !count.is_null());
         let counts: Vec<String> = known.map(|(name, count)| format!("{count} {name}")).collect();
         notes.push(format!("Verification: {}.", counts.join(", ")));

@@ -1,6 +1,6 @@
 //! A result: the outcome of a run, as a JSON document.
 //!
-//! The field names are those of OpenMessaging's benchmark, so that tools for its results work with ours: arrays with a number for each
+//! The field names are those of OpenMessaging's benchmark, so that its tools can read our results: arrays with a number for each
 //! interval (`publishRate`, `publishLatency99pct`), and `aggregated…` for the whole run. We add `responseLatency*` (counted from when a
 //! record was due, whereas `publishLatency*` counts from when it was handed to the client), `transactionLatency*` (from begin to commit),
 //! `90pct`, and the information that a reader needs to trust a run: `loop`, `errors`, `verified`, `client`, `broker` and `env`. Times are
@@ -20,7 +20,7 @@ use crate::measure::{Digest, QUANTILES, Total};
 pub use row::Row;
 pub use stored::StoredResult;
 
-/// A kind of latency: its name, its units per millisecond, and its sources.
+/// A kind of latency: its field name, the factor from milliseconds to its unit, and the functions that return its values.
 struct Kind {
     name: &'static str,
     per_ms: f64,
@@ -56,7 +56,7 @@ const KINDS: [Kind; 5] = [
     },
 ];
 
-/// Returns the service times. In a closed loop, they equal the response times, and only those are stored.
+/// Returns the service times. In a closed loop, they equal the response times, so only the response times are stored.
 fn service(run: &Outcome) -> &Latencies {
     match run.is_open {
         true => &run.total.stats.service,

@@ -1,4 +1,4 @@
-//! A row: an interval in a few dozen numbers.
+//! A row: the measurements of one interval, summarized in a few dozen numbers.
 
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ pub struct Row {
     pub read_rate: f64,
     /// The number of megabytes read per second.
     pub read_megabytes: f64,
-    /// The number of records that readers had not read yet at the end.
+    /// The number of records that readers had not yet read at the end of the interval.
     pub backlog: u64,
     /// The CPU usage of this process, in percent of a CPU.
     pub client_cpu: f64,
@@ -32,9 +32,9 @@ pub struct Row {
     pub broker_megabytes: f64,
     /// The times from when records were due to their acknowledgement.
     pub response: Digest,
-    /// The times from when records were handed over to their acknowledgement.
+    /// The times from when records were passed to the producer until they were acknowledged.
     pub service: Digest,
-    /// The times from when records were due to when they were handed over.
+    /// The times from when records were due to when they were passed to the producer.
     pub delay: Digest,
     /// The times from when records were due to when they were read.
     pub end_to_end: Digest,
@@ -61,7 +61,7 @@ impl Row {
             client_cpu: percent(interval.client),
             broker_cpu: interval.broker.map_or(0.0, percent),
             broker_megabytes: interval.broker.map_or(0.0, |b| b.memory_bytes as f64 / MEGABYTE),
-            // In a closed loop, both are the same, and only the response times are recorded.
+            // In a closed loop, the service time equals the response time, so only the response times are recorded.
             service: if service.count == 0 { response } else { service },
             response,
             delay: Digest::of(&stats.delay),

@@ -20,7 +20,7 @@ impl StoredResult {
     /// Reads a result from a file.
     ///
     /// # Errors
-    /// If the file cannot be read, is not JSON, or contains something else.
+    /// If the file cannot be read, is not JSON, or is not a benchmark result.
     pub fn read(path: &Path) -> Result<Self, String> {
         let wrong = |cause: String| format!("{}: {cause}", path.display());
         let text = fs::read(path).map_err(|error| wrong(error.to_string()))?;
@@ -47,19 +47,19 @@ impl StoredResult {
         found(name).or_else(|| found(&name.replace("ResponseLatency", "PublishLatency")))
     }
 
-    /// Returns the numbers of all intervals. There are none if the array is missing.
+    /// Returns the value of a measurement for each interval, or an empty vector if the result has no array with this name.
     pub fn series(&self, name: &str) -> Vec<f64> {
         let array = self.all.get(name).and_then(Value::as_array);
         array.into_iter().flatten().filter_map(Value::as_f64).collect()
     }
 
-    /// Returns the mean of all intervals.
+    /// Returns the mean of a measurement over all intervals.
     pub fn mean(&self, name: &str) -> Option<f64> {
         let all = self.series(name);
         (!all.is_empty()).then(|| all.iter().sum::<f64>() / all.len() as f64)
     }
 
-    /// Returns a curve of quantiles: ascending percentages, and milliseconds.
+    /// Returns a curve of quantiles as pairs of a percentage and milliseconds, sorted by percentage.
     pub fn curve(&self, name: &str) -> Vec<(f64, f64)> {
         let points = self.all.get(name).and_then(Value::as_object);
         let point =

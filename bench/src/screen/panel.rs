@@ -105,7 +105,7 @@ fn render(interval: &Interval, errors: u64, history: &VecDeque<f64>) -> String {
     out
 }
 
-/// Returns a block for each update, whose height shows the rate.
+/// Returns the sparkline: one block character for each update, with a height that shows the rate.
 fn blocks(history: &VecDeque<f64>) -> String {
     let most = history.iter().copied().fold(0.0, f64::max).max(f64::MIN_POSITIVE);
     let block = |rate: &f64| {

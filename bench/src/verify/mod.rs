@@ -5,7 +5,7 @@
 //!
 //! | term | meaning |
 //! |---|---|
-//! | lost | a number below the highest that is known to be written was never seen |
+//! | lost | a number was never seen, although it was acknowledged or, if acknowledgements are not tracked, a higher one was seen |
 //! | duplicated | a number was seen again |
 //! | reordered | within a partition, a number came after a higher one of the same producer |
 //! | corrupt | the checksum is wrong |
@@ -59,7 +59,7 @@ struct ProducerHistory {
 pub struct Verdict {
     /// The number of distinct records with a valid seal.
     pub verified: u64,
-    /// The number of missing records. It is unknown if only a part was read.
+    /// The number of missing records. It is unknown if not all records were read.
     pub lost: Option<u64>,
     /// The number of records that were read again.
     pub duplicated: u64,
@@ -116,7 +116,7 @@ impl Verifier {
         Self { run: Some(run), ..Self::default() }
     }
 
-    /// Processes a record. Returns its seal if the record counts.
+    /// Processes a record. Returns its seal, unless the record is foreign, corrupt or aborted.
     pub fn read(&mut self, record: &Record) -> Option<Seal> {
         match Seal::find(record.value.as_deref().unwrap_or_default()) {
             SealStatus::Sealed(seal) if self.run.is_some_and(|run| run != seal.run) => {

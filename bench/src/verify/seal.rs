@@ -45,7 +45,7 @@ pub enum SealStatus {
 }
 
 impl Seal {
-    /// Returns the value with this seal at its start. If the value is shorter than a seal, only the seal is left.
+    /// Returns the value with this seal at its start. If the value is shorter than a seal, the result is just the seal.
     pub fn put(&self, value: &[u8]) -> Bytes {
         let rest = value.get(SEAL_LEN..).unwrap_or_default();
         let mut sealed = Vec::with_capacity(SEAL_LEN + rest.len());
@@ -60,7 +60,7 @@ impl Seal {
         sealed.into()
     }
 
-    /// Reads the data at the start of a value.
+    /// Looks for a seal at the start of a value.
     pub fn find(value: &[u8]) -> SealStatus {
         let (fields, is_aborted) = match value.split_first_chunk() {
             Some((&MAGIC, fields)) => (fields, false),

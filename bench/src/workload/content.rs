@@ -36,7 +36,7 @@ pub enum Pool {
         /// The start of the next slice.
         next: usize,
     },
-    /// One of these.
+    /// One of these values, chosen at random.
     Given(Vec<Bytes>),
 }
 
@@ -73,7 +73,7 @@ impl Content {
 }
 
 impl Pool {
-    /// Returns the same pool for another producer, which begins at a random position.
+    /// Returns a pool for another producer. It shares the same bytes, but starts at a random position.
     pub fn at_random_position(&self, rng: &mut impl Rng) -> Self {
         match self {
             Self::Generated { all, .. } => {

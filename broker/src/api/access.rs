@@ -1,4 +1,4 @@
-//! The gate: authorizes a request before its handler runs.
+//! Authorization: a [`Gate`] checks a request before its handler runs.
 //!
 //! Items that the client may not access are removed from the request, so the handler never sees them, and their error is the same
 //! whether they exist or not. A response that lists resources is filtered to those that the client may see.
@@ -13,7 +13,7 @@ use crate::node::rights::{Denial, Rights};
 /// |---|---|
 /// | `nothing` | Every authenticated client may send the request. |
 /// | `Alter on Cluster` | The whole request is denied without this permission. |
-/// | `Read on Group(group_id), …` | The same for the resources that these fields name. |
+/// | `Read on Group(group_id), …` | The whole request is denied without these permissions on the resources that the fields name. |
 /// | `Read on each Topic in topics(name)` | Items are denied one by one. This may follow the other forms after a semicolon. |
 macro_rules! needs {
     (nothing) => {

@@ -28,7 +28,7 @@ impl BrokerHandle {
         broker.access.record_decision(&client, Operation::ClusterAction, cluster, false);
     }
 
-    /// Runs the ordered part of one request.
+    /// Runs the part of a request that must finish before the connection's next request is handled.
     pub(crate) fn dispatch(&self, peer: &mut Peer, request: Bytes) -> RawResponse {
         match self.0.get().map(Weak::upgrade) {
             Some(Some(broker)) => Dispatcher::new(broker).dispatch(peer, request),

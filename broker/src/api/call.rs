@@ -54,13 +54,13 @@ pub(super) trait Api:
     /// Removes the items that the client may not access, or denies the whole request.
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial>;
 
-    /// Runs the ordered part of an authorized request: on the connection's own task, in order of arrival, without blocking.
+    /// Runs the ordered part of an authorized request: the work done on the connection's task, in order of arrival. It must not block.
     fn handle(call: Call<'_>, request: Self) -> Stage<Self::Response>;
 }
 
 /// The limit on items for a request to the controller, which handles it in one step while all other requests wait.
 pub(super) const CHANGES_MAX: usize = 20_000;
-/// The limit on items whose results are about a page long.
+/// The limit on items for a request that returns a long description of each item.
 pub(super) const DESCRIPTIONS_MAX: usize = 20_000;
 /// The limit on filter values, such as states and types. Only a handful are valid, and each is compared with many items.
 pub(super) const FILTERS_MAX: usize = 100;
@@ -114,7 +114,7 @@ pub(crate) struct Call<'a> {
     pub(crate) broker: &'a Arc<Broker>,
     pub(crate) peer: &'a mut Peer,
     pub(crate) head: &'a RequestHead,
-    /// For checks that depend on what the handler finds, such as the topics that match a pattern.
+    /// The client's permissions, for checks that depend on what the handler finds, such as the topics that match a pattern.
     pub(crate) rights: Rights,
 }
 

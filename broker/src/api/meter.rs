@@ -54,7 +54,7 @@ impl Meter {
         self.charge(key, self.client_quota(key), all);
     }
 
-    /// Charges the time since the request arrived. Heartbeats are exempt, so that clients can show that they are alive.
+    /// Charges the time since the request arrived. Classic heartbeats are exempt, so that members can show that they are alive.
     pub(super) fn charge_time(&self) {
         let took = self.broker.platform.clock.instant().since(self.arrived_at).as_micros();
         let key = QuotaKey::RequestTime;
@@ -93,7 +93,7 @@ impl Meter {
         })
     }
 
-    /// Returns the quota that applies to the client, and the entity whose clients share it.
+    /// Returns the quota that applies to the client, and the entity that identifies the clients sharing that quota.
     fn client_quota(&self, key: QuotaKey) -> Option<AppliedQuota> {
         let user = self.principal.strip_prefix("User:").unwrap_or(&self.principal);
         self.image.quotas().find(key, user, &self.client)

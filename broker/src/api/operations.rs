@@ -1,6 +1,6 @@
 //! The operations that a client may perform on a resource, as in the "authorized operations" of a response.
 
-/// A set of operations: one bit each, at the position of Kafka's code.
+/// A set of operations: one bit each. The position of the bit is Kafka's code for the operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Operations(i32);
 

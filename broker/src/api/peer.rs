@@ -24,7 +24,7 @@ pub(crate) struct Origin {
 pub(crate) enum EndpointType {
     /// Brokers, for clients of all kinds.
     Brokers,
-    /// Controllers, for each other and for administrators.
+    /// Controllers, for other nodes and for administrators.
     Controllers,
 }
 

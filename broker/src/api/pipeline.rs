@@ -25,7 +25,7 @@ use crate::node::rights::{Denial, Rights};
 use crate::platform::{Clock, Workers};
 use crate::telemetry::Metrics;
 
-/// The maximum number of items to handle on a thread shared with other connections. More take a millisecond or longer.
+/// The maximum number of items to handle on a thread shared with other connections. Larger requests take a millisecond or more.
 const INLINE_ITEMS_MAX: usize = 1_000;
 
 /// An entry in the list of APIs.
@@ -65,7 +65,7 @@ impl Dispatcher {
         Self { broker }
     }
 
-    /// Runs the ordered part of one request.
+    /// Runs the part of a request that must finish before the connection's next request is handled.
     pub(crate) fn dispatch(&self, peer: &mut Peer, mut frame: Bytes) -> RawResponse {
         if peer.login.takes_bare_token() {
             return match sasl_authenticate::log_in(&self.broker, peer, "", &frame) {

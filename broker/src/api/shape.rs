@@ -41,8 +41,8 @@ impl Rejection {
 /// | declaration | meaning |
 /// |---|---|
 /// | `error_code` | The response has an error for the whole request. |
-/// | `groups => results(group_id)` | The request lists names. Each result repeats one in `group_id`. |
-/// | `topics(name) => results` | The request lists items. Each result repeats their fields in parentheses. |
+/// | `groups => results(group_id)` | The request lists names. Each result repeats one of the names in its `group_id` field. |
+/// | `topics(name) => results` | The request lists items. Each result repeats the item's fields that are named in parentheses. |
 /// | `topics(name).partitions(index) => topics.partitions(index)` | The same for topics, with a result for each partition. |
 ///
 /// `, error_message` after the first three forms says that the error has a message. `{ offset: -1 }` after the last one sets more fields
@@ -159,7 +159,7 @@ pub(super) use {errors, shape, unique_partitions, with_outcome};
 
 /// Appends a default element to a list of a response, and returns it.
 pub(super) fn push<T: Default>(list: &mut Vec<T>) -> &mut T {
-    // A response may have a hundred thousand lists with a single element, and a vector would reserve four.
+    // A response may have a hundred thousand lists with a single element, and by default each vector would reserve room for four.
     if list.is_empty() {
         list.reserve_exact(1);
     }

@@ -10,7 +10,7 @@
 //! ```
 //!
 //! It uses the system's GSSAPI library (MIT or Heimdal), so it is only built with the feature `gssapi`. The library reads
-//! the keytab: this is the only module in this ring that touches files.
+//! the keytab: this is the only module in ring 1, the pure code (docs/architecture.md), that touches files.
 
 use libgssapi::context::{SecurityContext, ServerCtx};
 use libgssapi::error::Error;

@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | [`Login::NotRequired`] | everything | the same: the listener requires no authentication |
 //! | [`Login::Pending`] | the name of a mechanism | the same, with the mechanism chosen |
-//! | [`Login::Pending`], chosen | a token | the same, with a challenge to answer, [`Login::Authenticated`] or [`Login::Failed`] |
+//! | [`Login::Pending`], chosen | a token | the same (after a challenge), [`Login::Authenticated`] or [`Login::Failed`] |
 //! | [`Login::Authenticated`] | everything else | the same; [`Login::Pending`] when a session that expires is renewed (KIP-368) |
 //! | [`Login::Failed`] | nothing | the connection is closed |
 
@@ -126,7 +126,7 @@ impl Login {
         }
     }
 
-    /// Starts a login with this mechanism. A client whose session expires may reauthenticate, with the same mechanism (KIP-368).
+    /// Starts a login with this mechanism. A client whose session has an expiry time may reauthenticate with the same mechanism (KIP-368).
     pub fn choose(&mut self, mechanism: &str, framing: Framing) -> Result<(), ErrorCode> {
         if let Self::Authenticated { auth, session } = self
             && session.expires()
@@ -208,7 +208,7 @@ impl Login {
 }
 
 /// Checks a PLAIN token (RFC 4616): authorization identity, user and password, separated by zero bytes. The identity must be
-/// empty or the user. The password may be in the configuration, or the cluster may have a SCRAM credential for it.
+/// empty or equal to the user name. The password may be in the configuration, or the cluster may have a SCRAM credential for it.
 fn plain(logins: &Logins, users: &Users, token: &[u8]) -> Option<Step> {
     let mut parts = std::str::from_utf8(token).ok()?.split('\0');
     let (authzid, user, password) = (parts.next()?, parts.next()?, parts.next()?);

@@ -58,7 +58,7 @@ impl Exchange {
         }
     }
 
-    /// Answers `n,,n=ada,r=…`. Channel binding and other authorization identities are not supported.
+    /// Answers `n,,n=ada,r=…`. Channel binding is not supported, nor is an authorization identity that differs from the user.
     fn challenge(&mut self, message: Message<'_>, context: LoginContext<'_>) -> Option<Step> {
         let mut parts = message.text().splitn(3, ',');
         let (binding, authzid) = (parts.next()?, parts.next()?);

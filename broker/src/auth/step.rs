@@ -17,7 +17,7 @@ pub struct LoginContext<'a> {
     pub image: &'a Image,
     /// The key from which the secrets of delegation tokens are derived, if they are enabled.
     pub token_key: Option<&'a Secret>,
-    /// A value that was never used before, for nonces and salts.
+    /// A value that has never been used before, for nonces and salts.
     pub unique: Uuid,
     /// The current time.
     pub now: Now,

@@ -13,7 +13,7 @@ const DASHBOARD: &str = include_str!("../../../packaging/grafana/sapwood.json");
 const ALERTS: &str = include_str!("../../../packaging/prometheus/sapwood.rules.yml");
 const SCRAPES: &str = include_str!("../../../packaging/prometheus/prometheus.yml");
 
-/// The target in the file, which `--target` replaces.
+/// The scrape target in `prometheus.yml`, which `--target` replaces.
 const TARGET: &str = "127.0.0.1:9644";
 
 /// The files that can be generated.

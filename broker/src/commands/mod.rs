@@ -3,13 +3,13 @@
 //! Commands that connect to a cluster are in the client (`client/cli/`), which never reads a broker's files.
 //!
 //! - [`log`]: `sapwood log dump|verify`, which read partitions, and change nothing.
-//! - [`kafka_scripts`]: Kafka's scripts of all crates, selected by the name that this process was called with.
-//! - [`install_shims`]: `sapwood install-shims`, which creates links with these names.
+//! - [`kafka_scripts`]: the replacements for Kafka's scripts, from all crates. The name that the binary was invoked with selects one.
+//! - [`install_shims`]: `sapwood install-shims`, which creates links with the names of those scripts.
 //! - [`CheckConfig`] and [`ConfigCommand`]: `sapwood server check-config` and `sapwood server config explain|list`.
 //! - [`Probe`]: `sapwood server probe`, the health check of a container.
 //! - [`Secure`]: `sapwood server secure`, which creates certificates and the configuration of a broker on a public network.
 //! - [`Generate`]: `sapwood generate`, which writes a dashboard, alert rules and a configuration for Prometheus.
-//! - [`Completion`] and [`Manual`]: `sapwood completion` and `sapwood man`, from the definition of the command line.
+//! - [`Completion`] and [`Manual`]: `sapwood completion` and `sapwood man`, generated from the definition of the command line.
 
 mod check_config;
 mod completion;

@@ -72,7 +72,7 @@ impl Process {
         })
     }
 
-    /// Returns whether it is `sapwood server start`, `sapwood dev`, or the script that starts a broker.
+    /// Returns whether the process is `sapwood server start`, `sapwood dev`, or the script that starts a broker.
     fn is_broker(&self) -> bool {
         self.is_script()
             || matches!(self.command().as_slice(), ["dev", ..] | ["server", "start", ..])
@@ -125,7 +125,7 @@ impl Process {
     }
 }
 
-/// Parses the arguments of a command, like the binary itself.
+/// Parses the arguments of a command in the same way as the binary does at startup.
 fn parsed<A: Args>(line: &[&str]) -> Option<A> {
     let command = TerminalArgs::augment_args(A::augment_args(clap::Command::new("broker")));
     A::from_arg_matches(&command.try_get_matches_from(line).ok()?).ok()
@@ -158,7 +158,7 @@ mod tests {
 
     #[test]
     fn a_brokers_settings_are_read_from_the_same_sources() {
-        // Regression: `--node-id=2` was ignored if the file had id 1, so a command to stop broker 1 stopped this one.
+        // Regression: `--node-id=2` was ignored if the file had id 1, so a command to stop broker 1 stopped broker 2.
         let working_dir = tempfile::tempdir().expect("a directory");
         fs::write(working_dir.path().join("one"), "node.id=1\n").expect("a file is written");
         let node = |line: &str, environment: &[(&str, &str)]| {

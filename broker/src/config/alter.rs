@@ -124,7 +124,7 @@ pub fn check_together(overrides: &impl Overrides) -> Result<(), AlterError> {
     Ok(())
 }
 
-/// Checks the overrides of a consumer protocol group for contradictions. Other keys take their value from `all`.
+/// Checks the overrides of a consumer protocol group for contradictions. Keys without an override take their value from `all`.
 pub fn check_group_together(overrides: &impl Overrides, all: &Groups) -> Result<(), AlterError> {
     let time = |key: &str, of_all: Duration| {
         let own = overrides.value(key).and_then(|text| text.trim().parse().ok());
@@ -188,7 +188,7 @@ fn combined(list: &str, operation: ConfigOperation, value: &str) -> String {
     all.filter(|member| left_out.insert(member)).collect::<Vec<_>>().join(",")
 }
 
-/// Returns the valid values of a dynamic layer. The others are left out and reported.
+/// Returns the valid values of a dynamic layer. Invalid values are left out and reported.
 pub(super) fn valid_overrides(
     layer: &impl Overrides,
     problems: &mut Vec<Problem>,

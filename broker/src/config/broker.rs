@@ -18,11 +18,11 @@ use super::rows::{
 /// The class name of Kafka's own authorizer, which Sapwood's authorizer replaces.
 const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
-/// All keys that the broker supports, typed and validated, by chapter. It is resolved again when a dynamic layer changes.
+/// All keys that the broker supports, typed and validated, grouped as in `docs/configuration.md`. Rebuilt when a dynamic value changes.
 ///
 /// Durations and sizes have types of their own. Values that topics inherit remain plain numbers, because logs compute
 /// with timestamps; the field's name gives the unit. Where several keys form one setting
-/// (`log.retention.{ms,minutes,hours}`, the listeners), use the method or [`Cluster`] instead of the fields.
+/// (`log.retention.{ms,minutes,hours}`, the listeners), use the method that combines them or [`Cluster`] instead of the fields.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BrokerConfig {
     /// Settings that are derived from several keys.
@@ -131,7 +131,7 @@ impl BrokerConfig {
             return;
         }
         for listener in &cluster.listeners {
-            // With `controller.quorum.voters`, the addresses of the controllers come from there.
+            // With `controller.quorum.voters`, the addresses of the controllers come from that key.
             let is_for_nodes = listener.name == cluster.inter_broker
                 || (listener.for_controllers && cluster.voters.is_empty());
             let advertised = listener.advertised.as_ref().filter(|_| is_for_nodes);

@@ -33,7 +33,7 @@ pub enum Owner {
 pub struct Page {
     /// The kind of resource that the key belongs to.
     pub owner: Owner,
-    /// The chapter of the document that describes the key.
+    /// The chapter of `docs/configuration.md` that describes the key.
     pub chapter: &'static str,
     /// The row of the key.
     pub row: &'static Row,
@@ -122,7 +122,7 @@ impl Page {
         same.iter().map(|synonym| synonym.key).filter(|key| *key != self.row.key).collect()
     }
 
-    /// Returns how the value can be changed, in words that follow "changed".
+    /// Returns how the value can be changed, as a phrase that completes "It can be changed ...".
     pub fn changed(&self) -> &'static str {
         match (self.owner, self.row.update) {
             (Owner::Topic, _) => "at run time, for one topic",

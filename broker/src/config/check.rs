@@ -11,11 +11,11 @@ use super::value::{Kind, Value, members};
 pub enum Check {
     /// Any value of the key's type.
     Any,
-    /// A number that is at least this one.
+    /// A number with this minimum.
     AtLeast(i64),
     /// A number in this range, including both ends.
     Between(i64, i64),
-    /// A number in this range, or the third number.
+    /// A number in the range given by the first two fields, or equal to the third field.
     BetweenOr(i64, i64, i64),
     /// A fraction in this range, including both ends.
     Fraction(f64, f64),
@@ -66,7 +66,7 @@ impl Check {
         }
     }
 
-    /// Describes the valid values, in words that follow "it must be". Empty if all values are valid.
+    /// Describes the valid values, as a phrase that completes "it must be ...". Empty if all values are valid.
     pub fn describe(self) -> String {
         match self {
             Self::Any => String::new(),

@@ -181,7 +181,7 @@ fn check_ports(reader: &mut Reader<'_>, network: &Network) {
     }
 }
 
-/// Returns the advertised address of a listener: the one in `advertised.listeners`, if that is set, or else its own.
+/// Returns the advertised address of a listener: the one in `advertised.listeners`, if that is set, or else the one that it binds to.
 /// Listeners for controllers may be missing from `advertised.listeners`.
 fn advertised(network: &Network, name: &ListenerName, for_controllers: bool) -> Option<HostPort> {
     let listens = || network.listeners.of(name);
@@ -298,7 +298,7 @@ fn check_controller_listeners(
     }
 }
 
-/// Checks that this node can be one of the named controllers, or find them.
+/// Checks that the list of voters matches this node's roles, and that the configuration says how to reach the controllers.
 fn check_quorum(reader: &mut Reader<'_>, node: &Node, controller: &Controller, id: NodeId) {
     let roles = node.process_roles;
     let voters = &controller.controller_quorum_voters.0;

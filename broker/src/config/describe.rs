@@ -82,7 +82,7 @@ pub fn broker(layers: &Layers) -> Vec<Described> {
     SECTIONS.iter().flat_map(|section| section.rows).map(|row| broker_key(layers, row)).collect()
 }
 
-/// Returns the cluster-wide defaults. Unlike the other responses, this one only includes keys that are set, as in Kafka.
+/// Returns the cluster-wide defaults. Unlike for other resources, only keys that are set are included, as in Kafka.
 pub fn every_broker(default: &impl Overrides) -> Vec<Described> {
     let set = |row: &'static Row| {
         let value = default.value(row.key)?;
@@ -141,7 +141,7 @@ fn inherited(
 }
 
 fn broker_key(layers: &Layers, row: &'static Row) -> Described {
-    // As in Kafka: leave out synonyms that take precedence over the key itself, and all of them if the key itself has no value.
+    // As in Kafka: leave out synonyms that take precedence over the key itself, and all synonyms if the key itself has no value.
     let mut synonyms = all_values(layers, row.key);
     let own = synonyms.iter().position(|synonym| synonym.name == row.key);
     synonyms.drain(..own.unwrap_or(synonyms.len()));

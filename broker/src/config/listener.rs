@@ -4,7 +4,7 @@ use super::listeners::{HostPort, ListenerName, SecurityProtocol};
 use super::logins::Logins;
 use super::rows::Tls;
 
-/// A listener, with its settings from all four keys.
+/// A listener, with its settings combined from `listeners`, `advertised.listeners` and the other listener keys.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Listener {
     /// The name.
@@ -13,7 +13,7 @@ pub struct Listener {
     pub protocol: SecurityProtocol,
     /// The address to listen on. An empty host means all interfaces, and port 0 a free port.
     pub bind: HostPort,
-    /// The address that clients or other controllers get; `None` if the listener is not advertised. An empty host stands for
+    /// The address given to clients or other controllers; `None` if the listener is not advertised. An empty host stands for
     /// this machine's name, and port 0 for the port that was bound.
     pub advertised: Option<HostPort>,
     /// True if the listener is only for controllers and brokers.

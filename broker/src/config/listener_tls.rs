@@ -8,7 +8,7 @@ use super::problem::Problem;
 use super::reader::Reader;
 use super::rows::{ClientAuth, Controller, Network, Tls};
 
-/// Rejects settings for listeners that do not exist, and required client certificates if no listener uses TLS.
+/// Rejects settings for listeners that do not exist, and `ssl.client.auth=required` if no listener uses TLS.
 pub(super) fn check(
     reader: &mut Reader<'_>,
     for_controllers: &[ListenerName],
@@ -68,7 +68,7 @@ pub(super) fn tls(
     has_protocol.then(|| reader.for_listener(name, Tls::read))
 }
 
-/// Returns the TLS settings for connections to controllers. A node needs no controller listener of its own for them.
+/// Returns the TLS settings for connections to controllers. They also apply to a node that has no controller listener.
 pub(super) fn to_controllers(
     reader: &mut Reader<'_>,
     network: &Network,

@@ -48,7 +48,7 @@ choice! {
 /// A host and a port.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HostPort {
-    /// A name or an address, without the brackets of IPv6. Empty means all interfaces, or an unknown host.
+    /// A name or an address, without brackets around an IPv6 address. Empty means all interfaces, or an unknown host.
     pub host: String,
     /// The port; 0 means any free port.
     pub port: u16,

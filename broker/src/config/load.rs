@@ -61,7 +61,7 @@ fn read_file(path: &Path) -> Result<(PathBuf, Vec<u8>), ConfigError> {
     Ok((path.to_path_buf(), bytes))
 }
 
-/// Returns the directory for logs if no key sets one: in the user's data directory, or the service's if there is none.
+/// Returns the directory for logs if no key sets one: in the user's data directory, or `/var/lib/sapwood` if the user has none.
 pub fn data_directory(environment: &[(String, String)]) -> PathBuf {
     let variable = |name: &str| {
         let found = environment.iter().find(|(key, value)| key == name && !value.is_empty());
@@ -90,7 +90,7 @@ pub struct Entry {
 /// The result of checking a configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
-    /// All broker keys, in the order of the document.
+    /// All broker keys, in the order of `docs/configuration.md`.
     pub entries: Vec<Entry>,
     /// The problems that were found.
     pub problems: Vec<Problem>,

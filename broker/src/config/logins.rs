@@ -149,7 +149,7 @@ fn read(reader: &mut Reader<'_>, name: &ListenerName) -> Result<Logins, Problem>
         logins.oauth = Some(oauth);
     }
     let own = Mechanism::from_name(&sasl.sasl_mechanism_inter_broker_protocol);
-    // Kafka's default, GSSAPI, is not supported between brokers. Then the first mechanism with credentials for this broker is used.
+    // Kafka's default, GSSAPI, is not supported between brokers, so fall back to the first mechanism that has credentials.
     let others = logins.mechanisms.clone().into_iter().filter(|other| Some(*other) != own);
     for mechanism in own.into_iter().chain(others) {
         let key = format!("{}.sasl.jaas.config", mechanism.name().to_ascii_lowercase());

@@ -13,7 +13,7 @@ use super::value::{Kind, Value, members};
 pub struct Voter {
     /// The node id.
     pub id: NodeId,
-    /// The address at which it accepts connections from controllers and brokers.
+    /// The address at which the voter accepts connections from controllers and brokers.
     pub address: HostPort,
 }
 

@@ -56,7 +56,7 @@ pub enum Update {
     ReadOnly,
     /// A single broker.
     PerBroker,
-    /// A single broker, or all brokers by default.
+    /// A single broker, or all brokers as a cluster-wide default.
     ClusterWide,
 }
 
@@ -67,7 +67,7 @@ pub(super) const PER_BROKER: Update = Update::PerBroker;
 /// The key may be altered for a single broker and for all.
 pub(super) const CLUSTER_WIDE: Update = Update::ClusterWide;
 
-/// A chapter of the configuration: one struct, and one chapter of the document.
+/// A chapter of the configuration: one struct, and one chapter of `docs/configuration.md`.
 #[derive(Clone, Copy, Debug)]
 pub struct Section {
     /// The title.

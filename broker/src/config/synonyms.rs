@@ -1,6 +1,6 @@
 //! Keys for the same setting in several units.
 //!
-//! `log.retention.ms`, `.minutes` and `.hours` are one setting. As in Kafka, the finest unit that is set takes precedence,
+//! `log.retention.ms`, `.minutes` and `.hours` are one setting. As in Kafka, the key with the smallest unit that is set takes precedence,
 //! no matter which static source it comes from.
 
 /// A key that can replace another: its value times `factor` is a value of the other key.

@@ -315,7 +315,7 @@ choice! {
     }
 }
 
-/// The cleanup policy of a topic (`cleanup.policy`). If neither is set, all records are kept.
+/// The cleanup policy of a topic (`cleanup.policy`). If neither field is true, all records are kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct CleanupPolicy {
     /// Keep the latest record of each key.

@@ -77,7 +77,7 @@ impl Derived {
             let count = counts.last().map_or(0, |(_, count)| *count);
             let sum = (milliseconds(times.sum_seconds()), count);
             page.summary(&REQUEST_TIMES, &[&api], &quantiles, sum);
-            // Kafka reports fetches of consumers and followers separately. Here, this is the total of both.
+            // Kafka reports fetches of consumers and followers separately. Sapwood reports their total as `FetchConsumer`.
             if api == "Fetch" {
                 page.summary(&REQUEST_TIMES, &["FetchConsumer"], &quantiles, sum);
             }

@@ -1,7 +1,7 @@
 //! Pushes metrics to Graphite at an interval, in Carbon's plaintext protocol.
 //!
 //! It sends the samples of `/metrics` under their native names: `sapwood_group_lag{group="a",topic="b"} 7` becomes
-//! `PREFIX.sapwood_group_lag.group.a.topic.b 7 TIME`. An unreachable Carbon does not affect the broker: each round is built
+//! `PREFIX.sapwood_group_lag.group.a.topic.b 7 TIME`. An unreachable Carbon does not affect the broker: each round of samples is built
 //! when it is due, and dropped if it cannot be written in time. The next round reconnects.
 
 use std::io;

@@ -34,7 +34,7 @@ pub(super) struct Group {
 }
 
 impl Group {
-    /// Returns the number of records that the group has yet to read, where that is known.
+    /// Returns the number of records that the group has yet to read, summed over the partitions whose lag is known.
     pub(super) fn lag(&self) -> i64 {
         self.positions.iter().filter_map(|position| position.lag).sum()
     }
@@ -76,7 +76,7 @@ pub(super) struct Position {
     pub(super) lag: Option<i64>,
 }
 
-/// Returns all groups of this broker, by name. Groups whose coordinator is loading or does not respond in time are left out.
+/// Returns all groups of this broker, sorted by name. Groups whose coordinator is loading or does not respond in time are left out.
 pub(super) async fn survey(broker: &Arc<Broker>) -> Vec<Group> {
     let listed = broker.coordinators.groups.ask_all(&ListGroups::default()).into_iter();
     let listed = in_turn(listed.map(|reply| timeout(COORDINATOR_TIMEOUT, reply))).await;

@@ -21,7 +21,7 @@ use crate::node::Broker;
 use crate::node::audit::{ANONYMOUS, Client, Interface};
 use crate::node::rights::Rights;
 
-/// Prevents DNS rebinding. A loopback port is only for this machine, but a malicious web page could point its own host name to it,
+/// Prevents DNS rebinding. A loopback port is meant for local clients, but a malicious site could resolve its host name to that address,
 /// and the browser would allow access. Browsers always send that name in the `Host` header; simple probes may omit the header.
 pub(super) async fn require_local_host(
     State(console): State<Console>,

@@ -1,10 +1,10 @@
 //! Health checks for Kubernetes and load balancers. The status is 200 or 503, with a short reason.
 //!
 //! - `/startupz`: the log directories are open, and the broker has begun to serve clients.
-//! - `/readyz`: the broker serves clients, can write records somewhere, and all its replicas have caught up once since the
+//! - `/readyz`: the broker serves clients, has a working log directory, and all its replicas have caught up once since the
 //!   start. Wait for this between the steps of a rolling restart.
 //! - `/healthz`: the process is alive. It does not report problems that a restart cannot fix, such as a failed disk or a long
-//!   recovery. A broker whose metadata has failed exits on its own.
+//!   recovery. A broker whose metadata log has failed exits on its own.
 //!
 //! With `?verbose`, the response is JSON with the result of each check.
 
@@ -25,7 +25,7 @@ use crate::node::Broker;
 struct Check {
     name: &'static str,
     ok: bool,
-    /// True if an operator should know about it even though the broker is healthy.
+    /// True if an operator should see the result even though the broker is healthy.
     #[serde(skip)]
     is_notable: bool,
     detail: String,
@@ -130,7 +130,7 @@ fn log_dirs(broker: &Broker) -> Check {
     Check { is_notable: !failed.is_empty(), ..Check::new("log-dirs", ok, detail) }
 }
 
-/// Always passes: a wrong clock only stops retention, and clients are served.
+/// Always passes: a wrong clock only pauses time-based expiry; clients are still served.
 fn clock(broker: &Broker) -> Check {
     let wrong = broker.peers.clock_check.wrong_by(broker.platform.clock.now());
     let detail = match wrong {
@@ -161,7 +161,7 @@ fn transactions(broker: &Broker) -> Check {
     Check { is_notable: true, ..Check::new("transactions", true, detail) }
 }
 
-/// Always passes, but reports records that were missing at start. Waiting does not bring them back, and the others are served.
+/// Always passes, but reports records that were missing at startup. Waiting cannot restore them, and the remaining records are served.
 fn records(broker: &Broker) -> Check {
     let lost = broker.partitions.lost_records();
     let Some((partition, Lost { from, up_to })) = lost.first() else {

@@ -109,7 +109,7 @@ impl Track {
     }
 }
 
-/// The tracks of the broker and of its topics.
+/// The traffic history of the broker and of its topics: one `Track` for each.
 #[derive(Debug, Default)]
 pub(super) struct History {
     all: Track,

@@ -23,7 +23,7 @@ pub(super) async fn page(State(console): State<Console>) -> Response {
     }
 }
 
-/// Returns the page. While the broker recovers, it only has metrics of the process.
+/// Returns the page. While the broker recovers, the page contains only the process metrics.
 pub(super) async fn text(console: &Console, compat: &[Compat]) -> Result<String, JoinError> {
     let Some(broker) = console.broker() else {
         let mut page = Page::new(compat);

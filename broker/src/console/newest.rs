@@ -18,9 +18,9 @@ use crate::partition::{Fetch, Isolation, PartitionRequest, Reader};
 const READ_BYTES: usize = 1 << 20;
 /// The maximum uncompressed size of a batch. Larger batches are left out.
 const UNPACKED_BYTES: usize = 16 << 20;
-/// The maximum number of characters shown of a key or value.
+/// The maximum number of characters of a key or value that are shown.
 const SHOWN_CHARS: usize = 2000;
-/// The maximum number of bytes shown of binary data.
+/// The maximum number of bytes of binary data that are shown.
 const SHOWN_BYTES: usize = 64;
 
 /// A record, formatted for display.

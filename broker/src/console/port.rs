@@ -22,7 +22,7 @@ use crate::config::{HostPort, HttpListener};
 use crate::net::tls::ServerTls;
 use crate::platform::watch;
 
-/// The maximum number of connections. Beyond it, a new one replaces an old one, so that health checks never wait in the backlog.
+/// The maximum number of connections. At the limit, a new connection replaces an old one, so that health checks never wait in the backlog.
 const CONNECTIONS_MAX: usize = 128;
 
 /// The time within which a client must send the head of its request.
@@ -114,7 +114,7 @@ async fn accept(socket: TcpListener, tls: Option<Arc<ServerTls>>, console: Conso
                     }
                 };
                 open.push((from.ip(), task));
-                // Aborted tasks close their sockets when they run.
+                // Yield, because an aborted task closes its socket only when the runtime next schedules it.
                 tokio::task::yield_now().await;
             }
             Err(error) => {

@@ -69,7 +69,7 @@ impl Console {
         }
     }
 
-    /// Announces that the broker serves clients. Returns a task that samples its counters until it is aborted.
+    /// Records that the broker has begun to serve clients. Returns a task that samples its counters until it is aborted.
     pub(crate) fn opened(&self, broker: &Arc<Broker>) -> JoinHandle<()> {
         let first = self.since.set(broker.platform.clock.instant()).is_ok()
             && self.broker.set(Arc::clone(broker)).is_ok();

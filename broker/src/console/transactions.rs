@@ -27,7 +27,7 @@ const DESCRIBED_MAX: usize = 500;
 /// The transactional ids that this broker coordinates.
 #[derive(Debug, Default)]
 pub(super) struct Coordinated {
-    /// The number of ids in each state, by Kafka's names.
+    /// The number of ids in each state, keyed by Kafka's name for the state.
     pub(super) states: BTreeMap<&'static str, usize>,
     /// The ids with an open transaction, up to [`DESCRIBED_MAX`].
     pub(super) open: Vec<(TransactionalId, Transaction)>,

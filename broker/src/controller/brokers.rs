@@ -53,7 +53,7 @@ pub struct UnregisterBroker {
     pub id: NodeId,
 }
 
-/// A report that a broker's process has ended, since its ports are closed.
+/// A report that a broker's process has ended, sent by a node that found the broker's ports closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BrokerGone {
     /// The broker.
@@ -124,7 +124,7 @@ impl Controller {
             Some(before) if is_emptied(&before, &log_dirs) => {
                 settle(ClusterEvent::Emptied(id), draft)
             }
-            // A broker that was unregistered may have lost its page cache too.
+            // A broker that was unregistered may also have lost its page cache, so treat it as restarted.
             _ => settle(ClusterEvent::Restarted(id), draft),
         }
         Ok(epoch)
@@ -149,7 +149,7 @@ impl Controller {
         let Some(before) = draft.image().brokers().get(request.id) else {
             return Ok(());
         };
-        // Only one process at a time can lock the log dirs, so the previous one has ended.
+        // Only one process at a time can lock the log dirs, so a shared log dir proves that the previous process has ended.
         let is_another = before.incarnation != request.incarnation
             && !before.log_dirs.iter().any(|dir| request.log_dirs.contains(dir));
         if is_another && !before.fenced && self.sessions.is_alive(now.instant, request.id) {

@@ -1,7 +1,7 @@
 //! Encodes the types that the controller's requests and replies share, for transport between nodes.
 //!
 //! Each request declares the order of its own fields beside its struct, with the codec of the metadata records. The enclosing
-//! message has the version.
+//! message carries the version number.
 
 use protocol::{ConfigOperation, ErrorCode};
 

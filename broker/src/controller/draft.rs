@@ -30,7 +30,7 @@ impl Draft {
         self.live.insert(id);
     }
 
-    /// Returns whether the broker is alive at this moment. A dead broker keeps its session for some seconds.
+    /// Returns whether the broker is known to be alive right now. A session does not prove that: it outlasts a dead broker by seconds.
     pub(super) fn is_live(&self, id: NodeId) -> bool {
         self.live.contains(&id)
     }

@@ -15,7 +15,7 @@ use crate::metadata::{Partition, Topic};
 /// A request to elect leaders.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ElectLeaders {
-    /// Only set by brokers of the first release. Later ones send [`UncleanElections`], which compares log end offsets.
+    /// True for an unclean election. Only the first release sets it; later ones send [`UncleanElections`], ranked by log end offset.
     pub unclean: bool,
     /// The partitions; `None` for all.
     pub partitions: Option<Vec<(String, PartitionIndex)>>,

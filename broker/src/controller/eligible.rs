@@ -1,6 +1,6 @@
 //! Eligible replicas: those that may lead if no in-sync replica is alive (KIP-966).
 //!
-//! While the ISR is smaller than `min.insync.replicas`, nothing is acknowledged to `acks=all` and the high watermark does not
+//! While the ISR is smaller than `min.insync.replicas`, no `acks=all` write is acknowledged and the high watermark does not
 //! advance. A replica that leaves the ISR at that point keeps every committed record. The leader learns the eligible replicas
 //! from the same record that removes them from the ISR, so brokers cannot disagree about them, even if configured differently.
 

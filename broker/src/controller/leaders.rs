@@ -1,17 +1,17 @@
 //! Leaders: which replica leads a partition when the status of brokers changes.
 //!
-//! The controller chooses leaders, but it does not take a broker out of the ISR for being silent or restarting. Only a live leader can
-//! acknowledge records without a replica, so only a live leader proposes to go on without it ([`super::partitions`]). If all replicas fail
+//! The controller chooses leaders, but it does not take a broker out of the ISR just for being silent. Only a live leader can
+//! acknowledge records without a replica, so only a live leader proposes its removal ([`super::partitions`]). If all replicas fail
 //! at once, the ISR still names every one of them, and the first to return may lead.
 //!
 //! After any change to the brokers, a partition
 //!
-//! 1. drops a replica from its ISR if that replica has lost records ([`ClusterEvent`]), or if it cannot be served while another one can;
-//! 2. keeps its leader if that is alive and in sync. Otherwise the first live replica of the ISR leads, and failing that the first live
+//! 1. drops a replica from its ISR if that replica has lost records ([`ClusterEvent`]), or has failed while another ISR member is alive;
+//! 2. keeps its leader if it is alive and in sync. Otherwise the first live replica of the ISR leads, and failing that the first live
 //!    [eligible](super::eligible) one. Brokers whose disks are not writable
 //!    ([`Broker::takes_records`](crate::metadata::Broker::takes_records)) come last;
 //! 3. bumps its leader epoch if the leader has changed, or is the same broker in a new process. A killed process may have
-//!    lost records that were read but not yet on disk; the new epoch tells consumers and followers (KIP-101, KIP-320).
+//!    lost records that were read but not yet on disk; the new epoch lets consumers and followers detect the loss (KIP-101, KIP-320).
 
 use std::sync::Arc;
 
@@ -144,7 +144,7 @@ pub(super) fn settled(
     changed.then(|| Settled { isr: isr.into(), leader, eligible, new_leadership })
 }
 
-/// Returns the ISR without the affected replica, if that has lost records or another one can replace it.
+/// Returns the ISR without the affected replica, if that replica has lost records, or has failed while another ISR member is alive.
 fn remaining_isr(
     topic: &TopicName,
     partition: &Partition,

@@ -2,7 +2,7 @@
 //!
 //! Every change to topics, partitions, configuration, brokers and producer ids is a [`Request`] to the active
 //! controller. The controller returns [`Record`]s, which the Raft log persists and every broker applies to its
-//! [`Image`], and a [`Reply`] that is released once they are committed. Its hard state is an image, to which it applies
+//! [`Image`], and a [`Reply`] that is released once they are committed. The controller's persistent state is an image, to which it applies
 //! records before they are committed.
 //!
 //! # How a decision is made
@@ -13,7 +13,7 @@
 //!
 //! # Soft state
 //!
-//! The time of each broker's last heartbeat ([`sessions`]). A new active controller starts without it and gives every
+//! The time of each broker's last heartbeat ([`sessions`]) is kept only in memory. A new active controller therefore gives every
 //! broker a full session. *Fencing*, on the other hand, is stored in a record. The reassignments that wait for a
 //! heartbeat are soft state too: a new controller rechecks all of them.
 //!
@@ -90,8 +90,8 @@ use sessions::Sessions;
 /// The controller's configuration.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// The broker in the controller's own process, if any. It is never fenced for missing heartbeats: it cannot fail
-    /// unless the controller does too.
+    /// The broker in the controller's own process, if any. Its session starts only with its first heartbeat, because a standalone
+    /// broker sends no heartbeats.
     pub local: Option<NodeId>,
     /// `num.partitions`: the default number of partitions of a new topic. At least 1.
     pub partitions_default: i32,
@@ -153,7 +153,7 @@ pub struct Controller {
 /// An input to the controller.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Input {
-    /// A request; its reply has the same ticket.
+    /// A request, with a ticket: an id that its reply also carries.
     Request(Ticket, Request),
     /// A timer: sessions of brokers may have expired. Also the first input of a new controller, which starts every
     /// broker's session.

@@ -22,7 +22,7 @@ pub struct CreatePartitions {
     pub validate_only: bool,
 }
 
-/// A topic that gets more partitions.
+/// A topic to add partitions to.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MorePartitions {
     /// The topic.
@@ -44,7 +44,7 @@ pub struct AlterPartition {
     pub partitions: Vec<IsrChange>,
 }
 
-/// The proposal for one partition. It is only valid for the state that the leader knew.
+/// The proposal for one partition. It is only valid if its leader epoch and partition epoch are still current.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IsrChange {
     /// The topic.
@@ -53,7 +53,7 @@ pub struct IsrChange {
     pub partition: PartitionIndex,
     /// The leader epoch.
     pub leader_epoch: LeaderEpoch,
-    /// The partition epoch that the leader knew.
+    /// The partition epoch on which the proposal is based.
     pub partition_epoch: i32,
     /// The proposed ISR, including the leader.
     pub isr: Vec<NodeId>,
@@ -227,7 +227,7 @@ fn check_proposal(
         );
         Err(Refusal::new(code, message))
     };
-    // A broker that knows newer epochs is talking to a controller that has been replaced.
+    // If the broker has newer epochs, this controller has been replaced.
     let ahead = change.leader_epoch > partition.leader_epoch
         || change.partition_epoch > partition.partition_epoch;
     if ahead {
@@ -262,7 +262,7 @@ fn check_proposed(
         );
         return Err(Refusal::new(ErrorCode::InvalidRequest, message));
     }
-    // A replica that stays in the ISR is complete, regardless of its broker's status.
+    // A replica that stays in the ISR has every acknowledged record, regardless of its broker's status.
     for id in change.isr.iter().filter(|id| !partition.isr.contains(id)) {
         let heard = change.joining.iter().find(|(joining, _)| joining == id);
         let epoch = heard.map_or(-1, |(_, epoch)| *epoch);

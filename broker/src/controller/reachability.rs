@@ -3,7 +3,7 @@
 //! A broker with a wrong advertised address still sends heartbeats, but no follower can fetch from it. If a majority of the other
 //! brokers report it, it is treated like a broker that cannot write: it leads a partition only if no other replica can.
 //!
-//! A broker that cannot reach most of the others is probably at fault itself, or the fault is one that all share, such as an expired
+//! A broker that cannot reach most of the others is probably at fault itself, or all brokers have the same problem, such as an expired
 //! certificate. Its report is ignored, because removing all brokers from the ISRs would stop the writes that still succeed.
 
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ use super::Controller;
 use crate::machine::{Instant, Now};
 use crate::metadata::codec::structs;
 
-/// The time by which a report outlasts a session, because the probes between two reports may have to time out.
+/// A report is valid for the session timeout plus this time, because the next report may be delayed by probes that time out.
 const GRACE: Duration = Duration::from_secs(5);
 
 /// A broker's list of the brokers that it cannot connect to. It replaces the previous list, and expires unless it is repeated.

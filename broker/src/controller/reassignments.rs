@@ -1,6 +1,6 @@
 //! Reassignments: move partitions to other replicas while they stay available (KIP-455).
 //!
-//! New replicas copy the log first, while all old ones stay. Once all of them are in sync and alive, the old ones are removed
+//! New replicas copy the log first, while all old ones stay. Once all new replicas are in sync and alive, the old ones are removed
 //! in one change, and another replica leads if the leader was among them. At least `min.insync.replicas` of the remaining
 //! replicas must be in sync then, or acknowledged records would be on fewer disks than their producers were promised.
 //!

@@ -30,7 +30,7 @@ macro_rules! numbered {
 numbered! {
     /// A node starts a cluster or rejoins it. The reply is the cluster id.
     0: Bootstrap => Result<Arc<str>, Refusal>;
-    /// The same, with the users of a new cluster.
+    /// Like `Bootstrap`, with the initial users of a new cluster.
     21: BootstrapWithUsers => Result<Arc<str>, Refusal>;
     /// CreateTopics (KIP-4).
     1: CreateTopics => Vec<Result<CreatedTopic, Refusal>>;
@@ -175,7 +175,7 @@ impl Controller {
     }
 }
 
-/// Updates the partitions affected by a change of `min.insync.replicas`, which the request may have made.
+/// Updates the partitions affected if the request has changed `min.insync.replicas`.
 fn reviewed<T>(reply: T, draft: &mut Draft) -> T {
     eligible::review(draft);
     completion::finish_all(draft);

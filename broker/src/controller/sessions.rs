@@ -33,7 +33,7 @@ impl Sessions {
 
     /// Starts the sessions under a new controller. Does nothing after the first call. Returns whether this was the first call.
     /// Every broker that is not fenced gets a full session, because its last heartbeats went to the previous controller. If
-    /// that controller's node is silent, its session starts at its last message, but at least half a session always remains.
+    /// the previous controller's node is a broker, its session counts from its last message, but at least half a session remains.
     pub fn begin(&mut self, now: Instant, brokers: &Brokers) -> bool {
         let begins = !std::mem::replace(&mut self.begun, true);
         if begins {

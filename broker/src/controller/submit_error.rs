@@ -6,7 +6,7 @@ use protocol::ids::NodeId;
 /// The reason why a request to the controller has no reply. Unless stated otherwise, the request may have taken effect.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SubmitError {
-    /// This node is not the active controller. Contains the one that is, if known. The request had no effect.
+    /// This node is not the active controller. Contains the active controller's id, if known. The request had no effect.
     #[error("this node is not the active controller{}", .0.map(|id| format!("; node {id} is")).unwrap_or_default())]
     NotController(Option<NodeId>),
     /// The active controller has changed, or the connection to it was lost, while the request was in flight.

@@ -30,7 +30,7 @@ pub struct NewTopic {
     pub name: String,
     /// A random id, unused if the request fails. The caller generates it because the controller is deterministic.
     pub id: TopicId,
-    /// The number of partitions; −1 for the default, or for the number of assignments.
+    /// The number of partitions; −1 for the default, or if the replicas are assigned manually.
     pub partitions: i32,
     /// The replication factor; −1 for the default, or if the replicas are assigned manually.
     pub replication_factor: i16,
@@ -275,10 +275,10 @@ fn check_new_name(name: &str, draft: &Draft) -> Result<TopicName, Refusal> {
     }
 }
 
-/// Returns a topic whose name differs from this one only in dots and underscores.
+/// Returns a topic whose name differs from `name` only in dots and underscores.
 ///
-/// Builds the possible names part by part, each with a dot and with an underscore, and keeps the prefixes that some
-/// topic has. Without a collision there is only one prefix at a time, however many topics exist.
+/// Builds the possible names part by part, each with a dot and with an underscore, and keeps only the prefixes of existing
+/// topic names. Without a collision there is only one prefix at a time, however many topics exist.
 fn colliding<'a>(name: &TopicName, draft: &'a Draft) -> Option<&'a TopicName> {
     let topics = draft.image().topics();
     let begins = |prefix: &String| {

@@ -1,8 +1,8 @@
-//! A host: runs a machine on its partition.
+//! A host runs a coordinator's state machine, and writes its records to the coordinator's partition.
 //!
 //! Each call of [`Host::handle`] is one decision: the machine handles the input, its records are appended atomically
 //! and applied, and its outputs are either released at once or parked until the log is acknowledged. The output of a read
-//! is parked, too, up to the log end that it saw: it may depend on records that are not acknowledged yet.
+//! is parked, too, until the log is acknowledged up to its current end: it may depend on records that are not acknowledged yet.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use crate::machine::fields::Encoded;
 use crate::machine::{BatchKind, Effects, Instant, Now, Producer, Release};
 use crate::partition::{AppendError, Partition, Waiter};
 
-/// A machine that was built from its whole partition.
+/// A state machine that has been loaded from its partition, with the outputs that wait for the log.
 #[derive(Debug)]
 pub(super) struct Host<M: PartitionMachine> {
     machine: M,
@@ -97,7 +97,7 @@ impl<M: PartitionMachine> Host<M> {
     }
 
     /// Adds to `released` the outputs whose records have been acknowledged. Replies that have waited for too long
-    /// are refused: their records are not on disk, and the client retries.
+    /// are replaced with an error, because their records have not been acknowledged. The client then retries.
     pub(super) fn release(
         &mut self,
         now: Instant,

@@ -1,4 +1,4 @@
-//! Loading: rebuilds a machine from its partition.
+//! Loading: rebuilds a coordinator's state machine from its partition.
 
 use std::io::{self, ErrorKind};
 
@@ -57,7 +57,7 @@ impl<M: PartitionMachine> Loader<M> {
         }
     }
 
-    /// Returns how to read the next chunk, or `None` once everything has been read.
+    /// Returns the plan for reading the next chunk, or `None` once everything has been read.
     pub fn plan<D: Disk, W: Waiter>(
         &mut self,
         partition: &Partition<D, W>,
@@ -134,7 +134,7 @@ impl<M: PartitionMachine> Loader<M> {
         self.machine.topics().into_iter()
     }
 
-    /// Returns the machine, and the offset that must be acknowledged before the machine may return what it has read.
+    /// Returns the machine, and the offset that must be acknowledged before the machine may answer requests from the loaded records.
     pub(super) fn into_parts(self) -> (M, Offset) {
         assert!(self.from >= self.end, "the partition has been read to its end");
         (self.machine, self.end)

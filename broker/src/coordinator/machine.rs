@@ -1,4 +1,4 @@
-//! The interface of a machine whose log is a partition.
+//! The interface of a state machine whose log is a partition.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -15,7 +15,7 @@ use crate::machine::fields::Encoded;
 use crate::machine::{BatchKind, Machine, MarkerCursor, Producer, Ticket};
 use crate::txn;
 
-/// The interface that a host needs, in addition to [`Machine`].
+/// The interface that is needed to run a state machine on a partition, in addition to [`Machine`].
 pub trait PartitionMachine:
     Machine<Input: Clone + Send, Output: Debug + Send> + Debug + Send + Sized
 {
@@ -50,7 +50,7 @@ pub trait PartitionMachine:
         None
     }
 
-    /// Returns the record for the end of a transaction, if the machine has one.
+    /// Returns the record for the end of a transaction, or `None` if the machine ignores transaction markers.
     fn ended(_: Producer, _: EndTransactionMarker) -> Option<Self::Record> {
         None
     }
@@ -58,25 +58,25 @@ pub trait PartitionMachine:
     /// Returns the input for a tick. Old data expires only if the wall clock can be trusted.
     fn tick(is_clock_trusted: bool) -> Self::Input;
 
-    /// Returns the input for deleted topics, if the machine has one.
+    /// Returns the input that reports deleted topics, or `None` if the machine ignores topic deletions.
     fn topics_deleted(_: Vec<TopicName>) -> Option<Self::Input> {
         None
     }
 
-    /// Returns the topics in its state. Some of them may have been deleted while there was no coordinator.
+    /// Returns the topics that the machine's state refers to. Some of them may have been deleted while there was no coordinator.
     fn topics(&self) -> BTreeSet<&TopicName> {
         BTreeSet::new()
     }
 
-    /// Returns the transaction of an input, and when it was known to be open. The input is refused if it may have ended since.
+    /// Returns an input's transaction, and when it was verified as open. The input is refused if the transaction may have ended since.
     fn verified(_: &Self::Input) -> Option<(Producer, MarkerCursor)> {
         None
     }
 
-    /// Returns the ticket that waits for a reply to this input.
+    /// Returns the input's ticket: the id that matches a request with its reply. Returns `None` if the input is not a request.
     fn request_ticket(input: &Self::Input) -> Option<Ticket>;
 
-    /// Returns the ticket that this output answers. Returns `None` if it is not a reply.
+    /// Returns the ticket of the request that this output answers. Returns `None` if the output is not a reply.
     fn reply_ticket(output: &Self::Output) -> Option<Ticket>;
 
     /// Returns the error reply to an input that never reached a machine, if a client is waiting for one.
@@ -88,7 +88,7 @@ pub trait PartitionMachine:
     /// Drops the machine, and answers all waiting requests with `error`.
     fn abandon(self, error: ErrorCode) -> Vec<Self::Output>;
 
-    /// Returns the number of generations that its groups have started since it was created.
+    /// Returns the number of group generations that have started since the machine was created.
     fn generations(&self) -> u64 {
         0
     }

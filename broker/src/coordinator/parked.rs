@@ -15,7 +15,7 @@ pub(super) struct Parked<O> {
 #[derive(Debug)]
 struct Waiting<O> {
     end: Offset,
-    /// The time at which the client gets a timeout error.
+    /// The time at which the client gets an error instead of this output.
     deadline: Instant,
     output: O,
 }
@@ -25,7 +25,7 @@ impl<O> Parked<O> {
         Self { queue: VecDeque::new() }
     }
 
-    /// Parks `output` until everything before `end` is acknowledged, or until `deadline`. Neither ever decreases,
+    /// Parks `output` until everything before `end` is acknowledged, or until `deadline`. Neither value decreases between calls,
     /// because the log only grows, and all outputs have the same timeout.
     pub(super) fn park(&mut self, end: Offset, deadline: Instant, output: O) {
         let last = self.queue.back();

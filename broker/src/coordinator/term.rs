@@ -1,4 +1,4 @@
-//! A term: the coordinator of one partition during one leadership.
+//! A term: the coordinator of one partition during one leader epoch. It loads and runs the coordinator's state machine.
 //!
 //! ```text
 //!            ┌──────────────── after a pause ◄───────────────┐
@@ -41,11 +41,11 @@ const PAUSE: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub struct CoordinatorTerm<M: PartitionMachine> {
     partition: TopicPartition,
-    /// The epoch of the leadership. Another leadership has its own coordinator.
+    /// The leader epoch. Each leader epoch has its own `CoordinatorTerm`.
     epoch: LeaderEpoch,
     config: M::Config,
     stage: Stage<M>,
-    /// The number of generations that the groups of earlier machines have started.
+    /// The number of group generations that were started in this term by machines that have since been dropped.
     generations: u64,
 }
 
@@ -85,7 +85,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
     }
 
     /// Handles a request or a notification, and adds all outputs that can be released now to `released`. `partition` is `None` if
-    /// it is gone, or no longer served.
+    /// this broker no longer has or serves the partition.
     pub fn handle<D: Disk, W: Waiter>(
         &mut self,
         now: Now,
@@ -197,7 +197,7 @@ impl<M: PartitionMachine> CoordinatorTerm<M> {
         }
     }
 
-    /// Returns the number of generations that its groups have started.
+    /// Returns the number of group generations that have started during this term.
     pub fn generations(&self) -> u64 {
         match &self.stage {
             Stage::Active(active) => self.generations + active.host.machine().generations(),

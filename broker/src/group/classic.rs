@@ -1,6 +1,6 @@
 //! A classic group that has members or pending member ids.
 //!
-//! This is soft state. It starts from the stored metadata and runs ahead of it while the group rebalances. The two
+//! This is soft (in-memory) state. It starts from the stored metadata and runs ahead of it while the group rebalances. The two
 //! match again when the leader's assignment is recorded, and when the last member is gone. The transitions are in the
 //! files named after them: `join`, `rebalance`, `sync`, `leave`, `session`.
 
@@ -43,7 +43,7 @@ pub(super) struct ClassicGroup {
     pub(super) unsynced: BTreeSet<MemberId>,
     /// The topics that the members subscribed to, as of the last generation.
     pub(super) subscribed: Subscribed,
-    /// Set while an empty group waits for more members after its first.
+    /// Set while an empty group waits for more members after the first one has joined.
     pub(super) initial_delay: Option<InitialDelay>,
 }
 
@@ -94,7 +94,7 @@ impl ClassicGroup {
         self.since = wall;
     }
 
-    /// Returns whether the stored state describes the group completely, so that it need not be live.
+    /// Returns whether the stored state describes the group completely, so that this soft state can be dropped.
     pub(super) fn is_idle(&self) -> bool {
         self.state == GroupState::Empty && self.pending.is_empty()
     }
@@ -156,7 +156,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Removes a member. Its parked requests are answered UNKNOWN_MEMBER_ID, so a client that is still there starts over.
+    /// Removes a member. Its parked requests are answered with UNKNOWN_MEMBER_ID, so a client that is still running rejoins.
     pub(super) fn remove_member(&mut self, context: &mut Context<'_>, id: &MemberId) {
         context.cancel_session_timer(&self.id, id);
         self.pending.remove(id);
@@ -170,7 +170,7 @@ impl ClassicGroup {
         }
     }
 
-    /// Returns the tickets of all parked requests.
+    /// Returns the tickets (request ids) of all JoinGroup and SyncGroup requests that are waiting for a response.
     pub(super) fn parked(&self) -> impl Iterator<Item = Ticket> {
         self.members.iter().flat_map(|member| [member.join, member.sync]).flatten()
     }
@@ -221,7 +221,7 @@ pub(super) fn refuse_sync(context: &mut Context<'_>, ticket: Ticket, error: Erro
     context.reply_now(ticket, Reply::SyncGroup(SyncGroupReply::refused(error)));
 }
 
-/// The delay in which an empty group waits for more members after its first (KIP-134). Each round in which a member joins
+/// The delay in which an empty group waits for more members after the first join (KIP-134). Each round in which a member joins
 /// is followed by another round, until the longest rebalance timeout is used up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct InitialDelay {

@@ -12,7 +12,7 @@ use crate::machine::fields::TEXT_BYTES_MAX;
 use crate::machine::{Now, Out, Producer};
 
 impl Coordinator {
-    /// Stores the offsets, if the committer may commit for the group. All are stored or none, because they are one batch.
+    /// Stores the offsets, if the committer may commit for the group. The valid offsets are written atomically, in one batch.
     pub(super) fn commit(
         &mut self,
         now: Now,
@@ -61,7 +61,7 @@ impl Coordinator {
         }
     }
 
-    /// Restarts the committer's session, except while the assignment is awaited.
+    /// Restarts the committer's session, except while the group is waiting for the leader's assignment.
     fn extend_committer_session(&mut self, now: Now, request: &OffsetCommit, out: &mut Out<Self>) {
         self.with_group(now, &request.group, out, |group, context| {
             if matches!(group.state, GroupState::Stable | GroupState::PreparingRebalance) {
@@ -106,7 +106,7 @@ impl ClassicGroup {
     /// Checks whether the committer may commit for the group. A member that was removed, or that missed a rebalance,
     /// may not: its partitions may belong to another member now.
     ///
-    /// Within a transaction, the committer may omit its identity. Its producer's epoch fences it then, as before KIP-447.
+    /// Within a transaction, the committer may omit its identity. It is then fenced only by its producer epoch, as before KIP-447.
     fn validate_commit(&self, request: &OffsetCommit, is_staged: bool) -> Result<(), ErrorCode> {
         let is_anonymous = !request.generation.is_some();
         if is_anonymous && self.state == GroupState::Empty {

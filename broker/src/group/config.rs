@@ -22,7 +22,7 @@ pub struct GroupConfig {
     /// The time for which a new member's JoinGroup may be parked before the member is removed. Such a member cannot send heartbeats yet,
     /// and a client that timed out and rejoined would leave a stale member behind that stalls the rebalance.
     pub new_member_join_timeout: Duration,
-    /// The maximum number of pending member ids of one group (KIP-394). Beyond it, the oldest one is dropped; its
+    /// The maximum number of pending member ids of one group (KIP-394). Beyond it, the id that expires first is dropped; its
     /// client, if it is still running, requests another.
     pub pending_members_max: usize,
     /// `offset.metadata.max.bytes`: the maximum length of the text attached to an offset, in UTF-16 code units as in Kafka.
@@ -64,7 +64,7 @@ impl Default for GroupConfig {
 }
 
 impl GroupConfig {
-    /// The time between two sweeps. An interval of zero means "often", not "without a pause".
+    /// The time between two searches for expired offsets. It is at least one second, so that an interval of zero causes no busy loop.
     pub(super) fn sweep_interval(&self) -> Duration {
         self.offsets_retention_check_interval.max(Duration::from_secs(1))
     }

@@ -9,7 +9,7 @@
 //! | used the consumer protocol, and is empty | all | the first sweep that found it empty, or the commit if that was later |
 //! | any other | none | |
 //!
-//! A commit before OffsetCommit version 5 may set its own expiry time. It replaces the retention, wherever the table
+//! A commit before OffsetCommit version 5 may set its own expiry time. That time replaces the retention period, wherever the table
 //! allows the offset to expire at all. An empty group is deleted with its last offset.
 
 use std::collections::BTreeSet;

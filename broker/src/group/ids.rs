@@ -9,7 +9,7 @@ string_id! {
     GroupId
 }
 string_id! {
-    /// The id of a member, until its client restarts. Assigned by the coordinator; empty in a request that has none yet.
+    /// The id of a member, valid until its client restarts. In a classic group, the coordinator assigns it; it is empty in the first join.
     MemberId
 }
 string_id! {

@@ -15,7 +15,7 @@ use crate::machine::{Ticket, requests};
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(clippy::large_enum_variant, reason = "an input lives for one decision")]
 pub enum Input {
-    /// A client's request; its reply carries the ticket.
+    /// A client's request, with its ticket: an id that the reply carries, too.
     Request(Ticket, Request),
     /// Topics that were deleted from the metadata image. Their offsets are deleted, too.
     TopicsDeleted(Vec<TopicName>),
@@ -26,7 +26,7 @@ pub enum Input {
 }
 
 impl Input {
-    /// Returns the ticket that waits for a reply, if there is one.
+    /// Returns the ticket of a request, or `None` for other inputs.
     pub fn ticket(&self) -> Option<Ticket> {
         match self {
             Self::Request(ticket, _) => Some(*ticket),
@@ -35,7 +35,7 @@ impl Input {
     }
 }
 
-/// A reply, and the ticket that it answers. Every ticket is answered once, unless the machine is dropped first.
+/// A reply, and the ticket of its request. Every request is answered once, unless the coordinator is dropped first.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Output {
     /// The ticket of the request.

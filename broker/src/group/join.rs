@@ -123,7 +123,7 @@ impl ClassicGroup {
         self.rebalance(context, &why);
     }
 
-    /// Handles a member that rejoins: a rebalance is running, it wants one, or it has missed a response.
+    /// Handles a member that rejoins: a rebalance is in progress, the member wants to start one, or it has missed a response.
     fn join_again(&mut self, context: &mut Context<'_>, ticket: Ticket, request: JoinGroup) {
         let id = &request.member_id;
         let is_unchanged =

@@ -19,7 +19,7 @@ impl ClassicGroup {
             members.into_iter().map(|member| self.leave_one(context, member)).collect();
         let gone = || left.iter().filter(|member| member.error.is_none());
         if let Some(first) = gone().next() {
-            // One line for all of them: an administrator may remove thousands at once.
+            // Log one line for all members: an administrator may remove thousands at once.
             let LeftMember { member_id, instance_id, .. } = first;
             let (members, reason) = (gone().count(), reason.as_deref().unwrap_or("none given"));
             tracing::info!(group = %self.id, members, first = %member_id, ?instance_id, reason, "members left the group");

@@ -25,7 +25,7 @@ use crate::machine::{Instant, Machine, Now, Out, Ticket};
 #[derive(Debug)]
 pub struct Coordinator {
     pub(super) config: GroupConfig,
-    /// Hard state, which only `apply` changes.
+    /// Hard state: it is rebuilt from the log, and only `apply` changes it. Soft state exists only in memory.
     pub(super) stored: Stored,
     /// Soft: the classic groups with members or pending member ids. A stored classic group that is missing here is empty.
     pub(super) live: BTreeMap<GroupId, ClassicGroup>,
@@ -143,12 +143,12 @@ impl Coordinator {
         &self.stored
     }
 
-    /// Returns the tickets of parked joins and syncs; see [`Self::abandon`].
+    /// Returns the tickets (request ids) of the joins and syncs that are waiting for a response; see [`Self::abandon`].
     pub fn parked(&self) -> impl Iterator<Item = Ticket> {
         self.live.values().flat_map(ClassicGroup::parked)
     }
 
-    /// Drops the coordinator, and answers every parked join and sync with `error`. The host must fail the responses that it
+    /// Drops the coordinator, and answers every parked join and sync with `error`. The caller must fail the responses that it
     /// is still holding back.
     pub fn abandon(self, error: ErrorCode) -> Vec<Output> {
         let members = self.live.values().flat_map(|group| group.members.iter());
@@ -162,7 +162,7 @@ impl Coordinator {
         refused.flatten().collect()
     }
 
-    /// Returns the topics in which any group has an offset, or may get one from a transaction. After a replay, the host
+    /// Returns the topics in which any group has an offset, or may get one from a transaction. After a replay, the caller
     /// compares them with the metadata image, and sends [`Input::TopicsDeleted`] for those that are gone.
     pub fn topics(&self) -> BTreeSet<&TopicName> {
         let kept = self.stored.groups().flat_map(|(_, group)| group.offsets.keys());
@@ -327,8 +327,8 @@ impl Coordinator {
         out.commit_then(Output { ticket, reply: Reply::LeaveGroup(reply) });
     }
 
-    /// Runs the timers that are due. It stops when something was recorded, so that the next timer sees it applied; the host ticks again at
-    /// once, because that timer is already due. `date` is the time by which offsets expire, if the wall clock can be trusted.
+    /// Runs the timers that are due, but stops after one that writes records, so that they are applied before the next timer runs. The
+    /// caller ticks again at once if more timers are due. `date` is the time for offset expiry, or `None` if the wall clock is untrusted.
     fn tick(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
         while out.records().is_empty()
             && let Some(timer) = self.timers.pop_due(now.instant)

@@ -1,4 +1,4 @@
-//! A member of a classic group, while the group is live.
+//! A member of a classic group, as the coordinator keeps it in memory.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,11 +23,11 @@ pub(super) struct Member {
     pub(super) protocols: Vec<Protocol>,
     /// Its assignment from the last generation that had one.
     pub(super) assignment: Bytes,
-    /// True until a join is answered. Such a member cannot send heartbeats, so its parked join does not keep it alive.
+    /// True until its first join is answered. Such a member cannot send heartbeats, so its parked join does not keep it alive.
     pub(super) is_new: bool,
-    /// Its parked join.
+    /// The id of its JoinGroup request, while that is parked (waiting for a response).
     pub(super) join: Option<Ticket>,
-    /// Its parked sync.
+    /// The id of its SyncGroup request, while that is parked.
     pub(super) sync: Option<Ticket>,
 }
 
@@ -76,7 +76,7 @@ impl Member {
         !self.is_new && (self.join.is_some() || self.sync.is_some())
     }
 
-    /// Returns its metadata for `protocol`, which is empty if it does not support that one.
+    /// Returns the member's metadata for `protocol`, or empty bytes if the member does not support that protocol.
     pub(super) fn metadata(&self, protocol: Option<&str>) -> Bytes {
         let known = self.protocols.iter().find(|known| Some(&*known.name) == protocol);
         known.map(|known| known.metadata.clone()).unwrap_or_default()

@@ -11,7 +11,7 @@ use super::protocols::Support;
 use crate::machine::Ticket;
 
 /// The members of a group. Between calls:
-/// - the leader is a member, and only an empty group has none;
+/// - the leader is a member, and only an empty group has no leader;
 /// - `by_instance` contains exactly the static members;
 /// - `joining` is the number of parked joins, and `support` counts the protocols of all members.
 #[derive(Clone, Debug, Default)]
@@ -78,7 +78,7 @@ impl Members {
         self.iter().map(|member| member.rebalance_timeout).max().unwrap_or_default()
     }
 
-    /// Returns whether all members support one of these protocols.
+    /// Returns whether at least one of these protocols is supported by all members.
     pub(super) fn has_in_common(&self, protocols: &[Protocol]) -> bool {
         protocols.iter().any(|protocol| self.support.is_common(&protocol.name, self.len()))
     }
@@ -118,7 +118,7 @@ impl Members {
         Some(member)
     }
 
-    /// Gives a static member a new id; a leader stays the leader. Returns the tickets that were parked under the old id.
+    /// Gives a static member a new id; a leader stays the leader. Returns the join and sync that were parked under the old id.
     pub(super) fn rename(
         &mut self,
         old: &MemberId,
@@ -194,7 +194,7 @@ impl Members {
         self.members.get_mut(id)?.sync.take()
     }
 
-    /// Sets the assignment of every member, which is empty if `assignments` does not contain it.
+    /// Sets the assignment of every member. A member that is missing from `assignments` gets an empty assignment.
     pub(super) fn assign(&mut self, mut assignments: BTreeMap<MemberId, bytes::Bytes>) {
         for (id, member) in &mut self.members {
             member.assignment = assignments.remove(id).unwrap_or_default();

@@ -36,7 +36,7 @@
 //!
 //! Hard state is [`Stored`], the content of the records: the last durable generation of each group, and its offsets.
 //! Only [`apply`](crate::machine::Machine::apply) changes it. Everything else is soft: the live groups, the parked
-//! tickets, the timers. A live group starts from its record and runs ahead of it:
+//! requests, the timers. A live group starts from its record and runs ahead of it:
 //!
 //! - **A generation starts before it is recorded.** The responses to the joins contain generation n + 1 while the
 //!   record has n; n + 1 is recorded with the leader's assignment. If the coordinator fails in between, the next one
@@ -44,11 +44,11 @@
 //!   rejoin, and n + 1 starts a second time. That is safe because no member owns partitions in n + 1 until it is recorded:
 //!   commits are refused (REBALANCE_IN_PROGRESS), and assignments are sent only once it is committed. Kafka does the same;
 //!   recording the joins as well would cost a flush per rebalance and gain nothing.
-//! - **The group becomes Stable at once**, with the record; the assignments are sent when the record is committed.
+//! - **The group becomes Stable at once**, when the generation's record is created; the assignments are sent when it is committed.
 //! - **The departure of the last member is recorded at once**, as an empty generation: it starts the offset retention.
 //! - **A static member's new id is recorded at once** (KAFKA-10284).
 //! - **After a replay**, a group with members is Stable, and every member gets a full session timeout. Parked requests
-//!   do not survive the old machine: [`Coordinator::abandon`] answers them, and clients retry.
+//!   do not outlive the old coordinator: [`Coordinator::abandon`] answers them, and clients retry.
 //!
 //! Responses that clients may rely on (joins, assignments, committed offsets, descriptions) wait for the log; errors and heartbeats do not.
 //!

@@ -38,7 +38,7 @@ impl Coordinator {
         reply
     }
 
-    /// Returns an error for offsets that an open transaction may change (KIP-447): a consumer would process records twice.
+    /// Returns an error for offsets that an open transaction may change (KIP-447). Otherwise a consumer could process records twice.
     fn hide_staged(&self, reply: &mut OffsetFetchReply) {
         for topic in &mut reply.topics {
             for commit in &mut topic.partitions {

@@ -73,7 +73,7 @@ impl ClassicGroup {
         context.timers.set(Timer::Join(self.id.clone()), deadline);
     }
 
-    /// Completes the join phase if all members have joined, except during the initial delay, which waits for unknown members.
+    /// Completes the join phase if all members have joined, except during the initial delay, when more members may still arrive.
     pub(super) fn try_complete_joins(&mut self, context: &mut Context<'_>) {
         let preparing = self.state == GroupState::PreparingRebalance;
         if preparing && self.initial_delay.is_none() && self.all_members_joined() {
@@ -102,7 +102,7 @@ impl ClassicGroup {
         context.timers.set(Timer::Join(self.id.clone()), deadline);
     }
 
-    /// Continues with the members that have joined. Static members are kept even if they have not: they are expected back.
+    /// Continues with the members that have joined. Static members are kept even if they have not joined: they are expected to return.
     fn complete_joins(&mut self, context: &mut Context<'_>) {
         context.timers.cancel(&Timer::Join(self.id.clone()));
         self.initial_delay = None;

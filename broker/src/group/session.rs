@@ -35,8 +35,8 @@ impl ClassicGroup {
         if self.pending.remove(id).is_some() {
             return self.try_complete_joins(context);
         }
-        // A member with a parked join or sync cannot send heartbeats; the response restarts its session. But a new one has no id for
-        // heartbeats yet. It may have rejoined under another id, and left this member behind (KAFKA-9752).
+        // A member that waits for a join or sync response cannot send heartbeats; the response restarts its session. A new member is not
+        // exempt: its client may have given up and joined again under another id, abandoning this member (KAFKA-9752).
         if self.members.get(id).is_none_or(|member| member.awaits_response()) {
             return;
         }

@@ -8,7 +8,7 @@ use super::ids::GroupId;
 use super::records::CommittedOffset;
 use crate::machine::Producer;
 
-/// A group and a partition, for which there may be an offset.
+/// The key of an offset: the group, the topic and the partition.
 pub(super) type Position = (GroupId, TopicName, PartitionIndex);
 
 /// All staged offsets. Every commit looks up the ones that it overrides, so they are indexed by group to avoid a scan.
@@ -34,7 +34,7 @@ struct Open {
 /// A staged offset.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Value {
-    /// The position in the order of staging: if several are committed for one partition, the latest counts.
+    /// The sequence number. If several staged offsets of one partition are committed, the one that was staged last wins.
     pub(super) number: u64,
     pub(super) offset: CommittedOffset,
 }
@@ -62,7 +62,7 @@ impl Staged {
         positions.into_iter().map(value).collect()
     }
 
-    /// Drops the offsets of a partition that were staged before this number.
+    /// Drops the offsets of a partition that were staged with a sequence number below `number`.
     pub(super) fn supersede(&mut self, position: &Position, number: u64) {
         let waiting = self.waiting(&position.0, &position.1, position.2).into_iter().flatten();
         let earlier = waiting.filter(|(_, value)| value.number < number);
@@ -107,7 +107,7 @@ impl Staged {
         self.groups.contains_key(group)
     }
 
-    /// Returns the epoch of the producer's open transaction, if that has staged offsets.
+    /// Returns the epoch of the producer's open transaction, if the transaction has staged offsets.
     pub(super) fn epoch(&self, producer: ProducerId) -> Option<ProducerEpoch> {
         self.open.get(&producer).map(|open| open.epoch)
     }

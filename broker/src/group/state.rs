@@ -7,9 +7,9 @@ use std::fmt;
 pub enum GroupState {
     /// The group has no members. There may be offsets, and pending member ids.
     Empty,
-    /// Joins are parked until every member has joined, or the time is up.
+    /// JoinGroup requests wait until every member has joined, or the rebalance times out.
     PreparingRebalance,
-    /// Joins are answered. Syncs are parked until the leader sends the assignment.
+    /// The JoinGroup requests have been answered. SyncGroup requests wait until the leader sends the assignment.
     CompletingRebalance,
     /// Every member has its assignment, or can ask for it.
     Stable,

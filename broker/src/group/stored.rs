@@ -1,4 +1,4 @@
-//! The stored state, which is built from the records. Only this outlives the machine.
+//! The stored state, which is built from the records. It is the only state that survives a restart or a change of coordinator.
 
 use std::collections::BTreeMap;
 
@@ -115,7 +115,7 @@ impl Stored {
         self.staged.positions()
     }
 
-    /// Returns the epoch of the producer's open transaction, if that has staged offsets.
+    /// Returns the epoch of the producer's open transaction, if the transaction has staged offsets.
     pub fn staged_under(&self, producer: ProducerId) -> Option<ProducerEpoch> {
         self.staged.epoch(producer)
     }

@@ -1,8 +1,8 @@
-//! Subscriptions of the protocol type `consumer`: the topics that a member wants, as it tells its leader.
+//! Subscriptions of the protocol type `consumer`: the lists of topics that members send to the group leader.
 //!
 //! Subscriptions are opaque to the broker, with one exception: a stable group's offsets expire in topics that it no longer
 //! subscribes to (KIP-211), and its offsets in subscribed topics must not be deleted (KIP-496). So we read the list of
-//! topics, with which all versions begin, and nothing else.
+//! topics, which comes first in every version of the format, and nothing else.
 
 use std::collections::BTreeSet;
 

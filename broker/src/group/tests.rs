@@ -107,7 +107,7 @@ fn sync(leader: &JoinGroupReply, assignment: &Bytes) -> SyncGroup {
     }
 }
 
-/// A fleet that starts at once must not rebalance once per member.
+/// Many consumers that start together must not cause one rebalance each.
 #[test]
 fn two_hundred_members_that_start_together_settle_in_one_generation() {
     let mut host = Host::new();
@@ -198,7 +198,7 @@ fn strings_that_are_too_long_for_a_record_are_rejected() {
     assert_eq!(host.log, [], "nothing was stored");
 }
 
-/// Its new subscription would be recorded at once, without a new assignment.
+/// The new subscription of a rejoining static member is recorded at once, without a new assignment, so it must fit in a record.
 #[test]
 fn a_static_member_that_rejoins_with_an_oversized_subscription_is_removed() {
     let mut host = Host::new();

@@ -46,7 +46,7 @@ pub(crate) async fn run(broker: Arc<Broker>) {
     }
 }
 
-/// Opens the file each time, because it may have been moved away.
+/// Appends to the file. Reopens it each time, because log rotation may have renamed it.
 async fn append(file: &str, text: &str) -> std::io::Result<()> {
     let mut options = OpenOptions::new();
     let mut file = options.append(true).create(true).mode(0o640).open(file).await?;

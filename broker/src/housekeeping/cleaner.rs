@@ -36,7 +36,7 @@ use crate::node::topic::COMPACTED_BATCH_MAX;
 /// The longest time that a round sleeps before it checks again whether to stop.
 const SLEEP_MAX: Duration = Duration::from_millis(50);
 
-/// The shortest time that a round sleeps to get back to its rate.
+/// The shortest time that a round sleeps to stay within its rate limit.
 const SLEEP_MIN: Duration = Duration::from_millis(1);
 
 /// See the module documentation.
@@ -402,7 +402,7 @@ mod tests {
         Hosted::new(partition, 0, Metrics::default().topics.of(&id.topic))
     }
 
-    /// The log dir went offline when a compacted topic was deleted and created again during a round: the new log's file
+    /// Regression test: the log dir went offline when a compacted topic was deleted and recreated during a round. The new log's file
     /// was shorter than the round expected, which looked like a failing disk.
     #[test]
     fn errors_after_the_topic_was_deleted_do_not_fail_the_log_dir() {

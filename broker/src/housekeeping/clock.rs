@@ -1,4 +1,4 @@
-//! Compares the clock of this node with the others every few seconds ([`crate::node::clock_check`]).
+//! Compares this node's clock with the clocks of the other nodes every few seconds ([`crate::node::clock_check`]).
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! The disk probe: checks periodically that the disks still respond.
 //!
 //! A hung disk blocks everything and reports nothing. In a cluster, other brokers can take over the partitions
-//! that this broker cannot write. A single broker does not check its disks, because no other one could take over.
+//! that this broker cannot write. A single broker does not check its disks, because no other broker could take over.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! The flushers: a few threads that sync appended records, so that no other thread ever waits for a disk.
 //!
-//! A partition with unsynced records is queued only once. A flusher takes it, gets the sync task under its lock, syncs
+//! A partition with unsynced records is queued only once. A flusher takes it, gets the sync task under the partition's lock, syncs
 //! without the lock, and reports what the sync covered: everything that was appended before it began (group commit).
-//! Appends during a sync put the partition back into the queue when it is done, so the next sync starts when the
+//! Appends during a sync put the partition back into the queue when that sync is done, so the next sync starts when the
 //! previous one returns: there is no timer, and an acknowledgement takes two syncs at most. The threads sync several
 //! partitions in parallel, and the file system's journal commits them together. Each log dir has its own threads: a
 //! hung disk blocks all threads that write to it.
@@ -19,7 +19,7 @@ use crate::node::hosted::Hosted;
 use crate::partition::Following;
 
 /// Starts `count` flushers for each log dir. They end after
-/// [`FlushQueue::close`](crate::node::flush_queue::FlushQueue::close). Returns a receiver for each that fires when it has ended.
+/// [`FlushQueue::close`](crate::node::flush_queue::FlushQueue::close). Returns one receiver per flusher, which fires when it ends.
 pub(crate) fn start(broker: &Arc<Broker>, count: usize) -> io::Result<Vec<oneshot::Receiver<()>>> {
     let start = |number| {
         let (ended, has_ended) = oneshot::channel();

@@ -33,10 +33,10 @@ const LAZY_SYNC: Duration = Duration::from_millis(500);
 /// The interval at which idle logs release the memory and files that they do not need.
 const COOLING: Duration = Duration::from_secs(30);
 
-/// The maximum number of producers that one partition tracks. Ids cost a client nothing, so there has to be a limit.
+/// The maximum number of producers that one partition tracks. A client can request any number of producer ids, so a limit is needed.
 const PRODUCERS_MAX: usize = 100_000;
 
-/// The interval between log dir generations. After a crash, a restored copy is detected if it is more than two generations old.
+/// How often a log dir's generation increases. After a crash, a restored backup is detected if it is more than two generations old.
 const GENERATION: Duration = Duration::from_secs(5);
 
 /// The interval at which the free space is checked.
@@ -74,7 +74,7 @@ impl Broker {
     fn sync_remaining(&self, log_dir: usize) {
         for hosted in self.partitions.registry.partitions_in(log_dir) {
             let Ok(partition) = hosted.lock() else { continue };
-            // A closed log accepts no appends either, but it has not failed.
+            // A closed log rejects appends like a failed log, but that is not a failure.
             let has_failed = partition.is_in_service() && partition.log().is_failed();
             let is_left = !partition.log().is_flushed();
             drop(partition);

@@ -22,7 +22,7 @@ impl Encoded {
     }
 }
 
-/// The maximum length of a string in a record. Requests can contain longer ones, which the machine rejects.
+/// The maximum length of a string in a record. Requests can contain longer ones, which the coordinator rejects.
 pub(crate) const TEXT_BYTES_MAX: usize = i16::MAX as usize;
 
 /// Decodes and converts a value, unless it is a tombstone.

@@ -2,7 +2,7 @@
 
 use protocol::ids::LeaderEpoch;
 
-/// Taken when a transaction is known to be open. The partition can tell later whether it may have ended since.
+/// A position taken while a transaction is known to be open. The partition later uses it to check if the transaction may have ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MarkerCursor {
     /// The leader epoch. Each leader counts its own markers.

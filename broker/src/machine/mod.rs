@@ -7,7 +7,7 @@
 //!
 //! # Decide, then apply
 //!
-//! [`Machine::handle`] may read all state, but may only change *soft* state (timers, parked tickets, connections).
+//! [`Machine::handle`] may read all state, but may only change *soft* state (timers, waiting requests, connections).
 //! *Hard* state, which must survive a restart, changes only in [`Machine::apply`]. A host applies records to the
 //! working state as soon as `handle` returns them, so that the next decision sees them. It releases the reply when they
 //! are committed. If it loses leadership, it drops the machine and replays the log.
@@ -66,7 +66,7 @@ pub struct Now {
     pub wall: TimestampMs,
 }
 
-/// Identifies a request that waits for its reply. The host issues tickets and knows the clients.
+/// Identifies a request that waits for its reply. The host issues tickets, and maps them back to the clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ticket(pub u64);
 

@@ -13,7 +13,7 @@ pub struct Producer {
 }
 
 impl Producer {
-    /// Returns the first epoch of an id.
+    /// Returns the producer with this id at epoch 0.
     pub const fn first(id: ProducerId) -> Self {
         Self { id, epoch: ProducerEpoch(0) }
     }

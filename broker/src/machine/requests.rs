@@ -1,4 +1,4 @@
-//! Defines the requests to a machine together with the types of their replies.
+//! Defines the requests to a state machine together with the types of their replies.
 
 /// Generates the enums `Request` and `Reply` from the rows, and the trait `Ask`, which connects them: a `CreateTopics`
 /// request returns the reply type of its row. The first line lists the derives of both enums.

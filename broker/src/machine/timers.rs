@@ -1,4 +1,4 @@
-//! The timers of a machine, stored as data.
+//! The timers of a state machine, stored as data.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -11,7 +11,7 @@
 //!
 //! Numbers are big-endian and have a fixed width. Strings and lists start with an unsigned varint count, and an option
 //! with a byte 0 or 1. Records of an unknown kind, or of a version that is newer than ours, are rejected: skipping a
-//! fact would lead to a wrong image. A broker writes a newer version only once the cluster's feature level allows it.
+//! record would lead to a wrong image. A broker writes a newer version only once the cluster's feature level allows it.
 //!
 //! The input is not trusted: every count is checked against the bytes that are left before memory is reserved for it.
 
@@ -158,7 +158,7 @@ macro_rules! structs {
 }
 pub(crate) use structs;
 
-/// Implements `Field` for enums: a number for each variant, which is never reused, and then its content.
+/// Implements `Field` for enums: writes the variant's number, which is never reused, and then its content.
 macro_rules! enums {
     ($($name:ident$(<$of:ident>)?: $what:literal {
         $($number:literal => $variant:ident$(($held:ident))?,)+

@@ -1,6 +1,6 @@
 //! Features: capabilities that all nodes of a cluster share, so that old and new releases can run side by side (KIP-584).
 //!
-//! Each release supports some features, each at some levels. The cluster has *finalized* one level of each feature in
+//! Each release supports a set of features, each in a range of levels. The cluster has *finalized* one level of each feature in
 //! its metadata, and no node writes anything that this level does not allow. So an upgrade can be rolled back until an
 //! operator raises the levels. A node that does not support a finalized level does not start.
 

@@ -7,7 +7,7 @@
 //!
 //! # Invariants
 //!
-//! Keys ascend strictly, within a chunk and from chunk to chunk. No chunk is empty, and none is too large.
+//! Keys are in strictly ascending order, within a chunk and across chunks. No chunk is empty, and none is too large.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;
@@ -279,7 +279,7 @@ impl<K, V> Default for ChunkedMap<K, V> {
     }
 }
 
-/// Maps are equal if their entries are, however these are divided into chunks.
+/// Maps are equal if they have the same entries, regardless of how the entries are divided into chunks.
 impl<K: Ord + Clone, V: Clone + PartialEq> PartialEq for ChunkedMap<K, V> {
     fn eq(&self, other: &Self) -> bool {
         self.len == other.len && self.changes(other, V::eq).is_empty()

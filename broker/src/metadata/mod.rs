@@ -14,8 +14,8 @@
 //! - An image is a pure function of the records before it: equal records give equal images ([`Image`]'s tests).
 //! - [`Image::to_records`] is the shortest list that rebuilds an image. A snapshot is that list in the codec of the
 //!   log, so there is only one format to keep compatible.
-//! - Images share everything that did not change: a record copies one chunk of topics and the levels above it, not the
-//!   cluster, so [`Diff::between`] can skip equal pointers.
+//! - Images share everything that did not change: applying a record copies one chunk of topics and the list of chunks, not the
+//!   whole image, so [`Diff::between`] can skip equal pointers.
 //!
 //! Not included: decisions ([`crate::controller`]), and the transport of records ([`crate::raft`]).
 

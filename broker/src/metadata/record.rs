@@ -4,7 +4,7 @@
 //! are written ([`super::codec`] uses the rows). A record contains the complete new value, never a delta. So it can
 //! be applied without further rules, and an old release can apply the decisions of a newer one.
 //!
-//! To add a field, add the first level of `metadata.version` with the new layout to the row, and read the old layout as
+//! To add a field, append the first `metadata.version` with the new layout to the `since` list of the row, and read the old layout as
 //! well. The number of a kind that is no longer written is never reused.
 
 use std::sync::Arc;
@@ -124,7 +124,7 @@ records! {
     Partition(PartitionRecord) = 5, since [30] {
         /// The topic, which exists.
         topic_id: TopicId,
-        /// The number after the topic's last partition.
+        /// The partition number: one higher than the topic's last partition, or 0 for the first.
         partition: PartitionIndex,
         /// The brokers with a replica, the preferred leader first. Never empty, and without duplicates.
         replicas: Arc<[NodeId]>,
@@ -169,7 +169,7 @@ records! {
         resource: ConfigResource,
         /// The key, as Kafka names it.
         key: Arc<str>,
-        /// `None` removes the key, so that the next lower level applies again.
+        /// `None` removes the key, so that the value with the next lower precedence applies again.
         value: Option<Arc<str>>,
     }
 
@@ -301,7 +301,7 @@ fields! {
 pub struct Reassignment {
     /// The new replicas, which are still copying the partition.
     pub adding: Arc<[NodeId]>,
-    /// The old replicas, which are removed after that.
+    /// The old replicas, which are removed once the new replicas are in sync.
     pub removing: Arc<[NodeId]>,
 }
 

@@ -1,6 +1,6 @@
 //! The schedule for snapshots of the metadata log.
 
-/// Requests a snapshot whenever a given number of bytes has been applied. If it fails, the next request follows after
+/// Requests a snapshot whenever a given number of bytes has been applied. If the snapshot fails, the next request follows after
 /// the same number of bytes, so that a full disk does not cause a retry for every record.
 #[derive(Clone, Copy, Debug)]
 pub struct SnapshotSchedule {

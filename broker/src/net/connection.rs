@@ -48,11 +48,11 @@ const BYTES_PER_SECOND_MIN: f64 = 16.0 * 1024.0;
 /// The size of a receive buffer that is not charged to the budget.
 const FREE_ALLOWANCE: usize = 16 << 10;
 
-/// How long a larger buffer is kept for the next request. A client's requests tend to have similar
+/// The time for which a larger buffer is kept for the next request. A client's requests tend to have similar
 /// sizes, and newly allocated memory costs a page fault for each page.
 const BUFFER_KEPT: Duration = Duration::from_secs(1);
 
-/// How long a connection is served while others wait for the same thread. A busy connection would
+/// The time for which a connection is served while others wait for the same thread. A busy connection would
 /// otherwise hold the thread for a tenth of a second.
 const TIME_SLICE: Duration = Duration::from_micros(300);
 
@@ -158,7 +158,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             }
             match flushed {
                 Poll::Ready(Err(error)) => return Poll::Ready(error.into()),
-                // Responses that are ready by now will not wake this task any more.
+                // The outbox has room again. Collect the remaining responses now: those that are already complete will not wake this task.
                 Poll::Ready(Ok(())) if is_full => continue,
                 Poll::Ready(Ok(())) | Poll::Pending => {}
             }
@@ -234,7 +234,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         if self.requests.is_authenticated() {
             self.memory.authenticate();
         }
-        // Memory is charged before the buffer grows: for bytes that have arrived, never for an announced length.
+        // Memory is charged before the buffer grows: for bytes that have arrived, never for the size that a frame declares.
         let _ = self.frames.space();
         let reserved = self.frames.reserved();
         if reserved > FREE_ALLOWANCE && !self.memory.poll_resize(reserved, cx) {

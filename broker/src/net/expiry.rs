@@ -37,7 +37,7 @@ impl Expiry {
     }
 }
 
-#[expect(clippy::disallowed_methods, reason = "ring 3: certificates expire by wall-clock time")]
+#[expect(clippy::disallowed_methods, reason = "certificates expire by wall-clock time")]
 fn unix_time() -> Duration {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }

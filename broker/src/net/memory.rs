@@ -1,13 +1,13 @@
 //! The memory budget: limits how many bytes of partly received requests the whole broker may hold.
 //!
-//! A connection is charged for its receive buffer beyond a small free allowance, as the bytes arrive, never for an announced length.
+//! A connection is charged for its receive buffer beyond a small free allowance, as the bytes arrive, not by a frame's declared size.
 //! When the budget is used up, a connection stops reading until another one releases memory; its client sees that as TCP
 //! backpressure. While the budget is scarce, a half-sent request has a deadline, so that stalled clients cannot hold memory forever.
 //!
 //! Many clients that have each sent half a request could use up the whole budget together, and none could finish. So
 //! one connection at a time may exceed it: the total is limited to the budget plus one request.
 //!
-//! Connections that have not authenticated have a small budget of their own, so that they cannot make the others wait.
+//! Connections that have not authenticated have a small budget of their own, so that they cannot delay authenticated connections.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::task::Context;

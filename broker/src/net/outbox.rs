@@ -8,7 +8,7 @@ use std::task::{Context, Poll, ready};
 use bytes::{Buf, Bytes};
 use tokio::io::AsyncWrite;
 
-/// The maximum number of slices in one vectored write. More gain nothing: the kernel copies them one by one.
+/// The maximum number of slices in one vectored write. More would not be faster: the kernel copies them one by one.
 const SLICES_PER_WRITE: usize = 32;
 
 /// Chunks in the order in which they are sent. Large ones are slices of the log itself, and are never copied here.

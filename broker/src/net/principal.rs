@@ -32,7 +32,7 @@ const KEYWORDS: [(&str, &str); 9] = [
 /// Matches the first rule of a list, with the comma after it. A rule may be empty, and a pattern may contain commas.
 const RULE: &str = r"^\s*(?:(DEFAULT)|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?))?\s*(?:,|$)";
 
-/// The rules for names. The first rule that matches a whole name applies. If none does, the name is unchanged.
+/// The rules that map subject names to principals. The first rule that matches a whole name applies. If none does, the name is unchanged.
 #[derive(Debug, Default)]
 pub(crate) struct Rules(Vec<Rule>);
 

@@ -8,7 +8,7 @@ use crate::api::{Dispatcher, Peer, RawResponse};
 
 /// Handles the requests of one connection.
 pub(crate) trait RequestHandler {
-    /// Runs the ordered part of one request.
+    /// Runs the part of a request that must happen in order of arrival: decoding, authorization and appending.
     fn dispatch(&mut self, request: Bytes) -> RawResponse;
 
     /// Returns whether the client has authenticated, or does not need to. Until then, it has tight memory and time limits.

@@ -1,7 +1,7 @@
-//! Fair scheduling: when more connections have work than can be served at once, their tenants take turns.
+//! Fair scheduling: when more connections have work than can be served at once, their tenants (users or client addresses) take turns.
 //!
 //! The runtime polls tasks in the order in which they were woken, so a tenant with a hundred connections would get a hundred
-//! turns for one turn of its neighbor. To prevent that, an event does not wake the task of its connection. It puts the connection
+//! turns for each turn of a single-connection tenant. To prevent that, an event does not wake the connection task. It puts the connection
 //! into the queue of its tenant. Tasks are woken from these queues: one from each in turn, a few at a time.
 //!
 //! ```text
@@ -279,7 +279,7 @@ mod tests {
             fixture
         }
 
-        /// Polls a connection, which may have more to do after its turn. Returns whether it had one.
+        /// Polls a connection, which may have more to do after its turn. Returns whether it got a turn.
         fn turn(&mut self, number: usize, has_more: bool) -> bool {
             let (queue, task) = &self.0[number];
             let waker = Arc::clone(task).into();

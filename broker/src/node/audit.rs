@@ -187,7 +187,7 @@ mod tests {
     use crate::config::BrokerConfig;
     use crate::machine::Instant;
 
-    /// All clients shared one limit, so a client could hide the denials of others by flooding the log with its own.
+    /// Regression test: all clients used to share one limit, so one client could hide the denials of others by flooding the log.
     #[test]
     fn a_flood_of_denials_does_not_hide_those_of_other_clients() {
         let mut config = BrokerConfig::default().audit;

@@ -21,7 +21,7 @@ impl CheckpointOffsets {
         }
     }
 
-    /// Copies the offsets of a partition from `others`, unless it has its own.
+    /// Copies the offsets of a partition from `others`. Offsets that `self` already has are kept.
     pub(crate) fn take_over(&mut self, id: &TopicPartition, others: &mut Self) {
         for checkpoint in Checkpoint::ALL {
             if let Some(offset) = others.of(checkpoint).get(id) {

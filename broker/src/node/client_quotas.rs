@@ -16,13 +16,13 @@ use crate::config::BrokerConfig;
 use crate::machine::Instant;
 use crate::metadata::{Image, Quota, QuotaEntity, QuotaKey};
 
-/// The maximum throttle time per response, as in Kafka. The rest counts toward the next one.
+/// The maximum throttle time per response, as in Kafka. Any remaining excess counts toward the next response.
 const PAUSE_MAX: Duration = Duration::from_secs(11);
 
 /// The maximum throttle time for the quota on request time: clients must be able to send heartbeats.
 const PAUSE_FOR_TIME_MAX: Duration = Duration::from_secs(1);
 
-/// The burst of partition changes that is allowed beyond their rate, as in Kafka. Every throttle adds one second to this.
+/// The allowed burst of partition changes, as a time at their rate, as in Kafka. `Throttle` allows one more second on top of this.
 const MUTATIONS_AHEAD: Duration = Duration::from_secs(10);
 
 /// The maximum time that a new connection is delayed.
@@ -95,7 +95,7 @@ impl ClientQuotas {
         let mut tracked = self.tracked.lock();
         tracked.sweep(now);
         let rate = match key {
-            // The quota is a percentage of a processor; this is in microseconds per second.
+            // The quota is a percentage of a processor; the rate is in microseconds per second.
             QuotaKey::RequestTime => quota.per_second() * 10_000.0,
             _ => quota.per_second(),
         };

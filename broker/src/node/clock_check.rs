@@ -27,10 +27,10 @@ use crate::raft::ClocksCompared;
 /// The maximum skew of a trusted clock. Synchronized clocks differ by milliseconds, and a delayed message can add seconds.
 pub(crate) const SKEW_MAX: Duration = Duration::from_secs(120);
 
-/// How long it takes, after a clock is set, until comparisons no longer include its earlier readings.
+/// The time after a clock is set until comparisons no longer include its earlier readings.
 const SETTLING: Duration = Duration::from_secs(20);
 
-/// The number of clocks that are trusted without [`SETTLING`] if no other clock contradicts them.
+/// The minimum number of clocks for a unanimous majority, which is trusted without waiting for [`SETTLING`].
 const UNANIMOUS_MIN: usize = 3;
 
 #[derive(Debug)]
@@ -44,13 +44,13 @@ pub(crate) struct ClockCheck {
 
 const NO_MAJORITY: i64 = i64::MIN;
 
-/// The number of consecutive responses without another clock after which a node counts as alone. A
+/// The number of consecutive responses that report no other node's clock, after which a node counts as alone. A
 /// new active controller has heard from all nodes by then.
 const UNHEARD_MAX: u32 = 5;
 
 #[derive(Clone, Copy, Debug)]
 enum State {
-    /// The clock has not been compared since the start. `unheard` counts the consecutive responses without another clock.
+    /// The clock has not been compared since the start. `unheard` counts the consecutive responses that reported no other clock.
     Unknown { unheard: u32 },
     /// There is no other clock.
     Alone,
@@ -233,7 +233,7 @@ mod tests {
         Now { instant: Instant(instant), wall: TimestampMs(START_MS + elapsed + off_ms) }
     }
 
-    /// Returns whether a node trusts its clock if the others are this far ahead.
+    /// Returns whether a node trusts its clock if the other clocks are ahead by the given milliseconds.
     fn trusts(others_ahead_ms: &[i64]) -> bool {
         let check = ClockCheck::default();
         let settled = at(SETTLING.as_secs(), 0);

@@ -1,7 +1,7 @@
 //! The coordinators of one kind on this broker: one for each partition of their internal topic that the broker leads.
 //!
-//! The logic of a coordinator is in [`coordinator`](crate::coordinator). This module drives it: it has the
-//! lock, the task that runs when the partition has acknowledged more or a timer has expired, and the channels
+//! The logic of a coordinator is in [`coordinator`](crate::coordinator). This module drives it: it owns the
+//! lock, the task that runs when the partition has acknowledged more records or a timer has expired, and the channels
 //! for the replies. A request locks the coordinator first, then its partition; never the other way round.
 
 use std::collections::BTreeMap;
@@ -69,7 +69,7 @@ pub(super) struct RunningCoordinator<M: PartitionMachine> {
     metrics: Arc<Metrics>,
     state: Mutex<State<M>>,
     outbox: mpsc::UnboundedSender<Outgoing<M::Output>>,
-    /// Notified when the partition has acknowledged more, or the coordinator's next step may have changed.
+    /// Notified when the partition has acknowledged more records, or the coordinator's next step may have changed.
     notify: Notify,
 }
 
@@ -77,7 +77,7 @@ pub(super) struct RunningCoordinator<M: PartitionMachine> {
 struct State<M: PartitionMachine> {
     term: CoordinatorTerm<M>,
     reply_senders: BTreeMap<Ticket, oneshot::Sender<M::Output>>,
-    /// The offset that the coordinator needs acknowledged, and the waiter that it has parked on the partition.
+    /// The offset that the coordinator needs acknowledged, and the id of the waker that it has parked on the partition for that.
     watched: Option<(Offset, WaiterId)>,
 }
 
@@ -273,7 +273,7 @@ fn read<M: PartitionMachine>(
 
 impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
     fn lock(&self) -> MutexGuard<'_, State<M>> {
-        // A panic under this lock may leave the machine's state half changed. But then the
+        // A panic under this lock may leave the state machine half updated. But then the
         // partition's lock is poisoned too, and the coordinator ends.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -295,7 +295,7 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         self.notify.notify_one();
     }
 
-    /// Reads from the machine, if it is loaded.
+    /// Reads from the coordinator's state machine, if it is loaded.
     pub(super) fn inspect<R>(&self, inspect: impl FnOnce(&M) -> R) -> Option<R> {
         self.lock().term.machine().map(inspect)
     }
@@ -333,7 +333,7 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         let mut partition = self.hosted.lock().ok();
         let result = act(&mut state.term, partition.as_deref_mut(), &mut outputs);
         if let (Some(end), Some(partition)) = (state.term.waits_for(), &mut partition) {
-            // Park again if the waiter was woken for another reason: too few replicas may be in sync now, but more may join later.
+            // Park again if the task was woken for another reason: too few replicas may be in sync now, but more may join later.
             let is_watched =
                 |(up_to, parked): (Offset, _)| up_to >= end && partition.has_parked(parked);
             if !state.watched.is_some_and(is_watched) {

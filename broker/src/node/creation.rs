@@ -11,8 +11,8 @@ use tracing::{info, warn};
 use super::Broker;
 use crate::controller::{CreateTopics, NewTopic};
 
-/// The maximum time that a response waits for the partitions of a new topic. They take
-/// milliseconds. If they take longer, the client is told to retry.
+/// The maximum time that a response waits for the partitions of a new topic to be opened. That takes
+/// milliseconds. If it takes longer, the client is told to retry.
 const HOSTED_WAIT: Duration = Duration::from_secs(5);
 
 /// The maximum number of topics that a line in the log names.
@@ -123,7 +123,7 @@ impl Broker {
     ) -> NewTopic {
         let brokers = i16::try_from(self.image().brokers().active().count()).unwrap_or(i16::MAX);
         let set = |key: &str, value: &str| (Arc::from(key), Some(Arc::from(value)));
-        // Topics accept no smaller value, and creating this one must not fail.
+        // 1 MiB is the smallest valid `segment.bytes`, and creating an internal topic must not fail.
         let segment_bytes = segment_bytes.max(1 << 20);
         NewTopic {
             partitions,

@@ -1,7 +1,7 @@
 //! Tracks whether the log dirs have free space for records, and whether their disks respond.
 //!
-//! Below `storage.min.free.bytes` produce requests are refused, with an error that clients retry. The
-//! rest is reserved for offsets, metadata and deletions, which free space again. Produce requests are
+//! Below `storage.min.free.bytes` produce requests are refused, with an error that clients retry. The remaining
+//! space is reserved for offsets, metadata and deletions, which free space again. Produce requests are
 //! accepted again once free space is 25% above the limit, to avoid flapping.
 //!
 //! A hung disk reports no error. So a small file is written to each log dir from time to time,

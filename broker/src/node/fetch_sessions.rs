@@ -100,7 +100,7 @@ impl Session {
         self.additions
     }
 
-    /// Wakes a waiting fetch when partitions are added after those that it has seen. This may have
+    /// Wakes a waiting fetch when partitions are added, so that the count of additions exceeds `seen`. This may have
     /// happened already, since the next request is read before this fetch starts to wait.
     pub(crate) fn park(&mut self, seen: u64, waker: Waker) {
         match self.additions == seen {

@@ -1,7 +1,7 @@
 //! The partitions that this broker follows, by leader.
 //!
 //! A fetcher for each leader ([`replication`](crate::replication)) replicates them. This module tells it what has changed
-//! since it last asked: which partitions were added or removed, and which have synced more than their leader knows about.
+//! since it last asked: which partitions were added or removed, and which have synced more records than they have reported.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ impl Hosted {
 #[derive(Debug, Default)]
 pub(crate) struct Following {
     sources: Mutex<BTreeMap<NodeId, Arc<Source>>>,
-    /// The number of sources. It never decreases.
+    /// The number of leaders in `sources`. It never decreases.
     count: watch::Sender<usize>,
 }
 
@@ -72,7 +72,7 @@ impl Following {
         self.sources.lock().values().for_each(|source| source.forget(hosted));
     }
 
-    /// Records that a partition has synced more than its leader knows about.
+    /// Records that a partition has synced more records than it has reported to its leader.
     pub(crate) fn has_synced(&self, leader: NodeId, hosted: &Hosted) {
         if let Some(source) = self.sources.lock().get(&leader) {
             source.note(hosted.key());

@@ -18,7 +18,7 @@ use crate::telemetry::TopicMetrics;
 /// The pause between two attempts to take a lock.
 const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(1);
 
-/// A partition on the platform's disk, whose waiters are tasks.
+/// A partition on the platform's disk, on which requests wait by parking the waker of their task.
 pub(crate) type Partition = partition::Partition<AnyDisk, Waker>;
 
 /// One partition of this broker, as shared by all tasks.
@@ -73,7 +73,7 @@ impl Hosted {
         })
     }
 
-    /// Locks the partition. The lock is held only for a memory copy or an index lookup, never across an await.
+    /// Locks the partition. The lock is normally held only for a memory copy or an index lookup, and never across an await.
     ///
     /// Fails if a thread has panicked under the lock, since that may have left the partition half changed.
     pub(crate) fn lock(&self) -> Result<MutexGuard<'_, Partition>, ErrorCode> {
@@ -136,7 +136,7 @@ impl Hosted {
         !self.lazy_sync.load(Ordering::Relaxed) && !self.lazy_sync.swap(true, Ordering::AcqRel)
     }
 
-    /// Clears the mark, because the append is about to be synced.
+    /// Clears the lazy sync mark, because the append is about to be synced.
     pub(crate) fn clear_lazy_sync(&self) {
         self.lazy_sync.store(false, Ordering::Release);
     }

@@ -4,9 +4,9 @@
 //! network has cut off is not notified. It notices that no controller answers its heartbeats, and that no replica fetches from it. Records
 //! that it appends then reach no replica, and a client that is connected to no other broker would never learn of the new leaders.
 //!
-//! But if the silent machines are dead, clients can read only from this broker. So it alternates: for one session timeout it
+//! But if the silent nodes are dead, clients can read only from this broker. So it alternates: for one session timeout it
 //! redirects its clients to the other brokers, and for the next three it serves those that come back. It names no successor:
-//! even with the right one, a client would not know the new leader epoch, and the old epoch could lead it back here.
+//! even with the right successor, a client would not know the new leader epoch, and the old epoch could lead it back here.
 //!
 //! A process that has ended is easier to detect: its port refuses connections. While all other
 //! brokers refuse them, none can lead, so this broker is alone and not cut off.
@@ -53,7 +53,7 @@ impl IsolationDetector {
         self.0.lock().alone_at = now;
     }
 
-    /// Returns whether no controller has answered for this long.
+    /// Returns whether no controller has answered for the duration of `session`.
     pub(crate) fn is_unanswered(&self, now: Instant, session: Duration) -> bool {
         self.0.lock().unanswered_since.is_some_and(|since| now >= since.after(session))
     }

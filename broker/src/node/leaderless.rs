@@ -1,7 +1,7 @@
 //! Partitions without a leader, and their most complete live replicas.
 //!
 //! An unclean election should lose as few records as possible, but the controller does not see the logs.
-//! So the broker that requests one first asks the live replicas for the ends of their logs, and ranks
+//! So the broker that requests the election first asks the live replicas for the ends of their logs, and ranks
 //! them: the latest leader epoch first, then the longest log. An empty replica on a new disk comes last.
 
 use std::collections::BTreeMap;

@@ -52,7 +52,7 @@ impl Broker {
     /// Returns the error for a partition that this broker does not host.
     ///
     /// A partition that exists in the cluster is led elsewhere, or its log is not open here yet: the client looks for the
-    /// leader and retries. Only one that does not exist is reported as unknown, since clients interpret that as a deleted topic.
+    /// leader and retries. Only a nonexistent partition is reported as unknown, since clients interpret that as a deleted topic.
     pub(crate) fn why_not_hosted(&self, topic: TopicRef<&str>, index: PartitionIndex) -> ErrorCode {
         match self.image().topics().get(&topic) {
             Some(known) if known.partition(index).is_some() => ErrorCode::NotLeaderOrFollower,

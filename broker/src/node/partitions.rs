@@ -29,7 +29,7 @@ pub(crate) struct Partitions {
     /// Incremented with every change of the registry, so that tasks can wait for a topic.
     pub(crate) registry_changed: watch::Sender<u64>,
     /// True while partitions may still be opened, created and removed. Locked during such a change, so that a shutdown never
-    /// overlaps with one.
+    /// overlaps with it.
     pub(crate) may_change: Mutex<bool>,
     pub(crate) logs: Logs,
     pub(crate) disk_space: DiskSpace,
@@ -146,7 +146,7 @@ impl Partitions {
         (0..self.disk_space.len()).map(mode).collect()
     }
 
-    /// Returns the records that were missing on disk when their partition was opened, sorted by partition.
+    /// Returns the ranges of records that were missing on disk when their partition was opened, sorted by partition.
     pub(crate) fn lost_records(&self) -> Vec<(TopicPartition, Lost)> {
         let lost = |hosted: Arc<Hosted>| {
             let lost = hosted.lock().ok()?.log().lost()?;

@@ -23,7 +23,7 @@ use crate::platform::{Clock, Platform};
 use crate::raft::RaftHost;
 
 /// The maximum time for connecting to another broker. After a second or two the kernel retries at
-/// ever longer intervals, and would notice late that a network is up again.
+/// ever longer intervals, and would be slow to notice that the network is up again.
 const CONNECT_WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// The maximum time that a port may take to refuse a connection.
@@ -41,10 +41,10 @@ pub(crate) struct Peers {
     pub(crate) isolation: IsolationDetector,
     /// Compares this node's clock with those of the others.
     pub(crate) clock_check: Arc<ClockCheck>,
-    /// One connection for each broker and API that was used recently. Responses leave in order, and the response to adding partitions
+    /// One connection for each broker and API that was used recently. Responses are sent in order, and the response to adding partitions
     /// to a transaction may wait until markers are written. Sending those markers on the same connection would deadlock.
     connections: Mutex<BTreeMap<(NodeId, i16), Arc<Connection>>>,
-    /// The epochs of the brokers to which the latest connection attempt has succeeded.
+    /// The broker epoch of each broker whose latest connection attempt from this node succeeded.
     reached: Mutex<BTreeMap<NodeId, i64>>,
     node_id: NodeId,
     clock: Clock,

@@ -16,7 +16,7 @@ use protocol::ids::NodeId;
 use crate::machine::Instant;
 use crate::metadata::Image;
 
-/// How long a broker is suspected. If its process has exited, the controllers find out sooner. If
+/// The time for which a broker is suspected. If its process has exited, the controllers find out sooner. If
 /// only a connection was lost, this bounds the delay of responses.
 pub(crate) const SUSPICION: Duration = Duration::from_secs(1);
 

@@ -121,7 +121,7 @@ impl Rights {
     }
 
     /// Runs a check for the name of a topic. If a request has both a name and an id, both must pass, because they may belong to
-    /// different topics. An unknown id fails: the controller, or this broker a moment later, may know the topic.
+    /// different topics. An unknown id fails: the controller, or this broker a moment later, may be able to resolve it.
     pub(crate) fn for_topic(
         &self,
         name: &str,

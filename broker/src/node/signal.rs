@@ -9,7 +9,7 @@ use futures::task::AtomicWaker;
 
 use crate::partition::Waiter;
 
-/// In a running broker, the waiters of a partition are tasks.
+/// In a running broker, a request waits for a partition by parking the waker of its task there.
 impl Waiter for Waker {
     fn wake(&self) {
         self.wake_by_ref();

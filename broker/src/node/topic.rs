@@ -43,7 +43,7 @@ pub(crate) fn log_config(topic: &TopicConfig, id: &TopicPartition) -> LogConfig 
     LogConfig {
         segment_bytes: size(topic.segment_bytes),
         segment_ms,
-        // Otherwise the roll time could be negative, and every record would start a new segment.
+        // Without this cap, the roll time could be negative, and every record would start a new segment.
         roll_jitter_ms: jitter(topic.segment_jitter_ms.min(segment_ms), id),
         retention_ms: topic.retention_ms,
         retention_bytes: topic.retention_bytes,

@@ -20,7 +20,7 @@ use crate::txn::{AddPartitions, VerifyPartitions};
 const BROKER_VERSION: i16 = 4;
 
 impl Broker {
-    /// Makes sure that the transaction's coordinator knows these partitions, so that it writes markers to them when the
+    /// Makes sure that the transaction's coordinator has registered these partitions, so that it writes markers to them when the
     /// transaction ends. `adds` is true if the producer leaves it to the brokers to add them (`transaction.version` 2).
     pub(crate) async fn add_or_verify_transaction(
         &self,

@@ -6,10 +6,10 @@
 //! - *It was not appended.* The batches after it are out of order. librdkafka reacts to OUT_OF_ORDER_SEQUENCE_NUMBER
 //!   with a new epoch, in which it resends batches that may be stored already, which would duplicate them.
 //! - *It is in the log, but its producer got an error*: replicas were late, the broker seemed to be cut off, or a
-//!   resent batch could not be answered. If a batch after it were acknowledged, librdkafka would conclude that this one
+//!   resent batch could not be answered. If a batch after it were acknowledged, librdkafka would conclude that the failed batch
 //!   is stored, and report it as delivered without an offset.
 //! - *The log has no records of its producer.* Then the producer may start with any sequence (KIP-360), and a later
-//!   batch would be appended before this one.
+//!   batch would be appended before the rejected batch.
 //!
 //! After a change of leader, the previous leader's rejection of the missing batch may still be in flight: a client sends
 //! each batch to the broker that it believes to be the leader, and may learn of the first failure after the later
@@ -26,7 +26,7 @@ use storage::producer::{ProducerState, Producers, Rejected};
 const PRODUCERS_MAX: usize = 10_000;
 
 /// The time for which a rejected batch blocks a producer without records in the log. By then its client has retried or
-/// given up. Its state may have expired.
+/// given up. The limit is needed because such a producer may also be an old one whose state has expired.
 const UNKNOWN_MAX_MS: i64 = 5 * 60 * 1000;
 
 /// The time for which clients wait for a response from a leader that is gone.
@@ -113,7 +113,7 @@ impl DeferredBatches {
         }
     }
 
-    /// Adds a gap. Drops an earlier one that ends before `last`, because another leader has filled it.
+    /// Adds a gap. Drops an earlier gap that starts at or before `last`, because another leader has filled it.
     fn note_one(&mut self, producer: Producer, refused: DeferredBatch, last: Sequence) {
         if self.missing.get(&producer).is_some_and(|missing| missing.first <= last) {
             self.missing.remove(&producer);
@@ -175,7 +175,7 @@ impl DeferredBatches {
         }
     }
 
-    /// Returns whether a new batch comes after one that was reported as failed. Forgets the failed one when it is sent again.
+    /// Returns whether a new batch comes after one that was reported as failed. Forgets the failure when that batch is resent.
     pub(super) fn follows_failed(
         &mut self,
         first: Option<First>,

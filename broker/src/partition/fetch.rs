@@ -1,7 +1,7 @@
 //! Fetches: which records a reader gets from its partitions, and whether it waits for more.
 //!
 //! A fetch names many partitions, and the minimum size of a response. Each pass ([`FetchPass`]) visits them in the reader's
-//! order and divides the allowed bytes among them; [`Partition::fetch`] plans the read of one. If a pass finds too
+//! order and divides the allowed bytes among them; [`Partition::fetch`] plans the read of one partition. If a pass finds too
 //! little, the reader is parked at its partitions ([`Partition::park_reader`]) and retries when one of them
 //! advances. It is answered at once if waiting would not help:
 //!
@@ -67,7 +67,7 @@ pub struct FetchLimits {
 }
 
 impl FetchLimits {
-    /// A follower may fetch no records, only to report its progress.
+    /// Returns `false` for a follower that asks for no records and fetches only to report its progress.
     fn takes_records(&self) -> bool {
         self.bytes_max > 0 || matches!(self.reader, Reader::Consumer(_))
     }
@@ -78,7 +78,7 @@ impl FetchLimits {
 pub struct Fetch {
     /// The wanted records, limited to the bytes that the reader may still receive.
     pub wanted: PartitionRequest,
-    /// True if the first batch is returned even if it is larger than that.
+    /// True if the first batch is returned even if it exceeds `wanted.bytes_max`.
     pub at_least_one: bool,
     /// The reader.
     pub reader: Reader,

@@ -110,7 +110,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         Ok(end)
     }
 
-    /// Returns the end of the records that compaction may use. A record above it may still be lost in a power failure and truncated here,
+    /// Returns the end of the records that compaction may use. A later record may still be lost in a power failure and truncated here,
     /// so it must not replace an older one with the same key.
     pub fn compactable(&self) -> Offset {
         let offsets = self.offsets();

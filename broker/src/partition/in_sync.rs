@@ -33,7 +33,7 @@ pub struct IsrProposal {
 pub enum ProposalStatus {
     /// It has no effect and will have none. The leader may propose again.
     Void,
-    /// The partition has changed since, perhaps by this very proposal. The leader waits for the metadata.
+    /// The partition has changed since, perhaps as a result of this proposal. The leader waits for the metadata.
     Overtaken,
     /// It must be sent again.
     Open,

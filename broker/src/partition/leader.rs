@@ -56,9 +56,9 @@ pub struct Leader {
     has_eligible: bool,
     /// The offset up to which the eligible replicas are known to have synced their logs, if there are any.
     eligible_synced: Offset,
-    /// The log start that they are known to have on disk.
+    /// The log start that the eligible replicas are known to have on disk.
     eligible_start: Offset,
-    /// The highest offset that was acknowledged. A follower's progress can go backwards, for example if one loses its disk.
+    /// The highest offset that was acknowledged. A follower's progress can go backwards, for example if it loses its disk.
     pub(super) acknowledged: Offset,
     pub(super) replicas: Replicas,
 }
@@ -186,7 +186,7 @@ pub(super) fn check_epoch(epoch: LeaderEpoch, claimed: LeaderEpoch) -> Result<()
     }
 }
 
-/// The final state of an ended leadership. Some of its last records may be acknowledged although their producers have no response yet.
+/// The final state of an ended leadership. Some of its last records may be acknowledged although no response has been sent yet.
 #[derive(Debug)]
 pub(super) struct PastLeadership {
     pub(super) leader: Leader,
@@ -237,7 +237,7 @@ mod tests {
         assert!(!leader.has_enough_in_sync(1));
     }
 
-    /// Found by a seed: a coordinator confirmed a commit as soon as the replica that had not synced it left the ISR.
+    /// Found in simulation: a coordinator confirmed a commit as soon as the replica that had not synced it left the ISR.
     #[test]
     fn a_replica_that_becomes_eligible_still_limits_what_is_confirmed() {
         let (mut leader, now) = (leader(0, 2, 2), Instant::default());

@@ -1,7 +1,7 @@
 //! A partition: its log, this broker's role for it, and the requests that wait for it.
 //!
 //! The broker keeps each partition behind a lock, which a connection's task holds only to append or to plan a read. An
-//! append is a copy in memory; nothing that blocks (a sync, a cold read, a slow replica) happens under the lock.
+//! append is a copy in memory; requests wait for a sync, a cold read or a slow replica without holding the lock.
 //!
 //! # The offsets
 //!
@@ -229,7 +229,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         self.change_role(Role::Offline(code));
     }
 
-    /// Changes the role and wakes all waiters, which must check again.
+    /// Changes the role and wakes all parked requests, which must check the partition again.
     fn change_role(&mut self, role: Role) {
         let offsets = self.offsets();
         if let Role::Leader(leader) = std::mem::replace(&mut self.role, role) {
@@ -254,7 +254,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         Ok(appended)
     }
 
-    /// Returns the current cursor, for [`Partition::may_have_ended_since`].
+    /// Returns the current position in the sequence of transaction markers, for [`Partition::may_have_ended_since`].
     pub fn marker_cursor(&self) -> Result<MarkerCursor, ErrorCode> {
         Ok(self.recent_markers.cursor(self.leader()?.epoch()))
     }
@@ -288,7 +288,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         match &self.role {
             Role::Leader(leader) if epoch == leader.epoch() => Some((epoch, end)),
             Role::Leader(leader) if epoch > leader.epoch() => None,
-            // Nothing was written after it. If the result were "unknown", the reader would assume that the log was truncated.
+            // Nothing was written after `epoch`. If the result were "unknown", the reader would assume that the log was truncated.
             Role::Leader(_) if epoch != LeaderEpoch::NONE => {
                 known().or_else(|| Some((epochs.latest().map_or(epoch, |last| last.epoch), end)))
             }
@@ -331,7 +331,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         self.log.close()
     }
 
-    /// Parks `waiter` until the watched offset reaches `reaches`.
+    /// Parks `waiter`, the handle that wakes a waiting request, until the watched offset is at least `reaches`.
     pub fn park(&mut self, watch: Watch, reaches: Offset, waiter: W) -> WaiterId {
         self.waiters.park(watch, reaches, waiter)
     }

@@ -22,7 +22,7 @@ pub struct Offsets {
     pub end: Offset,
     /// The exclusive upper bound of what is synced on this broker.
     pub flushed: Offset,
-    /// The same for all in-sync and eligible replicas.
+    /// The exclusive upper bound of what is synced on all in-sync and eligible replicas.
     pub synced: Offset,
 }
 

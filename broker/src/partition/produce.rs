@@ -2,7 +2,7 @@
 //!
 //! `acks=all` takes more than an append. Beforehand, enough replicas must be in sync and likely to stay so. Afterwards, the
 //! records must reach all of them and, unless the topic sets `write.caching`, their disks. [`Partition::produce`] checks
-//! the first condition and parks the waiter for the second, under one lock; [`Partition::outcome`] returns the result.
+//! the first condition and parks the request until the second holds, under one lock; [`Partition::outcome`] returns the result.
 //!
 //! After an error the client sends its records again, and duplicates them if it is not idempotent. So records that
 //! cannot be acknowledged soon are rejected *before* they are appended. After the append, the response waits as long as
@@ -14,9 +14,9 @@
 //!
 //! | response | when |
 //! |---|---|
-//! | NOT_ENOUGH_REPLICAS | nothing was appended: too few replicas are in sync, or will be once the silent ones have left the ISR. Also for later batches of the same producer |
+//! | NOT_ENOUGH_REPLICAS | nothing was appended: too few replicas are in sync, or will be once the silent ones have left the ISR. Later batches of the same producer get this error too |
 //! | NOT_ENOUGH_REPLICAS_AFTER_APPEND | all in-sync replicas have the records, but there are too few of them now |
-//! | NOT_LEADER_OR_FOLLOWER | the leadership has ended since the append, and the log may have changed, even if this broker leads again. Or it may have ended, as replicas and controllers are silent; then nothing is appended |
+//! | NOT_LEADER_OR_FOLLOWER | the leadership has ended since the append, and the log may have changed, even if this broker leads again. Also returned, without an append, if replicas and controllers are silent, so that the leadership may have ended |
 //! | REQUEST_TIMED_OUT | the replicas did not copy or sync the records in time. If only this broker's own disk is slow, the response waits: the records are in the log, and a retry would duplicate them |
 
 use protocol::ErrorCode;
@@ -76,7 +76,7 @@ pub enum ProduceError {
 }
 
 impl<D: Disk, W: Waiter> Partition<D, W> {
-    /// Appends validated batches of a producer. Parks the waiter of `all` if the records are not acknowledged at once.
+    /// Appends validated batches of a producer. Parks `all.waiter` if the records are not acknowledged at once.
     pub fn produce(
         &mut self,
         batches: Vec<RecordBatch>,

@@ -32,7 +32,7 @@ impl RecentMarkers {
         MarkerCursor { epoch, markers: self.count }
     }
 
-    /// Returns whether a transaction of this producer may have ended since then.
+    /// Returns whether a transaction of this producer may have ended after the cursor `since` was taken.
     pub(super) fn may_have_ended_since(&self, since: MarkerCursor, producer: ProducerId) -> bool {
         let newer = usize::try_from(self.count - since.markers).unwrap_or(usize::MAX);
         newer > self.last.len() || self.last.iter().rev().take(newer).any(|one| *one == producer)

@@ -51,7 +51,7 @@ pub struct Replicas {
     assigned: Vec<NodeId>,
     /// The ISR that the controller has decided on.
     in_sync: Vec<NodeId>,
-    /// Incremented with each of these decisions.
+    /// Incremented by the controller with each change of leader or ISR.
     partition_epoch: i32,
     /// The ISR that the leader has proposed, while the response is outstanding.
     proposed: Option<Vec<NodeId>>,
@@ -63,7 +63,7 @@ struct Follower {
     /// The broker epoch of the last fetch. Reset with each leadership, and when the follower leaves the ISR.
     broker_epoch: Option<i64>,
     progress: Progress,
-    /// The last time at which the follower had everything.
+    /// The last time at which the follower had all of the leader's records.
     caught_up: Instant,
     /// A sample of the leader's log end offset, with its time. A follower that reaches it counts as caught up as of that time.
     mark: Option<(Offset, Instant)>,
@@ -94,7 +94,7 @@ impl Replicas {
         replicas
     }
 
-    /// Tracks the assigned replicas. A new follower has the usual time to catch up.
+    /// Tracks the assigned replicas. A new follower gets the full `replica.lag.time.max.ms` to catch up.
     fn watch_assigned(&mut self, now: Instant) {
         let Self { me, assigned, followers, .. } = self;
         followers.retain(|id, _| assigned.contains(id));
@@ -206,7 +206,7 @@ impl Replicas {
     }
 
     /// Returns the ISR to propose, or `None` if it would not change or a proposal is pending. Must be called at least
-    /// twice per `lag_max`, because only this call notices that a follower still has everything.
+    /// twice per `lag_max`, because only this call notices that a follower is still caught up.
     ///
     /// `serves` returns whether the metadata lets a broker be in sync, given the broker epoch of its last fetch, if any. A replica
     /// whose broker is gone leaves at once. Proposing a broker that may not join would make the controller reject the whole proposal.

@@ -13,7 +13,7 @@ use storage::log::{LogConfig, Opening};
 
 use super::*;
 
-/// True once the waiter was woken.
+/// A stand-in for a parked request. True once it has been woken.
 type Woken = Rc<Cell<bool>>;
 
 impl Waiter for Woken {
@@ -172,7 +172,7 @@ fn a_leader_epoch_without_records_is_not_stored() {
     assert_eq!(partition.end_of_epoch(LeaderEpoch(1)), Some((LeaderEpoch(1), Offset(2))));
 }
 
-/// Returns a batch of producer 7 with one record of this sequence.
+/// Returns a batch of producer 7 with one record that has this sequence number.
 fn numbered(sequence: i32) -> Vec<RecordBatch> {
     let (producer_id, producer_epoch) = (ProducerId(7), ProducerEpoch(0));
     let base_sequence = Sequence(sequence);

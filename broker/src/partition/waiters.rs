@@ -1,13 +1,13 @@
 //! Waiters: requests that wait for a partition to advance.
 //!
 //! A produce with `acks=all` waits until its last record is acknowledged; a long-polling fetch waits for new records.
-//! The partition knows neither sockets nor tasks: it only wakes or returns what its caller has parked.
+//! The partition does not depend on sockets or tasks: it only wakes or returns the waiters that its caller has parked.
 
 use std::collections::BTreeMap;
 
 use protocol::ids::Offset;
 
-/// A parked request. The broker parks a waker, the simulator a ticket.
+/// A parked request. The broker parks the waker of the request's task; unit tests use a stub.
 pub trait Waiter {
     /// Signals that the wait is over or can no longer be satisfied, so that the request checks again.
     fn wake(&self);
@@ -76,7 +76,7 @@ impl<W: Waiter> Waiters<W> {
         released
     }
 
-    /// Removes and wakes all waiters: the role has changed, so each must check again.
+    /// Removes and wakes all waiters: the replica's role has changed, so each request must check its condition again.
     pub fn release_all(&mut self) {
         for waiter in std::mem::take(&mut self.parked).into_values() {
             waiter.wake();

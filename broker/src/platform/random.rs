@@ -22,7 +22,7 @@ impl Random {
         Self(Some(Arc::new(Mutex::new(SmallRng::seed_from_u64(seed)))))
     }
 
-    /// Returns an independent source of the same kind. Drawing from it does not affect this source's sequence.
+    /// Returns a copy of this source. A seeded copy yields the same numbers, but drawing from it does not advance the original.
     pub fn fork(&self) -> Self {
         Self(self.0.as_ref().map(|seeded| Arc::new(Mutex::new(seeded.lock().clone()))))
     }

@@ -37,7 +37,7 @@ struct Channel<T> {
 
 #[derive(Debug, Default)]
 struct State {
-    /// The number of changes of the value.
+    /// The number of times that the value has changed.
     version: u64,
     senders: usize,
     receivers: usize,

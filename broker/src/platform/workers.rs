@@ -103,7 +103,7 @@ impl Workers {
         if self.are_simulated() {
             return items.iter().map(work).collect();
         }
-        // Each thread takes the next item when it is free, so that a long one does not delay the others.
+        // Each thread takes the next item when it is free, so that a slow item does not delay the remaining items.
         let next = AtomicUsize::new(0);
         let take = || items.get(next.fetch_add(1, Ordering::Relaxed));
         let share = || std::iter::from_fn(take).map(&work).collect::<Vec<_>>();

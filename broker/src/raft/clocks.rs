@@ -37,7 +37,7 @@ structs! {
     ClocksHeard { wall_ms, ahead_ms }
 }
 
-/// The result of comparing a node's clock with the others.
+/// The result of comparing a node's clock with the clocks of the other nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ClocksCompared {
     /// The cluster has no other node.
@@ -62,7 +62,7 @@ impl Clocks {
         ClocksHeard { wall_ms: now.wall.get(), ahead_ms: self.ahead_of_us(now, node) }
     }
 
-    /// Returns how far each node except `asking` is ahead of our clock, which may have jumped since their readings arrived.
+    /// Returns how far the clock of each node except `asking` is ahead of ours, which may have jumped since the readings arrived.
     pub(super) fn ahead_of_us(&self, now: Now, asking: NodeId) -> Vec<i64> {
         let mut heard = self.0.lock();
         heard.retain(|_, (_, at)| now.instant.since(*at) <= FRESH);

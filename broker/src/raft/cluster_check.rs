@@ -74,7 +74,7 @@ fn is_known(named: &ConfiguredController, members: &QuorumInfo) -> bool {
 
 /// Returns the reason why a member must not serve: a controller in its configuration belongs to another cluster.
 ///
-/// If the log has another controller with that id, a machine of another cluster has taken over its address. That must not stop
+/// If the log lists another voter with the same node id, a foreign node has taken over that voter's address. This must not stop
 /// a healthy majority, so a voter only logs a warning. An observer fails only if it can reach no member of its own cluster.
 fn foreign_controller(
     me: &Introduction,

@@ -1,4 +1,4 @@
-//! Long-lived connections to other controllers, one for each lane.
+//! Long-lived connections to other controllers, one for each [`Lane`] (class of messages).
 //!
 //! Messages use an API key that Kafka does not have, within Kafka's frames and headers, so that a controller listener
 //! can distinguish them from requests that clients send there by mistake.
@@ -27,7 +27,7 @@ use crate::metadata::Endpoint;
 /// The API key of messages between controllers: "SW", far above all of Kafka's.
 pub const RAFT_API: i16 = i16::from_be_bytes(*b"SW");
 
-/// The version of the frame around a message. Its content has a separate version.
+/// The version of the frame around a message. The message itself has a separate version.
 const VERSION: i16 = 0;
 
 /// The time without a response after which a connection is replaced.
@@ -98,7 +98,7 @@ impl ControllerConnections {
     }
 }
 
-/// A message that awaits its response. Dropping it marks the connection as silent.
+/// A message that awaits its response. Dropping it before the response arrives marks the connection as silent.
 struct Awaited<'a> {
     connections: &'a ControllerConnections,
     key: &'a (Address, Lane),

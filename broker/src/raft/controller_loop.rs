@@ -63,7 +63,7 @@ pub(super) struct ControllerLoop<D: Disk> {
     heard: Heard,
     /// True if there are other members, so that heartbeats and elections are needed.
     has_peers: bool,
-    /// True if this node leads and a change of voters is incomplete.
+    /// True if this node leads and a change of voters is in progress.
     is_changing: bool,
     /// The current commit.
     committing: Option<Committing>,
@@ -177,7 +177,7 @@ impl<D: Disk> ControllerLoop<D> {
             let wake = self.until_wake();
             tokio::select! {
                 biased;
-                // Stopped, or the host was dropped.
+                // The host was shut down or dropped.
                 _ = self.close.changed() => return Ok(()),
                 changed = metrics.changed() => changed.map_err(|_| "Raft has stopped")?,
                 Some(heartbeat) = self.heartbeats.recv() => self.take(heartbeat),
@@ -314,7 +314,7 @@ impl<D: Disk> ControllerLoop<D> {
         self.committing = None;
         match (outcome, &mut self.role) {
             (Outcome::Fatal(error), _) => return Err(error),
-            // It is transferring the leadership to a node that does not lead yet.
+            // This node is transferring the leadership to a node that does not lead yet.
             (Outcome::NotLeader, Role::CatchingUp(_)) => {
                 let raft = self.parts.raft.clone();
                 self.committing = Some(Box::pin(async move {
@@ -322,7 +322,7 @@ impl<D: Disk> ControllerLoop<D> {
                     confirm(raft).await
                 }));
             }
-            // If it still leads, the next iteration starts over.
+            // If this node still leads, the next iteration of the loop starts a new active controller.
             (Outcome::NotLeader, _) => {
                 self.step_down(&SubmitError::NotController(None));
             }

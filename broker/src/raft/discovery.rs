@@ -3,7 +3,7 @@
 //! The log identifies its members by directory ids, which a configuration cannot contain before the directories exist.
 //! So a node that is not a member yet asks the controllers in its configuration who they are.
 //!
-//! - If any has a log, the cluster exists, and the node asks to join it ([`super::membership`]). It must not create one: a
+//! - If any of them has a log, the cluster exists, and the node asks to join it ([`super::membership`]). It must not create a cluster: a
 //!   node that has lost its disk would otherwise start another cluster under the same name.
 //! - If all have answered and none has a log, the one with the lowest id writes the first entry, which lists them all, and the
 //!   others copy it. If two nodes did this, they might list different directories, since a disk may be replaced in between.
@@ -44,7 +44,7 @@ const MEMBERSHIP_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// The number of failed checks after which a member asks to join again.
 const FAILED_CHECKS_MAX: usize = 5;
 
-/// The timeout for fetching a relayed message. Must exceed the time for which the controller waits for one.
+/// The timeout for fetching a relayed message. Must exceed the time for which the controller holds a fetch open.
 const FETCH_WAIT_MAX: Duration = Duration::from_secs(15);
 
 /// The next step after a round of introductions.
@@ -100,7 +100,7 @@ impl RaftHost {
         }
     }
 
-    /// Returns Raft's result. It fails only if Raft has stopped, in which case the host knows the reason.
+    /// Returns Raft's result. An error means that Raft has stopped, so it is replaced with the reason for the stop.
     async fn unless_stopped<T>(&self, answer: Result<T, String>) -> Result<T, StartError> {
         match answer {
             Ok(answer) => Ok(answer),
@@ -166,7 +166,7 @@ impl RaftHost {
         }
     }
 
-    /// Sends a message to the active controller, starting with controllers that may know it.
+    /// Sends a message to the active controller, starting with the controllers in `at` and following their redirects.
     pub(super) async fn ask_active(
         &self,
         message: &Message,
@@ -430,7 +430,7 @@ mod tests {
         assert!(matches!(judge(1, &[1]), Verdict::Create(all) if all.len() == 1));
         assert!(matches!(judge(1, &[1, 2, 3]), Verdict::Create(all) if all.len() == 3));
         assert!(matches!(judge(2, &[1, 2, 3]), Verdict::Wait(_)));
-        // It is not one of the configured controllers.
+        // Node 1 is not one of the configured controllers.
         assert!(matches!(judge(1, &[2]), Verdict::Wait(_)));
     }
 

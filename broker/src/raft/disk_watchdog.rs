@@ -1,6 +1,6 @@
 //! A health check for the disk of the metadata log while this node leads.
 //!
-//! A hung disk reports no error, and Raft's heartbeats do not use it. Without this check the node would lead forever
+//! A hung disk reports no error, and Raft's heartbeats do not use the disk. Without this check the node would lead forever
 //! and could commit nothing, not even the failover of this broker's partitions.
 
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! The failure detector: notices at once that a process has died.
 //!
 //! A process that ends closes its connections and ports. So whenever a connection from another node ends, this node checks whether
-//! the other one's ports are still open. If they refuse connections, there is no need to wait for a timeout: a broker is fenced,
+//! that node's ports are still open. If they refuse connections, there is no need to wait for a timeout: a broker is fenced,
 //! and an active controller is replaced. A machine without power or network does not respond, and the usual timeouts apply.
 
 use std::sync::Arc;
@@ -57,7 +57,7 @@ impl FailureDetector {
         }
     }
 
-    /// Checks all brokers after this node has become the active controller: the previous one may not have noticed a dead one.
+    /// Checks all brokers after this node has become the active controller: its predecessor may have missed a dead broker.
     pub(super) async fn check_all_brokers(&self) {
         let brokers = self.images.borrow().brokers().active().cloned().collect();
         self.check_brokers(brokers).await;

@@ -1,7 +1,7 @@
 //! Tests the metadata files as written by the first release (`tests/fixtures/metadata-30`). Every later release must read them.
 //!
-//! When a format changes, these files stay as they are, and only the part of their test that compares them with newly
-//! written ones is removed. The new format gets its own directory, named after the `metadata.version` that introduced
+//! When a format changes, these files stay as they are. Their tests only drop the comparison with newly written
+//! files. The new format gets its own directory, named after the `metadata.version` that introduced
 //! it. Missing files are written if `SAPWOOD_REGENERATE` is set.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -69,7 +69,7 @@ fn known_to_the_first(records: Vec<Record>) -> Vec<Record> {
     records.into_iter().filter(|record| !is_newer(record)).collect()
 }
 
-/// Returns the content of a fixture, and checks that this release writes the same.
+/// Returns the content of a fixture, and checks that this release writes the same bytes.
 fn held(name: &str, written: &[u8]) -> Vec<u8> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/metadata-30").join(name);
     if std::env::var_os("SAPWOOD_REGENERATE").is_some() && !path.exists() {

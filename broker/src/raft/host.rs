@@ -148,7 +148,7 @@ impl RaftHost {
         self.failure_detector.connection_closed(node).await;
     }
 
-    /// Returns the leader and the voters. Only the leader knows the progress of the members.
+    /// Returns the leader and the voters. The progress of the members is available only on the leader.
     pub fn quorum(&self) -> QuorumInfo {
         self.quorum.borrow().clone().reported_by(self.node)
     }
@@ -210,7 +210,7 @@ impl RaftHost {
             && self.image().brokers().iter().all(|broker| broker.id == self.node)
     }
 
-    /// Compares this node's wall clock with those of the other nodes, which the active controller knows.
+    /// Compares this node's wall clock with those of the other nodes, using the readings that the active controller has collected.
     pub async fn compare_clocks(&self, clock: Clock, wait: Duration) -> ClocksCompared {
         if self.is_alone() {
             return ClocksCompared::Alone;

@@ -25,7 +25,7 @@ pub(super) struct ControllerInbox {
 }
 
 impl ControllerInbox {
-    /// Submits a request to this node's controller, which may not be the active one. The reply comes after its changes are in the image.
+    /// Submits a request to this node's controller, which might not be active. The reply comes after the changes are in the image.
     pub(super) async fn ask(&self, request: Request, wait: Duration) -> Result<Reply, SubmitError> {
         let way = match request {
             Request::Heartbeat(_) => &self.heartbeats,

@@ -5,8 +5,8 @@
 //! at the start.
 //!
 //! openraft's core is blocked while it waits for its log. Only a vote has to be durable before it continues, and that
-//! wait is bounded. Truncations and purges are written in order with the entries, so anything acknowledged later is
-//! durable only together with them.
+//! wait is bounded. Truncations and purges are written in order with the entries, so they are durable by the time
+//! any later write is acknowledged.
 
 use std::fmt::Debug;
 use std::io;

@@ -1,7 +1,7 @@
 //! Mailboxes: relay messages to members that controllers cannot connect to.
 //!
-//! As in Kafka, a node that is only a broker has no controller listener, and firewalls are configured accordingly: it
-//! connects to the controllers. So messages to it wait here until it fetches them. It sends its answer with the next fetch.
+//! As in Kafka, a node that is only a broker has no controller listener, and firewalls are configured accordingly: the broker
+//! connects to the controllers. So messages to the broker wait here until it fetches them. It sends each answer with the next fetch.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -61,7 +61,7 @@ impl Mailboxes {
         }
     }
 
-    /// Accepts a member's answer, and returns the next message, if there is one soon.
+    /// Accepts a member's answer, and returns the next message, or `None` if no message arrives within [`WAIT`].
     pub(super) async fn fetch(
         &self,
         member: DirectoryId,

@@ -1,7 +1,7 @@
 //! The membership: how nodes join and leave the quorum. Only the active controller can change it.
 //!
 //! A new node first copies the whole log as an observer. A node that returns with an empty disk is a new member, because
-//! it no longer knows what it has voted for or acknowledged under its old identity. It replaces the old member in a
+//! it has lost the votes and acknowledgements of its old identity. It replaces the old member in a
 //! single change, which a majority must accept.
 
 use std::collections::{BTreeMap, BTreeSet};

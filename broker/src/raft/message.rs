@@ -50,15 +50,15 @@ pub(super) enum Message {
     Join(Joining),
     /// Asks to remove a member. Needs no directory id.
     Leave(Leaving),
-    /// Fetches a relayed message, for a member that accepts no connections. Includes the answer to the previous one. Needs no directory id.
+    /// Fetches a relayed message, for a member that accepts no connections. Includes the last message's answer. Needs no directory id.
     Fetch(Fetch),
     /// Asks the leader for the progress of the quorum's members.
     Describe,
     /// Asks for the state that the member with this directory has confirmed. Any node may answer.
     Recall(DirectoryId),
-    /// Reports the state of the leader's own disk. Followers report theirs in their answers.
+    /// Reports the state of the leader's own disk. The state of a follower's disk follows from its answers.
     Confirm(Confirmation),
-    /// Compares the sender's clock with the others. Older releases reject it.
+    /// Compares the sender's clock with those of the other nodes. Older releases reject it.
     CompareClocks(ClockReading),
 }
 
@@ -77,7 +77,7 @@ pub(super) struct Joining {
 pub enum QuorumRole {
     /// It copies the log, but does not vote.
     Observer,
-    /// It votes as soon as this makes the number of voters odd. Two voters tolerate no more failures than one, and fail twice as often.
+    /// It votes as soon as that makes the number of voters odd. Two voters tolerate no more failures than one, and fail twice as often.
     Voter,
     /// It votes at once.
     VoterNow,

@@ -1,6 +1,6 @@
 //! Raft: makes the controller's decisions durable, and delivers them to every broker in the same order.
 //!
-//! No other module knows openraft. The rest of the broker uses [`RaftHost`] to submit requests to the controller, and
+//! No other module uses openraft. The rest of the broker uses [`RaftHost`] to submit requests to the controller, and
 //! to read or watch the image.
 //!
 //! ```text
@@ -16,7 +16,7 @@
 //!   quorum has confirmed that this node still leads.
 //! - **A member of the quorum is a directory** (KIP-853): votes, entries and memberships contain the id of the log's
 //!   directory, never `node.id`. A node that returns without its log is a new member.
-//! - **A member with a stale disk must not join.** It asks the others what it has [confirmed] to them, and stops if its disk is behind.
+//! - **A member with a stale disk must not join.** It asks the others for its last [confirmed] state, and stops if its disk is older.
 //! - **Every start triggers an election**, even for a single voter, so that each run of a node has its own term.
 //! - **Nothing here starts a thread, blocks on the disk, reads a clock or draws random numbers directly.** All of that
 //!   comes from [`crate::platform`], and [`runtime`] gives openraft nothing else, so a simulation can run all of it.

@@ -42,7 +42,7 @@ pub enum Lane {
     Bulk,
     /// Requests to the controller, which are answered when they are committed.
     Requests,
-    /// Fetches of relayed messages, which wait until there is one.
+    /// Fetches of relayed messages, which wait until a message is available.
     Relay,
 }
 
@@ -62,7 +62,7 @@ pub trait Transport: Send + Sync + 'static {
     fn is_refused(&self, to: &Arc<[Endpoint]>) -> BoxFuture<'static, bool>;
 }
 
-/// The transport of a single controller, which has no others to reach.
+/// The transport of a standalone controller, which has no peers to connect to.
 #[derive(Clone, Copy, Debug)]
 pub struct NoTransport;
 
@@ -82,7 +82,7 @@ impl Transport for NoTransport {
     }
 }
 
-/// The timeout for another node to write entries to disk. openraft's own limit is that of a heartbeat, which is too
+/// The timeout for another node to write entries to disk. openraft uses the heartbeat timeout, which is too
 /// short for a slow disk.
 const APPEND_WAIT_MAX: Duration = Duration::from_secs(10);
 
@@ -159,7 +159,7 @@ impl Peer {
         }
     }
 
-    /// Reports the state of this node's disk along with a heartbeat. Returns the state that the member knows now.
+    /// Reports the state of this node's disk along with a heartbeat. Returns the last state that the member has received.
     async fn confirm(&self, wait: Duration) -> Option<Confirmed> {
         let synced = self.network.writer.synced().filter(|_| self.lane == Lane::Urgent);
         let Some(confirmed) = synced.filter(|_| synced != self.told) else { return self.told };

@@ -28,7 +28,7 @@ pub struct RaftOptions {
     /// The expected cluster; `None` accepts the one in the log, or creates a new one.
     pub cluster_id: Option<Arc<str>>,
     /// The initial voters of a new cluster, including this node. If empty, this node creates no cluster, and waits
-    /// until it has joined one. Ignored if there is a log.
+    /// until it has joined an existing cluster. Ignored if there is a log.
     pub founders: BTreeMap<DirectoryId, Member>,
     /// The addresses of this node's controller listener; empty if it has none.
     pub endpoints: Vec<Endpoint>,

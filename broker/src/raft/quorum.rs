@@ -17,7 +17,7 @@ use crate::metadata::codec::{CodecError, Field, Reader, structs};
 type Instant = <Runtime as AsyncRuntime>::Instant;
 
 /// The maximum time without a response from a majority before this node stops acting as the active controller. After that the
-/// majority has elected another one, which fences the brokers that can reach only this node.
+/// majority may have elected another controller, which fences the brokers that can reach only this node.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
 
 /// The maximum age of a timestamp. Greater ages are capped at one month when they are sent.
@@ -30,7 +30,7 @@ pub struct QuorumInfo {
     pub leader: Option<NodeId>,
     /// Its term.
     pub epoch: i32,
-    /// Entries below this offset are committed here.
+    /// Entries below this offset are committed and applied on this node.
     pub high_watermark: Offset,
     /// The voters.
     pub voters: Vec<ReplicaInfo>,
@@ -88,7 +88,7 @@ impl QuorumInfo {
         self
     }
 
-    /// Returns whether a majority of voters has recently responded to this node, provided that it leads.
+    /// Returns whether a majority of voters has recently responded to this node. Meaningful only on the leader.
     pub(super) fn is_followed(&self) -> bool {
         let answers = |voter: &&ReplicaInfo| {
             Some(voter.id) == self.leader || voter.heard_ago().is_some_and(|ago| ago <= SILENCE_MAX)

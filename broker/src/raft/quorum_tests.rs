@@ -116,7 +116,7 @@ impl Quorum {
         self.open_with(id, &MEMBERS, endpoints(id)).await;
     }
 
-    /// Opens the log of a controller with these founders and endpoints.
+    /// Opens the log of a controller with these initial voters (`founders`) and endpoints.
     async fn open_with(&mut self, id: i32, founders: &[i32], endpoints_here: Vec<Endpoint>) {
         self.starts += 1;
         let member = |id: &i32| {
@@ -291,7 +291,7 @@ async fn a_member_with_an_old_copy_of_its_disk_stops_with_an_error() {
     }
 }
 
-/// After a power failure, the others only know the confirmed state from their disks. One disk was replaced meanwhile.
+/// After a power failure, the other members read the confirmed states from their disks. One disk was replaced during the outage.
 #[tokio::test(start_paused = true)]
 async fn an_old_copy_is_detected_even_after_all_members_have_restarted() {
     for seed in 0..5 {
@@ -300,7 +300,7 @@ async fn an_old_copy_is_detected_even_after_all_members_have_restarted() {
         let victim = MEMBERS.into_iter().find(|id| *id != leader).expect("three members");
         let old = copied(&quorum.disks[&victim]);
         quorum.create(names(0..20)).await;
-        // The file is written rarely.
+        // The file with the confirmed states is written rarely.
         sleep(Duration::from_secs(15)).await;
         for id in MEMBERS {
             quorum.kill(id).await;

@@ -48,7 +48,7 @@ pub(super) trait LocalMember: Send + Sync {
     fn introduction(&self) -> BoxFuture<'_, Result<Introduction, String>>;
     /// Returns this node's entry in the membership and whether it votes, or `None` if it is not a member.
     fn membership_entry(&self) -> BoxFuture<'_, Result<Option<(Member, bool)>, String>>;
-    /// Returns the controllers that have introduced themselves to this one.
+    /// Returns the controllers that have introduced themselves to this node.
     fn introduced(&self) -> Vec<Introduction>;
     /// Returns whether the active controller still sends this node the metadata log.
     fn hears_leader(&self) -> bool;
@@ -81,10 +81,10 @@ struct Receiver<D: Disk> {
     clocks: Clocks,
     heard: Heard,
     confirmations: Confirmations,
-    /// The cluster of this node's log dirs, if they belong to one yet.
+    /// The cluster of this node's log dirs, if they already belong to a cluster.
     cluster_id: Option<Arc<str>>,
     introduced: Mutex<BTreeMap<DirectoryId, Introduction>>,
-    /// True if this node votes and accepts entries. False until it knows that its disk is not stale.
+    /// True if this node votes and accepts entries. False until its disk has passed the stale disk check.
     is_participating: watch::Receiver<bool>,
 }
 

@@ -24,7 +24,7 @@ pub(super) struct Recovered<D: Disk> {
     pub(super) contents: Contents,
     pub(super) snapshots: Snapshots<D>,
     pub(super) saved: Option<AppliedState>,
-    /// The states that other members have confirmed to this one.
+    /// The states that other members have confirmed to this node.
     pub(super) known: Known,
 }
 
@@ -61,7 +61,7 @@ impl<D: Disk> Recovered<D> {
         peer_addresses(membership(&self.contents, self.saved.as_ref()), options, addresses)
     }
 
-    /// Blocks on the disk.
+    /// Reads the journal, the confirmed states and the snapshot. Blocks on the disk.
     fn read(disk: D, dir: &Path, options: JournalOptions) -> Result<Self, StartError> {
         if snapshot::is_in(&disk, dir) && !journal::is_in(&disk, dir) {
             return Err(missing_file(dir, "has a snapshot but no journal"));
@@ -104,7 +104,7 @@ fn missing_file(dir: &Path, what: &str) -> StartError {
     ))
 }
 
-/// Checks that the log belongs to this node. A node that was removed while it was down may return if it knows its cluster.
+/// Checks that the log belongs to this node. A node that was removed while it was down may rejoin, but not create a cluster.
 fn check_owner(
     contents: &Contents,
     saved: Option<&AppliedState>,

@@ -1,7 +1,7 @@
 //! The runtime for openraft: tokio's tasks and timers, made deterministic.
 //!
-//! Election timeouts come from a seed, so that an election can be reproduced. Watches wake their waiters in order of
-//! arrival ([`super::watch`]), whereas tokio's choose a random order. With tokio's clock paused, the same seed then
+//! Election timeouts come from a seed, so that an election can be reproduced. Watch channels wake waiting tasks in order of
+//! arrival ([`super::watch`]), whereas tokio's channels use a random order. With tokio's clock paused, the same seed then
 //! gives the same run.
 
 use std::future::Future;

@@ -162,7 +162,7 @@ pub(super) enum SnapshotError {
 }
 
 impl<D: Disk> Snapshots<D> {
-    /// Opens the existing directory, and returns the content of the newest snapshot. Removes leftovers of an
+    /// Opens an existing directory, and returns the content of the newest snapshot. Removes leftovers of an
     /// interrupted [`Snapshots::save`].
     pub(super) fn open(disk: D, dir: &Path) -> Result<(Self, Option<AppliedState>), SnapshotError> {
         let open = Arc::new(Mutex::new(true));
@@ -240,7 +240,7 @@ impl<D: Disk> Snapshots<D> {
         Ok(())
     }
 
-    /// Waits for a running write, and prevents any further one.
+    /// Waits for a running write, and prevents further writes.
     pub(super) fn close(&self) {
         *self.open.lock() = false;
     }

@@ -1,7 +1,7 @@
-//! The stale disk check: a starting member asks the others whether its disk is older than what it has [confirmed](super::confirmed) to
-//! them.
+//! The stale disk check: a starting member asks the other controllers whether its disk is older than the state that it has
+//! [confirmed](super::confirmed) to them.
 //!
-//! This happens if an operator has restored the disk from a backup. The check is the first step after the log is
+//! A disk is stale if an operator has restored it from a backup. The check is the first step after the log is
 //! opened. It asks all controllers at once. Those that do not respond in time do not delay the start, since a cluster
 //! must be able to start with a machine missing, but they are asked again.
 
@@ -36,7 +36,7 @@ pub(super) struct StaleDiskCheck {
     /// The id and path of the log's directory.
     directory: (DirectoryId, PathBuf),
     writer: Writer,
-    /// The first entry that is neither in a snapshot nor applied since.
+    /// The first entry that has not been applied, either from a snapshot or from the log.
     next: Arc<AtomicU64>,
     /// The addresses of the controllers to ask.
     controllers: Vec<Arc<[Endpoint]>>,

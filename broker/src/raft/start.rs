@@ -85,7 +85,7 @@ impl RaftHost {
         let with_users =
             (!users.is_empty()).then(|| BootstrapWithUsers { cluster: request.clone(), users });
         loop {
-            // Controllers of the previous release do not support users.
+            // Without users, send the plain request: controllers of the previous release do not support `BootstrapWithUsers`.
             let answer = match &with_users {
                 Some(with_users) => self.submit(with_users.clone()).await,
                 None => self.submit(request.clone()).await,
@@ -100,7 +100,7 @@ impl RaftHost {
                 Err(SubmitError::NoSpace) => {
                     return Err(StartError::Failed(SubmitError::NoSpace.to_string()));
                 }
-                // Too few controllers are running yet. The request is idempotent.
+                // Not enough controllers are running yet. The request is idempotent, so retry it.
                 Err(error) => {
                     tracing::warn!(%error, "no active controller yet; waiting for the other controllers");
                     continue;
@@ -203,7 +203,7 @@ fn config() -> Config {
         enable_elect: false,
         // A node that was offline must not disrupt the leader when it returns.
         enable_pre_vote: Some(true),
-        // Each run has its own term. A leader that continued in the old one could reuse the ids of entries that a power
+        // Each run has its own term. A leader that continued in its old term could reuse the ids of entries that a power
         // failure had removed from its log.
         enable_leader_restore: Some(false),
         // Snapshots and purges are triggered by size in bytes, which openraft does not track.

@@ -23,7 +23,7 @@ pub enum StartError {
     OtherVoter {
         /// The directory.
         dir: PathBuf,
-        /// The voters according to the log.
+        /// The members according to the log.
         found: String,
         /// This node.
         node: NodeId,

@@ -26,7 +26,7 @@ pub(super) struct StateMachine<D: Disk> {
     snapshots: Snapshots<D>,
     writer: Writer,
     workers: Workers,
-    /// The features that this release supports.
+    /// The controller's options, which list the features that this release supports.
     known: Arc<controller::Options>,
     images: Arc<watch::Sender<Arc<Image>>>,
     /// The first entry that is not in the published image.
@@ -68,7 +68,7 @@ impl<D: Disk> StateMachine<D> {
         self.unsaved.load(Ordering::Relaxed)
     }
 
-    /// Waits for a snapshot that is being written, and prevents any further one.
+    /// Waits for a snapshot that is being written, and prevents further snapshots.
     pub(super) async fn close(&self) {
         let snapshots = self.snapshots.clone();
         let _ = self.workers.run(move || snapshots.close()).await;
@@ -135,7 +135,7 @@ impl<D: Disk> RaftStateMachine<Types> for StateMachine<D> {
         self.clone()
     }
 
-    /// First waits until the truncation of conflicting entries is durable: a restart that finds both would have two histories.
+    /// First waits until the truncation of conflicting entries is durable: after a restart they would contradict the snapshot.
     async fn install_snapshot(
         &mut self,
         _: &SnapshotMeta,
@@ -166,7 +166,7 @@ impl<D: Disk> RaftSnapshotBuilder<Types> for StateMachine<D> {
     type SnapshotData = SnapshotBytes;
 
     /// Failing to write a snapshot, for example on a full disk, is no reason to stop: the log is only purged up to an
-    /// existing snapshot. openraft then gets the previous one, which changes nothing.
+    /// existing snapshot. openraft then gets the previous snapshot, which changes nothing.
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
         let state = self.applied.lock().clone();
         let bytes_then = self.unsaved_bytes();
@@ -235,7 +235,7 @@ mod tests {
             let mut log = LogStore::new(contents, writer.clone(), snapshots.saved());
             let mut state_machine = StateMachine::new(snapshots, None, writer, &deps);
 
-            // A leader of a later term has other entries from 3 on, and sends its snapshot.
+            // A leader of a later term has different entries from index 3 on, and sends its snapshot.
             disk.cut_power_after(cut);
             log.truncate_after(Some(at(1, 2))).await.expect("the truncation succeeds");
             let Snapshot { meta, snapshot } = snapshot_after(at(2, 5));

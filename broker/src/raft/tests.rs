@@ -178,7 +178,7 @@ async fn a_snapshot_without_its_journal_is_rejected_and_no_new_journal_is_create
     assert!(refused.to_string().contains("has a snapshot but no journal"), "{refused}");
     assert!(disk.info(&journal).is_err());
 
-    // Put a new one in its place.
+    // Replace the missing journal with an empty one.
     drop(Journal::open(disk.clone(), &dir, JournalOptions::default()).expect("it is new"));
     let refused = RaftHost::start(disk, options(), deps()).await.expect_err("no vote");
     assert!(refused.to_string().contains("older than its snapshot"), "{refused}");
@@ -240,7 +240,7 @@ async fn a_start_waits_a_minute_for_the_disk_to_store_a_vote() {
     assert!(refused.to_string().contains("the disk did not store a vote within 60s"), "{refused}");
 }
 
-/// A controller without a quorum cannot know whether the others have changed the metadata in the meantime.
+/// A controller without a quorum cannot know whether the other controllers have changed the metadata in the meantime.
 #[tokio::test(start_paused = true)]
 async fn a_controller_without_a_quorum_does_not_answer_from_stale_metadata() {
     let disk = MemDisk::new();
@@ -327,7 +327,7 @@ async fn create_until_power_fails(host: &RaftHost, from: usize) -> Vec<String> {
     acknowledged
 }
 
-/// Cuts the power at some twenty points, during entries, segments, snapshots, purges and starts.
+/// Cuts the power at about twenty points: while entries, segments and snapshots are written, during purges, and during startup.
 #[tokio::test(start_paused = true)]
 async fn after_a_power_cut_no_acknowledged_topic_is_missing_or_duplicated() {
     let small = RaftOptions { snapshot_bytes: 1_500, segment_bytes: 2_500, ..options() };

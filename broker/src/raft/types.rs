@@ -21,7 +21,7 @@ openraft::declare_raft_types!(
         AsyncRuntime = Runtime,
 );
 
-// The stored types are defined without `Types`, since their codec is independent of the rest.
+// The stored types are defined without `Types`, since their codec does not depend on the rest of the Raft configuration.
 pub(super) type LeaderId = openraft::impls::leader_id_adv::LeaderId<u64, DirectoryId>;
 pub(super) type LogId = openraft::LogId<LeaderId>;
 pub(super) type Vote = openraft::Vote<LeaderId>;
@@ -56,7 +56,7 @@ impl fmt::Display for Batch {
 pub struct Member {
     /// `node.id`.
     pub node_id: NodeId,
-    /// The addresses of its controller listener; empty for a standalone broker, which has none.
+    /// The addresses of its controller listener; empty for a standalone broker, which has no such listener.
     pub endpoints: Vec<Endpoint>,
     /// The features that its release supports (KIP-584); empty if it has not reported them yet.
     pub features: Vec<KnownFeature>,

@@ -14,11 +14,11 @@ use super::message::{Joining, Leaving, Message, QuorumRole};
 use super::types::Member;
 use crate::controller::Refusal;
 
-/// The interval at which the removal of a node is retried, since it may have stopped just now.
+/// The interval at which the removal of a node is retried. A node that has just stopped may still count as alive.
 const REMOVE_RETRY_DELAY: Duration = Duration::from_millis(500);
 
 impl RaftHost {
-    /// Makes a controller a voter. It must be running, and gets the whole log first.
+    /// Makes a controller a voter. The controller must be running, and receives the whole log before it becomes a voter.
     pub async fn add_voter(&self, id: DirectoryId, member: Member) -> Result<(), Refusal> {
         let voters = self.describe_quorum().await.voters;
         let node = member.node_id;

@@ -1,4 +1,4 @@
-//! Adapts the platform's watch to openraft.
+//! Adapts the platform's watch channel to openraft.
 
 use openraft::async_runtime::watch::{self, RecvError, SendError, WatchReceiver, WatchSender};
 use openraft::{OptionalSend, OptionalSync};

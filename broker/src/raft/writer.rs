@@ -29,7 +29,7 @@ enum Task {
     Reserve(u64, oneshot::Sender<()>),
     /// Writes without changing anything, to check that the disk responds.
     Touch(oneshot::Sender<()>),
-    /// Stops the writer after this round.
+    /// Stops the writer after the current [`Round`] of requests.
     Close(oneshot::Sender<()>),
 }
 
@@ -101,12 +101,12 @@ impl Writer {
         *self.synced.lock()
     }
 
-    /// Returns the room in the log after the last write, in bytes.
+    /// Returns the number of allocated but unused bytes in the log after the last write.
     pub(super) fn room_known(&self) -> u64 {
         self.room.load(Ordering::Relaxed)
     }
 
-    /// Returns the room in the log, in bytes. Allocates more if it is less than `wanted`.
+    /// Returns the number of allocated but unused bytes in the log. Allocates more if there are fewer than `wanted`.
     pub(super) async fn room(&self, wanted: u64) -> u64 {
         if self.room_known() < wanted {
             let (reply, done) = oneshot::channel();
@@ -202,13 +202,13 @@ impl Round {
         }
         journal.iter().for_each(|journal| room.store(journal.room(), Ordering::Relaxed));
         if let (Ok(()), Some(journal)) = (&outcome, &journal) {
-            // Must precede the replies: other nodes must never learn of a state that is ahead of this one.
+            // Must precede the replies: other nodes must never learn of a state that is ahead of `synced`.
             *synced.lock() = journal.state();
         }
         written.into_iter().for_each(|done| done.tell(&outcome));
         reserved.into_iter().for_each(tell);
         match (outcome, journal) {
-            // No request waits for this.
+            // The cleanup runs after the replies, because no request waits for it.
             (Ok(()), Some(journal)) if purges || confirmed.is_some() => {
                 workers.run(move || tidy(journal, purges, confirmed)).await.ok()
             }

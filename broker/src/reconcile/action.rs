@@ -57,7 +57,7 @@ pub enum Action {
     Suspend {
         /// The partition.
         partition: TopicPartition,
-        /// The epoch without a leader.
+        /// The leader epoch in which the partition has no leader.
         epoch: LeaderEpoch,
     },
     /// Copies the partition from its leader.
@@ -117,7 +117,7 @@ impl CoordinatorKind {
 }
 
 impl Action {
-    /// Returns the position in the order of a plan; see the module's documentation.
+    /// Returns the key by which the actions of a plan are sorted; see the documentation of the parent module.
     pub(super) fn rank(&self) -> u8 {
         match self {
             Self::UnloadCoordinator { .. } => 0,

@@ -60,7 +60,7 @@ pub enum Role {
     },
     /// It waits, because there is no leader. Also the role for a partition that was found at startup, with epoch −1.
     Idle {
-        /// The epoch without a leader.
+        /// The leader epoch in which the partition has no leader.
         epoch: LeaderEpoch,
     },
 }
@@ -70,7 +70,7 @@ pub enum Role {
 pub enum Origin {
     /// It existed at startup, and no image has assigned it to this broker yet. Taking on a role makes it [`Origin::Assigned`].
     Found,
-    /// An image has assigned it to this broker since startup. If a later one does not, it may be deleted.
+    /// An image has assigned it to this broker since startup. If a later image no longer does, the partition may be deleted.
     Assigned,
 }
 

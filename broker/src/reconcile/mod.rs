@@ -1,8 +1,8 @@
-//! Reconciliation: plans what this broker has to do to match the image.
+//! Reconciliation: plans what this broker has to do to match the metadata image.
 //!
 //! [`plan`] compares the current state of the broker ([`Local`]) with the image, and lists the missing actions. It is
 //! level-triggered: it compares states, not changes. So it does not matter how many images were skipped, or whether an
-//! action failed; the next plan contains it again. It makes no decisions, and changes nothing.
+//! action failed; the next plan contains that action again. Planning makes no decisions of its own, and changes nothing.
 //!
 //! ```text
 //! image published ─► Diff::between ─► plan_changed ─► [Action] ─► done, one by one, each recorded in Local
@@ -11,7 +11,7 @@
 //!
 //! # The order of actions
 //!
-//! 1. unload the coordinators whose partitions are led elsewhere, before clients can learn about the new ones from us;
+//! 1. unload the coordinators whose partitions are led elsewhere, before this broker directs clients to the new coordinators;
 //! 2. remove data that no longer belongs here, so that the directories are free for topics that were recreated;
 //! 3. apply configurations, before a leader accepts records under the old ones;
 //! 4. create logs, follow partitions, and then lead partitions;

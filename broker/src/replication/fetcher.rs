@@ -2,7 +2,7 @@
 //!
 //! A long fetch is always in flight, which the leader answers when there are new records. A short fetch, which requests no
 //! records and does not wait, tells the leader about a completed sync or a newly followed partition. Both share a session
-//! (KIP-227), so the long fetch continues with what the short one reported, and an idle partition costs nothing.
+//! (KIP-227), so the long fetch uses the offsets that the short fetch reported, and an idle partition costs nothing.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +21,7 @@ use crate::node::following::Source;
 use crate::node::hosted::Hosted;
 use crate::partition::{LeaderOffsets, Truncation, TruncationError};
 
-/// The pause after a partition has failed, on the leader or here.
+/// The time for which a partition is paused after an error on the leader or on this broker.
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// The interval for checking whether a throttled or paused partition may resume: the configuration may have changed.
@@ -30,7 +30,7 @@ const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The first delay before reconnecting to an unreachable leader. It doubles up to `replica.fetch.backoff.ms`.
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
 
-/// The maximum number of fetches in flight. The short ones are answered after the long one.
+/// The maximum number of fetches in flight. Short fetches accumulate, because their responses follow that of the long fetch.
 const IN_FLIGHT_MAX: usize = 100;
 
 /// See the module documentation.
@@ -248,7 +248,7 @@ impl Fetcher {
         Ok(resume_at)
     }
 
-    /// Truncates what the leader does not have.
+    /// Removes the records that the leader does not have from the log.
     async fn truncate(
         &self,
         hosted: &Arc<Hosted>,

@@ -1,9 +1,9 @@
 //! ISR changes: leaders propose them, and the controller decides (KIP-497).
 //!
-//! A leader proposes a follower once it has caught up and the metadata allows its broker to join: a follower of an idle
-//! partition does not report again. It proposes to remove a follower as soon as the metadata shows that its broker is
-//! fenced, stopping or restarted, and checks for lagging ones twice per `replica.lag.time.max.ms`. If the controller's
-//! response is lost, the leader repeats the proposal until it gets one, because the high watermark depends on it.
+//! A leader proposes to add a caught-up follower as soon as the metadata allows its broker to join, since a follower of an idle
+//! partition does not report its progress again. The leader proposes to remove a follower as soon as the metadata shows that its broker is
+//! fenced, stopping or restarted, and checks for lagging followers twice per `replica.lag.time.max.ms`. If the controller's
+//! response is lost, the leader repeats the proposal until it gets a response, because the high watermark depends on the outcome.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,8 +25,8 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The delay before a proposal without a response is repeated, or a rejected one is replaced.
 const RETRY_BACKOFF: Duration = Duration::from_millis(500);
 
-/// The interval at which followers report again if they are not in the ISR. A leader ignores what they reported before
-/// it learned that they had left, and an idle partition has nothing new to report.
+/// The interval at which followers outside the ISR report their progress again. A leader ignores what they reported before
+/// it learned that they had left the ISR, and an idle partition has nothing new to report.
 const REPORT_INTERVAL: Duration = Duration::from_secs(3);
 
 /// A proposal in flight.

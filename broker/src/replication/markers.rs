@@ -105,7 +105,7 @@ async fn deliver(broker: &Broker, delivery: Delivery) {
     }
 }
 
-/// Sends the markers to each leader once. Returns the partitions that still lack theirs. Deleted partitions need none.
+/// Sends the markers to each leader once. Returns the partitions that still need a marker, which excludes deleted partitions.
 async fn write(
     broker: &Broker,
     coordinator_epoch: i32,

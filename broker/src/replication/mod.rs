@@ -9,9 +9,9 @@
 //! ```
 //!
 //! [`partition`](crate::partition) decides what a leader concludes from its followers' fetches, and what a follower
-//! does with a response. This module has the tasks that carry it out: one [`fetcher`] per leader that this broker
+//! does with a response. This module has the tasks that act on these decisions: one [`fetcher`] per leader that this broker
 //! follows, [`in_sync`], and [`markers`], which tells partitions how transactions have ended. [`unclean`] elects the
-//! best leader where no in-sync or eligible replica is alive. [`repair()`] restores a segment that the disk has damaged.
+//! best available leader when no in-sync or eligible replica is alive. [`repair()`] restores a segment that the disk has damaged.
 
 mod fetcher;
 mod in_sync;

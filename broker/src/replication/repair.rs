@@ -53,7 +53,7 @@ struct Source {
     epoch: LeaderEpoch,
 }
 
-/// Rewrites a segment and returns the replica that had its batches. `truncations` is the log's truncation count when
+/// Rewrites a segment and returns the replica that supplied the batches. `truncations` is the log's truncation count when
 /// the segment was taken from it.
 pub(crate) async fn repair(
     broker: &Arc<Broker>,

@@ -46,7 +46,7 @@ pub(super) struct InFlight {
 #[derive(Clone, Copy)]
 pub(super) struct FetchedEpoch {
     pub(super) epoch: LeaderEpoch,
-    /// The first fetch with this epoch, or the first after a truncation.
+    /// The number of the first fetch with this epoch, or of the first fetch after a truncation.
     pub(super) since: i32,
 }
 

@@ -1,4 +1,4 @@
-//! Unclean elections: a partition without a leader gets one that may lack records.
+//! Unclean elections: elects a replica that may lack records as the leader of a leaderless partition.
 //!
 //! While no replica of the ISR is alive, an operator may prefer losing records to waiting, or a topic may opt in to this
 //! (`unclean.leader.election.enable`). For such topics, brokers start the election themselves.
@@ -56,7 +56,7 @@ pub(super) async fn run(broker: Arc<Broker>) {
     }
 }
 
-/// Returns whether this broker handles a leaderless partition: the topic allows it, and this is its first live replica.
+/// Returns whether this broker handles a leaderless partition: the topic allows unclean elections, and this is the first live replica.
 fn is_responsible(broker: &Broker, image: &Image, of: &TopicPartition) -> bool {
     let Some(partition) = image.partition(&of.topic, of.partition) else { return false };
     let first = partition.replicas.iter().find(|id| image.brokers().is_active(**id));

@@ -29,7 +29,7 @@ const ITERATIONS: u32 = 4_096;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BootstrapMetadata {
     pub(super) users: Vec<UserChange>,
-    /// The features that begin below their highest level.
+    /// The features whose initial level is below the highest supported level.
     pub(super) levels: Vec<(String, i16)>,
 }
 

@@ -1,4 +1,4 @@
-//! The controller's rules for valid configurations, implemented by the rows of `config`.
+//! The controller's rules for valid configurations, implemented with the key definitions (rows) in `config`.
 
 use std::sync::Arc;
 

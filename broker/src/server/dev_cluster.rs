@@ -21,7 +21,7 @@ use super::signals::StopSignals;
 /// The offset from a broker's client port to its controller port.
 const TO_CONTROLLER_PORT: u16 = 1_000;
 
-/// How long a killed broker stays down, so that the user can watch the failover.
+/// The time for which a killed broker stays down, so that the user can watch the failover.
 const DEAD_FOR: Duration = Duration::from_secs(10);
 
 /// The interval at which the processes are checked.
@@ -71,7 +71,7 @@ impl Member {
         let mut command = Command::new(std::env::current_exe()?);
         command.args(["server", "start"]).stdin(Stdio::null()).stdout(Stdio::null());
         command.args(self.settings.iter().flat_map(|setting| ["--override", setting]));
-        // By default only errors are logged: this process prints the rest, for all of them.
+        // By default only errors are logged: this process prints the status messages for all brokers.
         let levels = std::env::var(VARIABLE).unwrap_or_else(|_| usual_levels("error"));
         command.env(VARIABLE, levels);
         self.process = Some(command.spawn()?);

@@ -16,13 +16,13 @@ use crate::controller::{
 use crate::node::Broker;
 use crate::platform::watch;
 
-/// The pause after a heartbeat that had no response, or has not unfenced the broker.
+/// The pause after a heartbeat that failed, or that did not unfence the broker.
 const SOON: Duration = Duration::from_millis(100);
 
 /// The maximum time that a stopping broker waits for other brokers to take over. Without a majority of controllers, they never do.
 const HAND_OVER_MAX: Duration = Duration::from_secs(5);
 
-/// The maximum time that the controller may take to report on the handover. It may be about to stop itself.
+/// The maximum time that the controller may take to report on the handover. The controller may also be shutting down.
 const HAND_OVER_ANSWER_MAX: Duration = Duration::from_millis(500);
 
 /// The interval at which a stopping broker asks whether the handover is complete.
@@ -130,7 +130,7 @@ async fn give_up_unserved(broker: &Broker, wait: Duration) {
         return;
     }
     let request = ReplicasFailed { id: broker.node_id, epoch: broker.epoch(), partitions };
-    // Without a response, the next heartbeat repeats this.
+    // If there is no response, the request is repeated after the next heartbeat.
     if let Ok(Err(refusal)) = broker.controller.submit_within(request, wait).await {
         warn!(%refusal, "the controller refused to replace the replicas on a failed or full disk");
     }

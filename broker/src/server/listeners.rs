@@ -243,7 +243,7 @@ struct SharedResources {
 }
 
 impl SharedResources {
-    /// Returns the resources for clients. Brokers may connect to their own listener at any rate.
+    /// Returns the resources for clients. The caller lifts the connection rate limit for a separate inter-broker listener.
     fn of_clients(broker: &Arc<Broker>) -> Self {
         let resources = Self::new(&broker.settings, &broker.metrics);
         let broker = Arc::clone(broker);
@@ -278,7 +278,7 @@ impl SharedResources {
             request: network.connection_stall_timeout,
         };
         let budget = MemoryBudget::new(network.queued_max_request_bytes, Arc::clone(metrics));
-        // Serve one connection per thread at a time. With fewer, a few connections stalled on page
+        // Serve as many connections at a time as there are threads. With a lower limit, a few connections stalled on page
         // faults in a memory map would block all the others.
         let scheduler = FairScheduler::new(Handle::current().metrics().num_workers());
         let accept_delay = at_once();

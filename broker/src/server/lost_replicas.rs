@@ -22,7 +22,7 @@ use crate::controller::{RegisterBroker, ReplicasLost, SubmitError};
 use crate::node::Broker;
 use crate::node::hosted::Hosted;
 
-/// The maximum number of partitions that a message names.
+/// The maximum number of partitions that a log message names.
 const NAMED_MAX: usize = 5;
 
 /// A replica, by its topic's name and id.
@@ -47,7 +47,7 @@ impl Reconciler {
     }
 
     /// Makes sure that a checkpoint lists a log before records are appended to it. Otherwise, a restart could
-    /// not tell a deleted directory from one that was never created. One write lists all new logs of the dir.
+    /// not tell a deleted directory from one that was never created. A single write lists all new logs of the log dir.
     pub(super) fn list(&mut self, hosted: &Hosted) -> Result<(), String> {
         let unlisted = self.unlisted.entry(hosted.log_dir).or_default();
         if unlisted.contains(&hosted.id) {
@@ -66,7 +66,7 @@ impl Reconciler {
         let local = self.local.topics.get(&id.topic);
         let local = local.and_then(|local| local.partitions.get(&index));
         if local.is_none_or(|local| local.topic_id != topic) {
-            // An unlisted log never had records. If a deleted topic left a directory with this name, the entry refers to that topic.
+            // Only logs listed in a checkpoint can have had records. If a deleted topic left this directory, the entry is for that topic.
             let is_listed = (0..logs.dirs().len()).any(|log_dir| logs.lists(log_dir, id));
             return !logs.are_intact() || is_listed && local.is_none();
         }
@@ -127,7 +127,7 @@ async fn report_losses(
             }
             Ok(outcome) => return outcome.map_err(StartError::Refused),
             Err(error @ SubmitError::Stopped) => return Err(error.into()),
-            // This broker must not lead before the controller knows, however long that takes.
+            // This broker must not lead before the controller has recorded the losses, however long that takes.
             Err(error) => {
                 warn!(%error, "cannot report the incomplete replicas to the controller; trying again");
                 sleep(AGAIN).await;

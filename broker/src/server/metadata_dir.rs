@@ -21,12 +21,12 @@ pub(super) struct MetadataDir {
     pub(super) initial: Option<InitialControllers>,
     /// The first users and feature levels of the cluster, if this node bootstraps it.
     pub(super) bootstrap: BootstrapMetadata,
-    /// `None` if it is one of the log dirs.
+    /// The open directory; `None` if the metadata dir is also one of the log dirs.
     own: Option<LogDir<AnyDisk>>,
 }
 
 impl MetadataDir {
-    /// Opens `metadata.log.dir`. The default is the log dir that holds the log, wherever it is in `log.dirs`, or else the first one.
+    /// Opens `metadata.log.dir`. The default is the entry of `log.dirs` that holds the metadata log, or else the first entry.
     pub(super) fn take(platform: &Platform, config: &BrokerConfig) -> Result<Self, OpenError> {
         let Platform { disk, random, .. } = platform;
         let log_dirs = &config.cluster.log_dirs;

@@ -56,7 +56,7 @@ pub struct OpenedNode {
 }
 
 impl OpenedNode {
-    /// Opens the log dirs and the metadata log. Other controllers reach this one at `controllers_at`, which is empty if it is unreachable.
+    /// Opens the log dirs and the metadata log. `controllers_at` lists the endpoints of this node's controller listeners, if any.
     pub async fn open(
         platform: Platform,
         settings: Settings,
@@ -205,7 +205,7 @@ impl Node {
         }
     }
 
-    /// Returns whether it is a broker, and not only a controller.
+    /// Returns whether this node has the broker role.
     fn is_broker(&self) -> bool {
         self.broker.config().node.process_roles.broker
     }
@@ -241,7 +241,7 @@ impl Node {
             let _ = task.await;
         }
         let broker = self.broker;
-        // A change in progress outlives its task. Wait for it, because it may load another coordinator.
+        // A reconciler pass in progress outlives its aborted task. Wait for it, because it may load another coordinator.
         let _ = broker.blocking(|broker| *broker.partitions.may_change.lock() = false).await;
         broker.coordinators.groups.unload_all();
         broker.coordinators.transactions.unload_all();

@@ -56,7 +56,7 @@ fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
 }
 
 impl Reconciler {
-    /// Opens logs. One that cannot be opened still counts as existing, so that no new log is created in its place.
+    /// Opens logs. A log that cannot be opened still counts as existing, so that no new log is created in its place.
     pub(super) fn open_logs(&mut self, image: &Image, found: &[FoundLog]) {
         let mut hosted = Vec::with_capacity(found.len());
         for Opened { found, topic_id, log } in open_all(&self.broker, image, found) {
@@ -88,7 +88,7 @@ impl Reconciler {
             .for_each(|(hosted, _)| self.broker.partitions.logs.forget_unopened(&hosted.id));
     }
 
-    /// Retries the logs that could not be opened. The longer a retry takes, the later the next one runs, since it delays new topics.
+    /// Retries the logs that could not be opened. Retries delay new topics, so the pause after a retry grows with its duration.
     pub(super) fn open_again(&mut self, image: &Image) {
         let (began, found) =
             (self.broker.platform.clock.instant(), self.broker.partitions.logs.to_open_again());

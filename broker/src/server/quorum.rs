@@ -22,7 +22,7 @@ pub(super) async fn join_quorum(
         return Ok(());
     }
     let arrival = Arc::new(arrival);
-    // Other nodes cannot connect to a broker-only node, so it fetches its Raft messages instead. Both tasks end with the host.
+    // Other nodes cannot connect to a broker-only node, so it fetches its Raft messages instead. Both tasks end with the `RaftHost`.
     if !config.node.process_roles.controller {
         let (controller, arrival) = (Arc::clone(controller), Arc::clone(&arrival));
         tokio::spawn(async move { controller.fetch_relayed_messages(&arrival).await });
@@ -43,7 +43,7 @@ fn arrival(config: &BrokerConfig, initial: Option<&InitialControllers>) -> JoinO
     JoinOptions { controllers: named(config), may_bootstrap, role }
 }
 
-/// Returns the controllers that the configuration names, with their ids if it has them.
+/// Returns the controllers that the configuration names, with their node ids if these are configured.
 pub(super) fn named(config: &BrokerConfig) -> Vec<ConfiguredController> {
     let fixed = addresses(config).into_iter();
     let fixed: Vec<_> =
@@ -85,7 +85,7 @@ pub(super) fn founders(
 /// The identity of this node among the controllers.
 pub(super) struct NodeIdentity {
     pub(super) directory_id: DirectoryId,
-    /// The endpoints at which they reach it.
+    /// The endpoints at which the other controllers reach this node.
     pub(super) endpoints: Vec<Endpoint>,
 }
 

@@ -250,7 +250,7 @@ impl Reconciler {
     fn lead(&mut self, partition: &TopicPartition, leadership: &Leadership) -> Result<(), String> {
         let Leadership { epoch, partition_epoch, .. } = leadership;
         let hosted = self.hosted(partition)?;
-        // A log without an error of its own may be in a dir that has failed: nothing is written there any more.
+        // Do not lead a partition whose log dir has failed, even if its log has had no error: nothing is written there any more.
         if self.broker.partitions.logs.dir(hosted.log_dir).health().failure().is_some() {
             return Ok(());
         }

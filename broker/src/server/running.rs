@@ -42,14 +42,14 @@ impl Running {
             bound.into_iter().partition(is_for_controllers);
         let node = OpenedNode::open(platform, settings, endpoints(&for_controllers)).await?;
         let last = watch::Sender::new(false);
-        // Only the listeners for clients are announced. A node without any serves controllers.
+        // Announce the client listeners, or the controller listeners if the node has no client listeners.
         let announced = if bound.is_empty() { &for_controllers } else { &bound };
         let address = |bound: &Bound| (bound.listener.name.as_str().to_owned(), bound.at);
         let addresses = announced.iter().map(address).collect();
         serve_controllers(&node, for_controllers, &last);
         let node = node.join(endpoints(&bound)).await?;
         let http_address = console.as_ref().and_then(|(_, address)| *address);
-        // Started before clients are served, so that the pages include all of their requests. Until then, connections wait in the sockets.
+        // Started before clients are served, so that the console includes all requests. Until then, connections wait in the backlog.
         let console = console.map(|(console, _)| console.opened(&node.broker));
         node.enter().await;
         let listeners = serve_clients(&node.broker, bound, &shutdown);

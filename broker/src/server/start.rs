@@ -1,6 +1,6 @@
 //! Starting and stopping: from a command line to a running broker, and back.
 //!
-//! The startup order is: configuration; log dirs (locked, and known to be ours); the Raft log, from which the metadata is
+//! The startup order is: configuration; log dirs (locked, and verified to belong to this node); the Raft log, from which the metadata is
 //! rebuilt; registration, which raises the leader epochs; partitions; listeners. Only then does the broker report that it
 //! is ready. Shutdown uses the reverse order. A clean shutdown leaves a marker, so that the next start can skip recovery.
 
@@ -86,7 +86,7 @@ pub fn dev(options: &DevOptions) -> ExitCode {
     };
     let chosen =
         ephemeral.as_ref().map(|dir| dir.path().to_owned()).or_else(|| options.dir.clone());
-    // If no directory is given, it depends on the environment.
+    // The default directory depends on the environment.
     let sources = Sources::of_process(None, Vec::new(), false).and_then(|sources| {
         let dir = chosen.unwrap_or(sources.data_directory);
         let sources = Sources::of_process(None, options.settings(&dir), false)?;
@@ -129,7 +129,7 @@ fn raise_file_limit() {
 const EVENT_INTERVAL: u32 = 4;
 
 /// The minimum number of threads that serve connections, even with fewer processors: while some are
-/// busy with large requests, another one handles the rest (docs/decisions/turns.md).
+/// busy with large requests, the remaining threads handle the other requests (docs/decisions/turns.md).
 const THREADS_MIN: usize = 8;
 
 fn runtime() -> io::Result<tokio::runtime::Runtime> {
@@ -150,7 +150,7 @@ fn name_keytab(settings: &Settings) {
     let listeners = &settings.broker().cluster.listeners;
     let logins = listeners.iter().filter_map(|listener| listener.logins.as_ref());
     if let Some(keytab) = logins.filter_map(|logins| logins.kerberos.keytab.as_ref()).next() {
-        // SAFETY: there is only one thread so far, so no other one reads the environment.
+        // SAFETY: there is only one thread so far, so no other thread reads the environment.
         unsafe { std::env::set_var("KRB5_KTNAME", keytab) };
     }
 }
@@ -198,7 +198,7 @@ async fn run_until_asked<T>(
         }
     };
     supervisor::serving(&running.addresses());
-    // It runs until the runtime ends: closing many logs may take longer than the watchdog's timeout.
+    // The watchdog task runs until the runtime ends: closing many logs may take longer than the watchdog's timeout.
     let _watchdog = supervisor::watchdog();
     let beside = announce(&running);
     let why = tokio::select! {

@@ -25,10 +25,10 @@ pub(super) fn stopping(why: &str) {
     notify(&[NotifyState::Stopping, NotifyState::Status(&format!("stopping: {why}"))]);
 }
 
-/// Notifies the watchdog as long as the runtime works, if the supervisor wants that (`WATCHDOG_USEC`).
+/// Notifies the watchdog as long as the runtime is responsive, if systemd has enabled the watchdog (`WATCHDOG_USEC`).
 ///
 /// Each notification proves that the timer has fired, and that a worker has run a task that was spawned
-/// for it. A runtime whose workers all hang in a handler sends none, and is killed and restarted. Disks
+/// for it. If all workers hang in handlers, no notification is sent, and the process is killed and restarted. Disks
 /// are not checked: a slow disk is no reason to kill a broker, since recovery would put even more load on that disk.
 pub(super) fn watchdog() -> Option<JoinHandle<()>> {
     let limit = sd_notify::watchdog_enabled()?;

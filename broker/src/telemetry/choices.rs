@@ -30,9 +30,9 @@ choices! {
         Client = "client",
         /// It was idle for `connections.max.idle.ms`.
         Idle = "idle",
-        /// It sent no complete request within `connection.first.request.timeout.ms` while connections ran short.
+        /// It sent no complete request within `connection.first.request.timeout.ms` while the broker was short of connections.
         NoRequest = "unspoken",
-        /// A request did not arrive within `connection.stall.timeout.ms` while connections or memory ran short.
+        /// A request did not arrive within `connection.stall.timeout.ms` while the broker was short of connections or memory.
         Stalled = "stalled",
         /// The data was not valid in Kafka's protocol, or larger than `socket.request.max.bytes`.
         Malformed = "malformed",

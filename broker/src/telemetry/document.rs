@@ -1,4 +1,4 @@
-//! Generates `docs/metrics.md` from the rows.
+//! Generates `docs/metrics.md` from the metric definitions.
 //!
 //! To regenerate it: `SAPWOOD_REGENERATE=1 cargo test -p sapwood --lib telemetry::document`.
 

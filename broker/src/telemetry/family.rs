@@ -17,7 +17,7 @@ use super::row::{MetricKind, MetricRow};
 pub trait Metric: Default {
     /// The type in Prometheus' terms.
     const KIND: MetricKind;
-    /// The labels that it adds to those of its struct.
+    /// The labels that the metric adds to those of the struct that contains it.
     const LABELS: &'static [&'static str] = &[];
 
     /// Writes the samples.

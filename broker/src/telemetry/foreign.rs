@@ -1,7 +1,7 @@
 //! Metrics that dashboards made for Kafka need, but that have no native name.
 //!
-//! For some of them, there is a better native metric: a histogram can be summed over brokers, but its quantiles cannot. Unknown values have
-//! no row, so that a panel stays empty instead of showing a wrong value; [`super::document`] lists them.
+//! Some have a better native equivalent: a histogram can be summed over brokers, but its quantiles cannot. Metrics that are not measured
+//! are omitted, so that a panel stays empty instead of showing a wrong value; [`super::document`] lists them.
 
 use super::row::{Compat, MetricKind, MetricRow, foreign};
 

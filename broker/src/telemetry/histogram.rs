@@ -14,7 +14,7 @@ const BUCKETS: usize = 21;
 /// Counts durations by length.
 #[derive(Debug, Default)]
 pub struct Histogram {
-    /// The number of durations in each bucket. The last one has those above all bounds.
+    /// The number of durations in each bucket. The last bucket counts the durations that exceed all bounds.
     counts: [AtomicU64; BUCKETS + 1],
     sum_micros: AtomicU64,
 }

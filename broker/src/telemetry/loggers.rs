@@ -1,7 +1,7 @@
 //! Log levels per module, which can be changed at run time (KIP-412).
 //!
 //! A logger is a module, named like the `target` of its log lines; `root` is the whole program. A logger
-//! without a level of its own has that of its parent. Levels set at run time are lost when the process ends, as in Kafka:
+//! without a level of its own inherits its parent's level. Levels set at run time are lost when the process ends, as in Kafka:
 //! they are raised to investigate something, and a restart should reset them.
 //!
 //! The levels apply to the whole process, because it has a single log.

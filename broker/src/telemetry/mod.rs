@@ -4,8 +4,8 @@
 //! `/metrics`, and the entry in `docs/metrics.md`. There are two kinds of rows:
 //!
 //! - *Counted* metrics are fields of a struct ([`Metrics`], [`TopicMetrics`], [`ListenerMetrics`]). The code that does the
-//!   work holds the struct and updates the field: one relaxed atomic add, without a lookup or lock. A partition keeps the
-//!   handle of its topic, and a connection that of its listener.
+//!   work holds the struct and updates the field: one relaxed atomic add, without a lookup or lock. A partition keeps a
+//!   handle to its topic's metrics, and a connection keeps a handle to its listener's metrics.
 //! - *Observed* metrics are constants. Their values exist anyway (the size of a log, the topics in an image), so they are
 //!   not counted, but read and added to the [`Page`] when `/metrics` is requested.
 //!

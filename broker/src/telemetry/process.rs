@@ -50,12 +50,12 @@ fn cpu_seconds(stat: &str) -> Option<f64> {
     Some(ticks(stat, 14)? + ticks(stat, 15)?)
 }
 
-/// Returns the start time. The 22nd field has it relative to the boot time.
+/// Returns the start time. The 22nd field of `/proc/self/stat` gives it relative to the boot time.
 fn start_seconds(stat: &str, machine: &str) -> Option<f64> {
     Some(field(machine, "btime")? + ticks(stat, 22)?)
 }
 
-/// Returns a field in seconds. Fields are counted from the end of the second one, the name in brackets, which may contain spaces.
+/// Returns a field in seconds. Fields are counted from the end of the second field (the process name), which may contain spaces.
 fn ticks(stat: &str, number: usize) -> Option<f64> {
     let (_, rest) = stat.rsplit_once(')')?;
     let ticks: f64 = rest.split_whitespace().nth(number - 3)?.parse().ok()?;

@@ -1,6 +1,6 @@
 //! The metrics of named things that come and go, such as topics.
 //!
-//! Code that works for a topic or listener gets its handle once and keeps it, so that counting needs no lookup.
+//! Code that updates the metrics of a topic or listener gets their handle once and keeps it, so that counting needs no lookup.
 //! The counts of a removed name stay in the total, because a counter that decreases looks like a restart.
 
 use std::collections::BTreeMap;

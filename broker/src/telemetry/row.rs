@@ -100,7 +100,7 @@ pub(super) const fn exporter_as(name: &'static str, labels: &'static [&'static s
 /// A metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MetricRow {
-    /// The native name, or that of another program if there is none.
+    /// The native name, or another program's name for the metric if it has no native name.
     pub name: &'static str,
     /// The set that the name belongs to; `None` if it is native.
     pub family: Option<Compat>,
@@ -165,7 +165,7 @@ macro_rules! counted {
     };
 }
 
-/// Defines observed metrics: a constant for each row, and a list of all.
+/// Defines observed metrics: a constant for each row, and a list of all rows.
 macro_rules! observed {
     (
         $(

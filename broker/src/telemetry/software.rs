@@ -10,10 +10,10 @@ use parking_lot::Mutex;
 use super::page::Page;
 use super::row::MetricRow;
 
-/// The maximum number of clients. Further ones are counted under [`OTHER`].
+/// The maximum number of distinct [`Client`] values. Further clients are counted under [`OTHER`].
 const NAMES_MAX: usize = 500;
 
-/// The name and version of all further clients.
+/// The name and version that are reported for clients beyond the maximum.
 const OTHER: &str = "other";
 
 /// A listener, and the name and version of a client.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// The settings of the transaction coordinator. Each field names the broker configuration that it comes from.
+/// The settings of the transaction coordinator. Configurable fields name the broker configuration that they come from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TransactionConfig {
     /// `transaction.max.timeout.ms`: the maximum timeout of a transaction.

@@ -43,7 +43,7 @@ impl Coordinator {
                 self.decide(now, id.clone(), value, *outcome, out);
                 ended(next)
             }
-            // The producer has missed the response.
+            // A retry: the producer did not receive the first response.
             (State::Preparing(decided) | State::Complete(decided), None) if decided == *outcome => {
                 ended(*producer)
             }
@@ -64,7 +64,7 @@ impl Coordinator {
         }
     }
 
-    /// Returns the response to a retried EndTxn, or to one for a transaction that the coordinator has aborted. Otherwise returns `None`.
+    /// Returns the response to a retried EndTxn, or to an EndTxn for a transaction that the coordinator has aborted; otherwise `None`.
     fn handle_retried_end(&self, request: &EndTransaction) -> Option<Result<Producer, ErrorCode>> {
         let known = self.stored.get(&request.id)?;
         if request.next.is_none() || known.ended_by != Some(request.producer) {

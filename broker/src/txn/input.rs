@@ -14,7 +14,7 @@ use crate::machine::{Producer, Ticket, requests};
 /// An input of the coordinator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Input {
-    /// A request; its reply carries the ticket.
+    /// A request with its ticket, an id that the reply carries so that it can be matched to the request.
     Request(Ticket, Request),
     /// All partitions have the markers of this [decision](Markers::decision).
     Written(TransactionalId, u64),
@@ -40,11 +40,11 @@ pub struct Markers {
     pub id: TransactionalId,
     /// The sequence number of the decision within this coordinator. The markers of one decision may be requested several times.
     pub decision: u64,
-    /// The producer of the markers.
+    /// The producer id and epoch to write in the markers.
     pub producer: Producer,
     /// The outcome of the transaction.
     pub outcome: Outcome,
-    /// True if the markers bump the producer epoch (KIP-890). A transaction that is open under the new epoch is then a later one.
+    /// True if the markers bump the producer epoch (KIP-890). A transaction that is open under the new epoch is then a later transaction.
     pub bumps_epoch: bool,
     /// The partitions that need a marker.
     pub partitions: BTreeSet<TopicPartition>,
@@ -94,7 +94,7 @@ pub struct EndTransaction {
     pub producer: Producer,
     /// The outcome of the transaction.
     pub outcome: Outcome,
-    /// The producer for the next transaction; `None`: it does not change (`transaction.version` below 2).
+    /// The producer id and epoch for the next transaction; `None` if they do not change (`transaction.version` below 2).
     pub next: Option<Producer>,
 }
 
@@ -112,7 +112,7 @@ pub struct ListTransactions {
     pub states: Vec<String>,
     /// The producers to list; empty for all.
     pub producers: Vec<ProducerId>,
-    /// If set, lists only transactions that have been open for longer.
+    /// If set, lists only transactions that have been open for longer than this.
     pub open_for: Option<Duration>,
 }
 
@@ -142,7 +142,7 @@ requests! {
     AddPartitions => Result<(), ErrorCode>;
     /// Returns the partitions that the transaction may not write to.
     VerifyPartitions => Result<BTreeSet<TopicPartition>, ErrorCode>;
-    /// Ends a transaction. Once that is decided, returns the producer for the next one.
+    /// Ends a transaction. Once the outcome is decided, returns the producer id and epoch for the next transaction.
     EndTransaction => Result<Producer, ErrorCode>;
     /// Describes a transactional id.
     DescribeTransaction => Described;

@@ -22,16 +22,16 @@ pub struct Coordinator {
     config: TransactionConfig,
     /// Hard state, which only `apply` changes.
     pub(super) stored: BTreeMap<TransactionalId, Transaction>,
-    /// Soft: the requests that wait for the markers of the previous transaction, with their deadlines.
+    /// Soft state: the requests that wait for the markers of the previous transaction, with their deadlines.
     pub(super) waiting: BTreeMap<TransactionalId, VecDeque<(Instant, Ticket, Request)>>,
-    /// Soft: the previous producer of each id, which may repeat a request if it has missed the response (KIP-360).
+    /// Soft state: the previous producer of each id, which may repeat a request if it has missed the response (KIP-360).
     pub(super) previous_producers: BTreeMap<TransactionalId, Producer>,
-    /// Soft: for each id, the number of the decision whose markers are being written.
+    /// Soft state: for each id, the sequence number of the decision (to commit or abort) whose markers are being written.
     pub(super) pending_markers: BTreeMap<TransactionalId, u64>,
-    /// Soft: the number of decisions so far.
+    /// Soft state: the number of decisions so far.
     pub(super) decisions: u64,
     pub(super) timers: Timers,
-    /// Soft: true after the first input, which starts the timers of the stored transactions.
+    /// Soft state: true after the first input, which starts the timers of the stored transactions.
     awake: bool,
 }
 
@@ -104,7 +104,7 @@ impl Coordinator {
         self.pending_markers.get(id) == Some(&decision)
     }
 
-    /// Returns the tickets of the waiting requests; see [`Self::abandon`].
+    /// Returns the tickets that identify the waiting requests; see [`Self::abandon`].
     pub fn parked(&self) -> impl Iterator<Item = Ticket> {
         self.waiting.values().flatten().map(|(_, ticket, _)| *ticket)
     }
@@ -196,7 +196,7 @@ impl Coordinator {
             }
             State::Empty | State::Complete(_) => {
                 let (last, next) = (known.producer, known.producer.next());
-                // Only a producer that sent its epoch may repeat the request. The predecessor of a new producer is fenced.
+                // Only a producer that sent its epoch may repeat the request. A new producer sends none, and fences its predecessor.
                 match expected {
                     Some(_) => drop(self.previous_producers.insert(id.clone(), last)),
                     None => drop(self.previous_producers.remove(id)),
@@ -269,8 +269,8 @@ impl Coordinator {
         Response::Committed(Reply::VerifyPartitions(missing))
     }
 
-    /// Runs the timers that are due. It stops when something was recorded, so that the next timer sees it applied; the host ticks again at
-    /// once, because that timer is already due. `date` is the time by which ids expire, if the wall clock can be trusted.
+    /// Runs the timers that are due. Stops once a timer emits records, so that they are applied before the next timer runs; the caller
+    /// ticks again at once if one is due. `date` is the wall-clock time for expiring ids, or `None` if the clock cannot be trusted.
     fn tick(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
         while out.records().is_empty() {
             match self.timers.pop_due(now.instant) {

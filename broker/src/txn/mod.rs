@@ -27,7 +27,7 @@
 //! # Fencing
 //!
 //! A producer has an id and an epoch. A new producer with the same transactional id gets the next epoch, which fences
-//! the previous producer: here, and in every partition that has seen the new epoch. A transaction that has timed out is
+//! the previous producer in the coordinator and in every partition that has seen the new epoch. A transaction that has timed out is
 //! aborted under the next epoch, too, so that later records of its producer are refused.
 //!
 //! # Hard and soft state
@@ -35,9 +35,9 @@
 //! Hard state is the content of the records: one [`Transaction`] per id. Soft state: timers, waiting requests, and each producer's previous
 //! epoch. A producer that has missed the response with its next epoch may ask for it again (KIP-360).
 //!
-//! Once a decision is on disk, the producer gets its response and the markers are requested ([`Output::Markers`]), again after a
-//! replay or a timeout, until the writer confirms them with [`Input::Written`]. Until then, duplicates are harmless, because the id
-//! has no other transaction. A later duplicate could end the next one, so the writer checks [`Coordinator::awaits_markers`] first.
+//! Once the decision to commit or abort is on disk, the producer gets its response and the markers are requested ([`Output::Markers`]). The
+//! request is repeated after a replay or a timeout, until the marker writer confirms with [`Input::Written`]. Until then, duplicate markers
+//! are harmless. A later duplicate could end the id's next transaction, so the writer checks [`Coordinator::awaits_markers`] first.
 
 mod config;
 mod ending;

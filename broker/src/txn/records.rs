@@ -75,7 +75,7 @@ fn to_value(transaction: &Transaction) -> (i16, TransactionValue) {
         producer_epoch: producer.epoch.get(),
         transaction_timeout_ms: millis(*timeout),
         transaction_status: i8::try_from(code).expect("there are six states"),
-        // Kafka expects a list in every other state.
+        // Kafka expects a list in every state except `Empty`.
         transaction_partitions: (*state != State::Empty).then(|| topics.collect()),
         transaction_last_update_timestamp_ms: updated.get(),
         transaction_start_timestamp_ms: started.get(),

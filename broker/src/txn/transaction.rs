@@ -56,7 +56,7 @@ pub struct Transaction {
     pub started: TimestampMs,
     /// When this state was written.
     pub updated: TimestampMs,
-    /// The producer whose transaction ended, by request or by an abort. It continues under the next epoch: requests with the
+    /// The producer whose transaction was ended, at its request or by the coordinator. It continues under the next epoch: requests with the
     /// old epoch are rejected (KIP-890). `None` if the epoch does not change, as in older versions.
     pub ended_by: Option<Producer>,
     /// The producer id to continue with once the markers are written, if the current one has exhausted its epochs.

@@ -1,7 +1,7 @@
-//! Shell completion for names that only the cluster knows: topics, groups and transactional ids.
+//! Shell completion for names that must be fetched from the cluster: topics, groups and transactional ids.
 //!
 //! The shell runs this program with the incomplete command line. The user is waiting, so brokers get little time to
-//! respond, and an error yields no completions: an error message has no place on the command line.
+//! respond, and an error yields no completions: an error message would garble the line being typed.
 
 use std::ffi::{OsStr, OsString};
 use std::time::Duration;

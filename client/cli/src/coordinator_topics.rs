@@ -26,7 +26,7 @@ const STATES: &[&str] = &[
     "PrepareEpochFence",
 ];
 
-/// A coordinator topic. Each has its own numbers for kinds of records.
+/// A coordinator topic. Each topic numbers its record kinds independently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CoordinatorTopic {
     /// `__consumer_offsets`: groups and their committed offsets.
@@ -128,7 +128,7 @@ impl Decoded {
     }
 }
 
-/// Replaces bytes in base64 with their fields. Invalid bytes and unknown versions stay unchanged.
+/// Replaces a Base64 string with the fields that it encodes. Invalid bytes and unknown versions stay unchanged.
 fn expand<T: Field>(field: &mut Value) {
     let bytes = field.as_str().and_then(|text| STANDARD.decode(text).ok());
     let decoded = bytes.and_then(|bytes| consumer::decode::<T>(bytes.into()).ok());
@@ -171,7 +171,7 @@ mod tests {
         assert_eq!(decoded.value.map(|(_, value)| json!(value).to_string()), Some(expected));
     }
 
-    /// The bytes are from Kafka's serializer, and the expected text is from its `DumpLogSegments`, both of 4.4.0.
+    /// The bytes are from the serializer of Kafka 4.4.0, and the expected text is from its `DumpLogSegments`.
     #[test]
     fn a_transaction_is_decoded_with_the_name_of_its_state() {
         let shown = |value: &[u8]| {

@@ -197,7 +197,7 @@ impl Outcome {
         }
     }
 
-    /// Returns the value of a success, or adds the failure.
+    /// Returns the value if `result` is `Ok`. Otherwise, adds the failure and returns `None`.
     pub(super) fn note<T>(&mut self, result: Result<T, impl Into<Failure>>) -> Option<T> {
         result.map_err(|failure| self.failed(failure.into())).ok()
     }

@@ -1,6 +1,6 @@
 //! Signals that stop a long-running tool.
 
-/// The exit codes of a shell for SIGINT and SIGTERM.
+/// The exit codes that a shell reports for a process killed by SIGINT or SIGTERM.
 const INTERRUPTED: u8 = 130;
 const TERMINATED: u8 = 143;
 

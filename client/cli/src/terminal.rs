@@ -1,6 +1,6 @@
 //! Terminal output: notes, progress and colours.
 //!
-//! The settings are chosen once, before a command begins. Kafka's scripts have their own options and do not use these.
+//! The settings are chosen once, before a command begins. Kafka's scripts have their own options and do not use these settings.
 
 use std::ffi::OsString;
 use std::fmt::Display;

@@ -138,7 +138,7 @@ fn is_keyword(text: &str) -> bool {
     words.iter().any(|word| text.eq_ignore_ascii_case(word))
 }
 
-/// Returns whether this resembles a number, including other bases, and times, dates or separated digits in YAML 1.1.
+/// Returns whether the text resembles a number in any base, or a YAML 1.1 time, date or number with digit separators.
 fn looks_like_a_number(text: &str) -> bool {
     let text = text.trim_start_matches('-');
     let based = ["0x", "0o", "0b"].iter().find_map(|base| text.strip_prefix(base));

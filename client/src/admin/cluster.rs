@@ -29,7 +29,7 @@ pub struct RegisteredBroker {
     pub address: Address,
     /// `broker.rack`, if it is set.
     pub rack: Option<String>,
-    /// True if it is registered but fenced, since it sends no heartbeats.
+    /// True if it is registered but fenced, for example because it has stopped sending heartbeats.
     pub fenced: bool,
 }
 

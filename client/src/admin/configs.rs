@@ -186,7 +186,7 @@ impl Admin {
         .await
     }
 
-    /// Returns a connection to the broker that knows a resource's configuration.
+    /// Returns a connection to a broker that can describe a resource's configuration.
     async fn connection_for(&self, resource: &Resource) -> Result<Connection, Error> {
         let (Resource::Broker(Some(id)) | Resource::BrokerLogger(id)) = resource else {
             return self.cluster.any().await;

@@ -14,7 +14,7 @@ use crate::error::Error;
 pub enum Election {
     /// Elects the preferred leader, if it is in sync.
     Preferred,
-    /// Elects any live replica if none is in sync. Records that it lacks are lost.
+    /// Elects any live replica if no in-sync replica is available. Records that the new leader lacks are lost.
     Unclean,
 }
 

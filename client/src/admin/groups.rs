@@ -99,8 +99,8 @@ impl Admin {
             .await
     }
 
-    /// Describes groups. A group that does not exist fails with GROUP_ID_NOT_FOUND; brokers older than 4.0 describe it
-    /// as `Dead`.
+    /// Describes groups. A group that does not exist fails with GROUP_ID_NOT_FOUND, even with brokers older than 4.0,
+    /// which describe it as `Dead`.
     pub async fn describe_groups(
         &self,
         groups: &[&str],
@@ -177,7 +177,7 @@ async fn describe_consumers(
         response => response?,
     };
     let Some(found) = response.groups.first() else { return Ok(None) };
-    // Brokers that know the protocol but have it disabled answer UNSUPPORTED_VERSION.
+    // Brokers that support the protocol but have it disabled answer UNSUPPORTED_VERSION.
     let nowhere = [ErrorCode::GroupIdNotFound, ErrorCode::UnsupportedVersion];
     if nowhere.iter().any(|code| code.code() == found.error_code) {
         return Ok(None);

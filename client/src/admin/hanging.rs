@@ -1,7 +1,7 @@
 //! Hanging transactions: open in a partition, with no coordinator that will end them (KIP-664).
 //!
 //! A hanging transaction blocks consumers that read committed records until it is aborted. A coordinator ends every transaction
-//! that it knows, so a transaction hangs if no coordinator knows its producer id, or if its coordinator does not list that partition.
+//! that it tracks, so a transaction hangs if no coordinator tracks its producer id, or if its coordinator does not list that partition.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,13 +16,13 @@ use crate::error::Error;
 pub struct OpenTransaction {
     /// The partition.
     pub partition: TopicPartition,
-    /// Its first offset in the partition.
+    /// The first offset of the transaction in the partition.
     pub since: Offset,
     /// Its producer.
     pub producer: ActiveProducer,
 }
 
-/// Returns the open transactions of these producers that have written nothing since `idle_since`.
+/// Returns the open transactions of those producers that have written nothing since `idle_since`.
 pub fn open_transactions(
     producers: impl IntoIterator<Item = (TopicPartition, Vec<ActiveProducer>)>,
     idle_since: TimestampMs,
@@ -39,7 +39,7 @@ pub fn open_transactions(
 }
 
 impl Admin {
-    /// Returns the transactional ids of the producers that coordinators know.
+    /// Returns the transactional ids of these producers. Omits producers that no coordinator tracks.
     pub async fn transactional_ids(
         &self,
         producers: impl IntoIterator<Item = ProducerId>,

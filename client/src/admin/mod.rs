@@ -87,7 +87,7 @@ impl Admin {
     }
 
     /// Makes a change that only a controller can make. Current brokers forward it, so any connected broker is asked
-    /// first. One that answers NOT_CONTROLLER (as brokers with ZooKeeper do) names the controller to ask instead.
+    /// first. If it answers NOT_CONTROLLER (as brokers with ZooKeeper do), the controller is looked up in the metadata and asked instead.
     async fn on_controller<T, F>(&self, change: impl Fn(Connection) -> F) -> Result<T, Error>
     where
         F: Future<Output = Result<T, Error>>,

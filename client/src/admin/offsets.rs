@@ -67,7 +67,7 @@ impl Admin {
             .await
     }
 
-    /// Commits offsets for a group without members (UNKNOWN_MEMBER_ID otherwise). Creates the group if necessary.
+    /// Commits offsets for a group, and creates the group if necessary. Fails with UNKNOWN_MEMBER_ID if the group has members.
     pub async fn commit_offsets(&self, group: &str, offsets: &Committed) -> Result<(), Error> {
         let request = &OffsetCommitRequest::default()
             .with_group_id(text(group).into())

@@ -17,7 +17,7 @@ use crate::cluster::leaders::{Answers, ask_leaders_with_retries};
 use crate::error::Error;
 use crate::wire::by_topic;
 
-/// The number of partitions per request, since each may have thousands of producers.
+/// The maximum number of partitions per request. Each partition may have thousands of producers.
 const PARTITIONS_MAX: usize = 500;
 
 /// The state of a producer in a partition.
@@ -31,9 +31,9 @@ pub struct ActiveProducer {
     pub last_sequence: Sequence,
     /// The timestamp of its last record.
     pub last_timestamp: TimestampMs,
-    /// The epoch of the coordinator that last ended one of its transactions here, if any.
+    /// The epoch of the coordinator that last ended one of its transactions in this partition, if any.
     pub coordinator_epoch: Option<i32>,
-    /// The first offset of its open transaction here, if any.
+    /// The first offset of its open transaction in this partition, if any.
     pub open_since: Option<Offset>,
 }
 
@@ -107,7 +107,7 @@ impl Admin {
         Ok(answers)
     }
 
-    /// Aborts a transaction in one partition without asking its coordinator, for transactions that no coordinator knows any more.
+    /// Aborts a transaction in one partition without asking its coordinator, for hanging transactions that no coordinator tracks.
     pub async fn abort_transaction(
         &self,
         of: &TopicPartition,

@@ -11,7 +11,7 @@ use crate::error::Error;
 /// The entity that a quota applies to: `user`, `client-id`, `ip` or `topic`, each with a name, or `None` for the default.
 pub type QuotaEntity = Vec<(String, Option<String>)>;
 
-/// The quotas of an entity, by Kafka's names.
+/// The quotas of an entity: pairs of Kafka's name for the quota and its value.
 pub type QuotaValues = Vec<(String, f64)>;
 
 impl Admin {

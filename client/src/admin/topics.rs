@@ -26,7 +26,7 @@ pub struct NewTopic {
     pub partitions: Option<i32>,
     /// The replication factor; `None` for the cluster's `default.replication.factor`.
     pub replicas: Option<i16>,
-    /// The replicas of each partition, by partition index. If not empty, it replaces both counts.
+    /// The replicas of each partition, by partition index. If not empty, it is used instead of `partitions` and `replicas`.
     pub assignment: Vec<Vec<NodeId>>,
     /// Its configuration.
     pub configs: Vec<(String, String)>,

@@ -1,4 +1,4 @@
-//! Transactions, by `transactional.id`, as their coordinators know them (KIP-664).
+//! The state that coordinators keep for each `transactional.id` (KIP-664).
 
 use std::time::Duration;
 

@@ -84,7 +84,7 @@ impl Cluster {
         self.refresh_known_and(Vec::new()).await;
     }
 
-    /// Also requests topics that the view may have lost, since a topic is unknown for a moment while it is recreated.
+    /// Like `refresh_known`, but also requests the `lost` topics. A topic can drop out of the view while it is being recreated.
     pub(crate) async fn refresh_known_and(&self, lost: Vec<TopicName>) {
         let mut known = lost;
         known.extend(self.view().topics.keys().cloned());

@@ -4,7 +4,7 @@
 //! addresses, discovers the brokers, and connects to each when it is first needed. A closed connection is replaced by the next
 //! call that needs it.
 //!
-//! A broker may have several connections, one for each [`Lane`]: it answers the requests of a connection in order, so a
+//! The client opens one connection per broker and [`Lane`] (kind of request). A broker answers a connection's requests in order, and a
 //! fetch that waits for records must not block a heartbeat. For the same reason each consumer has its own lanes for
 //! requests that may wait ([`Cluster::with_own_lanes`]): a JoinGroup that waits for another member must not block
 //! that member's heartbeat.
@@ -142,7 +142,7 @@ impl Cluster {
         known(&view).ok_or_else(|| Error::no_leader(&view, partition))
     }
 
-    /// Limits attempts to this duration, with the cluster's backoff.
+    /// Returns a retry schedule that uses the cluster's backoff and ends after `limit`.
     pub fn attempts(&self, limit: Duration) -> Attempts {
         let options = self.options();
         Attempts::within(options.backoff, limit, options.platform.random.clone())

@@ -15,7 +15,7 @@ pub enum Lane {
     Ordinary,
     /// Long polls: Fetch.
     Fetch,
-    /// A group's JoinGroup (which may wait for the whole group), heartbeats and commits.
+    /// A group's JoinGroup and SyncGroup (which may wait for the whole group), and heartbeats.
     Group,
 }
 

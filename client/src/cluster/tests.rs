@@ -30,7 +30,7 @@ struct Behaviour {
     advertised: Address,
     /// The number of connections that it drops after the handshake, at the first request.
     drops: usize,
-    /// The request at which it drops them, if not the first.
+    /// The API whose request makes it drop a connection; `None` for the first request after the handshake.
     drops_at: Option<ApiKey>,
     /// The number of times that it reports the coordinator as unavailable.
     unready: usize,

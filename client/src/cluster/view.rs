@@ -127,7 +127,7 @@ impl Topic {
         self.partitions.get(at).filter(|partition| partition.index == index)
     }
 
-    /// Returns the names of all partitions, with the topic.
+    /// Returns each partition as a pair of topic name and index.
     pub fn topic_partitions(&self) -> impl Iterator<Item = TopicPartition> + '_ {
         let name = |index| TopicPartition { topic: self.name.clone(), partition: index };
         self.partitions.iter().map(move |partition| name(partition.index))

@@ -8,7 +8,7 @@
 //!
 //! Kafka answers the requests of a connection in the order in which they were sent, so the pending requests form a
 //! queue. A response that does not match the head of the queue is a protocol error and ends the connection, so that no
-//! caller gets the wrong response. A request enters both queues under one lock, so their orders agree.
+//! caller gets the wrong response. A request enters this queue and the writer's under one lock, so their orders agree.
 //!
 //! When a connection ends, all pending callers get the same error, and later calls fail immediately. A request that
 //! times out also ends it, since the requests behind it would be stuck too.
@@ -112,7 +112,7 @@ struct Pipeline {
 /// A request to write to the socket.
 struct Outgoing {
     chunks: Vec<Bytes>,
-    /// For requests without a response: the channel to notify when the bytes are written, and the room they take until then.
+    /// For requests without a response: the channel to notify when the bytes are written, and their share of `in_flight_bytes_max`.
     unanswered: Option<(oneshot::Sender<()>, OwnedSemaphorePermit)>,
 }
 
@@ -199,7 +199,7 @@ impl Connection {
         self.shared.pipeline.lock().ended.clone()
     }
 
-    /// Returns whether new requests need a new connection: this one has ended, or its SASL session expires soon.
+    /// Returns whether the connection must be replaced for new requests, because it has ended or its SASL session expires soon.
     /// Pending requests continue.
     pub fn is_spent(&self) -> bool {
         self.replace_at.is_some_and(|until| until <= Instant::now()) || self.ended().is_some()

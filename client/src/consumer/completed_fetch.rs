@@ -72,7 +72,7 @@ impl CompletedFetch {
         }
     }
 
-    /// Returns the next visible record, or `None` at the end, when [`CompletedFetch::next`] is the offset to fetch next.
+    /// Returns the next visible record, or `None` at the end. [`CompletedFetch::next`] is then the offset to fetch next.
     pub(super) fn take(&mut self) -> Result<Option<Record>, Error> {
         loop {
             if let Some(open) = &mut self.open {

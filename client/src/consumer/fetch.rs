@@ -3,7 +3,7 @@
 //! Each leader has at most one fetch in flight, on its own connection, for its partitions without buffered records. So
 //! a slow application never has more than one response per partition buffered, and a fast one does not have to wait: the
 //! next fetch is sent before the records of the last one are returned. While some partitions of a leader have buffered
-//! records, others are only fetched if they are known to have more. Otherwise the fetch might wait at the broker, and
+//! records, its other partitions are only fetched if they are known to have new records. Otherwise the fetch might wait at the broker, and
 //! the busy partitions would be blocked by it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -75,7 +75,7 @@ impl Fetcher {
         self.in_flight.next().await
     }
 
-    /// Returns a response that has already arrived, if any. Also starts the fetches that were added last.
+    /// Returns a response that has already arrived, if any. Also polls newly added fetches, which starts them.
     pub(super) fn answer_now(&mut self) -> Option<Answer> {
         futures::FutureExt::now_or_never(self.in_flight.next()).flatten()
     }
@@ -288,7 +288,7 @@ impl Fetcher {
             }
             let drained = self.drain_fetch(&mut fetched, &mut records);
             positions.advance(&fetched.partition, fetched.next, fetched.epoch);
-            // A newer leader may have overwritten these records since the fetch, so it must validate the position again.
+            // A newer leader may have overwritten these records since the fetch, so the position must be validated against it again.
             positions.validated(&fetched.partition, fetched.leader);
             match drained {
                 Ok(true) => {}

@@ -7,7 +7,7 @@
 //! | member | REBALANCE_IN_PROGRESS → asked to rejoin; fenced, removed or not polled in time → outside |
 //! | asked to rejoin | `Command::Join` → joining, after the consumer has revoked what it must |
 //!
-//! The task sends heartbeats in every state except joining, where the coordinator waits for the group. It never changes
+//! The task sends heartbeats in the states "member" and "asked to rejoin", but not while it is joining. It never changes
 //! the positions: it sends events to the consumer, which revokes and takes over partitions when it is next polled, and
 //! then sends the next command. So a consumer that is not polled delays a rebalance by at most `poll_interval_max`;
 //! then the task leaves the group.
@@ -44,7 +44,7 @@ const CONSUMER: &str = "consumer";
 /// The extra time to wait for the coordinator beyond the rebalance timeout.
 const JOIN_SLACK: Duration = Duration::from_secs(5);
 
-/// The consumer's side of the task.
+/// The consumer's handle to the task.
 pub(super) struct Membership {
     pub(super) commands: mpsc::UnboundedSender<Command>,
     pub(super) events: mpsc::UnboundedReceiver<Event>,
@@ -369,7 +369,7 @@ impl Task {
         self.forget();
     }
 
-    /// Forgets the membership, which the coordinator has ended.
+    /// Resets the identity and the state after the membership has ended.
     fn forget(&mut self) {
         self.identity = Identity { member: StrBytes::default(), generation: -1 };
         self.state = State::Outside;
@@ -381,7 +381,7 @@ impl Task {
         self.cluster.forget_coordinator(CoordinatorType::Group, &self.group);
     }
 
-    /// Connects to the coordinator that receives the commits. A stale one could keep this member in a separate, one-member group.
+    /// Connects to the same coordinator that commits go to. A former coordinator could keep this member in a separate, one-member group.
     async fn connection(&mut self) -> Result<Connection, Error> {
         let coordinator = self.cluster.coordinator_of(CoordinatorType::Group, &self.group).await?;
         self.coordinator = Some(coordinator);

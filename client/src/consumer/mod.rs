@@ -62,7 +62,7 @@ pub struct Consumer {
     membership: Option<Membership>,
     /// The group event being handled. It is kept until it is done, since the application may drop a poll halfway.
     unfinished: Option<Event>,
-    /// The identity in the group since the last assignment.
+    /// The member id and generation that came with the last assignment.
     identity: Option<Identity>,
     /// True if this member is the group's leader, which assigns the partitions and has to notice new ones.
     leads: bool,
@@ -150,7 +150,7 @@ impl Consumer {
             self.take_events().await?;
             let in_time = match tokio::time::timeout_at(deadline, self.prepare()).await {
                 Ok(Ok(())) => true,
-                // A broker that is down may come back: return the records that are available, and try the rest again.
+                // A broker that is down may come back: return the records that are available, and retry the failed step later.
                 Ok(Err(error)) if error.is_retriable() => {
                     tracing::debug!(%error, "cannot determine yet what to fetch");
                     self.wants_metadata = true;

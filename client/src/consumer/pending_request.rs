@@ -24,7 +24,7 @@ pub(super) struct PendingRequests {
     pub(super) commits: PendingRequest<(Option<Identity>, Vec<TopicPartition>), Committed>,
     /// The offsets of the start or end of partitions, or at a timestamp.
     pub(super) places: PendingRequest<BTreeMap<TopicPartition, OffsetAt>, Listed>,
-    /// The end offsets of the epochs of the last read records.
+    /// The end offset of the leader epoch of the last record read from each partition.
     pub(super) epochs: PendingRequest<BTreeMap<TopicPartition, ReadEpoch>, EpochEnds>,
 }
 
@@ -39,7 +39,7 @@ impl<Q, A> Default for PendingRequest<Q, A> {
 }
 
 impl<Q: Clone + PartialEq, A: Send + 'static> PendingRequest<Q, A> {
-    /// Waits for the response to this request, which is sent unless it is in flight. If the caller stops waiting, it can call again.
+    /// Sends the request unless it is already in flight, and waits for the response. If the caller stops waiting, it can call again.
     pub(super) async fn answer<F>(
         &mut self,
         question: Q,

@@ -85,7 +85,7 @@ impl Subscribed {
         }
     }
 
-    /// Returns whether the group has to rebalance: other topics match the pattern, or this member is the leader and a topic has
+    /// Returns whether the group has to rebalance: the set of matching topics has changed, or this member is the leader and a topic has
     /// been created, deleted or given more partitions.
     fn is_outdated(&self, now: &TopicCounts, leads: bool) -> bool {
         match self {

@@ -3,7 +3,7 @@
 //! A log can lose records that consumers have read: records that only the leader had when it lost power, or that the winner of an
 //! unclean leader election lacked. New records then take their offsets, and a consumer that continued at its position would miss
 //! them. Leader epochs reveal this. Before fetching from a new leader, the consumer asks for the end offset of the epoch of the
-//! last record that it read. If that is before its position, it continues there.
+//! last record that it read. If that offset is before its position, the consumer moves back to it.
 
 use std::collections::BTreeMap;
 
@@ -36,7 +36,7 @@ impl Positions {
         self.iter().filter_map(to_validate).collect()
     }
 
-    /// Moves the position back to the end of the last record's epoch, if that is lower. A leader that knows no such
+    /// Moves the position back to the end of the last record's epoch, if that is lower. A leader that has no such
     /// epoch has an unrelated log, so the reset policy applies.
     fn apply_epoch_end(
         &mut self,
@@ -68,7 +68,7 @@ fn unknown(of: &TopicPartition) -> Error {
 }
 
 impl Consumer {
-    /// Validates positions with leaders that are newer than the last one fetched from.
+    /// Validates the position of each partition whose leader epoch has increased since the last fetch or validation.
     pub(super) async fn validate_positions(&mut self) -> Result<(), Error> {
         let unvalidated = self.positions.unvalidated(&self.cluster.view());
         if unvalidated.is_empty() {

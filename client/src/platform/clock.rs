@@ -27,7 +27,7 @@ impl Clock {
     }
 }
 
-#[expect(clippy::disallowed_methods, reason = "ring 3: clients timestamp their records")]
+#[expect(clippy::disallowed_methods, reason = "clients timestamp their records")]
 fn system_time() -> TimestampMs {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     TimestampMs(i64::try_from(since.as_millis()).unwrap_or(i64::MAX))

@@ -46,7 +46,7 @@ pub(super) struct Batch {
     pub(super) number: u64,
     /// The time of its first record.
     pub(super) opened: Instant,
-    /// Its maximum size before compression.
+    /// An upper bound on its size before compression.
     pub(super) bytes: usize,
     /// The stamp; `None` until it is sent, and for producers that are not idempotent.
     pub(super) stamp: Option<Stamp>,
@@ -56,7 +56,7 @@ pub(super) struct Batch {
     pub(super) may_be_written: bool,
     body: Body,
     count: i32,
-    /// The user data attached to each record, if there is a watcher.
+    /// The user data attached to each record, if the application has registered a `Watcher`.
     notes: Vec<Note>,
     outcome: oneshot::Sender<Outcome>,
     share: SharedOutcome,
@@ -111,7 +111,7 @@ impl Batch {
         Delivery { partition, place, timestamp, share: self.share.clone() }
     }
 
-    /// The number of records, and so of sequence numbers.
+    /// The number of records. Each takes one sequence number.
     pub(super) fn count(&self) -> i32 {
         self.count
     }

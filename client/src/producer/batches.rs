@@ -1,4 +1,4 @@
-//! Batches: all records that a producer has accepted and that are not settled yet.
+//! Batches: all records that a producer has accepted and that are still waiting for an outcome.
 //!
 //! There is one [`Queue`] per partition. The producer's handles append to it, and the sender takes batches from it;
 //! both hold a lock for a short time. The logic is pure: time is an argument.
@@ -54,7 +54,7 @@ pub(super) struct Batches {
     queues: IndexMap<TopicPartition, Queue>,
     /// The number of callers that are waiting for a flush.
     pub(super) flushes: usize,
-    /// The queue at which the last plan began. It rotates, so that full requests do not always leave out the same partitions.
+    /// The queue at which the next plan begins. It rotates, so that full requests do not always leave out the same partitions.
     first_queue: usize,
     /// The index of the queue that got the last record.
     recent: usize,
@@ -150,7 +150,7 @@ impl Batches {
         self.queues.values().flat_map(Queue::shares).collect()
     }
 
-    /// Returns whether all batches are settled.
+    /// Returns whether every batch has been delivered or has failed.
     pub(super) fn is_idle(&self) -> bool {
         self.queues.values().all(Queue::is_idle)
     }
@@ -161,7 +161,7 @@ impl Batches {
         chosen.flat_map(|(_, queue)| queue.abandon()).collect()
     }
 
-    /// Remembers why these partitions cannot send.
+    /// Records why the batches of these partitions cannot be sent.
     pub(super) fn note_blocked(&mut self, which: impl Fn(&TopicPartition) -> bool, error: &Error) {
         let chosen = self.queues.iter_mut().filter(|(partition, _)| which(partition));
         chosen.for_each(|(_, queue)| queue.note_blocked(error.clone()));

@@ -1,6 +1,6 @@
 //! Deliveries: the outcomes of records that were handed to a producer.
 //!
-//! The records of a batch share one outcome and one channel. A delivery refers to it, and to the record's index in the batch.
+//! The records of a batch share one outcome and one channel. A delivery holds that channel and the record's index in the batch.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -51,7 +51,7 @@ impl Future for Delivery {
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         let outcome = match Pin::new(&mut self.share).poll(context) {
             Poll::Pending => return Poll::Pending,
-            // The sender has ended with its runtime.
+            // The sender task ended because its runtime shut down.
             Poll::Ready(Err(_)) => Err(Error::Closed),
             Poll::Ready(Ok(outcome)) => outcome,
         };

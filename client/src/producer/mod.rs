@@ -10,7 +10,7 @@
 //! broker has responded. Records of one partition are written in the order in which `send` accepted them, unless the
 //! producer is not idempotent and allows several requests in flight.
 //!
-//! Batching is pure logic: [`batches`] decides what to send, given the time and the available brokers, and the sender carries it out.
+//! Batching is pure logic: [`batches`] decides what to send, given the time and the available brokers, and the sender task sends it.
 
 mod batch;
 mod batches;
@@ -130,7 +130,7 @@ impl Producer {
     }
 
     /// Like [`Producer::post`], but returns `false` instead of waiting, without accepting the record. Can be called
-    /// from any thread. `now` is an argument since callers that send millions of records have just read the clock.
+    /// from any thread. `now` is an argument so that callers that send millions of records need not read the clock twice.
     pub fn try_post(&self, record: &Record, note: Note, now: Instant) -> Result<bool, Error> {
         let view = self.shared.cluster.view();
         let Some(topic) = view.topics.get(&record.topic) else { return Ok(false) };
@@ -168,8 +168,8 @@ impl Producer {
         self.send(record).await?.await
     }
 
-    /// Sends all records that were accepted before this call immediately, and waits until they are settled. Their
-    /// [`Delivery`] reports failures.
+    /// Immediately sends all records that were accepted before this call, and waits until each is written or has failed. Each
+    /// record's [`Delivery`] reports its failure.
     pub async fn flush(&self) {
         let guard = FlushGuard::new(&self.shared);
         let shares = self.shared.state.lock().batches.shares();
@@ -180,7 +180,7 @@ impl Producer {
     /// Sends the remaining records, waits for their outcome, and stops the sender.
     pub async fn close(mut self) {
         self.shared.close();
-        // An error means that the sender has panicked, which the deliveries have reported.
+        // An error means that the sender has panicked, which the `Delivery` futures have already reported.
         let _ = (&mut self.sender).await;
     }
 
@@ -213,7 +213,7 @@ impl Producer {
         Ok(u32::try_from(bytes).expect("records are smaller than requests"))
     }
 
-    /// Reserves buffer space for a record, which its batch releases.
+    /// Reserves buffer space for a record. The space is released when the record's batch is written or fails.
     async fn room_for(&self, bytes: usize) -> Result<(), Error> {
         let permits = self.permits(bytes)?;
         match self.shared.room.try_acquire_many(permits) {
@@ -335,7 +335,7 @@ impl Shared {
 }
 
 impl State {
-    /// Returns the record's own partition, the one for its key, or the current sticky one.
+    /// Returns the partition that the record specifies, else the partition for its key, else the current sticky partition.
     fn partition_for(
         &mut self,
         topic: &Topic,

@@ -15,17 +15,17 @@
 //!
 //! | event | effect on the sequence |
 //! |---|---|
-//! | a batch comes back | it keeps its stamp, so that the broker detects a duplicate |
+//! | a batch comes back | it keeps its stamp (producer id, epoch and sequence), so that the broker detects a duplicate |
 //! | the broker rejects it permanently | the next batch gets its sequence number, which the broker never used |
 //! | it is abandoned without a response | the broker's sequence is unknown: a new epoch starts from 0 (KIP-360) |
-//! | the broker has lost the producer's state | the same, unless another broker may have the batch |
+//! | the broker has lost the producer's state | a new epoch starts as well, unless another broker may have written the batch |
 //!
 //! A broker without any state for a producer accepts any first sequence number (KIP-360). If the very first batch came
-//! back and the second did not, the second would be written first. So only one batch is in flight until one of this
-//! identity has been acknowledged.
+//! back and the second did not, the second would be written first. So only one batch is in flight until a batch with the current
+//! identity (producer id and epoch) has been acknowledged.
 //!
-//! Brokers detect duplicates among a producer's last five batches. The oldest in flight may be at a former leader that never answers, while
-//! the new leader accepts later ones. So the limit is not the number in flight, but how far the next batch is ahead of the oldest.
+//! Brokers detect duplicates among a producer's last five batches. The oldest batch in flight may be at an unresponsive former leader,
+//! while the new leader accepts later ones. So the limit is not the number in flight, but how far the next batch is ahead of the oldest.
 //!
 //! A new epoch starts when no batch of the old one is in flight or stamped. After a batch was abandoned without a
 //! response, those behind it get new stamps, so one of them may be written twice if the broker had written it without
@@ -54,7 +54,7 @@ pub(super) struct Limits {
     pub(super) batch_bytes: usize,
     /// The time after which a batch is sent even if it is not full.
     pub(super) linger: Duration,
-    /// The maximum distance to the oldest batch in flight; brokers remember the last five (KIP-98).
+    /// The maximum span of batch numbers in flight, counted from the oldest. Brokers remember the last five batches (KIP-98).
     pub(super) in_flight_max: usize,
     /// The time limit from the first record of a batch to its outcome.
     pub(super) delivery_timeout: Duration,
@@ -79,9 +79,9 @@ pub(super) struct Queue {
     waiting: VecDeque<Batch>,
     /// The numbers of the batches in flight, with futures of their outcomes.
     in_flight: BTreeMap<u64, SharedOutcome>,
-    /// True after a batch came back, until none is in flight.
+    /// True after a batch was requeued or has failed, until no batch is in flight.
     unwinding: bool,
-    /// The number and sequence of a permanently rejected batch: the next one gets its sequence.
+    /// The number and sequence of a permanently rejected batch: the next batch reuses that sequence.
     gap: Option<(u64, Sequence)>,
     /// True if the sequence under the current identity is no longer usable.
     broken: bool,
@@ -129,7 +129,7 @@ impl Queue {
         let bytes = record.size_in_bytes();
         let fits = self.waiting.back().is_some_and(|last| last.takes(bytes, limits.batch_bytes));
         if !fits {
-            // Expect the size of the previous batch.
+            // Assume that the new batch will be as large as the previous one.
             let expected = self.waiting.back().map_or(self.last_bytes, |last| last.bytes);
             let batch = Batch::open(self.partition.clone(), self.next_number, now, expected);
             self.waiting.push_back(batch);
@@ -222,7 +222,7 @@ impl Queue {
     }
 
     /// Returns whether a sequence error for this batch means that the broker has lost the producer's state. It does not if an earlier batch
-    /// is also being retried, or if a new leader may have written this batch and the error comes from a former one.
+    /// is also being retried, or if an earlier attempt may have written this batch, since the error may then come from a former leader.
     pub(super) fn has_lost_track(&self, batch: &Batch) -> bool {
         !batch.may_be_written && !self.is_behind_another(batch)
     }
@@ -274,7 +274,7 @@ impl Queue {
         waiting.chain(self.in_flight.values().cloned())
     }
 
-    /// Remembers why batches cannot be sent, for those that expire meanwhile.
+    /// Remembers why batches cannot be sent, as the error for batches that expire in the meantime.
     pub(super) fn note_blocked(&mut self, error: Error) {
         self.last_error = Some(error);
     }
@@ -304,7 +304,7 @@ impl Queue {
         }
     }
 
-    /// After a rejected batch, renumbers those behind it from its unused sequence number.
+    /// Renumbers the batches behind a rejected batch, starting at its unused sequence number.
     fn close_gap(&mut self) {
         if let Some((refused, sequence)) = self.gap.take() {
             let behind = self.waiting.iter_mut().filter(|batch| batch.number > refused);

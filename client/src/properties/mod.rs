@@ -2,7 +2,7 @@
 //!
 //! Users bring files from Java, so the full grammar is supported: comments with `#` and `!`, keys that end at the first
 //! `=`, `:` or blank, escapes with a backslash, and continued lines. There are two differences. The text is UTF-8, as
-//! editors write it, and only invalid UTF-8 is read as Java's ISO-8859-1. And a single backslash at the end of the file
+//! editors write it; only a file that is not valid UTF-8 is read as ISO-8859-1, as in Java. Also, a single backslash at the end of the file
 //! is ignored, where Java reads an empty key.
 //!
 //! Use [`parse`] for line numbers, and [`Properties`] to look up keys.

@@ -20,7 +20,7 @@ pub enum InvalidValue {
     NotAChoice(Choice),
     /// It names an unknown class.
     UnknownClass,
-    /// The other client supports it, but this one does not, for this reason.
+    /// This client does not support the value, although other clients may. The string gives the reason.
     Unsupported(&'static str),
 }
 

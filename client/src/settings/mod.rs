@@ -1,5 +1,5 @@
-//! Client settings from `-X KEY=VALUE` and `--command-config FILE`, which control how to connect, read and write. They
-//! have the names of Kafka's Java client and librdkafka.
+//! Client settings from `-X KEY=VALUE` and `--command-config FILE`, which control how to connect, read and write. The
+//! keys are the same as in Kafka's Java client and librdkafka.
 //!
 //! The [`table`] has one row per key. There are three kinds of keys:
 //!
@@ -7,7 +7,7 @@
 //! - *no effect*: it configures internals of another client, and is accepted so that existing files keep working;
 //! - *unknown*: an error with suggestions if the user typed it, or a warning if it is in a file (as with Java's client).
 //!
-//! Kafka's scripts use the same table through [`Settings::of_java`], which only knows the names of the Java client and
+//! Kafka's scripts use the same table through [`Settings::of_java`], which only recognizes the Java client's keys and
 //! ignores settings for other kinds of clients. It reports invalid values as [`InvalidValue`], for which the scripts
 //! use Kafka's messages.
 //!
@@ -110,7 +110,7 @@ impl Settings {
         Ok(settings)
     }
 
-    /// Sets a key, by its name in either client.
+    /// Sets a key, by its name in the Java client or in librdkafka.
     pub fn set(&mut self, key: &str, value: &str) -> Result<(), InvalidSetting> {
         let Some(setting) = Setting::named(key) else {
             let nearest = Setting::nearest(key);

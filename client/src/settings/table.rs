@@ -323,7 +323,7 @@ fn all() -> impl Iterator<Item = &'static Setting> {
 }
 
 impl Setting {
-    /// Returns the setting with this name in either client.
+    /// Returns the setting with this name in the Java client or in librdkafka.
     pub(super) fn named(name: &str) -> Option<&'static Self> {
         let prefixed = || IGNORED_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
         let aliases = || all().find(|row| row.aliases.contains(&name));
@@ -335,7 +335,7 @@ impl Setting {
         all().find(|row| row.name == name)
     }
 
-    /// Converts a value of either client to that of the Java client.
+    /// Converts librdkafka's spelling of a value to the Java client's. Returns other values unchanged.
     pub(super) fn in_java<'a>(&self, value: &'a str) -> &'a str {
         let meant = WORDS.iter().find(|(key, word, _)| *key == self.name && *word == value);
         meant.map_or(value, |(_, _, word)| word)

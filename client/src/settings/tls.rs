@@ -22,7 +22,7 @@ pub(super) const ROWS: &[Setting] = &[
     row("ssl.keystore.key", &["ssl.key.pem"], DEFERRED),
     row("ssl.key.password", &[], DEFERRED),
     row("ssl.endpoint.identification.algorithm", &[], DEFERRED),
-    // librdkafka uses a separate file for each.
+    // librdkafka uses separate files for the certificate and the key.
     row("ssl.certificate.location", &[], DEFERRED),
     row("ssl.key.location", &[], DEFERRED),
 ];

@@ -1,4 +1,4 @@
-//! A connector that adds TLS to another one.
+//! A connector that adds TLS to the streams of another connector.
 
 use std::fmt;
 use std::io;

@@ -73,7 +73,7 @@ fn sha1(parts: &[&[u8]]) -> [u8; SHA1_OUTPUT_LEN] {
     digest.finish().as_ref().try_into().expect("it has this length")
 }
 
-/// Decrypts a private key. Each digest is an input of the next one.
+/// Decrypts a private key. The keystream is a chain of SHA-1 digests, each of the password and the previous digest.
 fn decrypt(encrypted: &[u8], password: &str) -> Result<PrivateKeyDer<'static>, Unreadable> {
     let damaged = || Unreadable::Damaged("private key".into());
     let encrypted = encrypted_data(encrypted).map_err(|_| damaged())?;

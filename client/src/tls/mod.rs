@@ -1,6 +1,6 @@
 //! TLS: certificates, trust stores, and encrypted streams.
 //!
-//! Brokers also read their certificates here, and connect to each other like any client.
+//! Brokers also use this module to read their certificates, and connect to each other like any client.
 
 mod connector;
 mod expiry;

@@ -11,7 +11,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use super::Unreadable;
 
-/// Common algorithms for keys that are not supported, with the names that OpenSSL has for them.
+/// Common key encryption algorithms that are not supported, with their OpenSSL names.
 const OLD_CIPHERS: [(ObjectIdentifier, &str); 3] = [
     (ObjectIdentifier::new_unwrap("1.2.840.113549.1.12.1.3"), "PBE-SHA1-3DES"),
     (ObjectIdentifier::new_unwrap("1.2.840.113549.1.5.3"), "PBE-MD5-DES"),

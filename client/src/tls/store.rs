@@ -1,6 +1,6 @@
 //! Stores: files with certificates and keys, in one of three formats.
 //!
-//! The start of the file determines the format. Kafka's `ssl.keystore.type` is ignored, since it is often wrong: Java
+//! The content of the file determines the format. Kafka's `ssl.keystore.type` is ignored, since it is often wrong: Java
 //! also opens a PKCS12 store declared as JKS.
 
 use std::{fmt, fs};
@@ -57,7 +57,7 @@ pub enum Unreadable {
 
 /// The identity of a process: its certificate chain and private key.
 pub struct Identity {
-    /// The certificate chain, beginning with its own certificate.
+    /// The certificate chain, beginning with the process's own certificate.
     pub chain: Vec<CertificateDer<'static>>,
     /// The private key.
     pub key: PrivateKeyDer<'static>,
@@ -189,7 +189,7 @@ impl Store {
 
 type Chain = (Option<PrivateKeyDer<'static>>, Vec<CertificateDer<'static>>);
 
-/// Converts the error of a PKCS12 store, which may be due to its password.
+/// Converts an error from opening a PKCS12 store, which may be caused by a wrong or missing password.
 fn unopened(error: &p12_keystore::error::Error, passwords: Passwords<'_>) -> Unreadable {
     use p12_keystore::error::Error;
     match error {

@@ -1,7 +1,7 @@
-//! Decodes arbitrary bytes as a request frame: the header, the guard, and the body if the guard accepts it.
+//! Decodes arbitrary bytes as a request frame: the header, and then the body if the guard (`protocol::guard`) accepts it.
 //!
 //! A body that the guard accepts must decode. libFuzzer's limit on single allocations (`-malloc_limit_mb`) checks that
-//! declared lengths are not trusted when memory is reserved. The crate's own tests check the bound of forty times the size.
+//! declared lengths are not trusted when memory is reserved. The crate's tests check the limit of forty times the request size.
 #![no_main]
 
 use bytes::Bytes;

@@ -125,7 +125,7 @@ impl BatchHeader {
         })
     }
 
-    /// Encodes the header, with the CRC of this struct.
+    /// Encodes the header, using the `crc` field as is, without recomputing it.
     pub fn to_bytes(&self) -> [u8; HEADER_LEN] {
         let mut out = [0; HEADER_LEN];
         put(&mut out, at::BASE_OFFSET, self.base_offset.0.to_be_bytes());

@@ -34,7 +34,7 @@ use crate::crc32c::crc32c;
 
 /// A batch: its shared bytes, and its decoded header.
 ///
-/// The bytes are exactly one batch, as long as the header says. But the CRC may be wrong ([`Self::verify_crc`]), and the
+/// The bytes are exactly one batch, of the length that the header declares. But the CRC may be wrong ([`Self::verify_crc`]), and the
 /// records may be invalid.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordBatch {
@@ -119,7 +119,7 @@ impl RecordBatch {
 }
 
 /// Returns the batches of a fetched record set or a part of a log, in order. A truncated last batch ends the iteration without an error,
-/// because brokers truncate fetch responses at the requested size. After any other error, the iteration ends.
+/// because brokers truncate fetch responses at the requested size. Any other error is returned, and also ends the iteration.
 pub fn batches(bytes: Bytes) -> Batches {
     Batches { rest: bytes }
 }

@@ -10,7 +10,7 @@
 //! headers         varint count, each: varint + key, varint + value (−1: null)
 //! ```
 //!
-//! [`RawRecord`] has borrowed slices, and is the only code that knows this format. [`Record`] is the public type: its keys
+//! [`RawRecord`] has borrowed slices, and is the type that parses this format. [`Record`] is the public type: its keys
 //! and values are [`Bytes`] that share the memory of the batch, or of its decompressed records.
 
 use bytes::Bytes;

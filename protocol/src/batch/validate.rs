@@ -11,15 +11,15 @@
 //! | larger than `max.message.bytes` | MESSAGE_TOO_LARGE |
 //! | a wrong CRC, or an invalid header | CORRUPT_MESSAGE |
 //! | a record count that does not match the last offset; a control batch; a negative sequence | INVALID_RECORD |
-//! | a record without a key on a compacted topic | INVALID_RECORD, by record |
-//! | a compressed record larger than `max.decompressed.message.bytes` | INVALID_RECORD, by record |
-//! | a timestamp outside the topic's range, or with the type `LogAppendTime` | INVALID_TIMESTAMP, by record |
+//! | a record without a key on a compacted topic | INVALID_RECORD, per record |
+//! | a compressed record larger than `max.decompressed.message.bytes` | INVALID_RECORD, per record |
+//! | a timestamp outside the topic's range, or with the type `LogAppendTime` | INVALID_TIMESTAMP, per record |
 //!
 //! # Reading the records
 //!
 //! All records are read, even compressed ones, as in Kafka: an invalid record in a batch with a valid CRC would permanently stop every
-//! consumer of the partition at that offset. `docs/decisions/every-record-is-walked.md` has measurements. Like Kafka, it corrects a wrong
-//! max timestamp in the header, and wrong offsets within the batch, instead of rejecting the batch.
+//! consumer of the partition at that offset. `docs/decisions/every-record-is-walked.md` has measurements. As in Kafka, validation corrects
+//! a wrong max timestamp in the header, and wrong offsets within the batch, instead of rejecting the batch.
 //!
 //! # Differences from Kafka
 //!
@@ -215,7 +215,7 @@ fn check_header(header: &BatchHeader) -> Result<(), Rejected> {
 
 const TIMESTAMPS_REJECTED: &str =
     "one or more records have been rejected due to invalid timestamps";
-/// The codec, timestamp type, transactional and control bits. The last two have their own checks.
+/// The codec, timestamp type, transactional and control bits. The last three are checked separately.
 const ATTRIBUTES_OF_CLIENTS: i16 = 0x3f;
 
 fn check_producer(header: &BatchHeader) -> Result<(), Rejected> {

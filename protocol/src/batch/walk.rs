@@ -2,7 +2,7 @@
 //!
 //! A broker walks over each batch that it accepts, so that later readers never find an invalid record, a wrong count or a
 //! wrong offset, which would permanently stop a consumer. Compressed records are decompressed piece by piece through a small
-//! buffer, so a decompression bomb takes time up to its limit, but no memory.
+//! buffer, so a decompression bomb costs only the time that it takes to reach the size limit, and little memory.
 
 use std::io::Read;
 
@@ -29,7 +29,7 @@ pub struct Step {
 }
 
 impl RecordBatch {
-    /// Reads all records and passes each to `visit`. Fails if the number of valid records differs from the header, or if
+    /// Reads all records and passes each to `visit`. Fails if the number of valid records differs from the header's count, or if
     /// they decompress to more than `limit` bytes. Returns the number of decompressed bytes.
     pub fn walk(&self, limit: usize, visit: impl FnMut(Step)) -> Result<usize, BatchError> {
         let stored = self.bytes().get(HEADER_LEN..).unwrap_or_default();

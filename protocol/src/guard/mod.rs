@@ -3,7 +3,7 @@
 //! The codec reserves memory for as many elements as a peer declares: eight bytes of a Metadata request can make it request 150 GB (Kafka
 //! had the same bug, CVE-2022-34917). So the guard reads each body once before it is decoded, according to its *schema*. It checks that
 //! lengths and counts do not exceed the remaining data, that only nullable fields are null, that text is UTF-8, and that tagged fields have
-//! their declared length. A body that passes can always be decoded, which avoids the expensive errors of the codec. The guard only reads
+//! their declared length. A body that passes can always be decoded, so the codec's slow error path is never taken. The guard only reads
 //! lengths and skips records: a produce request of a megabyte takes a dozen steps.
 //!
 //! Even a valid count can be expensive: an empty struct in an array takes three bytes on the wire, and a hundred in memory. So the
@@ -14,7 +14,7 @@
 //! # Why it uses schemas
 //!
 //! The codec is generic over its input buffer, but a buffer cannot tell a count from any other number, and the codec allocates
-//! memory as soon as it has read one. A fork of its five hundred generated files would cut us off from upstream maintenance. A list
+//! memory as soon as it has read a count. A fork of its five hundred generated files would cut us off from upstream maintenance. A list
 //! of schemas, which a test compares with the codec, is small and has other uses too.
 
 mod sanitized;
@@ -211,8 +211,8 @@ impl Walk<'_> {
         }
     }
 
-    /// Checks the tagged fields at the end of a struct. The codec ignores the declared length of fields that it knows, so
-    /// that must be correct.
+    /// Checks the tagged fields at the end of a struct. The codec ignores the declared length of known fields, so
+    /// the guard must verify that length.
     fn tags(&mut self, fields: &'static [Field]) -> Step<()> {
         let mut unknown = 0usize;
         for _ in 0..self.varint()? {

@@ -1,6 +1,6 @@
 //! Copies a request and replaces each sequence of bytes that is not UTF-8 with U+FFFD.
 //!
-//! Kafka decodes text this way. Strings here are UTF-8 and share the frame's memory, so the rare request that needs it is
+//! Kafka decodes text this way. Strings here are UTF-8 and share the frame's memory, so the rare request with invalid text is
 //! copied. The lengths of the text and of the tagged fields around it are adjusted, because replacements can be longer.
 
 use super::GuardProblem;
@@ -19,7 +19,7 @@ impl<'a> Sanitized<'a> {
         Self { body, done: 0, out: Vec::with_capacity(body.len()) }
     }
 
-    /// Replaces a string and its length, which starts where `left` bytes remain.
+    /// Replaces a string and its length field, which starts where `left` bytes remain.
     pub(super) fn replace(
         &mut self,
         left: usize,
@@ -41,7 +41,7 @@ impl<'a> Sanitized<'a> {
         Ok(())
     }
 
-    /// Begins a tagged field, whose length is between `left` and `left_behind`. Returns the data that was written before it.
+    /// Begins a tagged field, whose length field lies between the positions `left` and `left_behind`. Returns the output so far.
     pub(super) fn begin_tagged(&mut self, left: usize, left_behind: usize) -> Vec<u8> {
         self.copy_to(left);
         self.done = self.body.len() - left_behind;

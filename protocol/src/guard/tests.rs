@@ -240,7 +240,7 @@ fn the_metadata_request_that_asks_for_150_gigabytes_is_refused() {
 
 #[test]
 fn a_count_that_needs_too_much_memory_is_rejected() {
-    // OffsetFetch 8, with as many empty groups as there are bytes.
+    // OffsetFetch 8, filled with about 1,000 empty groups of three bytes each.
     let mut thin = vec![0; 3000];
     thin[0] = 0xe7;
     thin[1] = 0x07;
@@ -284,7 +284,7 @@ fn lengths_below_minus_one_are_rejected() {
     assert_eq!(error.problem, GuardProblem::Text);
 }
 
-/// Regression test: a group id or topic name with arbitrary bytes closed the connection. Kafka replaces them and answers.
+/// Regression test: a group id or topic name with arbitrary bytes closed the connection. Kafka replaces such bytes and responds.
 #[test]
 fn text_that_is_not_utf_8_is_replaced_in_every_field_of_every_request() {
     struct Replaced(Random);
@@ -295,7 +295,7 @@ fn text_that_is_not_utf_8_is_replaced_in_every_field_of_every_request() {
             }
             let what = format!("{:?} {version}", B::KEY);
             let sample = body(schema, version, Shape::Plain, &mut self.0);
-            // Numbers and lengths in a sample are at most 100, so these are letters.
+            // Numbers and lengths in a sample are at most 100, so every greater byte is a letter.
             let spoil = |byte: u8| if byte > b'd' { 0xff } else { byte };
             let spoilt: Vec<u8> = sample.iter().copied().map(spoil).collect();
             let replaced = replace_text(B::KEY, version, &spoilt);

@@ -108,8 +108,8 @@ impl ChunkWriter {
 }
 
 #[expect(unsafe_code, reason = "bytes' trait for buffers is unsafe to implement")]
-// SAFETY: the contract is about the spare capacity that `chunk_mut` returns and `advance_mut` commits. Both are those of
-// `BytesMut`, on the slice that is being written; `put_slice` only chooses between it and a shared slice.
+// SAFETY: the contract is about the spare capacity that `chunk_mut` returns and `advance_mut` commits. Both forward to
+// `tail`, the `BytesMut` that is being written; `put_slice` only chooses between `tail` and a shared slice.
 unsafe impl BufMut for ChunkWriter {
     fn remaining_mut(&self) -> usize {
         self.tail.remaining_mut()

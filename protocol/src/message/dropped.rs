@@ -1,7 +1,7 @@
 //! Request versions that Kafka has dropped. The response to them is always UNSUPPORTED_VERSION.
 //!
 //! Clients that do not negotiate versions still send them. If the broker closed the connection, they would silently reconnect at
-//! once, but they do report a partition error. All these formats have the same structure, so each needs only one row: the fields
+//! once, whereas they report an error in a partition. These formats share one structure, so each needs only one table row: the fields
 //! before the topics and in each partition of the request, and the fields of each partition in the response. Versions newer than
 //! those of the codec have no row, because their formats are unknown.
 
@@ -128,7 +128,7 @@ fn take<const N: usize>(body: &mut &[u8]) -> Option<[u8; N]> {
     Some(*taken)
 }
 
-/// Takes a count that the response repeats.
+/// Reads a count from the request, and copies it to the response.
 fn repeated(body: &mut &[u8], out: &mut BytesMut) -> Option<u32> {
     let count = take(body)?;
     out.put_slice(&count);

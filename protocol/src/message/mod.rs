@@ -39,7 +39,7 @@ pub trait RequestBody: ApiBody {
     type Response: ApiBody;
 }
 
-/// The codec of a body. Most bodies use the crate's own codec.
+/// The codec of a body. Most bodies use the codec of the `kafka-protocol` crate.
 pub trait Wire: Sized {
     /// Decodes the body from the front of `body`, which must have passed the guard.
     fn read(body: &mut Bytes, version: i16) -> Result<Self, String>;

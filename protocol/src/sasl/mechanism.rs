@@ -36,7 +36,7 @@ impl Mechanism {
         }
     }
 
-    /// Returns the mechanism with this name.
+    /// Returns the supported mechanism with this name.
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|mechanism| mechanism.name() == name)
     }

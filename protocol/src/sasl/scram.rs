@@ -47,7 +47,7 @@ impl ScramHash {
         }
     }
 
-    /// Kafka's code for it (KIP-554).
+    /// Kafka's code for the mechanism (KIP-554).
     pub const fn code(self) -> i8 {
         match self {
             Self::Sha256 => 1,

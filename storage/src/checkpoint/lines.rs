@@ -18,7 +18,7 @@ const VERSION: i32 = 0;
 
 /// The reason why a checkpoint file is invalid.
 ///
-/// Every reader can continue without the file (by scanning the log or asking the leader), as described in `FORMAT.md`. The message names
+/// `FORMAT.md` describes how readers continue without the file (by scanning the log or asking the leader). The message names
 /// the line, so that an operator can inspect it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Malformed {
@@ -62,7 +62,7 @@ pub enum Malformed {
     Torn,
 }
 
-/// Returns whether this first line is the version of a later release. Any other unknown version means that the file is damaged.
+/// Returns whether this first line has a format version from a later release. Any other unknown version means that the file is damaged.
 pub(crate) fn is_later(version: &str) -> bool {
     version.trim().parse::<i32>().is_ok_and(|version| version > VERSION)
 }

@@ -7,8 +7,8 @@
 //! syncs the directory. Without the last step the rename may be lost (measured: after a power cut, the old content is back). The new
 //! content is durable when `replace` returns.
 //!
-//! A checkpoint may be outdated but never wrong, since it is written after the state that it describes. Every reader can continue without
-//! it, see `FORMAT.md`.
+//! A checkpoint may be outdated but never wrong, since it is written after the state that it describes. Readers can continue without
+//! an offset checkpoint or a leader epoch checkpoint; see `FORMAT.md`.
 
 pub mod lines;
 pub mod offsets;
@@ -24,7 +24,7 @@ use crate::disk::{Disk, if_exists, read_file, write_file};
 /// An error when reading a checkpoint.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    /// The disk failed, and with it the log dir.
+    /// The disk failed, so the log dir has failed.
     #[error("{path}: {error}", path = path.display())]
     Io {
         /// The file.
@@ -33,7 +33,7 @@ pub enum ReadError {
         #[source]
         error: io::Error,
     },
-    /// The content is invalid. The caller continues as if the file were missing, and reports it.
+    /// The content is invalid. The caller reports it. Unless the file is `partition.metadata`, it can be treated as missing.
     #[error("{path}: {why}", path = path.display())]
     Malformed {
         /// The file.

@@ -6,7 +6,7 @@
 //! ```
 //!
 //! The file is written and synced before the first record: a topic that was deleted and recreated under the same name must never get the
-//! records of the old one. There is no checksum: each line has only one valid length, and replacement is atomic.
+//! records of the old topic. There is no checksum: each line has only one valid length, and replacement is atomic.
 
 use std::path::Path;
 
@@ -56,7 +56,7 @@ pub fn parse(content: &[u8]) -> Result<TopicId, Malformed> {
     let id = lines.next().ok_or(Malformed::Short { line: 2, expected })?;
     let parsed = id.strip_prefix("topic_id: ").and_then(|id| id.trim_end().parse().ok());
     let found = || id.chars().take(120).collect();
-    // Kafka writes the zero ID for "none", for topics older than topic IDs.
+    // Kafka writes the zero ID, which means "none", for topics that predate topic IDs.
     let good = parsed.filter(|id: &TopicId| *id != TopicId::ZERO && lines.next().is_none());
     good.ok_or_else(|| Malformed::Line { line: 2, expected, found: found() })
 }

@@ -20,7 +20,7 @@
 //! - the marker of a transaction while any of the transaction's records remains, and then for as long as a tombstone;
 //! - the last batch of each tracked producer, without its records if they are obsolete: the header holds the producer's last sequence
 //!   number;
-//! - the last batch of each group of segments, likewise: offsets are never reused, and a segment's end can be read from the segment itself.
+//! - the last batch of each group of segments, or at least its header, so that offsets are never reused and a segment's end can be read.
 //!
 //! Offsets never change. Records without a key are not allowed: appends reject them, and a round drops them.
 //!

@@ -16,7 +16,7 @@ use super::OffsetMap;
 use super::transactions::{MarkerUse, Transactions};
 use crate::segment::txn_index::AbortedTransaction;
 
-/// The last batch of a tracked producer. Compaction keeps this batch, or at least its header.
+/// The last batch of a producer in the producer state. Compaction keeps this batch, or at least its header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LastRecord {
     /// The last offset of the producer's last data batch in its current epoch; `None` if the epoch has only a marker.
@@ -48,11 +48,11 @@ pub(super) enum Kept {
 
 /// The decisions about a batch as a whole.
 struct Decision {
-    /// True if none of its records is kept.
+    /// True if none of the batch's records is kept.
     discard: bool,
-    /// True if it is a marker whose transaction has no records left: it is dropped after `delete.retention.ms`.
+    /// True if the batch is a marker whose transaction has no records left. The marker is dropped after `delete.retention.ms`.
     spent: bool,
-    /// True if its header is kept in any case.
+    /// True if the batch's header is kept in any case.
     header: bool,
 }
 

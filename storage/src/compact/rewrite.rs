@@ -91,7 +91,7 @@ pub struct Round<'a, D: Disk> {
     /// The aborted transactions with records below `dirty_range.up_to`, from the log's start on. Their markers may lie after the last
     /// segment.
     pub aborted: &'a [AbortedTransaction],
-    /// The last batch of each tracked producer.
+    /// The last batch of each producer in the producer state.
     pub producers: &'a BTreeMap<ProducerId, LastRecord>,
     /// The current time, for tombstones.
     pub now: TimestampMs,
@@ -129,7 +129,7 @@ impl From<WalkError> for CompactError {
 pub struct Stats {
     /// The number of batches read.
     pub batches: u64,
-    /// The size of the group before, in bytes.
+    /// The size of the group before compaction, in bytes.
     pub bytes_before: u64,
     /// The size of the rewritten segment, in bytes.
     pub bytes_after: u64,
@@ -157,7 +157,7 @@ impl<'a, D: Disk> Round<'a, D> {
         let records = records.fold(0usize, usize::saturating_add);
         let mut map = OffsetMap::new(records, self.rules.map_bytes_max);
         map.advance_end(self.dirty_range.from);
-        // Transactions whose markers precede the dirty part would never end here.
+        // Leave out transactions whose markers precede the dirty segments: this pass would never read those markers.
         let first = dirty().next().map_or(self.dirty_range.from, |first| first.base);
         let aborted = self.aborted.iter().filter(|one| one.marker_offset >= first);
         let mut transactions = Transactions::new(aborted.copied());

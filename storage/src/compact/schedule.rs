@@ -50,8 +50,8 @@ pub struct DirtyRange {
 
 impl DirtyRange {
     /// Returns the dirty part of a log with these sealed segments. `cleaner_point` is the offset from the checkpoint; after a truncation or
-    /// deletion it may lie outside the log, and then the log's start replaces it. Records from `last_stable` (the last stable offset) on
-    /// belong to open transactions or are not replicated.
+    /// deletion it may lie outside the log, in which case the log's start is used. Records from `last_stable` (the last stable offset) on
+    /// belong to open transactions or are not fully replicated yet.
     pub fn of(
         segments: &[Segment],
         cleaner_point: Offset,
@@ -97,7 +97,7 @@ impl DirtyRange {
     }
 }
 
-/// Returns the index of the log to compact first: overdue logs precede the others, then the dirtiest goes first.
+/// Returns the index of the log to compact first: overdue logs have priority, then logs with a higher dirty ratio.
 pub fn choose(logs: &[DirtyRange]) -> Option<usize> {
     let urgency = |dirty_range: &DirtyRange| (dirty_range.overdue, dirty_range.ratio());
     let by_urgency = |(_, a): &(usize, &DirtyRange), (_, b): &(usize, &DirtyRange)| {

@@ -11,8 +11,8 @@
 //!   5        <base>.log.swap         ─► .log                  done
 //! ```
 //!
-//! If startup finds `.log.swap`, it continues from there ([`finish`]); `.txnindex.swap` exists until step 3 is done. For this purpose a
-//! swap always has a transaction index, even an empty one. Without `.log.swap`, all other `.cleaned` and `.swap` files are discarded. The
+//! If startup finds `.log.swap`, it completes the swap ([`finish`]). It repeats step 3 only if `.txnindex.swap` still exists, so every
+//! swap has a transaction index, even an empty one. Without `.log.swap`, all other `.cleaned` and `.swap` files are discarded. The
 //! range of the old segments is not stored: a rewritten segment keeps its last offset, which identifies the segments that it replaces.
 
 use std::io::{self, IoSlice};

@@ -30,7 +30,7 @@ fn dir() -> &'static Path {
 /// One step in building a test log, usually a batch.
 #[derive(Clone, Debug)]
 enum Piece {
-    /// The keys, and for each whether it has a value.
+    /// A batch of records. Each record is given as its key, and a flag that is true if it has a value.
     Data {
         producer: Option<i64>,
         transactional: bool,
@@ -404,7 +404,7 @@ fn a_damaged_batch_stops_the_round_without_changes() {
     assert_eq!(world.committed(), before);
 }
 
-/// Regression test: the file stayed until the next startup, and kept the disk full.
+/// Regression test: the `.cleaned` file stayed until the next startup, and kept the disk full.
 #[test]
 fn a_failed_round_removes_its_files() {
     for fault in [Fault::Allocate, Fault::Write, Fault::Sync, Fault::SyncDir] {
@@ -491,7 +491,7 @@ fn piece() -> impl Strategy<Value = Piece> {
     ]
 }
 
-/// Drops the pieces that a broker would reject: plain records within a transaction, and markers without one.
+/// Drops the pieces that a broker would reject: plain records within a transaction, and markers outside a transaction.
 fn legal(pieces: Vec<Piece>) -> Vec<Piece> {
     let mut open = [false; 3];
     let is_legal = |piece: &Piece| {

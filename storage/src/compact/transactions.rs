@@ -7,12 +7,12 @@ use protocol::ids::{Offset, ProducerId};
 
 use crate::segment::txn_index::AbortedTransaction;
 
-/// The state of the transactions at one point of the log. Each pass over the log needs a new one, from the log's start.
+/// The state of the transactions at one point of the log. Each pass needs a new instance, and begins at the log's start.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Transactions {
     /// The aborted transactions that have not begun yet, by first offset.
     ahead: VecDeque<AbortedTransaction>,
-    /// The aborted transactions whose marker was not read yet, and whether the log still has any of their batches.
+    /// The aborted transactions whose marker has not been read yet, and whether the log still has any of their batches.
     aborted: BTreeMap<ProducerId, (AbortedTransaction, bool)>,
     /// The producers of transactions that were not aborted and still have a batch in the log.
     committed: BTreeSet<ProducerId>,

@@ -19,8 +19,8 @@ const VERSION: i32 = 0;
 pub enum LastShutdown {
     /// All logs were closed and synced.
     Clean {
-        /// The broker epoch of the registration that ended (KIP-966). If the controller remembers another epoch, the dir is not
-        /// from the node's last shutdown, and the controller considers the node's replicas incomplete.
+        /// The broker epoch at the time of the shutdown. The broker stores it only because Kafka's file format includes it (KIP-966),
+        /// and does not use it.
         broker_epoch: i64,
     },
     /// The broker crashed, the dir is new, or the marker is unreadable: the logs need recovery.

@@ -1,4 +1,4 @@
-//! The subdirectories of a log dir: partitions, and partitions that were deleted or set aside. The name tells which.
+//! The subdirectories of a log dir: partitions, and partitions that were deleted or set aside. The name shows the kind.
 
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 use uuid::Uuid;

@@ -44,14 +44,14 @@ impl Generations {
         }
     }
 
-    /// Returns the generation of a dir, which is 0 if it has none yet.
+    /// Returns the generation of a dir, or 0 if no generation has been recorded for it.
     pub fn of<D: Disk>(&self, dir: &LogDir<D>) -> u64 {
         dir.identity.directory_id.and_then(|id| self.0.get(&id)).copied().unwrap_or(0)
     }
 }
 
 impl<D: Disk> LogDir<D> {
-    /// Reads the generations that this dir remembers. Invalid lines are ignored.
+    /// Reads the generations that are stored in this dir. Invalid lines are ignored.
     ///
     /// # Errors
     /// An I/O error.

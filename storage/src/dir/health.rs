@@ -15,7 +15,7 @@ pub struct Health(Arc<OnceLock<Failure>>);
 /// The reason why a log dir failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
-    /// The operation that failed, and its object.
+    /// The operation that failed, including what it was applied to.
     pub doing: String,
     /// The kind of I/O error.
     pub kind: io::ErrorKind,

@@ -33,7 +33,7 @@ pub enum Freshness {
 }
 
 impl Freshness {
-    /// The last line of the file. It stays there until the controller knows what is missing: a crash before that must not hide the loss.
+    /// Returns the last line of the file. The line stays until the loss is reported to the controller, so that a crash cannot hide it.
     fn line(self) -> &'static str {
         match self {
             Self::Current => "",
@@ -77,7 +77,7 @@ impl<D: Disk> LogDir<D> {
         if !has_siblings && text.is_empty() {
             return Ok(Freshness::Blank);
         }
-        // After an earlier release has run, the file says nothing about the last process.
+        // Earlier releases do not write the file, so it cannot be expected to contain their process IDs.
         let is_known = |id: Uuid| {
             !Process::writes_the_file(id)
                 || text.split_whitespace().any(|known| known.parse() == Ok(id))

@@ -17,8 +17,8 @@
 //! lock file; takes the lock; checks the identity (and assigns one to an empty dir); and *consumes* the clean shutdown marker. The marker's
 //! removal is durable before any log is loaded, so that a crash while loading counts as an unclean shutdown (KAFKA-10471).
 //!
-//! [`LogDir::close`] is its counterpart. Nothing else writes the marker: only after every log was closed, and never in a dir that has
-//! failed (KAFKA-13315).
+//! [`LogDir::close`] is its counterpart. Nothing else writes the marker. It is written only after every log has been closed, and never in
+//! a dir that has failed (KAFKA-13315).
 //!
 //! A log dir fails permanently ([`Health`]): after a failed sync, the content of the disk is unknown, and a retry would report false
 //! success. The broker's other dirs continue to work.
@@ -178,8 +178,8 @@ impl<D: Disk> LogDir<D> {
         Ok(())
     }
 
-    /// Writes the clean shutdown marker, so that the next start trusts the files. Call this after every log was closed and synced.
-    /// `broker_epoch` belongs to the registration that ends; it tells the controller that the next start followed this shutdown (KIP-966).
+    /// Writes the clean shutdown marker, so that the next start trusts the files. Call this once every log is closed and synced.
+    /// `broker_epoch` is the epoch of the broker's current registration. It is stored in the marker, as in Kafka (KIP-966).
     /// A dir that has failed gets no marker.
     ///
     /// # Errors
@@ -316,7 +316,7 @@ fn identify<D: Disk>(disk: &D, path: &Path, owner: &Owner) -> Result<Identity, O
         write_identity(disk, path, &identity)?;
         return Ok(identity);
     };
-    // A dir gets its cluster ID before its first partition, so a line must be missing from this file.
+    // A dir gets its cluster ID before its first partition, so if it has partitions but no ID, meta.properties has lost a line.
     let is_partition = |name: &str| matches!(Folder::parse(name), Some(Folder::Partition(_)));
     if stored.cluster_id.is_none() && entries.iter().any(|entry| is_partition(&entry.name)) {
         return Err(refused(IdentityError::Missing { key: "cluster.id" }));

@@ -311,7 +311,7 @@ fn freshness_of(dir: &LogDir<MemDisk>, registered: u128) -> Freshness {
     dir.freshness(Some(process(registered))).expect("the disk works")
 }
 
-/// Lets a process use the dir, after `registered` was the last registered process.
+/// Simulates the start of process `id` on the dir. `registered` is the last process that registered before it.
 fn used_by(dir: &LogDir<MemDisk>, id: u128, registered: u128) {
     let process = Process { id: process(id), registered: Some(process(registered)) };
     let freshness = freshness_of(dir, registered);

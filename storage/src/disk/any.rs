@@ -1,7 +1,7 @@
 //! A real or a simulated disk: the same compiled code runs on the operating system's files and on simulated ones.
 //!
 //! Each call costs one extra branch. A slice of a map holds the `Arc` that it was taken from, as it does without this wrapper.
-//! The number of references to a map therefore still tells whether a file may be truncated.
+//! The number of references to a map therefore still shows whether a file may be truncated.
 
 use std::io::{self, IoSlice};
 use std::ops::Range;

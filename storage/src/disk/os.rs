@@ -222,7 +222,7 @@ impl OsFile {
 /// The lock belongs to the open file, whereas Java's belongs to the process. The two kinds exclude each other.
 #[expect(unsafe_code, reason = "std has no record locks")]
 fn try_record_lock(file: &File) -> io::Result<bool> {
-    // SAFETY: zeros are valid for this plain struct; they mean the file's beginning, its end however long it grows, and no process.
+    // SAFETY: zeros are valid for this plain struct; they select the whole file, however long it grows, and no process ID.
     let mut lock: libc::flock = unsafe { std::mem::zeroed() };
     lock.l_type = libc::F_WRLCK as libc::c_short;
     lock.l_whence = libc::SEEK_SET as libc::c_short;

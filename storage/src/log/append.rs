@@ -32,7 +32,7 @@ pub struct LeaderAppend {
 pub struct Appended {
     /// The offset of the first record.
     pub base_offset: Offset,
-    /// The offset of the last record. An acknowledgement waits for the offset after it.
+    /// The offset of the last record. An acknowledgement waits until the flushed offset or the high watermark has passed it.
     pub last_offset: Offset,
     /// The timestamp of all records, if the topic uses LogAppendTime.
     pub log_append_time: Option<TimestampMs>,
@@ -338,7 +338,7 @@ fn ends(batches: &[StampedBatch]) -> (Offset, Offset) {
     first.zip(last).expect("an append has a batch")
 }
 
-/// Returns the producer state in the batches. Most batches have no producer ID, and are not parsed.
+/// Extracts the producer data from the batches. Most batches have no producer ID, and are not parsed.
 fn produced_by(
     batches: &[RecordBatch],
     stamped: &[StampedBatch],

@@ -33,8 +33,8 @@ pub struct Compaction<D: Disk> {
     sealed: Vec<View<D>>,
     /// The active segment, which may hold markers of earlier transactions.
     active: Arc<Segment<D>>,
-    /// The end of the part that may be compacted. Later records are undecided, not replicated, not yet synced, or needed to restore the
-    /// state of their producers after a restart.
+    /// The end of the part that may be compacted. Later records may be in open transactions, unreplicated, unsynced, or needed to restore
+    /// the state of their producers after a restart.
     up_to: Offset,
     producers: BTreeMap<ProducerId, LastRecord>,
 }

@@ -66,7 +66,7 @@ impl Default for LogConfig {
 }
 
 impl LogConfig {
-    /// Returns whether records must be synced soon even if no request waits for them.
+    /// Returns whether records must be synced soon even if no request is waiting for them.
     pub fn wants_flushes(&self) -> bool {
         !self.write_caching || self.flush_ms < i64::MAX || self.flush_messages < i64::MAX
     }

@@ -11,7 +11,7 @@
 //! epoch, and asks again until both name the same epoch (KIP-279).
 //!
 //! The cache does no IO. The log writes [`EpochCache::to_text`] by atomic replacement, and must have synced it before it acknowledges
-//! records of an epoch that [`EpochCache::assign`] added. The two truncations need no sync, since startup repeats them.
+//! records of an epoch that [`EpochCache::assign`] added. Truncating the cache needs no sync, since startup repeats it.
 
 use std::fmt;
 
@@ -42,7 +42,7 @@ pub struct EpochEnd {
 
 /// The first offset of every epoch that wrote to this log.
 ///
-/// Invariant: both epochs and start offsets strictly ascend. There is one entry for each epoch with records in the log: tens, not
+/// Invariant: both epochs and start offsets strictly increase. There is one entry for each epoch with records in the log: tens, not
 /// thousands, so a sorted vector is fast enough.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EpochCache {
@@ -50,14 +50,14 @@ pub struct EpochCache {
 }
 
 impl EpochCache {
-    /// Notes that `epoch` writes from `start_offset` on. Returns whether this changed the cache: if so, the file must be replaced before
+    /// Records that `epoch` begins at `start_offset`. Returns whether this changed the cache: if so, the file must be replaced before
     /// any record of that epoch is acknowledged.
     ///
     /// This is called for every appended batch, so the common case (no change) takes one comparison. Existing entries whose epoch or offset
     /// is not below the new one are removed: the latest information is the correct one.
     ///
     /// # Panics
-    /// If the epoch or the offset is negative. A batch without an epoch (format v0 or v1) has none to assign.
+    /// If the epoch or the offset is negative. Do not call this for a batch without an epoch (format v0 or v1).
     pub fn assign(&mut self, epoch: LeaderEpoch, start_offset: Offset) -> bool {
         assert!(epoch.get() >= 0, "{epoch:?} cannot be assigned");
         assert!(start_offset.get() >= 0, "{epoch:?} cannot start at {start_offset:?}");
@@ -170,7 +170,7 @@ impl EpochCache {
         Ok(cache)
     }
 
-    /// Checks the invariant: epochs and start offsets strictly ascend.
+    /// Checks the invariant: epochs and start offsets strictly increase.
     fn check(&self) {
         for (earlier, later) in self.starts.iter().zip(self.starts.iter().skip(1)) {
             let ascends = earlier.epoch < later.epoch && earlier.start_offset < later.start_offset;

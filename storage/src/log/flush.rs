@@ -1,7 +1,7 @@
 //! A flush: makes every record appended before its creation durable.
 //!
-//! A flush runs without the log's lock, where blocking is allowed, while appends continue. The next flush is created when this one has
-//! returned, so all appends in between share one sync, and an acknowledgement waits for at most two.
+//! A flush runs without the log's lock, where blocking is allowed, while appends continue. A flush is created only after the previous
+//! flush has returned, so all appends in between share one sync, and an acknowledgement waits for at most two syncs.
 //!
 //! A flush also does work that appends postpone: it truncates sealed segments to their size, writes index entries, aborted transactions and
 //! the producer snapshot, and populates the pages that will be written next.
@@ -46,8 +46,8 @@ pub struct FlushTask<D: Disk> {
 #[must_use = "it must be passed to the log"]
 pub struct Flushed {
     up_to: Offset,
-    /// The base offset of the then active segment: all segments sealed before it are on disk. A count of segments would not work, because
-    /// retention removes segments while a flush runs.
+    /// The base offset of the segment that was active when the flush was created: all earlier segments are on disk. A count of segments
+    /// would not work, because retention removes segments while a flush runs.
     newest: Offset,
     truncations: u64,
     changes: u64,
@@ -178,7 +178,7 @@ impl<D: Disk> FlushTask<D> {
         Ok(self.done)
     }
 
-    /// Returns whether a file was created.
+    /// Syncs the segments and saves their indexes. Returns whether a file was created.
     fn sync_segments(&self) -> Result<bool, SyncError> {
         let save_aborted = |segment: &Segment<D>| {
             segment.save_aborted().map_err(small_file_error("an index of aborted transactions"))

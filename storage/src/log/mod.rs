@@ -14,11 +14,11 @@
 //!   log.sealed_segments() ─► SealedSegment  repair() ─► log.swap_in(..) rewrites damaged segments
 //! ```
 //!
-//! Only rare operations block the owner: opening, truncation and closing.
+//! Only rare operations block the owner, such as opening, truncation, closing, and swapping in a rewritten segment.
 //!
 //! # Invariants
 //!
-//! - `start ≤ end`, `flushed ≤ end` ([`LogOffsets`]); the segments' bases ascend, and the newest segment is the active one.
+//! - `start ≤ end`, `flushed ≤ end` ([`LogOffsets`]); the segments' base offsets increase, and the newest segment is the active one.
 //! - Everything below [`Log::flushed_offset`] survives a power cut: content, lengths, names, and leader epochs.
 //! - After a power cut, the log ends at the end of a batch, at or after `flushed_offset`, and contains nothing after a hole.
 //! - A failed sync is fatal, and a failed write fences the log: from then on it rejects appends ([`Log::is_failed`]).
@@ -250,7 +250,7 @@ impl<D: Disk> Log<D> {
         View { segment: sealed.segment.clone(), size: sealed.size, end, interval, recent: None }
     }
 
-    /// Returns the segments from the one that may hold `offset` on.
+    /// Returns the segment that may hold `offset`, and all later segments.
     fn views_from(&self, offset: Offset) -> impl Iterator<Item = View<D>> + '_ {
         let after = self.sealed.partition_point(|sealed| sealed.segment.base() <= offset);
         let first = match self.active.base() <= offset {
@@ -260,7 +260,7 @@ impl<D: Disk> Log<D> {
         self.sealed_views(first).chain(std::iter::once(self.active.view(self.offsets.end, offset)))
     }
 
-    /// Returns the sealed segments from the one at index `first` on.
+    /// Returns the sealed segments, starting at index `first`.
     fn sealed_views(&self, first: usize) -> impl Iterator<Item = View<D>> + '_ {
         (first..self.sealed.len()).filter_map(|at| {
             let next = self.sealed.get(at + 1).map(|next| next.segment.base());

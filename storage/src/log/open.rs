@@ -34,13 +34,13 @@ use crate::segment::{Access, Indexer, Segment, View, Walk, WalkError};
 pub struct Opening {
     /// The topic ID. It must match the directory's, and is written if the directory has none. `None` accepts any ID.
     pub topic_id: Option<TopicId>,
-    /// True if the log was closed with its whole log dir, and nothing has happened since.
+    /// True if the log and its whole log dir were closed cleanly, and have not been opened since.
     pub clean_shutdown: bool,
     /// The recovery point from the checkpoint: everything below was durable. After a clean shutdown, it only shows that there were records.
     pub recovery_point: Offset,
     /// The log start offset from the checkpoint: records below it were deleted on request.
     pub log_start_offset: Offset,
-    /// The time at which the producers in snapshots count as last seen.
+    /// The current time, which is used as the last-seen time of the producers that are loaded from snapshots.
     pub now: TimestampMs,
 }
 

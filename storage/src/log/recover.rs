@@ -4,9 +4,9 @@
 //! batch before that point. From there on, every batch is checked ([`scan`](super::scan)), and the log is truncated at the first hole: no
 //! later record was acknowledged, because an acknowledgement also waits for all earlier records.
 //!
-//! A gap in the offsets between two segments may be a hole or the result of compaction. The earlier segment's file shows which:
+//! A gap in the offsets between two segments may be a hole or the result of compaction. The earlier segment's file shows which it is:
 //! its unused space is trimmed in the same step that makes the whole segment durable, so if the data fills the file, nothing was
-//! lost. An empty segment after a gap is neither: it is left over from an interrupted attempt to replace the others.
+//! lost. An empty segment after a gap is neither: it is left over from an interrupted attempt to replace the earlier segments.
 //!
 //! The newest segments are removed first, so that a crash in between leaves a log with the same hole. The remaining data is synced before
 //! the log is opened: if only the process crashed, it may exist only in the page cache. Where the disk allows it, the cached pages
@@ -77,7 +77,7 @@ struct Epochs {
     found: EpochCache,
 }
 
-/// A segment that was scanned, but not changed yet.
+/// A segment that has been scanned, but whose files have not been updated yet.
 struct Scanned {
     /// The position at which the scan began.
     from: u64,
@@ -152,7 +152,7 @@ impl<D: Disk> Loader<'_, D> {
         }
     }
 
-    /// Returns the epochs before the scan. Without the file, they are read from the batch headers.
+    /// Returns the epochs that are known before the scan. Without the checkpoint file, they are read from the batch headers.
     fn known_epochs(
         &self,
         segments: &[FoundSegment<D>],
@@ -276,7 +276,7 @@ impl Epochs {
     /// Notes the epoch of a batch. `behind` is the end offset of the previous batch.
     fn note(&mut self, batch: &PositionedHeader, behind: Offset) {
         let at = batch.header.base_offset;
-        // If the first records of an epoch were compacted away, only the file knows the epoch.
+        // If the first records of an epoch were compacted away, only the checkpoint file still records its start.
         let is_between = |start: &&EpochStart| {
             (behind..at).contains(&start.start_offset)
                 && start.epoch <= batch.header.partition_leader_epoch

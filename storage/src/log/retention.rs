@@ -69,7 +69,7 @@ enum Reasons {
 
 impl<D: Disk> Log<D> {
     /// Deletes segments because of `retention.ms` (as of `now`), `retention.bytes` or the start offset. Only segments below the high
-    /// watermark are deleted. Reads and renames a few small files.
+    /// watermark are deleted. Reads a few small files, and renames the files of the deleted segments.
     pub fn retention(
         &mut self,
         now: TimestampMs,
@@ -206,7 +206,7 @@ fn youngest<D: Disk>(view: &View<D>) -> io::Result<TimestampMs> {
     let largest = match view.largest().map_err(io::Error::from) {
         Err(error) if has_run_out(&error) => return Err(error),
         Err(error) => {
-            // An unreadable segment must not block the deletion of itself and all later ones forever.
+            // Otherwise, an unreadable segment and all later segments could never be deleted.
             tracing::warn!(segment = ?view.segment, %error, "cannot read the timestamps of a segment; using the modification time of its file");
             None
         }

@@ -94,7 +94,7 @@ impl Rules {
     }
 }
 
-/// Returns whether this is the format of a later release. After a power cut the magic is ours or 0. It is a signed byte.
+/// Returns whether `magic`, a signed byte, denotes the format of a later release. A power cut leaves either the current magic or 0.
 fn is_later(magic: u8) -> bool {
     magic > MAGIC && magic < 0x80
 }

@@ -5,8 +5,8 @@
 //! returns: it is rare, and later appends must not run into old data.
 //!
 //! Checkpoints refer to the log as it was: the recovery point says that everything below it was durable. After a truncation, recovery would
-//! wrongly assume the same of new records, and not look for a hole in them. Callers must therefore provide a way to lower the log's
-//! checkpoints, which happens before anything is removed.
+//! wrongly assume that new records were durable, and not look for a hole in them. Callers must therefore provide a way to lower the
+//! log's checkpoints, which happens before anything is removed.
 //!
 //! A power cut in the middle may leave a hole in the part that is being removed. For this reason, later segments are removed first, then
 //! the index entries at which a recovery could begin, and then the data.

@@ -40,7 +40,7 @@ impl ProducedBatch {
         self.base_offset.plus(i64::from(self.last_offset_delta))
     }
 
-    /// Returns the sequence of the last record, or [`Sequence::NONE`] if the first has none.
+    /// Returns the sequence of the last record, or [`Sequence::NONE`] if the batch has no sequences.
     pub fn last_sequence(&self) -> Sequence {
         if self.base_sequence == Sequence::NONE {
             return Sequence::NONE;

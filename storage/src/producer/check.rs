@@ -5,8 +5,8 @@
 //! | # | applies to | rule | otherwise |
 //! |---|---|---|---|
 //! | 1 | clients | the last five batches do not include one with the same epoch and sequences | `Duplicate` |
-//! | 2 | transactional data | the transaction is open here, or the coordinator has verified it | `InvalidTransaction` |
-//! | 3 | all but replicas | the epoch is not below the highest seen | `StaleEpoch` |
+//! | 2 | all but replicas | the epoch is not below the highest seen | `StaleEpoch` |
+//! | 3 | transactional data | the transaction is open here, or the coordinator has verified it | `InvalidTransaction` |
 //! | 4 | clients | a new epoch begins with sequence 0; the same epoch continues after the last record | `OutOfOrder` |
 //! | 5 | data | no plain record arrives while the producer's transaction is open | `InvalidTransaction` |
 //! | 6 | markers | the coordinator epoch is not below that of the last marker | `FencedCoordinator` |
@@ -77,7 +77,7 @@ pub enum Rejected {
         producer_id: ProducerId,
         /// The batch's epoch.
         producer_epoch: ProducerEpoch,
-        /// The last sequence of that epoch; −1 if it has none yet.
+        /// The last sequence of that epoch; −1 if the epoch has no records yet.
         last: Sequence,
         /// The batch's first sequence.
         found: Sequence,
@@ -118,8 +118,8 @@ impl Producers {
     /// Checks whether `batches`, with the offsets that they would get, may be appended. This changes nothing; call it under the same lock
     /// as the append.
     ///
-    /// Each batch is checked against the state after the previous ones. Duplicates are searched only in the log, and one of them makes the
-    /// whole append a duplicate.
+    /// Each batch is checked against the state after the previous ones. Only batches that are already in the log count as duplicates, and a
+    /// single duplicate makes the whole append a duplicate.
     ///
     /// # Errors
     /// [`Rejected`], with the error code for the client.
@@ -179,7 +179,7 @@ fn check_data(
 ) -> Result<(), Rejected> {
     let invalid = Rejected::InvalidTransaction { producer_id: batch.producer_id };
     let Some(state) = state else {
-        // Only rule 2 can reject an unknown producer.
+        // Only rule 3 can reject an unknown producer.
         let vouched = !batch.is_transactional_data() || origin.vouches_for_transaction();
         return if vouched { Ok(()) } else { Err(invalid) };
     };

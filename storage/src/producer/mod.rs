@@ -22,7 +22,7 @@
 //! aborted ones are written to the `.txnindex`. The transaction coordinator decides whether a transaction may continue, and
 //! [`Origin`] carries that decision.
 //!
-//! Not included: InitProducerId assigns the epochs, and the log writes and reads the files of [`Producers::snapshot`].
+//! This module does not assign epochs (InitProducerId does), and does no I/O: the log stores the result of [`Producers::snapshot`].
 
 mod batch;
 mod check;
@@ -106,7 +106,7 @@ impl Producers {
             (Some(first_offset), Kind::Marker(marker)) => {
                 Some(self.transactions.complete(first_offset, batch.last_offset(), marker.outcome))
             }
-            // The transaction continues, or a marker ends one that wrote nothing here, or there is none.
+            // The transaction continues, or a marker ends one that wrote nothing to this partition, or the batch is not transactional.
             _ => None,
         }
     }
@@ -177,8 +177,8 @@ impl Producers {
     }
 
     /// Returns the snapshot to write when the log is closed. This is like [`Producers::snapshot`], but also returns `None` if no producer
-    /// is tracked and the latest snapshot, if there is one, has none either. A quiet partition then costs no file, and a clean start can
-    /// use the latest snapshot as the state at the log's end.
+    /// is tracked and the latest snapshot, if there is one, has no producers either. Such a partition then needs no new file, and a
+    /// clean start can use the latest snapshot as the state at the log's end.
     pub fn closing_snapshot(&self) -> Option<Snapshot> {
         if self.is_empty() && !self.saved.has_producers {
             return None;

@@ -14,7 +14,7 @@ use protocol::ids::{Offset, ProducerId};
 pub(super) struct Transactions {
     /// The transactions without a marker, by first offset.
     undecided: BTreeMap<Offset, ProducerId>,
-    /// The transactions whose marker is not yet below the high watermark: the first offset, and the marker's.
+    /// The transactions whose marker is not yet below the high watermark. Maps the first offset to the offset of the marker.
     unreplicated: BTreeMap<Offset, Offset>,
 }
 

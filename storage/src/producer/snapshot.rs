@@ -19,7 +19,7 @@
 //!
 //! Kafka writes one row per producer, and so remembers one batch instead of five across a restart: a client that retries an earlier one
 //! then gets an out-of-order error. We write a row for each of the last five batches, oldest first. Kafka's reader lets a later row replace
-//! an earlier one with the same ID, and so sees what Kafka would have written; ours collects them. (`docs/decisions/producer-snapshots.md`)
+//! an earlier one with the same ID, and so sees what Kafka would have written; we keep all rows. (`docs/decisions/producer-snapshots.md`)
 //!
 //! The CRC and the exact length protect the file's integrity. If a snapshot is damaged, nothing is lost: the caller takes the next older
 //! one, and reads more of the log.
@@ -107,8 +107,8 @@ pub fn candidates(snapshots: &[Offset], log_start: Offset, log_end: Offset) -> V
     found
 }
 
-/// Returns the snapshots that belong to no segment, and must be deleted. One is taken at each roll, so that it has the new segment's base
-/// offset. The only other one worth keeping is the latest of all, if it lies above every segment: it was taken at a clean shutdown.
+/// Returns the snapshots that belong to no segment, and must be deleted. A snapshot taken at a roll belongs to the new segment, whose base
+/// offset it has. Of the other snapshots, only the latest is kept, and only if it lies above every base offset: a clean shutdown wrote it.
 pub fn strays(snapshots: &[Offset], segment_bases: &[Offset]) -> Vec<Offset> {
     let bases: BTreeSet<_> = segment_bases.iter().copied().collect();
     let newest = snapshots.iter().max().filter(|newest| bases.last() < Some(newest));
@@ -267,7 +267,7 @@ impl Row {
     }
 }
 
-/// Writes a row for each batch of the window, or one if it is empty. Returns the number of rows.
+/// Writes a row for each tracked batch of the producer, or a single row if it has no batches. Returns the number of rows.
 fn write_rows(into: &mut Vec<u8>, producer_id: ProducerId, state: &ProducerState) -> i32 {
     let mut row = Row {
         producer_id,

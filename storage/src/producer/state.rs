@@ -113,7 +113,7 @@ impl ProducerState {
         })
     }
 
-    /// Applies a batch of this producer. A different epoch, whether higher or (on a replica) lower, begins with an empty window.
+    /// Applies a batch of this producer. A different epoch, whether higher or (on a replica) lower, clears the tracked batches.
     pub(super) fn fold(&mut self, batch: &ProducedBatch) {
         if self.epoch != batch.producer_epoch {
             self.epoch = batch.producer_epoch;

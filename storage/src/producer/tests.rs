@@ -485,7 +485,7 @@ proptest! {
                     if let Some(snapshot) = producers.snapshot() {
                         producers = Snapshot::load(snapshot.end, &snapshot.bytes, NOW).expect("just written");
                         prop_assert_eq!(Snapshot::of(&producers), snapshot);
-                        // A snapshot does not tell which markers are replicated, so the high watermark starts at the log's end.
+                        // A snapshot does not record which markers are replicated, so the high watermark starts at the log's end.
                         model.high_watermark = model.end();
                     }
                     for (id, state) in closed.iter() {

@@ -18,10 +18,10 @@ use crate::lock;
 /// The state of the index file, and the entries in memory.
 #[derive(Debug, Default)]
 pub(super) struct Aborted {
-    /// The valid length of the file; `None` until it was determined.
+    /// The valid length of the file; `None` until it has been determined.
     saved: Option<u64>,
     unsaved: Vec<AbortedTransaction>,
-    /// All entries, once they were needed.
+    /// All entries, loaded on first use.
     known: Option<Arc<TxnIndex>>,
 }
 

@@ -64,7 +64,7 @@ impl<F: DiskFile> Batches<F> {
         Self { file, position, end, chunk: Bytes::new(), chunk_at: position }
     }
 
-    /// Returns the end of the last piece.
+    /// Returns the position at which reading stops.
     pub fn end(&self) -> u64 {
         self.end
     }

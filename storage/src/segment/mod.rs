@@ -16,9 +16,9 @@
 //!
 //! # Indexes
 //!
-//! Nothing depends on the indexes of offsets and times. They are created with their first entries, written without a sync, checked when
-//! they are read, and rebuilt from the batches if they are missing or wrong. The index of [aborted transactions](txn_index) is trusted, and
-//! therefore synced.
+//! Correctness does not depend on the offset and time indexes. Their files are created when the first entries are saved, written without a
+//! sync, checked when they are read, and rebuilt from the batches if they are missing or wrong. The index of
+//! [aborted transactions](txn_index) is trusted, and therefore synced.
 
 mod aborted;
 mod batches;
@@ -80,7 +80,7 @@ enum Surplus {
     Gone,
 }
 
-/// The number of entries that are worth a write: a page of the offset index, for two megabytes of data.
+/// The number of index entries to collect before they are written: a page of the offset index, which covers about two megabytes of data.
 const ENTRIES_SAVED_TOGETHER: usize = 512;
 /// A segment up to this size needs no index: it is scanned from its start.
 const UNINDEXED_MAX: u64 = 1 << 20;
@@ -125,7 +125,7 @@ impl<D: Disk> Segment<D> {
         self.base
     }
 
-    /// Returns the slot of the log file.
+    /// Returns the log file's slot in the cache of open files.
     pub(crate) fn log(&self) -> &Arc<Slot<D>> {
         &self.log
     }

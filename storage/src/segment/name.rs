@@ -26,7 +26,7 @@ pub enum FileState {
     Live,
     /// `.deleted`: the file gets no new readers, and will be removed.
     Deleted,
-    /// `.cleaned`: the result of an unfinished compaction, which can be deleted.
+    /// `.cleaned`: the result of an unfinished compaction. The file can be deleted.
     Cleaned,
     /// `.swap`: the result of a finished compaction, which was about to replace its input.
     Swap,

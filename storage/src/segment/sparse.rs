@@ -32,7 +32,7 @@ pub(crate) enum Floor<E> {
     At(E),
     /// There is no such entry: start at the beginning of the segment.
     Start,
-    /// The entry is in the file, which was not read yet: call [`Sparse::install`] with the file's entries.
+    /// The entry is in the file, which has not been read yet: call [`Sparse::install`] with the file's entries.
     NotLoaded,
 }
 
@@ -45,7 +45,7 @@ pub(crate) struct Sparse<E> {
     /// The number of the first entry in `tail`; `tail_start ≤ saved ≤ tail_start + tail.len()`.
     tail_start: usize,
     tail: Vec<E>,
-    /// The file's first entries, once they were needed.
+    /// The file's first entries, loaded when a search first needs them.
     loaded: Option<Arc<Vec<E>>>,
 }
 
@@ -86,7 +86,7 @@ impl<E: Entry> Sparse<E> {
     /// Adds an entry at the end.
     ///
     /// # Panics
-    /// If the entry does not ascend.
+    /// If the entry does not sort after the last one.
     pub(crate) fn push(&mut self, entry: E) {
         if let Some(last) = self.last() {
             assert!(entry.follows(last), "{entry:?} does not follow {last:?}");
@@ -174,7 +174,7 @@ pub(crate) fn write_entries<D: Disk>(
     }
 }
 
-/// Reads the first `limit` entries of an index file, up to the first that does not ascend or is not `valid`. Kafka leaves zeros after the
+/// Reads the first `limit` entries of an index file, up to the first that is out of order or not `valid`. Kafka leaves zeros after the
 /// last entry of an index that it did not close, and a power cut may leave anything.
 pub(crate) fn read_entries<D: Disk, E: Entry>(
     disk: &D,

@@ -1,8 +1,8 @@
-//! The time index of a segment (`.timeindex`): it finds the offset from which records may be later than a given timestamp.
+//! The time index of a segment (`.timeindex`): it maps a timestamp to the offset at which to start searching for it.
 //!
 //! An entry has twelve bytes, big-endian: the largest timestamp so far, and the last offset of its batch, relative to the segment's base.
 //! No record up to that offset has a later timestamp. A closed segment ends with an entry for its largest timestamp, so that retention
-//! knows the segment's age without reading it.
+//! can determine the segment's age without reading it.
 
 use protocol::ids::{Offset, TimestampMs};
 
@@ -14,7 +14,7 @@ use super::sparse::Entry;
 pub struct TimeEntry {
     /// The largest timestamp of all records up to `offset`.
     pub timestamp: TimestampMs,
-    /// The last offset of the batch that has it.
+    /// The last offset of the batch with that timestamp.
     pub offset: Offset,
 }
 

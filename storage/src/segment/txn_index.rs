@@ -35,7 +35,7 @@ pub struct AbortedTransaction {
 
 /// All entries of one segment.
 ///
-/// Invariant: the markers' offsets ascend.
+/// Invariant: the entries are sorted by marker offset, without duplicates.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TxnIndex {
     entries: Vec<AbortedTransaction>,
@@ -132,8 +132,8 @@ impl TxnIndex {
         problem.map_or(Ok(index), Err)
     }
 
-    /// Reads the entries up to the first invalid one, and returns the problem with that one. A power cut may tear the file after the synced
-    /// part.
+    /// Reads the entries up to the first invalid one, and also returns the error for that entry. A power cut may damage the part of the
+    /// file that was not synced.
     pub(super) fn read(base: Offset, bytes: &[u8]) -> (Self, Option<CorruptTxnIndex>) {
         let mut index = Self::default();
         for (at, chunk) in bytes.as_chunks().0.iter().enumerate() {

@@ -1,8 +1,8 @@
 //! The writer of a log's active segment: decides where and how to write the next batch.
 //!
-//! If a topic has `write.caching`, small appends to a busy segment are copied into its map; all others use `pwritev`. Both change the same
-//! pages. Space is always allocated first, so that a full disk causes a rejection before anything is written, and never half a batch or a
-//! SIGBUS.
+//! If a topic has `write.caching`, small appends to a busy segment are copied into its memory map; all other appends use `pwritev`. Both
+//! methods change the same pages. Space is always allocated first, so that a full disk causes a rejection before anything is written, and
+//! never half a batch or a SIGBUS.
 
 use std::collections::VecDeque;
 use std::io::{self, IoSlice};
@@ -57,7 +57,7 @@ pub(crate) struct Writer<D: Disk> {
     first_timestamp: Option<TimestampMs>,
     /// The positions of the last batches, for readers that are close behind.
     recent: VecDeque<(Offset, u64)>,
-    /// A map whose slices may still cover abandoned data up to this position. The file must not be truncated below it.
+    /// A map from before a truncation, and the position up to which readers may still use it. The file must not shrink below that position.
     abandoned: Option<(Weak<<D::File as DiskFile>::Map>, u64)>,
 }
 
@@ -105,7 +105,7 @@ impl<D: Disk> Writer<D> {
         }
     }
 
-    /// Creates the writer of the next segment, which inherits this one's rate of growth.
+    /// Creates the writer of the next segment, which inherits this writer's rate of growth.
     pub(crate) fn successor(&self, segment: Arc<Segment<D>>) -> Self {
         let step = (self.step / 2).max(STEP_MIN);
         Self {
@@ -258,7 +258,7 @@ impl<D: Disk> Writer<D> {
             // A process can have too many maps. Without one, the file is written and read instead.
             self.map = self.segment.log().make_map(window, self.size).unwrap_or_default();
         }
-        // Either way, the file is dirty from now on.
+        // With or without a map, the file is dirty from now on.
         self.pinned()?;
         Ok(self.map.clone().filter(|map| end <= map.size()))
     }

@@ -88,7 +88,7 @@ pub(crate) fn all(log_end: Offset) -> ReadLimits {
     ReadLimits { max_bytes: usize::MAX, up_to: log_end, at_least_one: true }
 }
 
-/// Reads the log in both ways, and returns the bytes.
+/// Reads the log with both a non-blocking and a blocking read, checks that they agree, and returns the bytes.
 pub(crate) fn read<D: Disk>(log: &Log<D>, from: Offset, limits: ReadLimits) -> Bytes {
     let plan = log.read(from, limits).expect("within the log");
     let resident = plan.try_resident().map(|parts| parts.concat());

@@ -115,8 +115,8 @@ fn recovery_keeps_the_gaps_of_a_log_that_is_no_longer_compacted() {
     assert_eq!(last_of_each(&log), before);
 }
 
-/// On a full disk, there is no room for a producer snapshot, and only the log tells a restart what the producers have written. Compaction
-/// used to remove those batches, so that a repeated batch was appended twice.
+/// On a full disk, there is no room for a producer snapshot, and a restart can restore the producers' state only from their batches.
+/// Compaction used to remove those batches, so that a retried batch was appended twice.
 #[test]
 fn the_producers_of_compacted_records_are_known_after_a_crash() {
     let disk = MemDisk::new();

@@ -1,4 +1,4 @@
-//! Cuts the power at every change that the disk sees, and also during the recovery.
+//! Cuts the power at every change to the disk, and also during the recovery.
 //!
 //! A script of appends, flushes, truncations and deletions runs again and again, each time with the power cut one change later. A seed
 //! determines which unsynced data survives. Then the log is opened, and must have:
@@ -264,7 +264,7 @@ fn check_producers(log: &Log<MemDisk>, found: &[RecordBatch]) {
     }
 }
 
-/// Runs a script with a power cut after `cut` changes, then more with random cuts, checking each log. Returns the first run's change count.
+/// Cuts the power after `cut` disk changes, then at random points, and checks each recovery. Returns the first run's number of changes.
 fn lives(seed: u64, cut: Option<u64>) -> u64 {
     let mut run = Run::new(seed);
     let (mut log, _) = run.open(0).expect("a new log");

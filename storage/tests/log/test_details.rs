@@ -350,7 +350,7 @@ fn a_leader_without_a_clock_deletes_by_size() {
     assert_eq!(log.retention_by_size(Offset(3)).expect("no fault").segments, 2);
 }
 
-/// As in Kafka. The newest segment used to stay.
+/// This matches Kafka. Retention used to keep the newest segment.
 #[test]
 fn retention_bytes_of_zero_deletes_every_record() {
     let disk = mem_disk();
@@ -362,8 +362,8 @@ fn retention_bytes_of_zero_deletes_every_record() {
     assert_eq!((gone.segments, gone.start_offset), (1, Offset(2)));
 }
 
-/// A timestamp of −1 used to count as one before 1970: each retention pass rolled and deleted the newest segment, and each record after one
-/// without a timestamp caused a roll, too.
+/// A timestamp of −1 used to count as a time before 1970: each retention pass rolled and deleted the newest segment, and each record
+/// that followed a record without a timestamp caused a roll, too.
 #[test]
 fn records_without_a_timestamp_are_as_old_as_the_last_write() {
     const WRITTEN: i64 = 1_700_000_000_000;

@@ -28,7 +28,7 @@ fn try_open(disk: &MemDisk, dir: &str, clean: bool, point: Offset) -> Result<Off
     opened.map(|(log, _)| log.end_offset())
 }
 
-/// Such a log used to begin again at offset 0: its consumers lost their position, and the old files were in the way when they came back.
+/// Such a log used to restart at offset 0: consumers lost their position, and the old files conflicted with the new ones once restored.
 #[test]
 fn a_log_without_its_segments_is_unchanged_and_opens_when_they_are_back() {
     let disk = mem_disk();
@@ -58,7 +58,7 @@ fn a_log_without_its_segments_is_unchanged_and_opens_when_they_are_back() {
     assert_eq!(try_open(&disk, DIR, false, end).expect("the segments are back"), end);
 }
 
-/// For a moment, there used to be no segment in the folder.
+/// Starting over used to leave the folder without any segment for a moment.
 #[test]
 fn a_log_that_starts_over_opens_after_a_power_cut() {
     for (start, seed) in [0, 30].into_iter().flat_map(|start| (0..8).map(move |seed| (start, seed)))

@@ -70,7 +70,7 @@ fn a_new_replica_accepts_the_batch_in_which_its_leaders_log_begins() {
     assert_eq!(log.epochs().epoch_at(Offset(5)), Some(LeaderEpoch(3)));
 }
 
-/// Found by a seed: the segment of that batch counted as synced by a flush that had begun before it existed.
+/// Found by simulation: the segment of the first batch counted as synced by a flush that had begun before the segment existed.
 #[test]
 fn the_first_batch_of_a_new_replica_is_synced_even_if_it_arrives_during_a_flush() {
     for seed in 0..16 {
@@ -89,7 +89,7 @@ fn the_first_batch_of_a_new_replica_is_synced_even_if_it_arrives_during_a_flush(
     }
 }
 
-/// A replica whose records had all been deleted kept the epoch of the last one. If its leader did not know that epoch, the replica
+/// A replica whose records had all been deleted used to keep the last record's epoch. If its leader did not know that epoch, the replica
 /// never joined the ISR again.
 #[test]
 fn truncation_forgets_an_epoch_without_records() {
@@ -141,7 +141,7 @@ fn a_truncated_batch_of_the_leader_is_rejected() {
     }
 }
 
-/// The recovery point used to cover new records, because the old ones had been durable. Recovery then did not look for holes in them.
+/// After a truncation, the old recovery point used to cover new records at the same offsets, so recovery did not check them for holes.
 #[test]
 fn checkpoints_are_lowered_before_a_truncation() {
     let disk = mem_disk();

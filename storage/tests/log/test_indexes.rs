@@ -82,7 +82,7 @@ fn a_segment_whose_age_cannot_be_read_is_as_old_as_its_file() {
     assert!(!log.is_failed(), "one damaged batch is no reason to refuse others");
 }
 
-/// Writes a record per second to several segments, each of which is kept for five seconds. The files are from time 0.
+/// Writes a record per second to several segments, each of which is kept for five seconds. The files' modification time is 0.
 fn timed() -> (MemDisk, Log<MemDisk>) {
     let disk = mem_disk();
     let config = LogConfig {
@@ -121,7 +121,7 @@ fn a_reader_of_a_growing_segment_uses_its_index() {
     assert_eq!(found[..8], 300_i64.to_be_bytes());
 }
 
-/// The rebuilt index ends with the largest timestamp at that time. The log used to add the same entry again, and panicked.
+/// The rebuilt index ends with the largest timestamp as of the rebuild. The log used to add the same entry again, and panicked.
 #[test]
 fn the_newest_index_grows_after_a_reader_has_rebuilt_it() {
     let disk = mem_disk();

@@ -68,7 +68,7 @@ fn the_transaction_index_matches_kafkas_and_is_durable() {
     }
 }
 
-/// The file used to be missing, so that consumers got aborted records after a restart.
+/// The index file used to be missing, so that consumers got aborted records after a restart.
 #[test]
 fn the_transaction_index_matches_the_batches_after_a_power_cut() {
     for segment_bytes in [1 << 20, 300] {
@@ -104,7 +104,7 @@ fn the_transaction_index_matches_the_batches_after_a_power_cut() {
     }
 }
 
-/// Found by a seed: recovery accepted entries that were only in the page cache, and consumers got aborted records after a later power cut.
+/// Found by simulation: recovery accepted entries that were only in the page cache, and consumers got aborted records after a power cut.
 #[test]
 fn the_transaction_index_is_durable_after_a_kill_or_a_failed_sync() {
     let config = LogConfig { segment_ms: i64::MAX, ..LogConfig::default() };
@@ -162,7 +162,7 @@ fn truncating_the_log_truncates_the_transaction_index() {
 #[test]
 fn nothing_is_acknowledged_without_space_for_the_transaction_index() {
     let disk = mem_disk();
-    // There is one segment, so that the list is the first file that a flush creates.
+    // There is one segment, so that the transaction index is the first file that a flush creates.
     let mut log = open(&disk, LogConfig { segment_ms: i64::MAX, ..LogConfig::default() });
     assert!(written().into_iter().all(|batch| follow(&mut log, batch)));
     disk.inject(Fault::Name, 1);

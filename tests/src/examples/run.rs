@@ -99,7 +99,7 @@ impl Runner {
     }
 
     fn python(&self, text: &str, packages: &[&str]) -> Result<Command> {
-        // Use the same directory name as the peer with these packages, so that they are installed only once.
+        // Use the same directory name as the test client in `tests/peers` with these packages, so that they are installed only once.
         let first = packages.first().context("no package is named")?;
         let name = first.split("==").next().unwrap_or(first);
         let mut python = Command::new("python3");
@@ -127,7 +127,7 @@ impl Runner {
         Ok(java)
     }
 
-    /// A program that uses the modules pinned by the peer `name`.
+    /// A program that uses the modules pinned by the test client `name` in `tests/peers`.
     fn go(&self, text: &str, name: &str) -> Result<Command> {
         let peer = install::always(&format!("doc-go-{name}"), |dir| {
             let sources = workspace().join("tests/peers").join(name);
@@ -143,7 +143,7 @@ impl Runner {
         Ok(Command::new(peer.join("example")))
     }
 
-    /// A program that uses the packages pinned by the peer `name`. It shares the peer's target directory, so they are compiled once.
+    /// A program that uses the packages pinned by the test client `name`. The two share a target directory, so the packages compile once.
     fn rust(&self, text: &str, name: &str) -> Result<Command> {
         let peer = install::always(&format!("rust-{name}"), |dir| {
             let (sources, here) = (workspace().join("tests/peers").join(name), dir.join("example"));

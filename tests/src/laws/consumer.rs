@@ -1,4 +1,4 @@
-//! Consumer protocol groups obey the laws, and two more: no partition has two readers, and in a stable group each has one.
+//! Consumer protocol groups obey the state machine laws. Also, no partition has two readers, and in a stable group each partition has one.
 //!
 //! The clients remember their assignments. They revoke partitions late, lose replies, fall silent, leave and come back. Meanwhile topics
 //! are created, extended and deleted, some brokers see these changes late, and the coordinator is lost and rebuilt.
@@ -95,7 +95,7 @@ struct Run {
     world: World<'static, Groups>,
     clients: BTreeMap<u8, Client>,
     image: Arc<Image>,
-    /// An earlier image, which some brokers still have.
+    /// An earlier metadata image, which some brokers still have.
     older: Arc<Image>,
     steps: Vec<Step<Input>>,
     heard: usize,
@@ -223,7 +223,7 @@ impl Run {
             group: GROUP.into(),
             member_id: known.id(client),
             epoch: known.epoch,
-            // Java's client sends it in each heartbeat, and franz-go only together with all other unchanged fields.
+            // Java's client sends the instance id in each heartbeat; franz-go sends it only when it resends all unchanged fields.
             instance_id: (client == 0 && says_all).then(|| "static".into()),
             rack: None,
             client_id: "c".into(),
@@ -292,7 +292,7 @@ impl Run {
                 self.sync_classic(client, joined)
             }
             Some(Reply::JoinGroup(refused)) => self.handle_error(client, refused.error),
-            // The group has become classic and waits for the client's previous member. The client gives up instead.
+            // The group has become classic and waits for the client's previous member id to rejoin. The client gives up instead of waiting.
             _ => self.handle_error(client, ErrorCode::UnknownMemberId),
         }
     }
@@ -326,7 +326,7 @@ impl Run {
         }
     }
 
-    /// Asks for the assignment of a member that has joined. A leader would assign everything to itself.
+    /// Asks for the assignment of a member that has joined. If the member is the leader, it assigns all partitions to itself.
     fn sync_classic(&mut self, client: u8, joined: JoinGroupReply) -> Result<(), Violation> {
         let partitions = |topic: &Arc<Topic>| {
             let partitions = (0..).map(PartitionIndex).take(topic.partitions.len());
@@ -469,7 +469,7 @@ fn image(counts: &[i32]) -> Arc<Image> {
     topics::image(&counts)
 }
 
-/// Previously, a heartbeat without the instance id erased it, and the member lost its partitions to another while it still read them.
+/// Previously, a heartbeat without the instance id erased it, and the member lost partitions that it was still reading to another member.
 #[test]
 fn a_static_member_keeps_its_instance_id_when_a_heartbeat_omits_it() {
     let mut run = Run::begin();

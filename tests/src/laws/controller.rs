@@ -1,4 +1,4 @@
-//! The controller obeys the laws, and its state is the same when it is rebuilt from the encoded log or from a snapshot.
+//! The controller obeys the state machine laws, and its state is the same when it is rebuilt from the encoded log or from a snapshot.
 
 use std::sync::Arc;
 use std::time::Duration;

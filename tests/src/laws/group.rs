@@ -1,8 +1,8 @@
-//! The group coordinator obeys the laws, and a few more: every ticket is answered once or parked, and a compacted log rebuilds the same
-//! state as the whole one.
+//! The group coordinator obeys the state machine laws. In addition, every request is either answered once or still waiting (parked),
+//! and a compacted log rebuilds the same state as the full log.
 //!
 //! Random requests would rarely get past validation. So the generator draws a *plan* of small numbers, and clients that remember their
-//! member ids and generations turn it into requests. Those requests are the run.
+//! member ids and generations turn it into requests. Those requests are the input of the test run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -338,7 +338,7 @@ proptest! {
         prop_assert_eq!(open, abandoned);
     }
 
-    /// Every parked request eventually gets a response: none waits forever (KAFKA-7610, 9752, 12890).
+    /// Every parked request eventually gets a response (KAFKA-7610, 9752, 12890).
     #[test]
     fn every_parked_request_is_answered_eventually(plan in moves()) {
         let subject = Groups::default();

@@ -22,7 +22,7 @@ mod txn;
 pub trait Subject {
     /// The machine.
     type Machine: Machine<Input: Clone, Output: Debug + PartialEq>;
-    /// The state that must survive. It is compared, and printed if it differs.
+    /// The hard state, which must survive a restart. It is compared, and printed if it differs.
     type Hard: Debug + PartialEq;
 
     /// Creates a machine that has applied no records.
@@ -168,7 +168,7 @@ pub fn hold<S: Subject>(
     forgetting(subject, steps)
 }
 
-/// Checks that the hard state rebuilt from the records equals the live one, and that `handle` alone changes none of it.
+/// Checks that the hard state rebuilt from the records equals the live hard state, and that `handle` alone does not change it.
 pub fn replay<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],
@@ -187,8 +187,8 @@ fn same_hard_state<S: Subject>(world: &World<'_, S>) -> Result<(), Violation> {
     }
 }
 
-/// Checks that applying a record emits nothing, which the signature of `apply` ensures, and cannot fail: the machine applies the log from
-/// its start, and must be valid after every record.
+/// Checks that applying a record cannot fail: the machine applies the log from its start, and must be valid after every record. The
+/// signature of `apply` already ensures that it emits nothing.
 pub fn silence<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],

@@ -1,4 +1,4 @@
-//! Tests that the laws catch machines that break them: at least one broken machine per law.
+//! Tests that the checks detect state machines that break the laws, with at least one faulty state machine per law.
 
 use broker::machine::Out;
 

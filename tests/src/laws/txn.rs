@@ -1,7 +1,7 @@
-//! The transaction coordinator obeys the laws, and a few more: producers are unique, and a decided transaction stays decided.
+//! The transaction coordinator obeys the state machine laws. In addition, producers are unique, and a transaction's outcome is final.
 //!
 //! As with groups, the generator draws a plan of small numbers, and clients that remember their producer ids turn it into requests.
-//! Requested markers are written sooner or later, or never.
+//! The transaction markers that the coordinator requests are written after a random delay, or never.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

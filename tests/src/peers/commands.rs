@@ -1,4 +1,4 @@
-//! Installs the packages of each peer with the package manager of its language.
+//! Installs the packages of each peer (a real client or tool) with the package manager of its language.
 
 use super::install;
 use crate::process::{ran, workspace};

@@ -1,5 +1,5 @@
 //! Copiers: two processes that read the topic `from` and write to the topic `to` in transactions. By default they run
-//! `tests/peers/python/copier.py` (librdkafka), which also writes the records and checks the copies for all other copiers.
+//! `tests/peers/python/copier.py` (librdkafka), which always writes the input and checks the copies, whichever program does the copying.
 
 use std::ops::Range;
 use std::path::PathBuf;
@@ -87,7 +87,7 @@ impl Copiers {
 
     /// Waits until this many records are copied, and checks that each was copied once and in order.
     pub fn finish(&mut self, records: u32) {
-        // The copiers may be far behind on a busy machine, so the time limit is for progress, not for all records.
+        // The copiers may be far behind on a busy machine, so the time limit starts again whenever they make progress.
         let mut copied = 0;
         while copied < records {
             let more = wait::until("more records to be copied", LIMIT, || {

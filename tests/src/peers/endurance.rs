@@ -42,7 +42,7 @@ impl Endurance {
         Ok(Self { bootstrap, topic, dir, packages, power_cuts: false, settings: Vec::new() })
     }
 
-    /// For a test that cuts the power: records that were read but not yet acknowledged may be lost.
+    /// Allows the loss of records that were read but not yet acknowledged, for tests that cut the power.
     #[must_use]
     pub fn under_power_cuts(mut self) -> Self {
         self.power_cuts = true;

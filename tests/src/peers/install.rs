@@ -5,7 +5,7 @@ use anyhow::{Context, Result};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
-/// A file that holds the recipe, and is written last. A directory without it, or with another recipe, is installed again.
+/// A file, written last, that holds the recipe: a description of what was installed. If it is missing or differs, the peer is reinstalled.
 const MARKER: &str = ".installed";
 
 /// Returns the directory of the peer `name`, after running `install` there unless it has already succeeded with this `recipe`.

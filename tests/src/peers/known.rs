@@ -1,4 +1,4 @@
-//! Clients that several suites use, each defined once: with two recipes for one client, each would replace the other's installation.
+//! Clients that several suites use, each defined once: two suites with different package lists would overwrite each other's installation.
 
 use super::Peer;
 use anyhow::Result;

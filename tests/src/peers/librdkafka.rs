@@ -104,7 +104,7 @@ fn build(sources: &Path) -> Result<()> {
     Ok(())
 }
 
-/// The numbers of these tests. The suite selects tests by number, and runs all whose names begin with one.
+/// The numbers of these tests. The suite selects tests by number, and runs every test whose name begins with one of the numbers.
 fn numbers(tests: &[&str]) -> String {
     let numbers = tests.iter().filter_map(|test| test.split('_').next());
     numbers.collect::<Vec<_>>().join(",")

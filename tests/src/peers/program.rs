@@ -12,14 +12,14 @@ use tempfile::TempDir;
 
 /// The time limit for all scenarios of a peer, on a machine that may be compiling at the same time.
 const LIMIT: Duration = Duration::from_secs(300);
-/// A client that is refused access gets an error. One that is still waiting after this time counts as hung.
+/// A client that is denied access must get an error. If it is still waiting after this time, it counts as hung.
 const REFUSAL_LIMIT: Duration = Duration::from_secs(60);
 /// The number of records of a scenario: several batches for each partition.
 const LINES: usize = 600;
 /// The number of records for a client that may be denied access: Java's client retries for each record, with growing delays.
 const FEW_LINES: usize = 4;
 
-/// Something that a peer does and checks.
+/// A named test case that a peer program runs and verifies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Scenario {
     /// It must succeed.

@@ -28,8 +28,8 @@ impl Report {
         self.0.remove(name)
     }
 
-    /// Checks that each of `must` has succeeded, and that each of `later` has failed: an API that works must be advertised. A scenario that
-    /// the peer did not report has failed.
+    /// Checks that each of `must` has succeeded, and that each of `later` has failed: an API that works must be advertised. It is an error
+    /// if the peer did not report one of these scenarios.
     pub fn check(&self, must: &[&str], later: &[(&str, ApiKey)]) -> Result<()> {
         let mut faults = Vec::new();
         for &name in must {

@@ -19,7 +19,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Starts this many brokers, with a replica of everything on each. Returns when all of them are serving.
+    /// Starts this many brokers, each with a replica of every partition. Returns when all of them are serving.
     pub fn start(count: usize) -> Result<Self> {
         Self::start_with(count, |_, _| ())
     }

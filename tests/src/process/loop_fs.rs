@@ -83,7 +83,7 @@ impl LoopFs {
 impl Drop for LoopFs {
     fn drop(&mut self) {
         if self.mounted && self.unmount().is_err() {
-            // A file is still open. The mount ends when it is closed.
+            // A file is still open. A lazy unmount takes effect when the file is closed.
             let lazily =
                 ran("umount", Command::new("umount").arg("--lazy").arg(self.path()), LIMIT);
             if let Err(error) = lazily {

@@ -4,13 +4,13 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::ops::Range;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-/// Below the kernel's range for outgoing connections, which could take a port between the check and its use.
+/// Below the kernel's ephemeral port range, so that an outgoing connection cannot take a port between the check and its use.
 const PORTS: Range<u32> = 10_000..32_000;
 
-/// Returns a free port, a different one on each call in a process: a broker's port is chosen long before it is started.
+/// Returns a free port, a different one on each call in a process: a broker's port is chosen long before the broker starts.
 pub fn free_port() -> u16 {
     static HANDED_OUT: AtomicU32 = AtomicU32::new(0);
-    // Concurrent processes start far apart.
+    // Concurrent test processes start at port numbers that are far apart.
     let first = std::process::id().wrapping_mul(997);
     let next = || {
         let number = first.wrapping_add(HANDED_OUT.fetch_add(1, Ordering::Relaxed));

@@ -20,7 +20,7 @@ pub fn cpu_seconds(pid: u32) -> f64 {
         / TICKS
 }
 
-/// The resident memory of a process in bytes, without mapped files: a mapped log is page cache, not a cost.
+/// The resident memory of a process in bytes, without mapped files: a mapped log is page cache, which the kernel can reclaim.
 pub fn resident_bytes(pid: u32) -> u64 {
     status_bytes(pid, "RssAnon:")
 }

@@ -26,7 +26,7 @@ pub fn announced_apis(address: SocketAddr) -> io::Result<Vec<i16>> {
     let mut stream = TcpStream::connect_timeout(&address, TIMEOUT)?;
     stream.set_read_timeout(Some(TIMEOUT))?;
     stream.write_all(&API_VERSIONS_V0)?;
-    // Size, correlation id, error code, and the number of rows.
+    // Size, correlation id, error code, and the number of APIs.
     let mut head = [0; 14];
     stream.read_exact(&mut head)?;
     let [_, _, _, _, 0, 0, 0, 7, 0, 0, a, b, c, d] = head else {

@@ -2,7 +2,7 @@
 //!
 //! | command | effect |
 //! |---|---|
-//! | `config size-max=2 …` | starts again with these settings |
+//! | `config size-max=2 …` | sets the coordinator's configuration: these settings, and defaults for all others |
 //! | `join a …` | member a joins: `group instance protocols topics owned session rebalance version type reason id` |
 //! | `sync a …` | a asks for its assignment: `assign=a:x,b:logs-0+logs-1 protocol type id gen` |
 //! | `consume a …` | a sends a heartbeat of the consumer protocol: `group instance id epoch topics pattern reads assignor rebalance` |
@@ -13,8 +13,8 @@
 //! | `fetch g`, `fetch g stable`, `forget g logs-0 …` | fetches and deletes committed offsets |
 //! | `describe g`, `list`, `delete g` | administrative requests |
 //! | `topics-deleted logs …` | reports that topics were deleted |
-//! | `wait 3s` | lets time pass, with a tick whenever the machine wants one |
-//! | `restart` | drops the machine, and rebuilds it from its log |
+//! | `wait 3s` | lets time pass, with a tick whenever one of the coordinator's timers is due |
+//! | `restart` | drops the coordinator, and rebuilds it from its log |
 //!
 //! Members have names in the script. A member remembers its id and generation from the replies that it has received.
 
@@ -50,7 +50,7 @@ struct Scenario {
     image: Arc<Image>,
     log: Vec<Record>,
     clients: BTreeMap<String, Client>,
-    /// The client that waits for each ticket.
+    /// The client that sent each unanswered request, by the ticket that identifies the request.
     asked: BTreeMap<Ticket, String>,
     tickets: u64,
     seen: Vec<String>,

@@ -1,7 +1,7 @@
 //! Checkpoints, as a power cut would leave them.
 //!
-//! Recovery trusts a log up to its recovery point. If the point is beyond the synced records, it mistakes torn records for complete ones,
-//! or reports a loss that never happened.
+//! Recovery trusts a log up to its recovery point. If that point is beyond the synced records, recovery mistakes torn records for
+//! complete ones, or reports a loss that never happened.
 
 use std::path::Path;
 
@@ -13,7 +13,7 @@ use storage::disk::MemDisk;
 use super::check::is_compacted;
 use super::world::World;
 
-/// Returns the recovery points of the partitions whose directory is in the same log dir, unless all records before the point are deleted.
+/// Returns the recovery points of uncompacted partitions that are in the checkpoint's log dir and still have records before that point.
 pub(super) fn recovery_points(world: &World, id: NodeId) -> Offsets {
     let (disk, mut points) = (world.disk(id), Offsets::new());
     for dir in world.shape.dirs() {
@@ -38,7 +38,7 @@ fn read(disk: &MemDisk, dir: &Path, checkpoint: Checkpoint) -> Offsets {
     let file = disk.saved_files(dir).into_iter().find(|(name, _)| name == checkpoint.file_name());
     let Some((_, saved)) = file else { return Offsets::new() };
     let mut text = saved.to_bytes();
-    // Its last page is padded.
+    // The last page of the file is padded with zeros.
     text.retain(|byte| *byte != 0);
     parse(&text).expect("a checkpoint is replaced atomically")
 }

@@ -103,7 +103,7 @@ pub(super) async fn replace(
     true
 }
 
-/// Deletes the directory of a partition while the node is down. Returns false if the cluster cannot afford to lose any.
+/// Deletes the directory of a partition while the node is down. Returns false if the node has none, or the loss would be unsafe.
 pub(super) async fn lose_partition(
     world: &World,
     fleet: &mut Fleet,
@@ -163,7 +163,7 @@ pub(super) async fn lose_last(
     is_lost
 }
 
-/// Restarts the victim after a while. In a blackout, no leader takes it out of the ISR, so everything depends on its own report.
+/// Restarts the victim after a while. In a blackout, no leader removes it from the ISR, so it must report its loss itself.
 async fn restart_later(fleet: &mut Fleet, is_blackout: bool, away: Duration) {
     if is_blackout {
         fleet.processes.iter_mut().for_each(|process| process.die(Crash::PowerCut));

@@ -8,8 +8,8 @@
 //! A partition is checked at the instant of each new promise and of each change of its metadata: an empty replica that joins the ISR
 //! catches up within milliseconds. All partitions are checked after each fault, and periodically.
 //!
-//! A replica that has lost a disk is excused until the controller unfences its broker again: before that, the broker must report what it
-//! lacks.
+//! A replica that has lost a disk is exempt from the check until the controller unfences its broker again. By then, the broker must have
+//! reported which replicas it has lost.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -177,14 +177,14 @@ impl Durability {
         {
             for (partition, held) in topic.numbered() {
                 let of = TopicPartition { topic: topic.name.clone(), partition };
-                // A leader may be proposing to shrink the ISR to itself. The others then become ineligible, although they have every
-                // record.
+                // A leader may be proposing to shrink the ISR to itself. The other replicas then become ineligible, although they have
+                // every record.
                 led.extend((held.leader == Some(id)).then(|| of.clone()));
                 let is_whole = |other: &NodeId| *other != id && !excused.contains_key(other);
                 if held.replicas.contains(&id) && !counted_on(held).any(|(one, _)| is_whole(&one)) {
                     last.push((of, held));
                 }
-                // The controller may already have decided to remove the others.
+                // The controller may already have decided to remove the old replicas of a reassignment.
                 let Reassignment { removing, .. } = &held.reassignment;
                 let mut target = held.replicas.iter().filter(|one| !removing.contains(one));
                 if !removing.is_empty()

@@ -122,7 +122,7 @@ pub(super) enum NodeFault {
     WrongDate {
         ahead: i64,
         restarts: bool,
-        /// True if another node's clock has the same error until this jump.
+        /// True if another node's clock gets the same error first, and is corrected when the victim's clock jumps.
         is_inherited: bool,
     },
 }

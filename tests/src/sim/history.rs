@@ -116,7 +116,7 @@ pub enum Event {
         /// The next offset to read in each partition.
         offsets: BTreeMap<TopicPartition, Offset>,
     },
-    /// Records may be lost if only one replica had to store or sync them.
+    /// Records that were acknowledged with `acks=1` may have been lost at this point.
     UnsyncedLost,
     /// Some connections deliver nothing for this long. A request may then arrive after its own retry.
     Stalled(Duration),

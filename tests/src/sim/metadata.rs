@@ -1,4 +1,4 @@
-//! The newest metadata image of all nodes.
+//! The newest metadata image that any node has.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,4 +1,4 @@
-//! The nemesis: carries out the [faults](super::fault) against nodes, their disks and their network.
+//! The nemesis (the fault injector): carries out the [faults](super::fault) against nodes, their disks and their network.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -138,7 +138,7 @@ impl Network {
         self.0.lock().listeners.insert(at, listener);
     }
 
-    /// Cuts all connections from and to a host. Its process gets no new ones, and it is unreachable until another process listens.
+    /// Cuts all connections from and to a host. Its current process cannot connect again, and it is unreachable until a new one listens.
     pub(super) fn unplug(&self, host: &str) -> Vec<StreamListener> {
         self.cut(Some(host), 1.0);
         *self.0.lock().ended.entry(host.to_owned()).or_default() += 1;

@@ -78,9 +78,9 @@ pub(super) struct Plan {
     pub(super) is_cooperative: bool,
     /// The number of members in the group with the consumer protocol (KIP-848).
     pub(super) subscribers: u32,
-    /// The number of clients that copy all events in transactions.
+    /// The number of clients that copy all records of the `events` topic in transactions.
     pub(super) copiers: u32,
-    /// The `transaction.version`. In version 1, all transactions of a producer share an epoch, so a late request may hit the next one.
+    /// The `transaction.version`. In version 1, all transactions of a producer share an epoch, so a late request may join a later one.
     pub(super) transaction_version: i16,
     pub(super) operator: OperatorPlan,
     /// The faults, in order of time.

@@ -29,8 +29,8 @@ use super::world::{CONTROLLER_PORT, PORT, World, host};
 /// for a response that never comes.
 const TIMEOUT: Duration = Duration::from_secs(600);
 
-/// The longest time that a slow disk delays a piece of work. The work runs at once and waits afterwards, so the sum of its syncs would
-/// outlast the fault by minutes.
+/// The longest time that a slow disk delays a piece of blocking work. The work runs at once, and then waits for the total latency of its
+/// syncs. Without a limit, that wait could outlast the fault by minutes.
 const WAIT_MAX: Duration = Duration::from_secs(15);
 
 /// The time that a supervisor waits before it restarts a process that exited.
@@ -214,7 +214,7 @@ impl Process {
         self.backups = (self.lives, self.world.shape.dirs().filter_map(copy).collect());
     }
 
-    /// Returns the copy of a log dir if the broker has restarted since the backup. Otherwise the broker could not tell them apart.
+    /// Returns the copy of a log dir if the broker has restarted since the backup. Otherwise it could not detect that the copy is old.
     pub(super) fn backup(&self, dir: &Path) -> Option<FolderCopy> {
         let (life, copies) = &self.backups;
         copies.get(dir).filter(|_| *life < self.lives).cloned()
@@ -282,7 +282,7 @@ impl Process {
         self.remains.push((end, broker));
     }
 
-    /// Waits while the machine is down. If it is silent, the others only notice that when its session expires.
+    /// Waits while the machine is down. If `is_silent`, the other nodes only notice the outage when its session expires.
     pub(super) async fn stay_down(&self, time: Duration, is_silent: bool) {
         let ways = if is_silent { Way::of(&self.host) } else { Vec::new() };
         self.world.network.trouble(&ways, Trouble::Silence);

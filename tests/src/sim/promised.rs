@@ -1,4 +1,4 @@
-//! The promises of one partition: everything that a replica must have on its disk before the controller may count on it.
+//! The promises of one partition: everything that a replica must have on its disk before it may be in sync or eligible to lead.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,7 +17,7 @@ pub(super) struct Promised {
     pub(super) records: BTreeMap<Offset, Promise>,
     /// The offset of the last commit that a group coordinator has returned to a client.
     pub(super) commit: Option<Offset>,
-    /// The transactions that their coordinator has completed, by producer and start time. Each has a marker here.
+    /// The transactions that their coordinator has completed, by producer and start time. Each must have a marker in this partition.
     pub(super) markers: BTreeMap<ProducerId, BTreeSet<TimestampMs>>,
 }
 

@@ -83,7 +83,7 @@ pub(super) fn out_of_sync(image: &Image) -> Option<String> {
     ))
 }
 
-/// Returns the log end offset of a partition if all its replicas are identical. It must not be compacted.
+/// Returns the log end offset of a partition if all its replicas are identical. The partition must not be compacted.
 fn compare(world: &World, of: &TopicPartition) -> Result<Offset, String> {
     let image = world.metadata.image();
     let partition = image.partition(&of.topic, of.partition).ok_or("the topic does not exist")?;

@@ -1,4 +1,4 @@
-//! A run: a world from its beginning to its end, and the final checks.
+//! A run: the simulation of one seed from beginning to end, and the final checks.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use super::workload::{Found, READER, READER_OF_COPIES, TIMEOUT, Workload, groups
 use super::world::World;
 use super::{panics, replication};
 
-/// The longest time that a broker can remain unaware of its successor, because of silent or slow links, or a disk that hangs.
+/// The longest time that a broker may not notice that another has taken over from it, because of silent or slow links or a hung disk.
 const TAKEOVER: Duration = Duration::from_secs(60);
 
 /// The outcome of a run.

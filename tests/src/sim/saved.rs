@@ -66,7 +66,7 @@ impl SavedLogs {
         let mut before = std::mem::take(&mut log.0);
         let mut has_changed = false;
         for (name, saved) in world.saved_files(id, of) {
-            // The result of a finished compaction counts, although its files are not renamed yet.
+            // The result of a finished compaction counts, even if its files have not been renamed yet.
             if !name.ends_with(".log") && !name.ends_with(".log.swap") {
                 continue;
             }
@@ -90,7 +90,7 @@ impl Segment {
         let base = name.split('.').next().and_then(|digits| digits.parse().ok());
         let mut end = Offset(base.expect("a segment is named after its base offset"));
         let mut whole = Vec::new();
-        // The last batch is followed by preallocated space, or by a torn one. The checksum does not cover the base offset.
+        // The last batch is followed by preallocated space, or by a torn batch. The checksum does not cover the base offset.
         for batch in batches(saved.to_bytes().into()).map_while(Result::ok) {
             let header = batch.header();
             if header.base_offset < end || batch.verify_crc().is_err() {

@@ -335,7 +335,7 @@ async fn drained(admin: &Admin, group: &str, last: &[(TopicPartition, Place)]) {
 }
 
 /// Deletes all topics, and checks that their directories disappear. Stray directories may remain: startup set them aside because
-/// the metadata does not know their topic, and only an operator can tell whether their records are needed.
+/// their topic is not in the metadata, and only an operator can tell whether their records are needed.
 async fn give_back(world: &World, admin: &Admin) {
     let topics = [EVENTS, COPIES, SETTINGS, JOURNAL].map(topic);
     if let Err(error) = admin.delete_topics(&topics).await {

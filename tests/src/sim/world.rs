@@ -35,7 +35,7 @@ pub(super) struct World {
 }
 
 impl World {
-    /// Creates an empty world. Must be called in its runtime, whose clock stands still between events.
+    /// Creates an empty world. Must be called in the run's Tokio runtime, whose clock stands still between events.
     pub(super) fn new(seed: u64, shape: Shape) -> Self {
         let disk = || {
             let disk = MemDisk::new();
@@ -82,7 +82,7 @@ impl World {
 
     /// Returns a seed for a part of the run that draws its own random numbers.
     pub(super) fn seed_of(&self, who: u64) -> u64 {
-        // Far apart, so that neighbouring seeds do not share random numbers.
+        // Spread the values far apart, so that neighbouring seeds do not share random numbers.
         self.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ who.wrapping_mul(0xd6e8_feb8_6659_fd93)
     }
 

@@ -29,7 +29,7 @@ fn in_code_style(line: &str) -> impl Iterator<Item = &str> {
     line.split('`').skip(1).step_by(2)
 }
 
-/// Returns whether it names a single Rust file, and is not a pattern.
+/// Returns whether `name` is the path of a single Rust file, and not a pattern.
 fn is_source(name: &str) -> bool {
     let is_of_path = |c: char| c.is_ascii_alphanumeric() || "/_-.".contains(c);
     name.len() > ".rs".len() && name.ends_with(".rs") && name.chars().all(is_of_path)

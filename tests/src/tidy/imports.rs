@@ -18,7 +18,7 @@ const CRATES: &[(&str, &[&str])] = &[
     ("tests", &["protocol", "storage", "client", "cli", "bench", "broker"]),
 ];
 
-/// Each module of the broker, and the broker modules that it may name. `config` and `telemetry` are outside the rings.
+/// Each module of the broker, and the broker modules that it may name. `config` and `telemetry` belong to no ring (layer).
 const MODULES: &[(&str, &[&str])] = &[
     ("machine", &[]),
     ("platform", &["machine"]),

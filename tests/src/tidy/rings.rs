@@ -1,8 +1,8 @@
-//! Checks that the code of rings 1 and 2 is pure and deterministic, by restricting the crates and the parts of `std` that it may use.
+//! Checks that the two inner layers (rings 1 and 2) are deterministic, by restricting the crates and the parts of `std` that they may use.
 //!
-//! Ring 1 is pure. Ring 2 does I/O only through an injected disk, and is told the time. That is why both can be replayed and simulated, and
-//! failing runs shrunk; a single read of a clock would make the simulator's seed meaningless. So would iterating over a `HashMap`, whose
-//! order differs from run to run.
+//! Ring 1 is pure. Ring 2 does I/O only through an injected disk, and gets the time as an argument. That is why both can be replayed and
+//! simulated, and failing runs can be shrunk. A single read of a clock would make the simulator's seed meaningless. So would iterating over
+//! a `HashMap`, whose order differs from run to run.
 
 use super::Finding;
 use super::imports::has_path_start;
@@ -26,7 +26,7 @@ const RINGS: &[&str] = &[
 /// The manifest that names all dependencies of the workspace.
 const MANIFEST: &str = include_str!("../../../Cargo.toml");
 
-/// The crates that they may use. Every other dependency of the workspace is forbidden, including new ones.
+/// The crates that rings 1 and 2 may use. Every other dependency of the workspace is forbidden, including new ones.
 const CRATES: &str = "protocol storage kafka_protocol bytes uuid thiserror tracing arc_swap base64 serde serde_json \
                       crc_fast flate2 lz4_flex snap zstd aws_lc_rs jsonwebtoken libgssapi proptest";
 
@@ -54,7 +54,7 @@ const EXCEPTIONS: &[(&str, &[&str])] = &[
     ("storage/src/map", &["std::fs", "libc", "memmap2"]),
 ];
 
-/// The client, which belongs to ring 3 but also runs in simulations.
+/// The client, which belongs to ring 3 (the outer layer, which does I/O) but also runs in simulations.
 const CLIENT: &str = "client/src";
 
 /// The only place where the client may use the outside world directly.

@@ -1,6 +1,6 @@
 //! Finds configuration keys that are declared as supported but never read.
 //!
-//! A row in the configuration promises that the broker obeys the key, so the code must read the key's typed field somewhere. Keys that are
+//! Each config table row promises that the broker obeys the key, so the code must read the key's typed field somewhere. Keys that are
 //! not read yet are listed in a file beside this module, and must be removed from the list once they are read.
 
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! A trial: a laboratory of brokers, with clients that write and read while the network, disks and processes fail.
+//! A trial: real broker processes on a test network, with clients that write and read while the network, disks and processes fail.
 //!
 //! The test breaks something, says how soon clients must resume, and finally calls [`Trial::end`]. That checks that no acknowledged
 //! record is lost, duplicated or out of order, that readers have skipped nothing, and that all replicas are in sync again.
@@ -27,7 +27,7 @@ const MORE: usize = 100;
 /// The clients' topic. Broker 1 leads all partitions at first.
 const TOPIC: &str = "trial";
 
-/// A running trial. The clients are dropped first, as they run in the laboratory.
+/// A running trial. The clients are dropped first, as they run on the network of `lab`.
 #[derive(Debug)]
 pub struct Trial {
     shipping: Child,
@@ -47,7 +47,7 @@ pub fn short_timeouts(_: Host, properties: &mut Properties) {
 }
 
 impl Trial {
-    /// Starts three brokers and the clients. Prints that the test is skipped and returns `None` if this machine does not allow it.
+    /// Starts three brokers and the clients. Prints that the test is skipped and returns `None` if this host cannot run a [`Lab`].
     pub fn begin(test: &str) -> Option<Self> {
         Self::begin_with(test, short_timeouts)
     }

@@ -77,7 +77,7 @@ impl Walk {
         lab.network.heal().expect("the network heals");
     }
 
-    /// Chooses the directions to cut: none, one host from all others or from clients, or random ones.
+    /// Chooses the directions to cut: none, those between one host and the others or the clients, those out of one host, or a random set.
     fn cut(&mut self, hosts: &[Host]) -> BTreeSet<Way> {
         let one = [*hosts.choose(&mut self.rng).expect("the list is not empty")];
         let all = between(hosts, hosts);

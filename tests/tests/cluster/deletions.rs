@@ -28,7 +28,7 @@ fn delete(leader: &Sapwood, before: i64, timeout_ms: i32) -> (i16, i64) {
     (result.error_code, result.low_watermark)
 }
 
-/// The start offset of the partition, if this broker is the leader.
+/// The start offset of the partition, or `None` if this broker is not the leader.
 fn start(broker: &Sapwood) -> Option<i64> {
     const EARLIEST: i64 = -2;
     let partition = ListOffsetsPartition::default().with_timestamp(EARLIEST);

@@ -90,7 +90,7 @@ fn naming(brokers: &[Sapwood], with_numbers: bool) -> (&'static str, String) {
     )
 }
 
-/// Previously, there were still three clusters, and clients wrote to whichever they reached first.
+/// Previously, the brokers remained three separate clusters, and clients wrote to whichever they reached first.
 #[test]
 fn brokers_of_separate_clusters_refuse_to_form_one() {
     for with_numbers in [true, false] {
@@ -112,7 +112,7 @@ fn brokers_of_separate_clusters_refuse_to_form_one() {
     }
 }
 
-/// The first broker may serve alone, as the others could be new.
+/// The first broker may serve alone, because the other two brokers could be new nodes that have not joined yet.
 #[test]
 fn a_single_broker_can_be_joined_only_by_empty_ones() {
     let home = tempfile::tempdir().expect("a directory");

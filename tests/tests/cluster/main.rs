@@ -46,7 +46,7 @@ fn no_record_is_lost_duplicated_or_reordered_while_brokers_are_killed_and_restar
             false => drop(victim.stop().expect("a clean shutdown")),
         }
         let dead = wait::now();
-        // More records than were in flight when the broker died.
+        // Wait for more records than were in flight when the broker died.
         endurance.await_more_within(TIMEOUT, 50, &mut shipping).expect("the other brokers serve");
         let pause = &mut slowest[usize::from(is_killed)];
         *pause = dead.elapsed().max(*pause);
@@ -227,10 +227,10 @@ fn a_leader_that_was_frozen_does_not_continue_as_leader() {
     endurance.run("create").expect("the topic");
     let mut shipping = endurance.ship().expect("the client starts");
     endurance.await_more(100, &mut shipping).expect("records are acknowledged");
-    // This is usually the active controller too.
+    // The first broker is usually the active controller too.
     let first = cluster.brokers[0].pid();
     signal::freeze(first);
-    // More records than were in flight, so the others have taken over.
+    // Wait for more records than were in flight, which shows that the other brokers have taken over.
     let others = endurance.await_more(200, &mut shipping);
     signal::thaw(first);
     others.expect("the other brokers serve");
@@ -277,7 +277,7 @@ fn replication_is_throttled_to_the_configured_rate() {
     does("cluster config set follower.replication.throttled.rate=2000000");
     let began = wait::now();
     does("cluster drain 1 --yes --wait");
-    // Twelve megabytes at two per second, of which the first two may come at once.
+    // The move copies 12 MB at 2 MB per second, but the first 2 MB may be copied without delay.
     assert!(began.elapsed() >= Duration::from_secs(4), "{:?}", began.elapsed());
 }
 

@@ -44,7 +44,7 @@ fn start_all(cluster: &mut Cluster) {
     });
 }
 
-/// Restores all nodes. Returns a new client: the old ones know leader epochs that the cluster has forgotten.
+/// Restores all nodes. Returns a new client: existing clients have cached leader epochs that are newer than the backups.
 fn restore_all(cluster: &mut Cluster) -> TestClient {
     for broker in &mut cluster.brokers {
         stop_and_restore(broker);
@@ -97,7 +97,7 @@ async fn a_cluster_is_restored_from_backups_that_were_made_one_after_the_other()
     assert_eq!(count(&client, &topic, PARTITIONS).await, 100);
 }
 
-/// The moved directory holds the only replica. If that counted as lost, the partition would have no leader.
+/// The moved directory holds the only replica. If that replica counted as lost, the partition would have no leader.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_moved_data_directory_keeps_its_replicas() {
     let mut cluster = Cluster::start(3).expect("three brokers");

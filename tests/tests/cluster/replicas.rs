@@ -152,7 +152,7 @@ async fn restart_both(cluster: &mut Cluster, client: &TestClient, topic: &TopicN
     until(client, topic, |leader, isr| leader.is_some() && isr.len() == 2).await;
 }
 
-/// A missing folder was only noticed if a periodic checkpoint had listed it, up to a minute after its creation.
+/// Previously, a missing folder was only noticed if a periodic checkpoint had listed it, up to a minute after its creation.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_replica_whose_new_folder_was_deleted_does_not_become_leader() {
     let mut cluster = Cluster::with_controllers(3).expect("three brokers");
@@ -167,7 +167,7 @@ async fn a_replica_whose_new_folder_was_deleted_does_not_become_leader() {
     assert_eq!(count(&client, &topic, 1).await, 100);
 }
 
-/// A copy of one disk was only recognized if the broker had been restarted since it was made.
+/// Previously, an outdated copy of one disk was only detected if the broker had been restarted since the copy was made.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_replica_on_a_snapshot_of_a_running_broker_does_not_become_leader() {
     const PARTITIONS: i32 = 4;
@@ -268,7 +268,7 @@ async fn any_replica_can_lead_after_all_brokers_were_killed_at_once() {
     assert_eq!(count(&client, &topic, 12).await, 400);
 }
 
-/// Previously, the broker led its share of the partitions, and writes to them hung.
+/// Previously, an unreachable broker led its share of the partitions, and writes to them hung.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_broker_that_the_others_cannot_reach_does_not_lead() {
     let mut cluster = Cluster::start(3).expect("three brokers");

@@ -96,7 +96,7 @@ fn a_cluster_can_be_secured_one_broker_at_a_time() {
     moved.await_more(100, &mut has_moved).expect("records are acknowledged");
 
     let mut clients = [(&open, &mut still_open), (&moved, &mut has_moved)];
-    // The brokers switch to the new listener among themselves. Then ACLs apply.
+    // The brokers switch to the new listener for inter-broker traffic. Then ACLs are enabled.
     change(&mut cluster, &mut clients, |properties| {
         properties.set("inter.broker.listener.name", "SASL_SSL");
     });
@@ -110,7 +110,7 @@ fn a_cluster_can_be_secured_one_broker_at_a_time() {
     let rights = ["--producer", "--consumer", "--topic", "moved", "--group", "*"];
     let granted = run_cli(&cluster, &[&["acl", "create", "--allow", "ada"], &rights[..]].concat());
     assert_eq!(granted.code, Some(0), "{granted:?}");
-    // All clients have moved. Now the certificate changes under open connections, and brokers use another SASL mechanism.
+    // All clients now use the new listener. Replace the certificate while connections are open, and change the brokers' SASL mechanism.
     open.finish(&mut still_open).expect("the client saw no faults");
     authority.sign("broker", &hosts).expect("another certificate");
     change(&mut cluster, &mut [(&moved, &mut has_moved)], |properties| {

@@ -29,7 +29,7 @@ fn start(connect: &Connect, bootstrap: &str, dir: &Path, name: &str) -> Worker {
         "status.storage.replication.factor=3",
         "key.converter=org.apache.kafka.connect.storage.StringConverter",
         "value.converter=org.apache.kafka.connect.storage.StringConverter",
-        // Another worker soon takes over the task of a lost one.
+        // Another worker soon takes over the task of a lost worker.
         "session.timeout.ms=6000",
         "heartbeat.interval.ms=1000",
         "scheduled.rebalance.max.delay.ms=0",

@@ -17,7 +17,7 @@ fn a_flink_job_that_fails_writes_each_record_once() {
     writes_each_once("INCREMENTING");
 }
 
-/// After a failure, the sink asks the broker which of its transactions are open, and reuses their names.
+/// After a failure, the sink asks the broker which of its transactions are open, and reuses their transactional ids.
 #[test]
 #[ignore = "slow tier"]
 fn a_flink_job_that_reuses_transactional_ids_writes_each_record_once() {

@@ -53,7 +53,7 @@ fn log_levels_are_listed_and_changed() {
     };
     let described = of_loggers(&["--describe"]);
     assert!(described.contains("  root=INFO sensitive=false"), "{described}");
-    // The loggers of Apache Kafka have other names than ours.
+    // The loggers of Apache Kafka have different names from ours.
     let names = described.lines().filter_map(|line| line.trim().split('=').next());
     let mut others = names.filter(|name| !name.contains(' ') && *name != "root");
     let logger = others.next().expect("one");
@@ -166,7 +166,7 @@ fn the_console_tools_write_and_read_keys_and_groups_are_described_and_reset() {
     assert!(!groups(&["--list"]).lines().any(|group| group == "readers"));
 }
 
-/// Reads the offsets topic with one of Kafka's formatters, which prints the key and the value of each record that it knows.
+/// Reads the offsets topic with one of Kafka's formatters, which prints the key and the value of each record whose type it supports.
 fn offsets_topic(broker: &Broker, formatter: &str) -> Vec<(Value, Value)> {
     let formatter = format!("org.apache.kafka.tools.consumer.{formatter}");
     let all = ["--topic", "__consumer_offsets", "--from-beginning", "--timeout-ms", "10000"];

@@ -171,7 +171,7 @@ fn a_kcat_group_loses_no_record_in_a_rebalance() {
     wait::until("the first lines", LIMIT, || (count(&[&one]) >= 200).then_some(()))
         .expect("the first lines arrive");
     let two = member("two");
-    // Only the records show when the group is stable: write more until the new member gets some.
+    // The only sign that the group is stable is that the new member receives records, so keep writing until it does.
     wait::until("the second member to get partitions", LIMIT, || {
         kcat.produce("grouped", &second, &[]);
         (count(&[&two]) > 0).then_some(())

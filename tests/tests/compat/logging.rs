@@ -119,7 +119,7 @@ fn start_zookeeper(dir: &Path, port: u16) -> Child {
     java.arg("org.apache.zookeeper.server.ZooKeeperServerMain").arg(dir.join("zoo.cfg"));
     let mut child =
         Child::start("ZooKeeper", &mut java, &dir.join("zookeeper.log")).expect("ZooKeeper starts");
-    // It listens before it serves, so wait until it answers.
+    // ZooKeeper opens its port before it is ready, so wait until it answers.
     let serves = wait::until("ZooKeeper", LIMIT, || {
         (zookeeper_status(port).contains("Mode:") || child.ended().is_some()).then_some(())
     });

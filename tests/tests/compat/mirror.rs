@@ -70,7 +70,7 @@ fn mirror_maker_copies_each_record_once_and_groups_continue_in_the_target_cluste
         wait::until("records in the other cluster", LIMIT, there).expect("in time");
     };
     await_records(RECORDS);
-    // MirrorMaker cannot translate most offsets from before its start.
+    // MirrorMaker cannot translate most offsets of records that were copied before it was last started.
     let group = || {
         let lag = run_sapwood(target, "group lag -t --no-headers").expect("the groups");
         (lag.split_whitespace().nth(2) == Some("3")).then_some(())

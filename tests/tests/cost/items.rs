@@ -1,4 +1,4 @@
-//! The items that a request names, as many as fit.
+//! The items that fill a request: "things", such as topics or groups, and their "parts", such as partitions.
 
 use std::collections::BTreeMap;
 

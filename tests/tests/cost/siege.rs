@@ -122,7 +122,7 @@ impl Siege {
 }
 
 impl Sender for Siege {
-    /// Sends a megabyte of each kind of item in every supported version. An unprivileged attacker sends only the oldest and the newest.
+    /// Sends a megabyte of each kind of item in every supported version. An unprivileged attacker sends only the oldest and newest version.
     fn every<R: RequestBody>(&mut self, request: impl Fn(i16, Items<'_>) -> R) {
         let mut versions: Vec<_> = self.advertised.take(R::KEY).collect();
         if self.attacker != Attacker::SuperUser && versions.len() > 2 {

@@ -96,7 +96,7 @@ fn a_user_without_permissions_cannot_tell_what_exists() {
     assert!(changed.is_empty(), "{changed:#?}");
 }
 
-/// The APIs for which Kafka repeats the error of the whole request for each item. Clients only read the former.
+/// The APIs for which Kafka repeats the top-level error for each item. Clients only read the top-level error.
 const REPEATING: [ApiKey; 2] =
     [ApiKey::AlterPartitionReassignments, ApiKey::DescribeUserScramCredentials];
 

@@ -154,7 +154,7 @@ async fn log_dirs_can_be_reordered_but_a_broker_refuses_to_start_without_its_met
     let topic = client.create(NewTopic::new("kept").partitions(2)).await.expect("the topic");
     client.write([Record::new(topic.clone(), "x")]).await.expect("a record");
     broker.stop().expect("a clean shutdown");
-    // Also with an empty directory first.
+    // Reverse the order, and put an empty directory first.
     properties.set("log.dirs", &format!("{},{},{}", at("c"), at("b"), at("a")));
     let mut broker = Sapwood::start_from(properties.clone()).expect("any order of log dirs");
     let read =
@@ -201,8 +201,8 @@ async fn a_partition_that_could_not_be_opened_is_not_reported_as_unknown() {
     assert_eq!(answer("never", 0).await, ErrorCode::UnknownTopicOrPartition.code());
 }
 
-/// A consumer at the end of an idle partition sends this request after a restart. Previously, it mistook the response "unknown" for log
-/// truncation, and reset its position to the end, skipping new records.
+/// A consumer at the end of an idle partition sends OffsetForLeaderEpoch after a restart. Previously, it mistook an "unknown" answer for
+/// log truncation, and reset its position to the end, skipping new records.
 #[tokio::test]
 async fn an_epoch_without_records_ends_at_the_log_end_offset() {
     const LATEST: i64 = -1;

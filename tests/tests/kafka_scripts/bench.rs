@@ -1,4 +1,4 @@
-//! The bench: a broker, Kafka's tools and ours, and the files of rows that both run.
+//! The test bench: runs each file of command lines (rows) against one broker, once with Kafka's tools and once with ours.
 
 use crate::normal;
 use crate::row::{Row, row, words};
@@ -43,7 +43,7 @@ impl Bench {
                 .set("super.users", "User:ANONYMOUS");
         })?;
         let bench = Self { broker, kafka: KafkaTools::start()?.into(), shims, dir };
-        // The first group creates the offsets topic. Without this, only the second run would find it.
+        // The first group creates the offsets topic. Create it now, or it would exist only for the second set of tools.
         bench.sapwood(&words("topic create warm -p 1"), "")?;
         let arguments = "{b} --reset-offsets --group warm --topic warm --to-earliest --execute";
         bench.kafka.borrow_mut().run(GROUPS, &bench.filled(&words(arguments)))?;

@@ -1,7 +1,7 @@
 //! Our versions of Kafka's scripts must match Apache Kafka's own tools: the same output, line by line, and the same exit code.
 //!
 //! The command lines are data, one per row: `tests/scripts/kafka-tools/*.txt`. Each file is run twice against one broker, with Kafka's
-//! tools and with ours, under the same names. Everything that it created is deleted in between. The rows are:
+//! tools and with ours, under the same names. Everything that the file created is deleted between the runs. Rows can be:
 //!
 //! ```text
 //! # a comment

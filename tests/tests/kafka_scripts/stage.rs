@@ -1,4 +1,4 @@
-//! A stage: a cluster of several nodes, and both sets of tools, whose output must match.
+//! A stage: a cluster of several nodes, with Kafka's tools and ours, whose output must match.
 
 use crate::normal;
 use crate::row::words;
@@ -12,7 +12,7 @@ use tempfile::TempDir;
 pub(super) struct Stage {
     pub(super) cluster: Cluster,
     kafka: KafkaTools,
-    /// Holds our scripts, and the files that lines refer to.
+    /// Holds our scripts, and the files that command lines refer to.
     dir: TempDir,
 }
 
@@ -26,7 +26,7 @@ impl Stage {
         Self { cluster, kafka: KafkaTools::start().expect("Kafka's tools"), dir }
     }
 
-    /// Writes a file that lines can refer to as `{dir}/NAME`.
+    /// Writes a file that command lines can refer to as `{dir}/NAME`.
     pub(super) fn write(&self, name: &str, text: &str) {
         fs::write(self.dir.path().join(name), text).expect("write a file");
     }

@@ -1,4 +1,4 @@
-//! Users with some permissions, who try to reach beyond them.
+//! Users with some permissions, who try to do more than they are allowed to.
 
 use std::fs;
 use std::net::SocketAddr;
@@ -225,7 +225,7 @@ fn creating_a_topic_and_seeing_its_configuration_need_their_own_permissions() {
     assert_eq!(described.topics[0].error_code, DENIED, "ada may not create it");
 }
 
-/// Old versions cannot encode a string of more than 32,767 bytes. Previously, the broker closed the connection if a response had one.
+/// Old versions cannot encode a string of more than 32,767 bytes. Previously, the broker closed the connection if a response needed one.
 #[test]
 fn long_names_do_not_break_the_responses_of_old_versions() {
     let stage = Stage::set();

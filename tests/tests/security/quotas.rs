@@ -62,7 +62,7 @@ fn produce_and_fetch_quotas_limit_a_client() {
     assert_eq!(listed, "");
 }
 
-/// A client that exceeds a quota gets an error that names it, and can continue later.
+/// A client that exceeds a quota gets an error that names the quota, and can continue later.
 #[test]
 fn topics_connections_and_mutations_can_have_quotas_too() {
     let broker = Sapwood::start().expect("a broker");
@@ -95,7 +95,7 @@ fn topics_connections_and_mutations_can_have_quotas_too() {
     assert!(produce.stdin(input).status().expect("sapwood runs").success());
     assert!(began.elapsed() >= Duration::from_secs(2), "{:?}", began.elapsed());
 
-    // Ten partitions use up twenty seconds of this quota, eleven of them in advance. So the next request is refused for nine seconds.
+    // Ten partitions cost twenty seconds of this quota, and the burst allowance covers eleven. So requests are refused for nine seconds.
     done(&["topic", "create", "wide", "--partitions", "10"]);
     let refused = sapwood(&["topic", "create", "one-more"]);
     assert!(refused.err.contains("controller_mutation_rate"), "{refused:?}");

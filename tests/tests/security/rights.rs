@@ -252,7 +252,7 @@ fn the_console_and_metrics_require_describe_on_the_cluster() {
         assert_eq!(found, [401, 200, 401, 401], "{path}");
     }
     assert_eq!(status("/topics/secret", "ada:known"), 401);
-    // A user who may read all topics but one must not reach that one by spelling the path differently.
+    // A user who may read all topics but one must not reach the denied topic by spelling the path differently.
     operator(&open, &["acl", "create", "--allow", "ada", "--operation", "read", "--topic", "*"]);
     operator(
         &open,

@@ -29,7 +29,7 @@ fn start(folder: &Path, host: &str, port: u16) -> Sapwood {
     fs::create_dir(&home).expect("a directory");
     let mut properties = Properties::at(address, 0, &home);
     let lines = fs::read_to_string(folder.join(format!("{host}.properties")));
-    // The nodes share a machine, and the test needs an open listener to see that they serve.
+    // The nodes share a machine, and the test needs a plaintext listener to see that they serve.
     let lines = lines.expect("the new file").replace("://:", &format!("://{host}:"));
     for (key, value) in lines.lines().filter_map(|line| line.split_once('=')) {
         let open = match key {

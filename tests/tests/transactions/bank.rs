@@ -44,7 +44,7 @@ impl Bank {
 async fn teller(number: u64, client: TestClient, ledger: TopicName, bank: Arc<Bank>) {
     let mut rng = StdRng::seed_from_u64(number);
     let mut transfers = 0;
-    // A commit is acknowledged before all its markers are written. They must exist by the time the next transaction commits.
+    // A commit is acknowledged before all its markers are written. The markers must exist by the time the next transaction commits.
     let mut promised = None;
     while bank.is_open() {
         let options = ProducerOptions {

@@ -1,4 +1,4 @@
-//! Late requests of a transaction: none of them may decide or damage the next transaction (KIP-890, KAFKA-17754).
+//! Late requests of a transaction: none of them may commit, abort or damage the next transaction (KIP-890, KAFKA-17754).
 
 use std::time::Duration;
 

@@ -50,7 +50,7 @@ fn plan() -> Plan {
     }
 }
 
-/// The same plan, which also writes for a minute.
+/// Like `plan`, but also writes for a minute.
 fn writing_plan() -> Plan {
     let content = Content::Generated { entropy: 1.0 };
     let workload =

@@ -107,7 +107,7 @@ impl RebalanceListener for Joins {
     }
 }
 
-/// The amount of data read at some point.
+/// The amount of data read up to a point in time.
 #[derive(Clone, Copy)]
 struct Progress {
     at: Instant,

@@ -117,7 +117,7 @@ impl RoundTrip {
         Ok(Self { topic, value, key, headers: vec![header; headers] })
     }
 
-    /// Creates the topic if necessary, and moves the consumer to its end.
+    /// Creates the topic if necessary, and moves the consumer to the end of the topic.
     async fn ready(
         &self,
         link: &Link,

@@ -64,7 +64,7 @@ struct Load {
     throttle: f64,
     interval_ms: u64,
     metrics: bool,
-    /// The length of transactions, if there are any.
+    /// The duration of each transaction, if transactions are used.
     transaction: Option<Duration>,
 }
 

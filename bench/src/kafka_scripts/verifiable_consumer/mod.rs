@@ -73,7 +73,7 @@ struct Job {
     changes: Changes,
 }
 
-/// The rebalance events that were not printed yet.
+/// The rebalance events that have not been printed yet.
 #[derive(Clone, Default)]
 struct Changes(Arc<Mutex<Vec<Change>>>);
 

@@ -37,7 +37,7 @@ impl Api for UpdateFeaturesRequest {
                 known: Vec::new(),
             };
             let outcome = decide_one(&broker, ask).await;
-            // The newest version has no field for successful updates.
+            // Since version 2 the response has no per-feature results.
             let results =
                 names.into_iter().filter(|_| outcome.is_ok() && version < 2).map(done).collect();
             with_outcome!(UpdateFeaturesResponse::default().with_results(results), outcome)

@@ -8,7 +8,7 @@ use crate::api::call::FILTERS_MAX;
 use crate::api::prelude::*;
 use crate::metadata::{EntityName, QuotaClient, QuotaEntity, QuotaValues};
 
-/// The types of a quota's entities, as named on the wire. `topic` is Sapwood's own.
+/// The types of a quota's entities, as named on the wire. `topic` is a Sapwood extension.
 pub(super) const USER: &str = "user";
 pub(super) const CLIENT_ID: &str = "client-id";
 pub(super) const IP: &str = "ip";

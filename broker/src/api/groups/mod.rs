@@ -60,7 +60,7 @@ fn ask<A: Ask, R: Send + 'static>(
 /// The maximum number of coordinator requests in flight for one client request, to limit memory use.
 const IN_FLIGHT_MAX: usize = 1_000;
 
-/// Asks the coordinators of many groups at once, so that they share one sync. `respond` gets the replies in the order of the requests.
+/// Asks the coordinators of many groups at once, so that their writes share one disk sync. `respond` gets the replies in request order.
 fn ask_each<A: Ask + Send + 'static, R: Send + 'static>(
     call: &Call<'_>,
     requests: impl Iterator<Item = A>,

@@ -68,7 +68,7 @@ fn commit(
             known.ok().filter(|_| !existing.is_empty()).map(|topic| positions(topic, &existing)),
         );
     }
-    // Versions 2 to 4 may request a retention time; −1 means none.
+    // Versions 2 to 4 may request a retention time; −1 means the broker's default.
     let retention = u64::try_from(request.retention_time_ms).ok().filter(|_| version <= 4);
     let commit = group::OffsetCommit {
         group: copied(&request.group_id),

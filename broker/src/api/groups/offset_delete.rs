@@ -93,7 +93,7 @@ mod tests {
     use super::super::versions::{image, in_every_version, logs};
     use super::*;
 
-    /// `kafka-consumer-groups.sh --delete-offsets` reported a mistyped name as deleted.
+    /// Regression test: `kafka-consumer-groups.sh --delete-offsets` reported a mistyped name as deleted.
     #[test]
     fn unknown_topics_and_partitions_are_reported() {
         let topic = |name: &str, partition| {

@@ -215,7 +215,7 @@ fn response(
     let mut replies = replies.map(|(mut reply, mut results)| {
         let known = std::mem::take(&mut reply.topics).into_iter();
         results.extend(known.map(|topic| topic_result(topic, image)));
-        // Since version 10 topics are identified by id, and a deleted topic has none.
+        // Since version 10 topics are identified by id, and a deleted topic has no id, so it is left out.
         results.retain(|topic| version < 10 || topic.id != TopicId::ZERO);
         (reply, results)
     });
@@ -343,7 +343,7 @@ mod tests {
     }
 
     /// A response with no partitions and no error means that nothing is committed, so kafka-python
-    /// 2.0.2, which uses version 1, restarted from the beginning of every partition.
+    /// 2.0.2, which uses version 1, would restart from the beginning of every partition.
     #[test]
     fn a_loading_coordinator_is_reported_in_every_version() {
         let loading = ErrorCode::CoordinatorLoadInProgress;

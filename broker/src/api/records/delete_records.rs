@@ -67,7 +67,7 @@ struct Pending {
 }
 
 impl Pending {
-    /// Returns the result. If it is still pending, parks the signal on the partition and returns `None`.
+    /// Returns the result. If it is still pending, registers the signal with the partition and returns `None`.
     fn outcome(&mut self, signal: &Arc<Signal>) -> Option<Result<Offset, ErrorCode>> {
         let mut partition = match self.hosted.lock() {
             Ok(partition) => partition,

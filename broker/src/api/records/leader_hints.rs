@@ -19,7 +19,7 @@ pub(super) struct LeaderHints {
     listener: Arc<str>,
     version: i16,
     endpoints: BTreeMap<NodeId, Endpoint>,
-    /// This broker's id, if it is cut off: its partitions then have new leaders that it does not know about.
+    /// This broker's id, if it is cut off from the cluster: its partitions then have new leaders that it does not know about.
     replaced: Option<NodeId>,
 }
 

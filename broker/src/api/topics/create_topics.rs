@@ -1,6 +1,6 @@
 //! CreateTopics (key 19): creates topics.
 //!
-//! The controller decides. The response waits until the new partitions on this broker accept
+//! The controller validates and creates them. The response waits until the new partitions on this broker accept
 //! writes, so that a script can create a topic and write to it at once.
 
 use std::sync::Arc;

@@ -117,7 +117,7 @@ impl Api for MetadataRequest {
     }
 }
 
-/// Waits until these brokers no longer lead any partition, or turn out to be alive.
+/// Waits until the brokers that are suspected to have failed no longer lead any partition, or until `SUSPICION` has elapsed.
 async fn await_successors(broker: &Broker, suspected: &[NodeId]) {
     let mut images = broker.controller.subscribe();
     let is_settled = |image: &Arc<Image>| {

@@ -193,7 +193,7 @@ fn handle_inter_broker(
             };
             missing.map(move |missing| results(&topics, |one| code(one, &missing))).boxed()
         }
-        // A coordinator that does not know a topic yet would later treat it as deleted, and write no marker.
+        // Refuse topics that are not in this broker's metadata yet: the coordinator would treat them as deleted, and write no marker.
         false => match partitions(&topics, &broker.image()) {
             Ok(partitions) => {
                 let added = broker.coordinators.transactions.ask(AddPartitions {

@@ -33,7 +33,7 @@ fn producer(id: WireProducerId, epoch: i16) -> Producer {
     Producer { id: ProducerId(id.0), epoch: ProducerEpoch(epoch) }
 }
 
-/// Returns the error for clients that may not support PRODUCER_FENCED (KIP-588).
+/// Replaces PRODUCER_FENCED with INVALID_PRODUCER_EPOCH for clients that do not support the newer error (KIP-588).
 fn compatible_error(error: ErrorCode, knows_fenced: bool) -> ErrorCode {
     match error {
         ErrorCode::ProducerFenced if !knows_fenced => ErrorCode::InvalidProducerEpoch,

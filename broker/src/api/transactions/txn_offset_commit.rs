@@ -128,7 +128,7 @@ fn respond(
     TxnOffsetCommitResponse::default().with_topics(topics.collect())
 }
 
-/// Returns the response. Partitions that the coordinator was not asked about do not exist.
+/// Returns the response. Partitions that do not exist were not passed to the coordinator, and are reported as unknown.
 fn to_response(
     request: &TxnOffsetCommitRequest,
     reply: &OffsetCommitReply,

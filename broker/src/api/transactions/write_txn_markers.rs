@@ -25,7 +25,7 @@ use crate::metadata::TopicRef;
 use crate::node::Broker;
 use crate::partition::{AllReplicas, ProduceError};
 
-/// The maximum time that replicas may take. The coordinator retries.
+/// The maximum time to wait for replicas to acknowledge a marker. After a timeout, the coordinator retries.
 const WAIT_MAX: Duration = Duration::from_secs(10);
 
 impl Api for WriteTxnMarkersRequest {
@@ -144,7 +144,7 @@ fn append(
     Ok(())
 }
 
-/// Returns the results of the appends in the format of the coordinator's request.
+/// Returns the results of the appends grouped by marker as in the coordinator's request.
 fn to_response(markers: &[WritableTxnMarker], written: ProduceResponse) -> WriteTxnMarkersResponse {
     let mut topics = written.responses.into_iter();
     let markers = markers.iter().map(|marker| {

@@ -64,7 +64,7 @@ fn page(key: &catalogue::Page) -> Page {
     optional_fact(page, "variable", is_broker.then(|| catalogue::variable(row.key)))
 }
 
-/// Adds a fact that JSON and YAML always include, and the default table only if it has a value.
+/// Adds a field that is always included in JSON and YAML. The default table format shows it only if it has a value.
 fn optional_fact(page: Page, key: &'static str, fact: Option<impl Into<Cell>>) -> Page {
     match fact {
         Some(fact) => page.fact(key, fact),

@@ -47,7 +47,7 @@ fn script_name(path: &OsStr) -> Option<String> {
     Some(name.strip_suffix(".sh").unwrap_or(name).to_owned())
 }
 
-/// Runs `kafka-run-class.sh CLASS …`, which is the script that corresponds to the class. Flags for
+/// Implements `kafka-run-class.sh CLASS …` by running the script that corresponds to the class. Flags for
 /// the JVM are skipped, as in Kafka's script.
 fn run_class(words: Vec<String>) -> ExitCode {
     const OPTIONS_WITH_ARGUMENT: &[&str] = &["-name"];

@@ -1,6 +1,6 @@
 //! `kafka-server-stop`: stops the brokers of this user.
 //!
-//! Kafka's script looks for Java processes with a certain name on their command line. This one looks for processes of
+//! Kafka's script looks for Java processes with a certain name on their command line. This command looks for processes of
 //! this user that run this binary as a broker, and stops all of them. `--node-id` and `--process-role` select some of
 //! them, by the settings that they were started with. The role is compared with the whole of `process.roles`, and
 //! ignored if there is a node id, as in Kafka's script. `SIGNAL` in the environment selects a signal other than TERM.

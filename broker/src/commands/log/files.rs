@@ -107,7 +107,7 @@ pub(super) fn cannot_read(path: &Path, error: &io::Error) -> Failure {
     }
 }
 
-/// Returns the first `limit` bytes of a `.log` file.
+/// Returns a reader for the batches in the first `limit` bytes of a `.log` file.
 pub(super) fn segment_file(path: &Path, limit: u64) -> io::Result<Batches<OsFile>> {
     let file = OsDisk.open(path, OpenMode::Read)?;
     let end = file.size()?.min(limit);

@@ -35,12 +35,12 @@ impl Authority {
         self.certificate.clone()
     }
 
-    /// Returns the key that it signs with, as PEM.
+    /// Returns the authority's signing key, as PEM.
     pub(super) fn key(&self) -> String {
         self.issuer.key().serialize_pem()
     }
 
-    /// Returns a key and its certificate for a broker, as PEM. It is also valid for tools on the broker's own machine.
+    /// Returns a key and its certificate for a broker, as PEM. The certificate is also valid for `localhost`, for local tools.
     pub(super) fn sign(&self, host: &str) -> Result<String, Error> {
         let mut params = params(host, &[host, "localhost", "127.0.0.1"])?;
         params.use_authority_key_identifier_extension = true;

@@ -28,7 +28,7 @@ const OTHER_DEFAULTS: &[(&str, &str)] = &[
     ("socket.send.buffer.bytes", "Kafka's slows down fast connections"),
 ];
 
-/// Keys that only Kafka can alter at run time. They control features that do not exist here.
+/// Keys that only Kafka can alter at run time. Here, they need a restart or have no effect.
 const NOT_DYNAMIC: &[&str] = &[
     "config.providers",
     "cordoned.log.dirs",

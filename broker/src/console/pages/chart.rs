@@ -14,7 +14,7 @@ pub(super) struct Line {
     pub(super) points: Vec<f32>,
 }
 
-/// The height in the units of the drawing, which is stretched to the width of the page. A horizontal unit is one point.
+/// The height of a chart in SVG units. Horizontally, one unit is one data point, and the chart is stretched to the width of the page.
 const HEIGHT: f32 = 100.0;
 
 /// The minimum number of points. The chart of a new broker starts with a few minutes and grows to an hour.

@@ -23,7 +23,7 @@ use axum::routing::{MethodRouter, get};
 
 use super::state::Console;
 
-/// The content security policy: nothing from other hosts, nothing inline, no frames around the page, no forms to other hosts.
+/// The content security policy: it forbids external resources, inline scripts and styles, framing, and submitting forms to other hosts.
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; \
                       base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 

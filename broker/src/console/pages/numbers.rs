@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// Formats an integer with separated groups of three digits.
+/// Formats an integer with thousands separators.
 pub(super) fn whole(number: impl Into<i128>) -> String {
     let number = number.into();
     let digits = number.unsigned_abs().to_string();

@@ -1,8 +1,8 @@
 //! `/topics/{topic}/tail`: new records, as server-sent events.
 //!
-//! Each event contains the records since the last one. If there are more than a person can read, some are skipped, and the
+//! Each event contains the records appended since the previous event. If there are more than a person can read, some are skipped, and the
 //! event says how many. Nothing is buffered for slow clients: the next read follows when the last event has been sent.
-//! The id of an event holds the positions after it, so that a browser that reconnects resumes where it left off.
+//! The id of an event holds the next offset of each partition, so that a browser that reconnects resumes where it left off.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -37,7 +37,7 @@ struct Tail {
 /// The query parameters.
 #[derive(Debug, Default, Deserialize)]
 pub(super) struct Params {
-    /// The positions up to which the page has shown records.
+    /// The offsets up to which the page has shown records.
     #[serde(default)]
     from: String,
 }

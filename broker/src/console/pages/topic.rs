@@ -46,7 +46,7 @@ pub(super) async fn page(State(console): State<Console>, Path(name): Path<String
     layout(&topic.name, "/topics", &content).into_response()
 }
 
-/// Returns the newest records, and the positions from which the page continues. May block on the disk.
+/// Returns the newest records, and the offsets from which the page follows new records. May block on the disk.
 async fn records(broker: &Arc<Broker>, topic: &Topic) -> (Vec<DisplayRecord>, Positions) {
     let Some(hosted) = broker.partitions.registry.topics().by_id(topic.id).cloned() else {
         return Default::default();

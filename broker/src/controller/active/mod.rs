@@ -1,6 +1,6 @@
 //! The active controller: batches requests into proposals for the metadata log, and releases the replies.
 //!
-//! This state machine only reacts to events and returns what to do next. Its host does the waiting, the writing and the timekeeping.
+//! This state machine only reacts to events and returns what to do next. Its host (the code that drives it) handles all I/O and timers.
 //!
 //! ```text
 //! submit ─► waiting ─► propose: Controller::handle, one after the other ─► Proposal ─► (the host commits it)
@@ -10,7 +10,7 @@
 //! # Rules
 //!
 //! - **One proposal at a time**, for all waiting requests. More requests queue up while it is being committed.
-//! - **Replies depend on the log.** They are released when the proposal is committed; errors too, since "already exists" may
+//! - **Replies depend on the log.** They are released when the proposal is committed. So are errors, since "already exists" may
 //!   refer to a creation in the same proposal. If there is nothing to write, the host confirms that this node still leads.
 //! - **Heartbeats do not wait for the log.** They extend a session at once, even during a commit: a slow disk must not
 //!   make all brokers look dead. A heartbeat that changes nothing is answered at once too.
@@ -58,7 +58,7 @@ pub struct ActiveController<T> {
     committed: Image,
     /// The undecided requests, in order of arrival.
     waiting: BTreeMap<Ticket, Submission<T>>,
-    /// The ticket of the next request.
+    /// The ticket (sequence number) of the next request.
     next: Ticket,
     proposed: Option<Decided<T>>,
     answers: Vec<Answered<T>>,
@@ -76,7 +76,7 @@ pub struct LogSpace {
 /// A proposal for the host to commit.
 #[derive(Debug)]
 pub struct Proposal {
-    /// The entries, in order. The proposal is committed with the last one. If there are none, the host only confirms
+    /// The entries, in order. The proposal is committed once its last entry is. If there are no entries, the host only confirms
     /// that this node still leads.
     pub entries: Vec<Vec<u8>>,
     /// True if all requests in it may use the reserved space.
@@ -131,7 +131,7 @@ impl<T> ActiveController<T> {
 
     /// Decides the waiting requests. Returns `None` if there are none, or if a proposal is being committed.
     ///
-    /// While space is short, each request gets its own proposal, so that a creation does not make a deletion fail.
+    /// While log space is low, each request gets its own proposal, so that a deletion is not rejected along with a creation.
     pub fn propose(&mut self, now: Now, space: LogSpace) -> Option<Proposal> {
         self.expire(now.instant);
         if self.proposed.is_some() {
@@ -209,7 +209,7 @@ impl<T> ActiveController<T> {
         let asked = self.proposed.iter().flat_map(|decided| decided.asked.values());
         let deadlines = asked.map(|(deadline, _)| *deadline);
         let deadlines = deadlines.chain(self.waiting.values().map(|each| each.deadline));
-        // The controller's own timer has to wait until the log is free.
+        // The controller's own timer has to wait until no proposal is in flight.
         let own = self.controller.wake_at().filter(|_| self.proposed.is_none());
         deadlines.chain(own).min()
     }
@@ -235,7 +235,7 @@ impl Proposal {
         self.entries.iter().map(|entry| entry.len() as u64 + FRAMING_BYTES).sum()
     }
 
-    /// Returns whether the log has room for the proposal. On a full disk, requests that grow the cluster are rejected
+    /// Returns whether the log has room for the proposal. On a full disk, requests that add metadata are rejected
     /// before any part of them is written.
     pub fn fits(&self, space: LogSpace) -> bool {
         let kept = if self.may_use_headroom { FRAMING_BYTES } else { space.headroom / 2 };

@@ -55,7 +55,7 @@ fn a_broker_of_another_cluster_is_rejected() {
 }
 
 #[test]
-fn a_silent_broker_is_fenced_unless_it_shares_the_controllers_process() {
+fn a_silent_broker_is_fenced_unless_it_is_local_and_never_sent_a_heartbeat() {
     let mut harness = Harness::new(Options { local: Some(NodeId(1)), ..Options::default() });
     harness.ask(registration(1, false)).expect("registered");
     harness.ask(registration(2, false)).expect("registered");

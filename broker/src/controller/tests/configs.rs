@@ -5,7 +5,7 @@ use protocol::ConfigOperation;
 use super::*;
 use crate::metadata::{ConfigResource, ConfigValues};
 
-/// Rules with one list and one number.
+/// Test rules with one list-valued key and one numeric key.
 #[derive(Debug)]
 struct Rules;
 

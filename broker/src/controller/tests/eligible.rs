@@ -5,7 +5,7 @@ use protocol::ids::TopicName;
 use super::*;
 use crate::metadata::ConfigResource;
 
-/// Returns brokers 1, 2 and 3, and a topic with one partition on all of them and `min.insync.replicas=2`.
+/// Returns a harness with brokers 1, 2 and 3, and a topic with one partition on all of them and `min.insync.replicas=2`.
 fn wants_two() -> Harness {
     let mut harness = Harness::with_brokers(&[1, 2, 3]);
     let mut topic = harness.new_topic("logs", -1, -1);
@@ -22,7 +22,7 @@ fn dies(harness: &mut Harness, id: i32) {
     harness.leaders_react();
 }
 
-/// Restarts a broker, which may lead at once.
+/// Restarts a broker. It registers as unfenced, so it can become a leader at once.
 fn returns(harness: &mut Harness, id: i32) {
     let again = RegisterBroker { incarnation: Uuid::from_u128(99), ..registration(id, false) };
     harness.ask(again).expect("registered");

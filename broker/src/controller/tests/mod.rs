@@ -16,7 +16,7 @@ use super::*;
 use crate::machine::Effects;
 use crate::metadata::Partition;
 
-/// A controller with its log, as a host would run it.
+/// A controller with an in-memory log. The records of each input are applied at once.
 pub(super) struct Harness {
     pub(super) controller: Controller,
     pub(super) log: Vec<Record>,
@@ -91,7 +91,7 @@ impl Harness {
         reply.pop().expect("one reply for one topic")
     }
 
-    /// Plays the role of the live leaders after brokers have failed: each proposes an ISR without them.
+    /// Plays the role of the live leaders after brokers have failed: each leader proposes an ISR without the failed brokers.
     pub(super) fn leaders_react(&mut self) {
         let image = self.controller.image().clone();
         let serves = |id: &NodeId| image.brokers().check_in_sync(*id, None).is_ok();

@@ -72,7 +72,7 @@ fn the_limit_for_new_partitions_applies_to_the_whole_request() {
     assert_eq!(codes, [None, None, Some(ErrorCode::PolicyViolation)]);
 }
 
-/// Returns a topic whose partition 0 is led by broker 1, with broker 2 in sync.
+/// Returns a harness with a topic whose partition 0 is led by broker 1, with broker 2 in sync.
 fn led_by_1() -> Harness {
     let mut harness = Harness::with_brokers(&[1, 2]);
     let mut topic = harness.new_topic("logs", -1, -1);
@@ -226,7 +226,7 @@ fn a_removed_replica_ends_the_leader_epoch() {
     hear_from(&mut harness, 2);
     let partition = harness.partition("logs", 0);
     assert_eq!((partition.leader, partition.leader_epoch), (Some(NodeId(2)), LeaderEpoch(1)));
-    // The leader does not know of the change yet, and believes that 3 has everything.
+    // The leader does not know of the change yet, and believes that broker 3 has all records.
     let before = IsrChange { leader_epoch: LeaderEpoch(0), ..proposal(&harness, &[2, 3]) };
     assert_eq!(reassign(&mut harness, Some(&[3])), Ok(()));
     assert_eq!(code(propose(&mut harness, 2, before)), ErrorCode::FencedLeaderEpoch);
@@ -377,7 +377,7 @@ fn reassign_with(
     harness.ask(AlterReassignments { partitions: vec![one], may_change_factor }).remove(0)
 }
 
-/// Returns three brokers, and a topic whose only replica is on broker 1.
+/// Returns a harness with three brokers, and a topic whose only replica is on broker 1.
 fn kept_by_1() -> Harness {
     let mut harness = Harness::with_brokers(&[1, 2, 3]);
     let mut topic = harness.new_topic("logs", -1, -1);
@@ -392,7 +392,7 @@ fn a_replica_can_be_moved_without_permission_to_change_the_replication_factor() 
     let refused = reassign_with(&mut harness, Some(&[1, 2]), false).expect_err("a factor of two");
     assert_eq!(refused.code, ErrorCode::InvalidReplicationFactor);
     assert_eq!(reassign_with(&mut harness, Some(&[2]), false), Ok(()));
-    // While 2 copies the log, both are replicas, and one of them will be removed.
+    // While broker 2 copies the log, brokers 1 and 2 are both replicas, but broker 1 is about to be removed.
     assert_eq!(reassign_with(&mut harness, Some(&[3]), false), Ok(()));
     assert_eq!(reassign_with(&mut harness, None, false), Ok(()));
     assert_eq!(*harness.partition("logs", 0).replicas, nodes(&[1])[..]);
@@ -457,7 +457,7 @@ fn a_reassignment_in_progress_can_be_cancelled() {
     }
 }
 
-/// Regression, found by a seed: the original replica had just lost its disk when the reassignment was cancelled.
+/// Regression, found in simulation: the original replica had just lost its disk when the reassignment was cancelled.
 #[test]
 fn a_cancelled_replica_that_is_complete_stays_until_the_others_prove_that_they_are_alive() {
     let mut harness = kept_by_1();
@@ -474,7 +474,7 @@ fn a_cancelled_replica_that_is_complete_stays_until_the_others_prove_that_they_a
     assert!(partition.reassignment.is_none());
 }
 
-/// Regression, found by a seed: a broker had just lost its disk, and its session had not expired. Everything else was deleted.
+/// Regression, found in simulation: a broker had lost its disk, but its session had not expired yet. All other replicas were deleted.
 #[test]
 fn complete_replicas_stay_until_a_remaining_one_proves_that_it_is_alive() {
     let mut harness = led_by_1();

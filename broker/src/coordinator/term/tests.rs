@@ -15,7 +15,7 @@ use crate::group::{
 };
 use crate::machine::{Producer, Ticket};
 
-/// Does nothing: the test drives the coordinator by itself.
+/// Does nothing: the test drives the coordinator directly.
 struct NoopWaiter;
 
 impl Waiter for NoopWaiter {
@@ -95,7 +95,7 @@ impl Driver {
         self.now.instant = self.now.instant.after(wait);
     }
 
-    /// Starts the next leadership of the same partition.
+    /// Starts a new leader epoch of the same partition.
     fn lead_again(&mut self, epoch: i32) {
         let epoch = LeaderEpoch(epoch);
         self.partition.become_leader(
@@ -181,7 +181,7 @@ fn offsets_are_not_staged_in_a_transaction_that_may_have_ended_since_it_was_veri
     assert!(driver.partition.has_open(producer));
 }
 
-/// The end of the log may still be on a single replica: an offset from there could be lost again.
+/// The last records of the log may exist on only one replica, so an offset loaded from them could still be lost.
 #[test]
 fn loaded_offsets_are_returned_only_once_they_are_acknowledged() {
     let mut driver = Driver::new();

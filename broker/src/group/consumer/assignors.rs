@@ -5,7 +5,7 @@
 //! | `uniform` | gives members equal numbers of partitions, and moves as few as possible |
 //! | `range` | gives each member consecutive partitions, co-partitioned across topics with the same subscribers, as stream joins require |
 //!
-//! Where several members qualify, `uniform` prefers one in the rack of a replica (KIP-881), and spreads each topic.
+//! Where several members qualify, `uniform` prefers one in the rack of a replica (KIP-881), and spreads each topic over the members.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,7 +22,7 @@ pub(super) struct Subscriber<'a> {
     pub(super) rack: Option<&'a str>,
     /// The topics that it subscribes to. All of them exist in the `TopicRacks`.
     pub(super) topics: &'a BTreeSet<TopicId>,
-    /// Its previous target.
+    /// Its previous target assignment.
     pub(super) before: Option<&'a PartitionSet>,
 }
 
@@ -117,7 +117,7 @@ struct Balancer<'a> {
     shares: Vec<PartitionSet>,
     /// The owner of each partition.
     owners: BTreeMap<TopicIdPartition, usize>,
-    /// The subscribers of the topic, in the order of their ranks: large groups look up the lowest one thousands of times.
+    /// The subscribers of the topic, sorted by rank, because in a large group the lowest rank is looked up thousands of times.
     candidates: BTreeSet<Rank>,
     /// The number of partitions of the topic that each subscriber has.
     here: Vec<usize>,
@@ -342,7 +342,7 @@ mod tests {
         }
     }
 
-    /// librdkafka's own tests rely on it.
+    /// librdkafka's own tests rely on this behavior.
     #[test]
     fn a_member_that_gives_up_partitions_keeps_the_first_ones() {
         let topic_racks = topic_racks(&[6]);

@@ -25,7 +25,7 @@ use crate::group::timers::Timer;
 use crate::machine::{Now, Out, Ticket};
 
 impl ConsumerGroup {
-    /// Returns the member with this id, and with this instance id if there is one, if it uses the classic protocol.
+    /// Returns the member with this id. Fails if it is unknown, has been replaced, or does not use the classic protocol.
     fn classic(
         &self,
         id: &MemberId,

@@ -1,4 +1,4 @@
-//! A draft: a copy of a group that one input changes. Later decisions see the changes at once. They become permanent with the records.
+//! A draft: a working copy of a group for one input. Each step sees the earlier changes, which become permanent when written as records.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};

@@ -24,9 +24,9 @@
 //!
 //! # Hard and soft state
 //!
-//! All state is hard, in Kafka's own records ([`Fact`](super::records::Fact)), except the timers and the metadata that each group has seen
-//! last. One heartbeat may produce several facts, and each one builds on those before it ([`draft`]). The group epoch is written first: if
-//! a crash leaves only some of them, the next heartbeat does the rest.
+//! All state is hard (stored in Kafka's own records, see [`Fact`](super::records::Fact)), except the timers and each group's `SoftState`.
+//! One heartbeat may produce several facts, and each one builds on those before it ([`draft`]). The group epoch is written first: if
+//! only some of the facts survive a crash, the next heartbeat does the rest.
 
 mod assignors;
 mod classic;

@@ -1,4 +1,4 @@
-//! The soft state of a group of the consumer protocol.
+//! The soft (in-memory) state of a group of the consumer protocol.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -22,11 +22,11 @@ pub struct JoinGroup {
     pub client_id: Arc<str>,
     /// The address of the client, as Kafka prints it: `/127.0.0.1`.
     pub client_host: Arc<str>,
-    /// The unique part of a new member id: a fresh UUID from the host, since a machine generates no random numbers.
+    /// The unique part of a new member id: a fresh UUID. The caller generates it because the coordinator is deterministic.
     pub unique: Arc<str>,
     /// The session timeout.
     pub session_timeout: Duration,
-    /// The rebalance timeout: the others wait this long for the member. Version 0 uses the session timeout.
+    /// The rebalance timeout: the other members wait this long for this member to rejoin. Version 0 uses the session timeout.
     pub rebalance_timeout: Duration,
     /// `consumer`, `connect`…: the same for all members of a group.
     pub protocol_type: Arc<str>,
@@ -64,7 +64,7 @@ impl JoinGroup {
 pub struct Protocol {
     /// `range`, `cooperative-sticky`…
     pub name: Arc<str>,
-    /// The member's subscription under this protocol, for the leader. The coordinator reads it only for KIP-211.
+    /// The member's subscription under this protocol, for the leader. The coordinator reads it to learn the subscribed topics.
     pub metadata: Bytes,
 }
 
@@ -162,7 +162,7 @@ impl SyncGroupReply {
 pub struct Heartbeat {
     /// The group.
     pub group: GroupId,
-    /// The generation that the member knows.
+    /// The member's current generation.
     pub generation: Generation,
     /// The member id.
     pub member_id: MemberId,

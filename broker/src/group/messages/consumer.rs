@@ -19,7 +19,7 @@ pub struct ConsumerHeartbeat {
     pub group: GroupId,
     /// The member id. Since version 1, the client chooses it.
     pub member_id: MemberId,
-    /// The member epoch; 0: it joins, −1: it leaves, −2: it is static, and leaves temporarily.
+    /// The member epoch, or 0 to join, −1 to leave, −2 for a static member that leaves temporarily.
     pub epoch: i32,
     /// The instance id of a static member.
     pub instance_id: Option<InstanceId>,
@@ -58,7 +58,7 @@ pub struct ConsumerHeartbeatReply {
     pub epoch: i32,
     /// The partitions to read; `None` if they have not changed since the last response.
     pub assigned: Option<PartitionSet>,
-    /// The member's pattern, if topics have changed since it was last matched. Ask again with the topics that match it now.
+    /// The member's pattern, if topics have changed since it was last matched. The caller repeats the request with the new matches.
     pub stale_pattern: Option<Arc<str>>,
 }
 

@@ -23,7 +23,7 @@ pub struct OffsetCommit {
     pub instance_id: Option<InstanceId>,
     /// Versions 2 to 4: how long to keep these offsets, instead of the broker's retention.
     pub retention: Option<Duration>,
-    /// True since version 9: the client knows GROUP_ID_NOT_FOUND. Older ones get ILLEGAL_GENERATION.
+    /// True since version 9: the client understands GROUP_ID_NOT_FOUND. Older clients get ILLEGAL_GENERATION.
     pub knows_group_id_not_found: bool,
     /// The offsets, by topic.
     pub topics: Vec<CommitTopic>,

@@ -49,7 +49,7 @@ pub struct GroupEpoch {
 pub struct Subscription {
     /// The instance id of a static member.
     pub instance_id: Option<InstanceId>,
-    /// The rack of the client, which prefers partitions with a replica there.
+    /// The rack of the client. The assignor prefers to give the member partitions with a replica in that rack.
     pub rack: Option<Arc<str>>,
     /// The client id.
     pub client_id: Arc<str>,
@@ -298,7 +298,7 @@ impl Current {
     }
 }
 
-/// Groups sorted partitions by topic. Each may have the epoch since which it is assigned.
+/// Groups sorted partitions by topic. Each partition may come with the epoch in which it was assigned.
 fn by_topic<'a>(
     partitions: impl Iterator<Item = (&'a TopicIdPartition, Option<i32>)>,
 ) -> Vec<AssignedTopic> {
@@ -312,7 +312,7 @@ fn by_topic<'a>(
     topics.map(topic).collect()
 }
 
-/// Returns each partition with the epoch since which it is assigned. `since` is the default.
+/// Returns each partition with the epoch in which it was assigned. `since` is the default.
 fn from_topics(topics: Vec<AssignedTopic>, since: i32) -> BTreeMap<TopicIdPartition, i32> {
     let of_topic = |AssignedTopic { topic_id, partitions, assignment_epochs }| {
         let epochs = assignment_epochs.into_iter().flatten().chain(std::iter::repeat(since));

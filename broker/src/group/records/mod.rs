@@ -68,7 +68,7 @@ pub enum Record {
         /// The offset with its metadata.
         value: CommittedOffset,
     },
-    /// The end of a transaction, and of the offsets that it has staged.
+    /// The end of a transaction, which commits or discards the offsets that it has staged.
     Ended {
         /// The producer of the transaction.
         producer: Producer,

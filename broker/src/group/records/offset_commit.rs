@@ -43,7 +43,7 @@ impl CommittedOffset {
         64 + self.metadata.len()
     }
 
-    /// Returns the value with its version. Only version 1 has an expiry time. It has no leader epoch, so that is dropped, as in Kafka.
+    /// Returns the value with its version. Only version 1 has an expiry time. That version drops the leader epoch, as in Kafka.
     pub(super) fn to_value(&self) -> (i16, OffsetCommitValue) {
         let version = match () {
             () if self.expires != TimestampMs::NONE => WITH_EXPIRY,

@@ -24,8 +24,8 @@ impl Brokers {
     }
 
     /// Checks whether a replica on this broker may be in the ISR; the error says why not. `epoch` is the broker epoch
-    /// of its last fetch, if there was one: positions that an earlier process reported say nothing about this one
-    /// (KIP-903). The leader checks its proposals, and the controller checks the replicas that join (KIP-497).
+    /// of its last fetch, if there was one: offsets that the broker reported before a restart are no longer valid
+    /// (KIP-903). The leader checks the ISR changes that it proposes, and the controller checks the replicas that join the ISR (KIP-497).
     pub fn check_in_sync(&self, id: NodeId, epoch: Option<i64>) -> Result<(), &'static str> {
         match self.get(id) {
             None => Err("is not registered"),
@@ -154,7 +154,7 @@ impl Broker {
         !self.fenced && !self.shutting_down
     }
 
-    /// Returns whether it may become a leader, and its disks are writable.
+    /// Returns whether it may become a leader and is not read-only.
     pub fn takes_records(&self) -> bool {
         self.may_lead() && !self.read_only
     }

@@ -56,7 +56,7 @@ impl Topics {
         self.by_name.len()
     }
 
-    /// Returns whether both have the same topics, regardless of the partitions.
+    /// Returns whether `self` and `other` have the same topics, regardless of the partitions.
     pub fn has_same_topics(&self, other: &Self) -> bool {
         self.names == other.names
     }

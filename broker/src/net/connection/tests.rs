@@ -110,7 +110,7 @@ async fn responses_are_sent_in_the_order_of_their_requests() {
     assert!(matches!(served.closed.await, Ok(Closed::Refused(why)) if why == "closed on request"));
 }
 
-/// kafka-go's DialLeader sends nothing on its connection until the application does.
+/// kafka-go's DialLeader opens a connection, but sends nothing until the application uses it.
 #[tokio::test]
 async fn a_silent_connection_may_stay_unless_slots_run_out() {
     let limits = Limits { first_request: SHORT, request: SHORT, ..LENIENT };

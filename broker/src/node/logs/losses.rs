@@ -53,7 +53,7 @@ impl Logs {
         Ok(dir::note_siblings(&all, metadata_log_dir)?)
     }
 
-    /// Marks the dirs as current from the next start on, because the controller knows which replicas are incomplete.
+    /// Marks the dirs as current for the next start, because the controller now knows which replicas are incomplete.
     pub(crate) fn mark_dirs_current(&self, process: Process) -> io::Result<()> {
         match self.dir_freshness.iter().all(|freshness| *freshness == Freshness::Current) {
             true => Ok(()),

@@ -79,7 +79,7 @@ impl Logs {
             Some(text) => {
                 Some(ClusterId::new(text).ok_or_else(|| LogsError::ClusterId(text.to_owned()))?)
             }
-            // The first dirs may be empty and not know the cluster.
+            // The first dirs may be empty and have no cluster id.
             None => paths.iter().find_map(|path| dir::cluster_of(disk, path)),
         };
         let mut dirs = Vec::with_capacity(paths.len());
@@ -128,7 +128,7 @@ impl Logs {
     }
 
     /// Returns every partition in the dirs, and finishes any deletions that were interrupted when the broker stopped. A partition
-    /// in two dirs is an error, unless one dir was restored from an older copy: then the directory in that dir is set aside.
+    /// in two dirs is an error, unless one dir was restored from an older copy: then the restored replica is set aside.
     pub(crate) fn find(&self, random: &Random) -> io::Result<Vec<FoundLog>> {
         let mut found: Vec<FoundLog> = Vec::new();
         let mut places = HashMap::new();
@@ -264,7 +264,7 @@ impl Logs {
                 .min_by_key(|number| rank(*number))
                 .ok_or_else(|| io::Error::other("every log dir has failed"))?,
         };
-        // Any offsets collected earlier must be written before this point, or not at all.
+        // Taking the lock ensures that no checkpoint write in progress can later store the offsets of an earlier log with this name.
         self.forget(&self.lock_checkpoints(number), partition)?;
         let path = self.dir(number).create_partition(partition)?;
         let opening = Opening {

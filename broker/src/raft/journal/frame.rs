@@ -68,7 +68,7 @@ impl<'a> Frame<'a> {
         whole.then_some(Self { sequence, synced, kind, version, body })
     }
 
-    /// Returns the format version of these bytes, if it is newer than ours.
+    /// Returns the format version of these bytes, if it is newer than this release supports.
     pub(super) fn newer_layout(bytes: &[u8]) -> Option<char> {
         let [family @ .., ours] = MAGIC.to_be_bytes();
         let found = *bytes.strip_prefix(&family)?.first()?;

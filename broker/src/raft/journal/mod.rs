@@ -71,7 +71,7 @@ pub(super) struct Contents {
 }
 
 impl Contents {
-    /// Returns the last entry, which may be purged.
+    /// Returns the last entry, which may have been purged.
     pub(super) fn last(&self) -> Option<LogId> {
         self.entries.last_key_value().map(|(_, entry)| entry.log_id).or(self.purged)
     }
@@ -87,7 +87,7 @@ impl Contents {
         match record {
             JournalRecord::Head { last, vote, .. } => {
                 self.vote = vote;
-                // Without an earlier segment, the entries before this one have been purged.
+                // Without an earlier segment, the entries before this segment have been purged.
                 self.purged = self.purged.or(last.filter(|_| self.entries.is_empty()));
             }
             // The entry was later replaced or purged; otherwise the previous segment would still exist.
@@ -135,7 +135,7 @@ pub(super) struct Journal<D: Disk> {
     /// Frames below this number are durable.
     synced: u64,
     vote: Option<Vote>,
-    /// The last entry, which may be purged.
+    /// The last entry, which may have been purged.
     last: Option<LogId>,
     /// The last purged entry.
     purged: Option<LogId>,
@@ -204,12 +204,12 @@ impl<D: Disk> Journal<D> {
         Ok(())
     }
 
-    /// Allocates room for `bytes` more plus the headroom, if the disk has it. Returns the available room.
+    /// Allocates room for `bytes` more bytes plus the headroom, if the disk has space. Returns the available room.
     pub(super) fn reserve(&mut self, bytes: u64) -> u64 {
         let wanted = self.active.end + bytes + self.options.headroom_bytes;
         if wanted > self.active.allocated {
             let target = wanted.next_multiple_of(self.options.step_bytes);
-            // A full disk is not an error here: the caller learns how much room there is, and decides.
+            // A full disk is not an error here: the caller gets the available room, and decides what to write.
             if self.active.file.allocate(target).is_ok() {
                 self.active.allocated = target;
             }

@@ -17,7 +17,7 @@ pub(in crate::raft) enum JournalRecord {
         /// The vote.
         vote: Option<Vote>,
     },
-    /// An entry. Its index follows that of the last one.
+    /// An entry. Its index follows that of the previous entry.
     Entry(Entry),
     /// A vote of this node.
     Vote(Vote),
@@ -26,7 +26,7 @@ pub(in crate::raft) enum JournalRecord {
         /// The last remaining entry.
         last: Option<LogId>,
     },
-    /// Entries up to this one are in a snapshot. It may be beyond the last entry if the snapshot came from a leader.
+    /// Entries up to this log id are in a snapshot. The id may be beyond the last entry if the snapshot came from a leader.
     Purge(LogId),
 }
 

@@ -157,7 +157,7 @@ struct Replay {
 }
 
 impl Replay {
-    /// Reads a segment up to the first invalid frame, and returns its position.
+    /// Reads a segment up to the first invalid frame, and returns the position of that frame.
     fn read(&mut self, segment: &SegmentFile) -> Result<usize, OpenError> {
         let is_first = self.next_sequence == 0;
         if is_first {

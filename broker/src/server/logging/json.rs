@@ -1,7 +1,7 @@
 //! A log format for programs: one JSON object per line, with the same few fields on every line.
 //!
 //! These are `ts` (RFC 3339, UTC), `level`, `target` (the logger) and `message`, followed by the event's own fields, such
-//! as `partition`, `client_id` and `error`. If an event has a field with one of our names, it gets the prefix `field_`.
+//! as `partition`, `client_id` and `error`. An event field named `ts`, `level` or `target` gets the prefix `field_`.
 
 use std::fmt::{self, Debug};
 
@@ -38,7 +38,7 @@ where
         line.0.insert("ts".into(), time.into());
         line.0.insert("level".into(), metadata.level().as_str().into());
         line.0.insert("target".into(), metadata.target().into());
-        // Inserted now, so that it comes first regardless of the order of the event's fields.
+        // Inserted now, so that the message precedes the event's other fields regardless of their order.
         line.0.insert("message".into(), "".into());
         event.record(&mut line);
         writeln!(writer, "{}", Value::Object(line.0))

@@ -1,7 +1,7 @@
 //! Logging: the format depends on where the output goes, and each module has its own level.
 //!
 //! On a terminal it is text. Anywhere else (a pipe, a file, the journal) it is JSON, one object per line ([`JsonLines`]), which
-//! log shippers can read without a pattern. It is written to standard error, so that the output of commands stays clean.
+//! log shippers can parse without custom rules. The log is written to standard error, so that the output of commands stays clean.
 
 mod json;
 
@@ -23,7 +23,7 @@ pub(super) const VARIABLE: &str = "SAPWOOD_LOG";
 /// error when others still contact a controller that is stopping.
 const OPENRAFT: &str = "openraft=error,openraft::raft::raft_inner=off";
 
-/// Returns the default levels, with this one for the broker.
+/// Returns the default levels, with `broker` as the broker's level.
 pub(super) fn usual_levels(broker: &str) -> String {
     format!("{broker},{OPENRAFT}")
 }

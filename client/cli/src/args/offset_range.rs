@@ -49,7 +49,7 @@ fn split(begin: &str, stop: &str) -> Option<OffsetRange> {
     };
     let stop = match stop {
         "end" | "latest" => RangeEnd::End,
-        // Users of rpk omit the second @.
+        // The @ before the end time is optional, as in rpk.
         time if is_time || time.starts_with('@') => {
             RangeEnd::Time(time.strip_prefix('@').unwrap_or(time).parse().ok()?)
         }

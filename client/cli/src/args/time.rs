@@ -22,7 +22,7 @@ pub(crate) enum TimeArg {
 
 /// A ten-digit number reaches the year 2286 if read as seconds, but stays in 1970 if read as milliseconds.
 const SECONDS_DIGITS_MAX: usize = 10;
-/// Eight digits that form a valid date are a date. As seconds they would be a day in the early 1970s, which is unlikely.
+/// Eight digits that form a valid date are read as a date. As seconds, they would be a time in the early 1970s, which is rarely intended.
 const DATE_DIGITS: usize = 8;
 
 impl TimeArg {

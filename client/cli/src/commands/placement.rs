@@ -1,7 +1,7 @@
 //! Placement: choosing new replicas for partitions.
 //!
-//! Replicas stay where they are if possible, since moving one copies all of its records. New replicas go to the broker
-//! with the fewest, preferably in a rack without another replica of the partition.
+//! Replicas stay where they are if possible, since moving one copies all of its records. A new replica goes to the broker
+//! with the fewest replicas, preferably in a rack without another replica of the partition.
 
 use std::collections::BTreeMap;
 
@@ -39,7 +39,7 @@ impl<'a> Plan<'a> {
         best.map(|(id, _)| *id)
     }
 
-    /// Returns whether a broker is in the same rack as one of these.
+    /// Returns whether a broker is in the same rack as one of `others`.
     fn shares_rack(&self, id: &NodeId, others: &[NodeId]) -> bool {
         let rack = self.rack(id);
         rack.is_some() && others.iter().any(|other| self.rack(other) == rack)
@@ -53,7 +53,7 @@ impl<'a> Plan<'a> {
         self.load.entry(id).and_modify(|count| *count = count.saturating_sub(1));
     }
 
-    /// Returns the replicas of a partition after changing their number. Surplus ones are removed from the end, offline ones first.
+    /// Returns the replicas of a partition after changing their number. Offline replicas are removed first, then the last in the list.
     pub(crate) fn with_replicas(&mut self, partition: &Partition, factor: usize) -> Vec<NodeId> {
         let mut replicas = partition.replicas.clone();
         replicas.sort_by_key(|id| !self.view.brokers.contains_key(id));

@@ -7,7 +7,7 @@ use base64::prelude::BASE64_STANDARD;
 
 use crate::failure::Failure;
 
-/// The encoding of bytes, in braces after `%k`, `%v` or `%s`.
+/// The encoding of a key or value, given in braces after `%k`, `%v` or `%s`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Encoding {
     /// Unchanged.

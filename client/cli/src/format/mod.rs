@@ -13,7 +13,7 @@
 //! | `%h` | headers, as `a=1,b=2` |
 //! | `%h{…}` | each header in the format between the braces, where `%k` and `%v` are its key and value |
 //! | `%H` | number of headers |
-//! | `%i` | number of records printed before |
+//! | `%i` | number of records printed so far |
 //! | `%%` `%{` `%}` | the characters `%`, `{` and `}` |
 //!
 //! After `%k`, `%v` and `%s`, `{hex}`, `{base64}` and `{json}` select an encoding. Escapes are `\n \r \t \\ \0 \xHH`.

@@ -1,4 +1,4 @@
-//! Broker ids, parsed and printed like in Java.
+//! Broker ids, parsed and printed as in Java.
 
 use protocol::ids::NodeId;
 

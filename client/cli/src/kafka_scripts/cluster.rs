@@ -108,7 +108,7 @@ fn run(words: Vec<String>) -> ExitCode {
     super::start(async move |screen| {
         let parsed = match PARSER.parse(&words, screen) {
             Ok(parsed) => parsed,
-            // In Kafka, argparse4j exits the tool here, with code 1 even for help.
+            // In Kafka, argparse4j terminates the process here, with code 1 even for help.
             Err(Refused::Help | Refused::Invalid) => return 1,
         };
         match cluster(&parsed, screen).await {

@@ -97,7 +97,7 @@ impl Link {
     }
 
     /// Connects to the cluster, or throws the exception that Kafka's admin client throws after its timeout. `call` is
-    /// the client's name of the next request.
+    /// the name that Kafka's admin client uses for the next request.
     pub async fn reach(&self, call: &str, screen: &mut Screen) -> Result<(), Thrown> {
         let cluster = self.admin.cluster();
         let mut attempts = cluster.attempts(self.api_timeout);
@@ -139,7 +139,7 @@ pub(super) fn unassigned(call: &str) -> Thrown {
     Thrown::kafka("TimeoutException", message)
 }
 
-/// Formats the warning that Kafka's tools log repeatedly, and this one only once.
+/// Formats the warning about an unreachable cluster. Kafka's tools log such warnings repeatedly; Sapwood prints only one.
 fn warning(error: &Error, timeout: Duration) -> String {
     format!("WARN {error}; trying for {} s", timeout.as_secs_f32())
 }

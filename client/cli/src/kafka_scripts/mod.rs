@@ -1,9 +1,9 @@
-//! Kafka's scripts, such as `kafka-topics.sh`. This binary runs them when called by their names.
+//! Kafka's scripts, such as `kafka-topics.sh`. This binary runs them when it is invoked under one of their names.
 //!
 //! They are compatible with the tools of Apache Kafka [`KAFKA_VERSION`], so that existing callers keep working: the
 //! same options, the same standard output and the same exit codes, but without the startup time of a JVM. Their output is
-//! an interface, so messages are copied verbatim, in tables: the options in `options.rs` of each tool, and the messages of
-//! error codes in `java/errors.tsv`.
+//! an interface, so messages are copied verbatim. The descriptions of options are defined with each tool, and the messages of
+//! error codes are in `java/errors.tsv`.
 //!
 //! ```text
 //! kafka_scripts/

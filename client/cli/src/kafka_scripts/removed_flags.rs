@@ -11,7 +11,7 @@ const BROKER_PORT: u16 = 9092;
 struct RemovedFlag {
     name: &'static str,
     why: &'static str,
-    /// The replacement, which also tells whether the option had an argument.
+    /// The replacement, which also determines whether the option had an argument.
     replacement: Replacement,
 }
 

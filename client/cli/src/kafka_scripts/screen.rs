@@ -5,8 +5,8 @@ use std::io::{self, Stdout, Write};
 
 use super::Thrown;
 
-/// The output of a tool. As in Java, errors of standard output are ignored, since the reader may have closed it. Tools
-/// that run forever check for them.
+/// The output of a tool. As in Java, errors in writing to standard output are ignored, since the reader may have closed it. Tools
+/// that run indefinitely check for these errors.
 #[derive(Debug)]
 pub struct Screen {
     out: io::BufWriter<Stdout>,

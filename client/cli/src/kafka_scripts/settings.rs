@@ -1,6 +1,6 @@
 //! Converting the properties of Kafka's clients to options of this client.
 //!
-//! This uses the table in [`client::settings`] with only the names of the Java client. Like Kafka's tools, it ignores
+//! This uses the table in [`client::settings`] but accepts only the Java client's property names. Like Kafka's tools, it ignores
 //! keys without an effect, and reports invalid values with Kafka's messages.
 
 use client::consumer::ConsumerOptions;
@@ -11,7 +11,7 @@ use super::{Properties, Thrown};
 
 const CONFIG_EXCEPTION: &str = "org.apache.kafka.common.config.ConfigException";
 const ASSIGNORS: &str = "partition.assignment.strategy";
-/// Kafka's eager sticky assignor, and the one that replaces it.
+/// Kafka's eager sticky assignor, and the cooperative assignor that this client uses instead.
 const REPLACEMENT: (&str, &str) = (
     "org.apache.kafka.clients.consumer.StickyAssignor",
     "org.apache.kafka.clients.consumer.CooperativeStickyAssignor",

@@ -16,7 +16,7 @@ pub struct Cell {
 }
 
 impl Cell {
-    /// Creates a number of bytes, which users see with a unit.
+    /// Creates a cell for a size in bytes, which users see with a unit.
     pub fn bytes(bytes: Option<i64>) -> Self {
         let shown = bytes.and_then(|bytes| u64::try_from(bytes).ok()).map(size);
         Self { value: bytes.into(), shown }

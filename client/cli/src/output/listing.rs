@@ -37,7 +37,7 @@ impl Column {
     }
 }
 
-/// Rows with a cell for each column. The first column is the name.
+/// Rows with a cell for each column. The first column holds the name of the item.
 #[derive(Clone, Debug)]
 pub struct Listing {
     columns: &'static [Column],

@@ -77,7 +77,7 @@ impl OutputArgs {
         }
     }
 
-    /// Prints the page of a unique item, such as the cluster.
+    /// Prints the page of an item of which there is only one, such as the cluster. JSON and YAML show an object instead of a list.
     pub fn print_page(self, out: &mut (dyn Write + Send), page: &Page) -> io::Result<()> {
         match self.format {
             OutputFormat::Json => json(out, &page.as_json()),
@@ -103,7 +103,7 @@ pub fn yaml(out: &mut (dyn Write + Send), value: &impl Serialize) -> io::Result<
     out.write_all(crate::yaml::write(&serde_json::to_value(value)?).as_bytes())
 }
 
-/// Returns the heading for a key. Durations have their unit in the cell instead.
+/// Returns a key without its `_ms` suffix, for use as a heading. Durations show their unit in the cell instead.
 fn plain(key: &'static str) -> &'static str {
     key.strip_suffix("_ms").unwrap_or(key)
 }

@@ -3,7 +3,7 @@
 //! 1. Each member keeps the partitions that it owns and still subscribes to. If two members claim a partition, the one
 //!    with the newer generation keeps it. With equal generations it counts as unowned, since neither claim is certain.
 //! 2. Unowned partitions go to the member with the fewest partitions.
-//! 3. While a member has at least two partitions more than another that subscribes to the topic, one of them moves.
+//! 3. While a member has at least two partitions more than another that subscribes to the topic, one partition moves.
 //! 4. A partition that moves away from a live owner stays unassigned for now (KIP-429): the owner revokes it and the group
 //!    rebalances again, so no partition is ever consumed by two members.
 //!
@@ -85,7 +85,7 @@ impl<'a> Plan<'a> {
         self.shares[to].insert(partition.clone());
     }
 
-    /// Returns the member with the fewest partitions among those that subscribe to the topic, or the first of several.
+    /// Returns the member with the fewest partitions among those that subscribe to the topic. In a tie, the first one wins.
     fn least_loaded(&self, topic: &TopicName) -> Option<usize> {
         let wanting = (0..self.members.len()).filter(|place| self.members[*place].wants(topic));
         wanting.min_by_key(|place| self.shares[*place].len())

@@ -1,8 +1,8 @@
 //! The sender: the task that sends the batches that are due.
 //!
 //! It keeps a connection to each leader, requests the producer's identity, refreshes the metadata, and reports the
-//! outcome of each batch to its queue. It never waits for one broker while it could send to another: connections,
-//! identities and responses are all events in one set.
+//! outcome of each batch to its queue. It never waits for one broker while it could send to another: pending connections,
+//! producer id requests and responses are all polled together in one set of futures.
 
 mod registration;
 
@@ -67,7 +67,7 @@ enum Event {
 struct Sent {
     node: NodeId,
     batches: Vec<Batch>,
-    /// The view with which it was created.
+    /// The cluster metadata with which the request was created.
     view: Arc<ClusterView>,
 }
 
@@ -109,7 +109,7 @@ impl Sender {
         self.shared.closed.load(Ordering::Acquire) && self.shared.state.lock().batches.is_idle()
     }
 
-    /// Sends all requests that are due and possible. Returns when to check again.
+    /// Sends all requests that are due and can be sent now. Returns when to check again.
     async fn send_due(&mut self) -> Option<Instant> {
         loop {
             let view = self.shared.cluster.view();
@@ -141,7 +141,7 @@ impl Sender {
     fn plan(&mut self, view: &ClusterView) -> Plan {
         let missing = RefCell::new(BTreeSet::new());
         let is_free = |node| match self.peers.get(&node) {
-            // Do not open the next connection while this one has batches in flight, so that later batches cannot overtake them.
+            // Do not replace a connection while it has batches in flight, so that later batches cannot overtake them.
             Some(Peer { connection: Some(connection), in_flight, .. })
                 if !connection.is_spent() || *in_flight > 0 && connection.ended().is_none() =>
             {
@@ -274,7 +274,7 @@ impl Sender {
         }
     }
 
-    /// Handles the outcome of a batch: it is settled or will be retried.
+    /// Handles the outcome of a batch: it succeeds, fails permanently, or is queued for a retry.
     fn handle_outcome(&mut self, batch: Batch, outcome: Outcome) {
         let shared = Arc::clone(&self.shared);
         let mut state = shared.state.lock();

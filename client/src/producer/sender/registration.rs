@@ -17,11 +17,11 @@ pub(super) enum IdState {
     Anonymous,
     /// The transaction holds the identity.
     Transactional,
-    /// It is unknown or no longer valid. `before` is the previous one.
+    /// The identity is unknown or no longer valid. `before` is the previous identity.
     Unknown {
         before: Option<Identity>,
     },
-    /// It has been requested.
+    /// The identity has been requested.
     Requested,
     Known(Identity),
 }
@@ -47,7 +47,7 @@ impl Sender {
         }));
     }
 
-    /// Adds partitions to the transaction, unless others are being added.
+    /// Adds partitions to the transaction, unless a request to add partitions is already in progress.
     pub(super) fn add_partitions(&mut self, partitions: Vec<TopicPartition>) {
         let identity = {
             let state = self.shared.state.lock();
@@ -63,7 +63,7 @@ impl Sender {
         }));
     }
 
-    /// Handles the coordinator's response. It does not apply if the transaction has been aborted, which changes the identity.
+    /// Handles the coordinator's response. It is ignored if the transaction has been aborted, which changes the identity.
     pub(in crate::producer) fn partitions_added(
         &mut self,
         by: Identity,

@@ -36,7 +36,7 @@ use state::{Session, TransactionVersion};
 pub(super) use state::Transaction;
 
 impl Producer {
-    /// Must be called first, and once. Fences the previous producer with this `transactional.id`, and aborts its transaction.
+    /// Must be called once, before any transaction. Fences the previous producer with this `transactional.id`, and aborts its transaction.
     ///
     /// Errors: [`Error::Invalid`] without a `transactional_id` in the options, or if called again.
     pub async fn init_transactions(&self) -> Result<(), Error> {
@@ -78,8 +78,8 @@ impl Producer {
 
     /// Accepts no more records, waits until those of the transaction are written, and commits it.
     ///
-    /// Errors: after a retriable error the outcome is unknown, and this must be called again. After any other, such as a record
-    /// that was not written, the transaction can only be aborted. After PRODUCER_FENCED, the producer is unusable.
+    /// Errors: after a retriable error the outcome is unknown, and this method must be called again. After any other error, such as
+    /// a record that was not written, the transaction can only be aborted. After PRODUCER_FENCED, the producer is unusable.
     pub async fn commit_transaction(&self) -> Result<(), Error> {
         self.transaction(Transaction::close)?;
         self.drain().await;
@@ -90,7 +90,7 @@ impl Producer {
 
     /// Aborts the transaction. Records that have not been sent yet are dropped.
     ///
-    /// Errors: like [`Producer::commit_transaction`]. It can be called again after a retriable one.
+    /// Errors: like [`Producer::commit_transaction`]. This method can be called again after a retriable error.
     pub async fn abort_transaction(&self) -> Result<(), Error> {
         let (session, unsent) = self.shared.state.lock().abort()?;
         self.shared.fail(unsent, &aborted());
@@ -101,7 +101,7 @@ impl Producer {
         let ended = match coordinator.end(session, false).await {
             Ok(next) if next.version == TransactionVersion::Two => Ok(next),
             Err(error) if error.is_retriable() || is_fatal(&error) => Err(error),
-            // The sequences of this epoch have gaps, so request a new one. That also ends a transaction in an unexpected state (KIP-360).
+            // This epoch's sequences have gaps, so request a new epoch. That also ends a transaction in an unexpected state (KIP-360).
             Ok(_) | Err(_) => coordinator.init(Some(session.identity)).await,
         };
         self.transaction(|transaction| transaction.ended(ended))
@@ -134,7 +134,7 @@ impl Shared {
 }
 
 impl State {
-    /// Abandons a batch that was sent. `certain` means that no broker has it. Tells the transaction under the same lock, so
+    /// Abandons a batch that was sent. `certain` means that no broker has it. Marks the transaction as failed under the same lock, so
     /// that a concurrent commit cannot miss the loss.
     pub(super) fn fail_batch(&mut self, batch: &Batch, certain: bool, error: &Error) {
         self.batches.queue(&batch.partition).fail_batch(batch, certain);
@@ -178,7 +178,7 @@ fn aborted() -> Error {
     Error::refused("write a record", ErrorCode::TransactionAbortable, why)
 }
 
-/// Returns whether another producer has taken over the id, or this one is not authorized to use it.
+/// Returns whether another producer has taken over the transactional id, or this producer is not authorized to use it.
 fn is_fatal(error: &Error) -> bool {
     matches!(
         error.code(),

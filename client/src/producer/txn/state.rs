@@ -6,7 +6,7 @@
 //!                                  └────────────── cannot commit ──────────┘       any ──fenced──► Lost
 //! ```
 //!
-//! There are two versions (KIP-890). In the first, a producer registers partitions with the coordinator before it writes to
+//! The protocol has two versions (KIP-890). In the first, a producer registers partitions with the coordinator before it writes to
 //! them, and keeps its epoch. In the second, the partition leaders register them, and each transaction has its own epoch.
 //!
 //! The logic is pure: one call returns the request to make, and another takes the response.
@@ -20,7 +20,7 @@ use super::is_fatal;
 use crate::error::Error;
 use crate::producer::Identity;
 
-/// The version of the transaction protocol; see the module.
+/// The version of the transaction protocol; see the module documentation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum TransactionVersion {
     One,
@@ -70,7 +70,7 @@ enum Phase {
 }
 
 impl Transaction {
-    /// Creates the state of a producer that has not requested an identity.
+    /// Creates the state of a producer that has not requested an identity yet.
     pub(in crate::producer) const fn new() -> Self {
         Self { phase: Phase::New, session: None, is_touched: false, partitions: BTreeSet::new() }
     }
@@ -108,19 +108,19 @@ impl Transaction {
         }
     }
 
-    /// Notes that the coordinator will know of the transaction. Returns the identity for the request.
+    /// Notes that a request is about to register the transaction with the coordinator. Returns the identity for the request.
     pub(super) fn touch(&mut self) -> Result<Session, Error> {
         self.takes_records()?;
         self.is_touched = true;
         Ok(self.session.expect("a transaction begins after init_transactions"))
     }
 
-    /// Notes that records or partitions are being sent.
+    /// Notes that records are being sent, or that partitions are being added to the transaction.
     pub(in crate::producer) fn note_sent(&mut self) {
         self.is_touched = true;
     }
 
-    /// Accepts no more records, before a commit. A later record would end up in the next transaction, or in one that never ends.
+    /// Stops accepting records before a commit. A later record would end up in the next transaction, or in one that never ends.
     pub(super) fn close(&mut self) -> Result<(), Error> {
         match &mut self.phase {
             Phase::Open(failure) => {
@@ -189,7 +189,7 @@ impl Transaction {
         if is_fatal(error) && error.code() != Some(ErrorCode::InvalidProducerEpoch) {
             self.phase = Phase::Lost(error.clone());
         } else {
-            // The epoch also changes if the transaction timed out. In that case the producer can abort and continue.
+            // INVALID_PRODUCER_EPOCH is not fatal here: a timeout also changes the epoch, and the producer can then abort and continue.
             failure.get_or_insert_with(|| non_retriable(error));
         }
     }
@@ -231,7 +231,7 @@ impl Transaction {
 }
 
 /// Converts an error into one that is not retriable, since the transaction can only be aborted. A caller that got a
-/// retriable one, such as a timeout, would retry the commit forever.
+/// retriable error, such as a timeout, would retry the commit forever.
 fn non_retriable(error: &Error) -> Error {
     match error.is_retriable() {
         true => {

@@ -49,7 +49,7 @@ impl State {
     }
 }
 
-/// Regression test: when the lock was released in between, a commit found no pending records and no error.
+/// Regression test: if the lock was released between removing a batch and recording its error, a commit saw neither.
 #[test]
 fn a_lost_record_fails_the_commit() {
     let lost = Error::refused("write", ErrorCode::MessageTooLarge, None);
@@ -65,7 +65,7 @@ fn a_lost_record_fails_the_commit() {
     assert_eq!(state.commit(), Err(lost));
 }
 
-/// Regression test: when the lock was released in between, the sender took the record for the next transaction.
+/// Regression test: if the lock was released between the abort and removing the record, the record was sent in the next transaction.
 #[test]
 fn an_aborted_transaction_leaves_no_records_for_the_next() {
     let shared = shared();
@@ -75,7 +75,7 @@ fn an_aborted_transaction_leaves_no_records_for_the_next() {
     assert!(state.batches.is_idle());
 }
 
-/// Otherwise the next transaction would write to a partition that the coordinator does not know, or fail with an error of the old epoch.
+/// A late response could make the next transaction write to an unregistered partition, or fail with an error from the old epoch.
 #[test]
 fn late_responses_for_an_aborted_transaction_do_not_affect_the_next() {
     let shared = shared();

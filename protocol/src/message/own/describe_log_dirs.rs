@@ -1,6 +1,6 @@
 //! DescribeLogDirs 5: log directories can be cordoned, and then get no new partitions (KIP-1066).
 //!
-//! The crate's struct has no such field. Sapwood's log directories are never cordoned, and the value in other responses is dropped.
+//! The crate's struct has no field for this. Sapwood's log directories are never cordoned, and decoding discards the value.
 
 use bytes::Bytes;
 

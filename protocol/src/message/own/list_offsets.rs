@@ -19,7 +19,7 @@ use crate::messages::{ListOffsetsRequest, ListOffsetsResponse, TopicName};
 /// The last version that the crate's codec supports.
 const LAYOUT: i16 = 10;
 
-/// Returns the maximum number of offsets that a version 0 request asks for. It is stored in a field that was added in version 4.
+/// Returns the maximum number of offsets that a version 0 request asks for. It is kept in `current_leader_epoch`, which version 0 lacks.
 pub fn offsets_max(partition: &ListOffsetsPartition) -> usize {
     usize::try_from(partition.current_leader_epoch).unwrap_or(0)
 }

@@ -1,6 +1,6 @@
-//! Bodies in versions that the crate's codec does not support.
+//! Bodies in versions that the codec of the `kafka-protocol` crate ("the crate" in these modules) does not support.
 //!
-//! The structs are those of the crate, and so is the codec in the versions that it supports. For later versions, and one
+//! Most bodies use the crate's structs, and its codec in the versions that it supports. For later versions, and one
 //! earlier version, the fields are encoded here in the order of Kafka's message definitions.
 
 mod api_versions;

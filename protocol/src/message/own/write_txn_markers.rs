@@ -1,5 +1,5 @@
 //! WriteTxnMarkers 2: each marker has the level of `transaction.version` with which the transaction ends (KIP-1228). The
-//! response is that of version 1.
+//! response is the same as in version 1.
 
 use bytes::Bytes;
 

@@ -17,7 +17,7 @@ const PAGE: usize = 4096;
 
 type Page = [u8; PAGE];
 
-/// The pages of a file. The owner knows the file's length; all bytes beyond it are zeros.
+/// The pages of a file. The file's length is stored in `Content`; all bytes beyond it are zeros.
 #[derive(Clone, Debug, Default)]
 struct Pages(BTreeMap<usize, Arc<Page>>);
 
@@ -51,9 +51,9 @@ pub(super) struct Content {
     durable_len: usize,
     /// The lengths that were set since the last sync, each with its change number.
     set_lens: Vec<(u64, usize)>,
-    /// Pages that may differ between the two, and that the next sync saves.
+    /// Pages that may differ between `now` and `durable`, and that the next sync saves.
     dirty: BTreeSet<usize>,
-    /// Pages that may differ although a failed sync marked them clean. No page is in both sets.
+    /// Pages that may differ although a failed sync marked them clean. No page is in both `dirty` and `lost`.
     lost: BTreeSet<usize>,
     modified: TimestampMs,
 }
@@ -185,7 +185,7 @@ impl Content {
         self.now.cut(self.len);
     }
 
-    /// Loses the unsynced data except for a random part. Lengths that were set up to the change `journaled` survive.
+    /// Loses the unsynced data except for a random part. Lengths that were set at or before change number `journaled` survive.
     pub(super) fn crash(&mut self, journaled: u64, random: &mut SplitMix64) {
         let set = self.set_lens.iter().rfind(|(change, _)| *change <= journaled);
         let least = set.map_or(self.durable_len, |(_, len)| *len);

@@ -1,8 +1,8 @@
 //! A simulated disk: tracks synced and unsynced data separately, and fails on demand.
 //!
 //! It guarantees no more than the contract of [`super`] does. After a power cut ([`MemDisk::crash`]), any subset of the unsynced sectors
-//! survives, any prefix of the names created, renamed and removed in each directory, and the old or the new length of each file. Lengths
-//! that were set before a surviving name survive, too. All randomness comes from a seed, so every run can be repeated.
+//! survives, as do any prefix of the name changes in each directory and either the old or the new length of each file. Lengths that
+//! were set before a surviving name change survive, too. All randomness comes from a seed, so every run can be repeated.
 //!
 //! Faults are not random: the test decides which operation fails and when ([`Fault`], [`MemDisk::inject`]), after how many changes the
 //! power is cut ([`MemDisk::cut_power_after`]), and how much space there is ([`MemDisk::set_capacity`]).
@@ -123,7 +123,7 @@ impl MemDisk {
         Self { world: self.world.clone(), life: Some(life) }
     }
 
-    /// Makes the `nth` operation of this kind fail, once. The next one is number 1.
+    /// Makes the `nth` operation of this kind from now on fail, once. If `nth` is 1, the next operation fails.
     pub fn inject(&self, fault: Fault, nth: u64) {
         self.world().faults.push((fault, nth));
     }
@@ -181,7 +181,7 @@ impl MemDisk {
         self.world().tree.bytes(Path::new(""))
     }
 
-    /// Returns a directory's files and their content, as far as they are certain to survive a power cut. Any other data may survive, too.
+    /// Returns those files of a directory, and that part of their content, that are certain to survive a power cut. More may survive.
     pub fn saved_files(&self, dir: &Path) -> Vec<(String, Saved)> {
         self.world().tree.saved_files(dir)
     }

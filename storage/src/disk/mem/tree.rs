@@ -1,7 +1,7 @@
 //! The names on a simulated disk: those that are visible, and those that a power cut would leave.
 //!
 //! Names and open handles keep their files alive. A file's memory is freed when its last handle is closed and no name is left, not even one
-//! that a power cut could restore. The latter requires a sync of the directory after the removal.
+//! that a power cut could restore. A removed name can be restored until its directory is synced.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,7 +20,7 @@ pub(super) struct Inode {
     pub(super) content: Content,
     /// The disk's eviction count at the time when the file's pages were last read into memory.
     pub(super) warm_since: u64,
-    /// The life of the disk in which the file was locked, if it is locked.
+    /// The value of the disk's `life` counter (power cuts and process exits) when the file was locked, or `None` if it is unlocked.
     pub(super) locked_in: Option<u64>,
     /// The index of its [volume](super::volume).
     pub(super) volume: Option<usize>,
@@ -178,7 +178,7 @@ impl Tree {
         files.collect()
     }
 
-    /// Returns a copy of a directory as it is visible, with everything saved.
+    /// Returns a copy of a directory as readers see it. Everything in the copy is durable.
     pub(super) fn copy(&self, folder: &Path) -> Option<Copied> {
         self.folder(folder).ok().map(|folder| copy(&lock(&folder)))
     }
@@ -266,7 +266,7 @@ fn copy(folder: &Folder) -> Copied {
     Arc::new(Mutex::new(Folder { durable: now.clone(), now, pending: Vec::new() }))
 }
 
-/// Calls `visit` for a directory, and then for the directories that it contains afterwards, ordered by name.
+/// Calls `visit` for a directory, and then recursively, in name order, for the subdirectories that exist after that call.
 fn each_folder(folder: &Mutex<Folder>, visit: &mut impl FnMut(&mut Folder)) {
     let mut folder = lock(folder);
     visit(&mut folder);

@@ -11,7 +11,7 @@ pub(super) struct Volume {
     at: PathBuf,
     /// The maximum total size of its files.
     capacity: Option<u64>,
-    /// True if nothing reaches the device any more. Data in memory can still be read and written.
+    /// True if the device no longer accepts writes. Data in memory can still be read and written.
     is_broken: bool,
 }
 

@@ -1,8 +1,8 @@
 //! The keeper: a process that holds the resources of a laboratory, and removes them when the test ends, however it ends.
 //!
 //! The keeper is the first process in a PID namespace, so the kernel kills all processes in the namespace when it ends. Networks are freed
-//! with their last process, mounts with their namespace, loop devices with their mounts, and the disk images are in memory. This leaves a
-//! directory, which the keeper removes. A pipe that only the test holds open tells it that the test has ended.
+//! with their last process, mounts with their namespace, loop devices with their mounts, and the disk images are in memory. Only a
+//! directory remains, which the keeper removes. The keeper detects the end of the test when a pipe that only the test holds open is closed.
 
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ use crate::process::wait;
 
 const END_MAX: Duration = Duration::from_secs(20);
 
-/// The keeper's script. It unfreezes disks first: processes that write to a frozen disk cannot be killed, and it would stay frozen forever.
+/// The keeper's script. It unfreezes disks first: processes that write to a frozen disk cannot be killed, and the disk would stay frozen.
 const SCRIPT: &str = r#"
 mkdir "$1/images" && mount -t tmpfs images "$1/images" && echo ready || exit
 read -r _

@@ -6,7 +6,7 @@
 //!                      └── broker 3 ── disk 3
 //! ```
 //!
-//! Each machine is a network namespace with a cable to the router, and a small ext4 file system in memory. All of it is invisible from
+//! Each machine is a network namespace with a link to the router, and a small ext4 file system in memory. All of it is invisible from
 //! outside, and is removed when the test ends ([`keeper`]). It needs root, loop devices, and the tools `ip` and `unshare`.
 
 mod disk;
@@ -39,14 +39,14 @@ pub struct Lab {
     pub machines: Vec<Machine>,
     /// The network between them.
     pub network: Network,
-    /// The place in which clients run.
+    /// The namespaces in which clients run.
     pub clients: Place,
     _keeper: Keeper,
 }
 
 impl Lab {
-    /// Starts this many brokers, with a replica of everything on each. Prints that the test is skipped and returns `None` if this machine
-    /// does not allow laboratories; any other failure fails the test.
+    /// Starts this many brokers, each with a replica of every partition. Prints that the test is skipped and returns `None` if the
+    /// system does not allow namespaces and loop mounts; any other failure fails the test.
     pub fn start_or_skip(count: u8, test: &str, change: fn(Host, &mut Properties)) -> Option<Self> {
         if let Err(why) = is_allowed() {
             eprintln!("SKIPPED {test}: it needs root, loop devices and namespaces: {why:#}");

@@ -1,4 +1,4 @@
-//! The network of a laboratory: a router with a cable to each host.
+//! The network of a laboratory: a router with a virtual link to each host.
 //!
 //! A cut connection loses packets silently, as when a cable breaks: the router drops what one host sends to another. A cut affects one
 //! direction only, and neither end is told that a connection has ended.
@@ -51,7 +51,7 @@ impl Network {
         Ok(network)
     }
 
-    /// Connects a host to the router, and returns the place in which its processes run.
+    /// Connects a host to the router, and returns the namespaces in which the host's processes run.
     pub(super) fn connect(&self, Host(number): Host) -> Result<Place> {
         let host = self.router.apart()?;
         let end = format!("/proc/{}/fd/{}", std::process::id(), host.network());

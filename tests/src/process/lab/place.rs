@@ -20,7 +20,7 @@ pub struct Place {
 }
 
 impl Place {
-    /// The place in which the children of this process run. It must have started one already.
+    /// The place in which the children of the process `pid` run. That process must already have started a child.
     pub(super) fn of_children(pid: u32) -> Result<Self> {
         let open = |kind: &str| {
             let path = format!("/proc/{pid}/ns/{kind}");
@@ -47,7 +47,7 @@ impl Place {
         self.network.as_raw_fd()
     }
 
-    /// Runs a function there. It may start processes, but not threads.
+    /// Runs a function in these namespaces. The function may start processes, but not threads.
     pub fn run<T: Send>(&self, act: impl FnOnce() -> T + Send) -> T {
         thread::scope(|scope| {
             let inside = scope.spawn(|| {

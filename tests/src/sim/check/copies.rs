@@ -23,7 +23,7 @@ impl Place {
         Self { epoch: record.leader_epoch, offset: record.offset }
     }
 
-    /// Returns the place of the record that was copied.
+    /// Returns the place of the original record, which is stored in the key of its copy.
     pub(in crate::sim) fn of_original(copy: &Record) -> Option<Self> {
         let (epoch, offset) = std::str::from_utf8(copy.key.as_deref()?).ok()?.split_once('.')?;
         Some(Self { epoch: LeaderEpoch(epoch.parse().ok()?), offset: Offset(offset.parse().ok()?) })

@@ -32,7 +32,7 @@ struct Commit<'a> {
     asked: Duration,
     /// The latest time at which it could have taken effect.
     settled: Duration,
-    /// The latest time at which an earlier attempt could have arrived. As in Kafka, nothing fences it while the generation lasts.
+    /// The latest time at which an earlier attempt could have arrived. As in Kafka, such an attempt is not fenced within the generation.
     repeated: Duration,
     is_accepted: bool,
     generation: i32,

@@ -1,4 +1,4 @@
-//! The check: compares the final logs with the promises to clients that the history records.
+//! The check: compares the final logs with the history of the run, to verify the guarantees (promises) given to clients.
 //!
 //! It is a pure function, so `tests.rs` can check it with made-up histories that have one fault each.
 
@@ -41,7 +41,7 @@ pub(super) struct Content {
     pub(super) records: BTreeMap<Offset, Option<Mark>>,
 }
 
-/// A group that reads all events.
+/// A consumer group that reads the whole `events` topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Group {
     pub(super) name: &'static str,
@@ -57,13 +57,13 @@ pub(super) struct Evidence<'a> {
     pub(super) promises: BTreeMap<u32, Promise>,
     pub(super) events: &'a [Timed],
     pub(super) logs: BTreeMap<TopicPartition, Content>,
-    /// The events and their copies, each in log order. Empty if the run has no copiers.
+    /// The records of the `events` topic and their copies, each in log order. Empty if the run has no copiers.
     pub(super) copies: Vec<Copied>,
     /// All copies in committed transactions.
     pub(super) committed: BTreeMap<TopicPartition, Content>,
     /// The client that read the copies during the run.
     pub(super) reader_of_copies: u32,
-    /// The clients that read everything on their own.
+    /// The clients that read all records without a consumer group.
     pub(super) readers: Vec<u32>,
     pub(super) groups: Vec<Group>,
     /// The longest time that a replaced coordinator can remain unaware of its successor.

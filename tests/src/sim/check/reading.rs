@@ -59,7 +59,7 @@ fn check_reader(evidence: &Evidence<'_>, who: u32) -> Vec<Violation> {
     violations
 }
 
-/// Checks that the members have read everything between them.
+/// Checks that every record was read by at least one member of the group.
 fn check_group(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
     let mut seen = BTreeSet::new();
     for timed in evidence.events {

@@ -50,7 +50,7 @@ pub(in crate::sim) async fn copy(world: World, id: u32, mut done: watch::Receive
             is_alive = copier.turn(&world, id).await;
             sleep(Duration::from_millis(copier.rng.random_range(0..400))).await;
         }
-        // A copier that cannot continue leaves the group. Others may just disappear at any point.
+        // A copier that cannot continue leaves the group. A healthy copier either leaves it or disappears without notice.
         if !is_alive || copier.rng.random() {
             let _ = copier.consumer.close().await;
         }

@@ -16,7 +16,7 @@ use crate::sim::plan::{JOURNAL, OperatorPlan};
 use crate::sim::world::World;
 
 const ID: u32 = 75;
-/// The time limit for the last reassignments, as for everything else after the last fault.
+/// The time limit for the last reassignments, the same as for everything else after the last fault.
 const TIMEOUT: Duration = Duration::from_secs(400);
 
 /// The time after the last fault until the operator triggers unclean elections. Slow disks have worked off their backlog by then.
@@ -100,8 +100,8 @@ pub(in crate::sim) async fn operate(
     operator.check_trimmed().await;
 }
 
-/// Keeps electing leaders for the partitions that have no in-sync or eligible replica left, as the documentation says. Runs after the last
-/// fault.
+/// Keeps electing leaders for the partitions that have no in-sync or eligible replica left, as the documentation tells operators to.
+/// Runs after the last fault.
 pub(in crate::sim) async fn elect_uncleanly(world: World) {
     let admin = Admin::new(world.cluster(ID + 1));
     loop {
@@ -265,7 +265,7 @@ impl Operator {
         }
     }
 
-    /// Describes the first partition that lacks an in-sync replica, and the brokers, according to the controller.
+    /// Describes the first partition whose ISR lacks a broker, and the state of all brokers, as the controller sees them.
     fn without_replicas(&self) -> String {
         let image = self.world.metadata.image();
         let found = self.partitions.iter().find_map(|of| {

@@ -39,7 +39,7 @@ struct Subscriber {
     consumer: Consumer,
     rng: SmallRng,
     member: StrBytes,
-    /// The member epoch, or 0 if this is not a member.
+    /// The member epoch, or 0 while the subscriber is not in the group.
     epoch: i32,
     reads: Vec<TopicPartition>,
     /// The offset after the last record of each partition, and its leader epoch, which lets the next reader detect truncation (KIP-320).

@@ -18,7 +18,7 @@ const NAME: &str = "scratch";
 const ID: u32 = 90;
 /// The number of records in each topic.
 const RECORDS: u32 = 5;
-/// The time limit for each topic. No fault lasts longer.
+/// The time limit for creating, using and deleting the topic once. No fault lasts longer.
 const TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Runs until the deadline. Each topic must have only its own records, and none of an earlier topic with the same name.

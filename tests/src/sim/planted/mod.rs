@@ -35,7 +35,7 @@ pub struct Planted {
 }
 
 impl Planted {
-    /// Returns the text as it is in the product.
+    /// Returns the text as it appears in the production code.
     pub fn text(&self) -> String {
         self.place.replace(['«', '»'], "")
     }

@@ -33,7 +33,7 @@ pub(super) struct Node {
     role: Role,
     /// The running process.
     pub(super) process: Option<Process>,
-    /// True from the loss of the disk until the controller knows of it.
+    /// True from the loss of the disk until the broker reports the loss to the controller.
     pub(super) has_unreported_loss: bool,
     /// The number of synced records that were compared with the acknowledged ones.
     verified: usize,
@@ -44,11 +44,11 @@ pub(super) struct Process {
     /// Identifies the process.
     pub(super) serial: u64,
     pub(super) broker_epoch: i64,
-    /// The index of the newest image that it knows.
+    /// The index of the newest metadata image that the process has received.
     pub(super) image: usize,
     /// The number of the fetch whose response it waits for.
     pub(super) fetch: Option<u64>,
-    /// The proposals whose responses it waits for, by the number of their request.
+    /// The proposed ISR changes whose responses it waits for, by the number of their request.
     pub(super) sent: BTreeMap<u64, IsrProposal>,
     /// The proposals to send again.
     pub(super) open: Vec<IsrProposal>,
@@ -142,7 +142,7 @@ impl Node {
         leader.map_or(Offset::ZERO, Replica::acknowledged)
     }
 
-    /// Returns the numbers of these records, beginning at an offset.
+    /// Returns the numbers of the records that this broker has acknowledged, beginning at an offset.
     pub(super) fn acknowledged_records(&self, from: Offset) -> Vec<u64> {
         self.records(from, self.acknowledged())
     }

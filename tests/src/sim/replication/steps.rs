@@ -82,7 +82,7 @@ pub(super) const HEALING: &[Step] =
     &[START, BEAT, LEARN, TIME_OUT, FETCH, PROPOSE, DELIVER, DELIVER, DELIVER, DELIVER, FLUSH];
 
 impl Step {
-    /// Draws the relative frequency for one run. Half of the runs leave out each fault.
+    /// Draws the relative frequency for one run. Each of the rarest steps, mostly faults, is left out of half of the runs.
     pub(super) fn weight(&self, rng: &mut SmallRng) -> u32 {
         let is_left_out = self.usual == 1 && rng.random();
         if is_left_out { 0 } else { self.usual * [1, 2, 4][rng.random_range(0..3)] }
@@ -185,7 +185,7 @@ impl World {
         Some(format!("broker {id} sends request {number}"))
     }
 
-    /// Sends a new proposal, or retries a pending one.
+    /// Sends a new proposal to change the ISR, or retries a pending one.
     fn propose(&mut self, id: NodeId) -> Option<String> {
         let number = self.next_serial();
         let (process, replica) = self.nodes.get_mut(&id)?.serving()?;
@@ -336,7 +336,7 @@ impl World {
         Some(format!("broker {id}"))
     }
 
-    /// Destroys a disk, unless the cluster has no other complete replica, or may be about to delete it.
+    /// Destroys a disk, unless no other replica is complete, or a reassignment is in progress and might delete that replica.
     fn lose_disk(&mut self, id: NodeId) -> Option<String> {
         let is_whole = |other: &NodeId| *other != id && !self.nodes[other].has_unreported_loss;
         let survives = self.control.counted_on().iter().any(is_whole);

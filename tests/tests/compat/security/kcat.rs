@@ -44,7 +44,7 @@ fn kcat_logs_in() {
     let words =
         Refusals { stranger: "SASL authentication error", forbidden: "authorization failed" };
     connects(MECHANISMS, &words, |way, password, topic| {
-        // By default, it would retry for five minutes.
+        // By default, kcat would retry for five minutes.
         let patience = "message.timeout.ms=3000";
         kcat(way, password, &["-P", "-t", topic, "-X", patience, "-l", &file])?;
         let from = "auto.offset.reset=earliest";

@@ -59,7 +59,7 @@ impl Secured {
         secured
     }
 
-    /// Runs a command through the listener without security, which allows everything.
+    /// Runs a command through the listener without security, where every operation is allowed.
     fn operator(&self, command: &[&str]) {
         let open = self.broker.address().to_string();
         let output =

@@ -1,9 +1,9 @@
 //! Fetch (key 1): reads record batches from partitions.
 //!
-//! The ordered part opens the session and tries once. If there is enough for a response (`min_bytes`, or anything
+//! The handler opens the fetch session and reads each partition once. If there is enough data for a response (`min_bytes`, or anything
 //! that the client should know at once) and all of it is in the page cache, the response is ready. Otherwise
-//! the rest runs alongside later requests: cold segments are read on the blocking pool, and a fetch that
-//! found too little parks on its partitions until the high watermark advances or `max_wait_ms` expires.
+//! the rest runs alongside later requests: segments that are not cached are read on the blocking pool, and a fetch that
+//! found too little data waits on its partitions until the high watermark advances or `max_wait_ms` expires.
 //!
 //! Records are sent as slices of the log's memory map, without a copy in user space.
 
@@ -129,7 +129,7 @@ struct FetchContext {
     limits: FetchLimits,
     /// The other brokers in the client's rack.
     rack_peers: Vec<NodeId>,
-    /// True if clients are redirected to other in-sync replicas, because this broker is cut off.
+    /// True if clients are redirected to other in-sync replicas, because this broker is cut off from the cluster.
     redirects_clients: bool,
     /// The maximum time to wait for `min_bytes`.
     wait: Duration,
@@ -139,7 +139,7 @@ struct FetchContext {
 /// The result of one pass over the partitions.
 struct Attempt {
     results: Vec<PartitionResult>,
-    /// The session's count of additions at the time of the pass.
+    /// The number of times that partitions had been added to the session at the time of the pass.
     additions: u64,
     /// True if there is enough data for a response.
     is_enough: bool,
@@ -284,7 +284,7 @@ impl FetchContext {
             match place {
                 Ok(Some(id)) => parked.0.push((Arc::clone(hosted), id)),
                 Ok(None) => break,
-                // The partition has gone offline in the meantime. The next pass tells the client.
+                // The partition has gone offline in the meantime. The next pass reports the error to the client.
                 Err(_) => signal.count_down(),
             }
         }

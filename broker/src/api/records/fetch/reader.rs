@@ -43,7 +43,7 @@ pub(super) fn may_fetch_from_follower(reader: Reader, version: i16, broker: &Bro
     version >= 11 && matches!(reader, Reader::Consumer(_)) && is_wanted()
 }
 
-/// Returns the other brokers in the reader's rack, or none if this broker is in it too.
+/// Returns the other brokers in the reader's rack, or an empty list if this broker is in that rack too.
 pub(super) fn rack_peers(
     request: &FetchRequest,
     reader: Reader,

@@ -38,7 +38,7 @@ impl Responder {
         Self { version, opened }
     }
 
-    /// Returns the partitions to read, in order, and the session's count of additions at that time.
+    /// Returns the partitions to read, in order, and the number of times that partitions have been added to the session so far.
     pub(super) fn wanted(&self) -> (Vec<(Key, PartitionRequest)>, u64) {
         match &self.opened {
             Opened::Sessionless(wanted) => (wanted.clone(), 0),

@@ -150,9 +150,9 @@ struct ProduceContext {
     version: i16,
     /// `None` if the number in the request is invalid.
     acks: Option<Acks>,
-    /// The nodes that cannot help to acknowledge the records. Only set for `acks=all`.
+    /// The nodes that have stopped responding, and so cannot acknowledge the records. Only set for `acks=all`.
     silence: Option<Silence>,
-    /// The maximum time that the replicas may take.
+    /// The maximum time to wait for the replicas to acknowledge the records.
     timeout: Duration,
     /// The transactional id, if the records belong to a transaction.
     transaction: Option<TransactionalId>,
@@ -171,7 +171,7 @@ struct AcceptedTopic {
 struct Accepted {
     hosted: Arc<Hosted>,
     records: Records,
-    /// The marker cursor at the time the coordinator verified this partition, used to detect that
+    /// The position in the partition's sequence of transaction markers when the coordinator was asked to verify it, used to detect that
     /// the transaction has ended since. Holds an error if the verification failed.
     verified_at: Option<Result<MarkerCursor, ErrorCode>>,
 }

@@ -1,4 +1,4 @@
-//! The acknowledgements that a produce with `acks=all` still waits for.
+//! The acknowledgements that a produce request with `acks=all` is still waiting for.
 
 use std::sync::Arc;
 use std::task::Waker;
@@ -14,7 +14,7 @@ use crate::node::hosted::Hosted;
 use crate::node::signal::Signal;
 use crate::partition::Awaited;
 
-/// The interval at which the broker checks whether it is cut off. In-sync replicas take milliseconds.
+/// The interval at which the broker checks whether it is cut off from the cluster. In-sync replicas normally respond in milliseconds.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The partitions that have not acknowledged yet, and the signal that they share.
@@ -48,7 +48,7 @@ impl PendingAcks {
         Self { signal: Signal::after(partitions), expected: partitions, acks: Vec::new() }
     }
 
-    /// Returns the waker to park at a partition.
+    /// Returns the waker to register with a partition.
     pub(in crate::api) fn waker(&self) -> Waker {
         self.signal.waker()
     }
@@ -57,7 +57,7 @@ impl PendingAcks {
         self.acks.is_empty()
     }
 
-    /// Adds a partition that has not acknowledged yet. [`Self::waker`] must already be parked on it.
+    /// Adds a partition that has not acknowledged yet. [`Self::waker`] must already be registered with it.
     pub(in crate::api) fn push(
         &mut self,
         hosted: Arc<Hosted>,
@@ -113,7 +113,7 @@ impl PendingAcks {
         }
     }
 
-    /// Parks on the remaining partitions again, after their timeout has expired or an
+    /// Registers a new waker with the remaining partitions, after their timeout has expired or an
     /// acknowledgement has become invalid (because the topic's `write.caching` has changed).
     fn park_again(&mut self) {
         self.signal = Signal::after(self.acks.len());

@@ -10,7 +10,7 @@ use protocol::batch::{RecordBatch, batches};
 
 use crate::machine::Producer;
 
-/// The maximum decompressed size of a request's records on the connection's own thread, in bytes: about 20 ms of work.
+/// The maximum number of bytes that are decompressed for one request on the connection's own thread: about 20 ms of work.
 pub(super) const INLINE_UNPACKED_MAX: usize = 16 << 20;
 
 /// The records that a client has sent to a partition.

@@ -12,7 +12,7 @@ use super::paths::cannot_read;
 
 /// The number of bytes up to and including the magic byte. Kafka's reader stops when fewer bytes remain.
 const UP_TO_MAGIC: u64 = 17;
-/// The smallest size that the header of a batch may have in the oldest format.
+/// The smallest size that a batch may declare: the overhead of a record in the oldest format.
 const OVERHEAD_MIN: i32 = 14;
 
 /// A slice of a segment file.
@@ -58,7 +58,7 @@ impl Batches {
         self.end
     }
 
-    /// Returns the next batch, or `None` if no complete one is left, or only preallocated zeros.
+    /// Returns the next batch, or `None` if no complete batch is left or only preallocated zeros remain.
     pub(super) fn next(&mut self) -> Result<Option<Framed>, Thrown> {
         let left = self.end.saturating_sub(self.position);
         if left <= UP_TO_MAGIC {

@@ -29,7 +29,7 @@ pub(super) enum Data {
 
 impl Decoder {
     pub(super) fn of(parsed: &Parsed) -> Result<Self, Thrown> {
-        // If there are several, the first in this order applies.
+        // If several decoder options are given, the first one checked here applies.
         if parsed.has(options::OFFSETS) {
             return Ok(Self::Coordinator(CoordinatorTopic::Offsets));
         }
@@ -40,7 +40,7 @@ impl Decoder {
             let message = format!("--{}: decoding these records is not supported", foreign.name);
             return Err(Thrown::new("java.lang.UnsupportedOperationException", message));
         }
-        // Kafka creates them in this order.
+        // Kafka creates the value decoder before the key decoder.
         let value = Data::of(&parsed.value(options::VALUE_DECODER)?.unwrap_or_default())?;
         let key = Data::of(&parsed.value(options::KEY_DECODER)?.unwrap_or_default())?;
         Ok(Self::Data { key, value })

@@ -1,4 +1,4 @@
-//! Mismatches: the inconsistencies, which are printed after everything else.
+//! The inconsistencies found in the dumped files. They are printed after everything else.
 
 use std::collections::BTreeMap;
 
@@ -30,9 +30,9 @@ impl<T: Default> ByFile<T> {
 /// All findings.
 #[derive(Debug, Default)]
 pub(super) struct Mismatches {
-    /// Offsets in an index, with those in the log.
+    /// Offsets in an index that differ from the log, each with the offset found in the log.
     index: ByFile<BTreeMap<i64, i64>>,
-    /// Timestamps in a time index, with those in the log.
+    /// Timestamps in a time index that differ from the log, each with the timestamp found in the log.
     timestamps: ByFile<Pairs>,
     /// Out-of-order timestamps in a time index, each with its predecessor.
     disorder: ByFile<Pairs>,
@@ -63,7 +63,7 @@ impl Mismatches {
         self.holes.of(file).insert(from, to);
     }
 
-    /// Prints all of them to standard error.
+    /// Prints all findings to standard error.
     pub(super) fn print(self, screen: &mut Screen) {
         // Kafka prints these in reverse order.
         let index = self.index.0.into_iter();

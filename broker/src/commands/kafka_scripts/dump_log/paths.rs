@@ -24,7 +24,7 @@ pub(super) fn cannot_read(path: &Path, error: &std::io::Error) -> Thrown {
     }
 }
 
-/// Returns the absolute path like Java: nothing is resolved.
+/// Returns the absolute path as Java does, without resolving symbolic links or `..`.
 pub(super) fn absolute(path: &Path) -> String {
     std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string()
 }

@@ -18,7 +18,7 @@ const FILE_NAME: &str = "meta.properties";
 #[derive(Debug, Default)]
 pub(super) struct Report {
     pub(super) found: Vec<String>,
-    /// Formatted like Kafka's properties.
+    /// The identity of the first formatted dir, as Kafka's tool prints it.
     pub(super) identity: Option<String>,
     pub(super) problems: Vec<String>,
 }
@@ -180,7 +180,7 @@ fn check_cluster(dir: &Path, found: &Identity, wanted: &ClusterId) -> Result<(),
     )))
 }
 
-/// Formats a dir, like a broker that starts with an empty one.
+/// Formats a dir in the same way as a broker does when it starts with an empty dir.
 fn make(
     dir: &Path,
     node_id: NodeId,

@@ -77,7 +77,7 @@ pub(super) fn at_level(level: i16) -> Result<Release, Thrown> {
     known.copied().ok_or_else(|| terse(format!("Unknown metadata.version {level}")))
 }
 
-/// Returns an error that the tool prints without its class.
+/// Returns an error that the tool prints without the name of its exception class.
 pub(super) fn terse(message: String) -> Thrown {
     Thrown::new("org.apache.kafka.server.util.TerseException", message)
 }

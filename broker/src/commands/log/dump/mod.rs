@@ -68,7 +68,7 @@ impl Dump {
         }
     }
 
-    /// Returns the style of the output. Files of different kinds have no columns in common.
+    /// Returns the style of the output. Rejects `-o csv` and `-o name`, because files of different kinds have no columns in common.
     fn style(&self) -> Result<Style, Failure> {
         match self.output.format {
             OutputFormat::Table | OutputFormat::Wide => {

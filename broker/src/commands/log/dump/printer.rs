@@ -50,7 +50,7 @@ impl<'a> Printer<'a> {
         writeln!(self.out, "{gap}{}", file.display())
     }
 
-    /// Prints an item: `text` with an indent, or `fields` after the file and the kind.
+    /// Prints an item: as indented `text`, or as a JSON or YAML object with the file name, the `kind` and the `fields`.
     pub(super) fn item(
         &mut self,
         kind: &str,

@@ -28,7 +28,7 @@ impl Indexes {
         })
     }
 
-    /// Returns everything that is wrong with them.
+    /// Returns all problems in the two indexes.
     pub(super) fn verify(&self, offsets: &Path, times: &Path, scan: &Scan) -> Vec<Problem> {
         let mut problems = Vec::new();
         if let Some(index) = &self.offsets {
@@ -75,7 +75,7 @@ fn structure<E: Entry>(index: &Entries<E>, path: &Path) -> Vec<Problem> {
     problems
 }
 
-/// Returns the first entry that does not match. Later mismatches usually have the same cause, so they are only counted.
+/// Reports the first entry that does not match its batch. Later mismatches usually have the same cause, so they are only counted.
 fn entries<E: Entry>(
     index: &Entries<E>,
     path: &Path,

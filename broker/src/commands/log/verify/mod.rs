@@ -67,7 +67,7 @@ impl Verify {
     }
 }
 
-/// Returns the partitions that a path refers to. For a log dir, this also checks the files that they share.
+/// Returns the partitions that a path refers to. For a log dir, this also checks the files that its partitions share.
 fn partitions(path: &Path, report: &mut Report) -> Result<Vec<PathBuf>, Failure> {
     if !std::fs::metadata(path).map_err(|error| cannot_read(path, &error))?.is_dir() {
         let what = format!("{} is a file", path.display());

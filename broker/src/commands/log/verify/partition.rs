@@ -59,7 +59,7 @@ impl PartitionReport {
     }
 }
 
-/// Returns the files of segments, in order.
+/// Returns the files of all segments, sorted by base offset.
 fn files(dir: &Path) -> io::Result<Vec<(FileName, PathBuf)>> {
     let mut files = Vec::new();
     for entry in std::fs::read_dir(dir)? {

@@ -22,7 +22,7 @@ pub(super) struct BatchSummary {
     pub(super) max_timestamp: TimestampMs,
 }
 
-/// The state after the batches so far, across all segments.
+/// The state after the batches that have been read so far. It carries over from one segment to the next.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct ScanState {
     /// The last offset of the last batch.
@@ -49,7 +49,7 @@ pub(super) struct Scan {
 const RETRIES: u32 = 25;
 const PAUSE: Duration = Duration::from_millis(40);
 
-/// Reads the segment at `path` with this base offset, which follows the batches in `state`.
+/// Reads the segment at `path`, whose base offset is `base`. `state` is the state at the end of the previous segment.
 pub(super) fn scan(
     path: &Path,
     base: Offset,
@@ -90,7 +90,7 @@ pub(super) fn scan(
 }
 
 /// Gives a running broker time to finish what it is writing.
-#[expect(clippy::disallowed_methods, reason = "ring 3, on a command's own thread")]
+#[expect(clippy::disallowed_methods, reason = "runs on a command's own thread")]
 pub(super) fn pause(length: Duration) {
     std::thread::sleep(length);
 }

@@ -84,7 +84,7 @@ impl Create {
         acls
     }
 
-    /// Returns the operations to allow on a kind of resource. Write and Read imply Describe.
+    /// Returns the operations to allow or deny on a kind of resource. Write and Read imply Describe.
     fn operations(&self, resource: ResourceType) -> Vec<Operation> {
         let mut operations = self.operation.clone();
         match resource {

@@ -126,7 +126,7 @@ fn partitions(view: &ClusterView, is_affected: fn(&Partition) -> bool) -> Vec<St
 
 async fn too_few_in_sync(admin: &Admin, view: &ClusterView) -> Result<Vec<String>, Error> {
     // Only fetch the configurations of under-replicated topics. A topic with all replicas in sync meets its
-    // min.insync.replicas, because the controller rejects a value above the replication factor.
+    // min.insync.replicas, because brokers cap that value at the replication factor.
     let suspects: BTreeSet<&TopicName> = view
         .topics
         .values()
@@ -176,7 +176,7 @@ pub(crate) async fn can_stop(admin: &Admin, id: NodeId) -> Result<Vec<Check>, Er
     ])
 }
 
-/// Checks that a majority of the voters remains without this one.
+/// Checks that a majority of the voters remains if node `id` stops.
 fn controllers_left(quorum: &Quorum, id: NodeId) -> Check {
     let heard = quorum.voters.iter().filter_map(|voter| voter.last_fetch);
     let silent_before = heard.max().map_or(0, |last| last.get() - VOTER_SILENT_MS);

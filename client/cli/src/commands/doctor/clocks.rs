@@ -7,8 +7,8 @@ use protocol::ids::NodeId;
 
 use super::finding::Finding;
 
-/// Returns a finding for each broker whose clock is wrong, or a single one if all clocks are right. The check of the log dirs reports
-/// brokers that do not respond.
+/// Returns a finding for each broker whose clock is wrong, or a single "ok" finding if all clocks are right. Brokers that do not respond
+/// are reported by the disk check.
 pub(super) async fn all(admin: &Admin) -> Vec<Finding> {
     let Ok(clocks) = admin.wrong_clocks().await else { return Vec::new() };
     if clocks.iter().all(|(_, skew)| matches!(skew, Ok(None))) {

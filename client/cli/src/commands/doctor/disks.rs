@@ -37,7 +37,7 @@ fn named(broker: NodeId, path: &str) -> String {
     format!("log dir {path} of broker {broker}")
 }
 
-/// Checks the free space of a working directory.
+/// Checks the free space of a log directory that is online.
 fn free_space(broker: NodeId, dir: &LogDir) -> Finding {
     let check = named(broker, &dir.path);
     let (Some(usable), Some(total)) = (dir.usable_bytes, dir.total_bytes.filter(|all| *all > 0))

@@ -1,7 +1,7 @@
 //! `sapwood doctor`: checks everything that a working cluster depends on, and reports problems.
 //!
-//! The checks go from near to far: this machine's limits and disk, the host names and ports of the given brokers, their
-//! protocol, their advertised addresses, the health of the cluster, its replication, its clocks, and the space on its disks.
+//! The checks run in this order: this machine's limits and disk, the host names and ports of the given brokers, their
+//! protocol, their advertised addresses, the health of the cluster, its replication, disk space, clocks and hanging transactions.
 
 mod clocks;
 mod cluster;

@@ -10,7 +10,7 @@ use crate::clock;
 
 const CHECK: &str = "hanging transactions";
 
-/// An idle time that exceeds the default maximum transaction timeout of brokers.
+/// The idle time after which an open transaction may be hanging. It exceeds the brokers' default maximum transaction timeout.
 const IDLE_MS: i64 = 20 * 60 * 1000;
 
 /// Checks every partition.

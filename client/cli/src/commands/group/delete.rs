@@ -44,7 +44,7 @@ impl Delete {
     }
 }
 
-/// Prints the groups that would be deleted, and those that cannot.
+/// Prints the groups that would be deleted, and those that cannot be deleted.
 async fn preview(
     admin: &Admin,
     groups: &[&str],

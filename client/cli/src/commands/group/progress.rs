@@ -7,7 +7,7 @@ use protocol::ids::{Offset, TopicPartition};
 use client::admin::{Admin, CommittedOffset, Extent, GroupDescription, GroupMember};
 use client::error::Error;
 
-/// The progress in a partition with a committed offset or a member.
+/// The progress in a partition that has a committed offset or is assigned to a member.
 #[derive(Debug)]
 pub(super) struct Progress<'a> {
     /// The partition.
@@ -41,7 +41,7 @@ impl<'a> Progress<'a> {
     }
 
     /// Returns the lag: the number of records after the committed offset, or in the whole partition if that offset is
-    /// gone. Without a committed offset the lag is unknown, unless the partition is empty.
+    /// before the start. Without a committed offset the lag is unknown, unless the partition is empty.
     pub(super) fn lag(&self) -> Option<i64> {
         let end = self.extent.end?;
         if self.extent.start == Some(end) {

@@ -86,7 +86,7 @@ impl Describe {
         Ok(page)
     }
 
-    /// Returns the settings to print. Tables omit defaults unless the user asks for them; formats for programs include all.
+    /// Returns the settings to print. Tables omit defaults unless the user asks for them; other formats include all settings.
     fn shown<'a>(&self, all: &'a [ConfigEntry]) -> impl Iterator<Item = &'a ConfigEntry> {
         let is_table = [OutputFormat::Table, OutputFormat::Wide].contains(&self.output.format);
         let everything = self.configs || !is_table;

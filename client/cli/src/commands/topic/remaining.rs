@@ -26,7 +26,7 @@ pub(super) struct Remaining {
 }
 
 impl Remaining {
-    /// Returns whether every partition has been read to its end. In a group, other members read theirs.
+    /// Returns whether every partition has been read to its end. In a group, only this member's partitions count.
     pub(super) async fn is_at_end(&self, consumer: &Consumer) -> Result<bool, Failure> {
         let Some(ends) = &self.ends else { return Ok(false) };
         let assigned = consumer.assignment();
@@ -52,7 +52,7 @@ impl Remaining {
 pub(super) struct Group {
     admin: Admin,
     name: String,
-    /// True if the group has assigned partitions since the last revocation.
+    /// True if this member has received an assignment, even an empty one, since the last revocation.
     has_assigned: Arc<AtomicBool>,
 }
 

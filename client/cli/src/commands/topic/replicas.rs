@@ -17,7 +17,7 @@ pub(super) async fn replicate(
     dry_run: bool,
     out: &mut (dyn Write + Send),
 ) -> Result<(), Failure> {
-    // Fetch all topics, since new replicas go to the brokers with the fewest.
+    // Fetch all topics, since new replicas go to the brokers with the fewest replicas.
     let view = admin.cluster().refresh(Wanted::All).await?;
     let Some(topic) = view.topics.get(name) else {
         return Err(Failure::usage(format!("topic \"{name}\" was deleted in the meantime")));

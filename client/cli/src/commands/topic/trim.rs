@@ -68,7 +68,7 @@ impl Trim {
         outcome.done()
     }
 
-    /// Returns the records to delete, by partition. Leaves out partitions that already begin there or later.
+    /// Returns the records to delete, by partition. Leaves out partitions that already start at or after the requested offset.
     async fn plan(
         &self,
         admin: &Admin,

@@ -1,7 +1,7 @@
 //! `sapwood txn abort`: aborts a transaction in one partition.
 //!
 //! The command bypasses the coordinator. A coordinator that still tracks the transaction may commit it in other
-//! partitions, so the command prints a warning.
+//! partitions, so the command prints a warning if `--start-offset` selects such a transaction.
 
 use std::io::Write;
 
@@ -64,7 +64,7 @@ impl Abort {
         Ok(writeln!(out, "aborted {what}")?)
     }
 
-    /// Returns the selected transaction. Also returns its transactional id if a coordinator still tracks it.
+    /// Returns the selected transaction. With `--start-offset`, also returns its transactional id if a coordinator still tracks it.
     async fn transaction(
         &self,
         admin: &Admin,

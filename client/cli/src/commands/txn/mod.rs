@@ -59,7 +59,7 @@ fn open_for(described: &TransactionDescription, now: TimestampMs) -> Option<i64>
     Some((now.get() - started.get()).max(0))
 }
 
-/// Converts an error to a failure. If the id does not exist, adds the most similar ones.
+/// Converts an error to a failure. If the id does not exist, suggests the most similar ids.
 async fn with_nearest(admin: &Admin, typed: &str, error: Error) -> Failure {
     Failure::with_nearest(error, typed, complete::transactional_ids(admin.clone())).await
 }

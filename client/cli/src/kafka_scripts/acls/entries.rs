@@ -22,7 +22,7 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    /// Creates the entry for a resource, if it has a name.
+    /// Combines this entry with a resource into an ACL. Returns `None` if `target` lacks a resource type or a name.
     pub(super) fn of(&self, target: &AclFilter, pattern: PatternType) -> Option<Acl> {
         Some(Acl {
             resource: target.resource?,
@@ -121,7 +121,7 @@ pub(super) fn targets(parsed: &Parsed) -> Result<Vec<AclFilter>, Thrown> {
     Ok(targets)
 }
 
-/// Returns the resources on the command line with their entries. Leaves out resources that a role does not need.
+/// Returns the resources on the command line with their entries. With `--producer` or `--consumer`, omits resources the role does not need.
 pub(super) fn targets_with_entries(parsed: &Parsed) -> Result<Vec<(AclFilter, Vec<Entry>)>, Stop> {
     let targets = targets(parsed)?;
     if targets.is_empty() {

@@ -181,7 +181,7 @@ pub(super) fn parse(words: &[String]) -> Result<Parsed, Stop> {
         LIST,
         &[PRODUCER, CONSUMER, ALLOW_HOST, ALLOW_PRINCIPAL, DENY_HOST, DENY_PRINCIPAL],
     )?;
-    // A role implies its operations.
+    // `--producer` and `--consumer` already determine which operations are allowed.
     for role in [PRODUCER, CONSUMER] {
         parsed.forbid(role, &[OPERATION, DENY_PRINCIPAL, DENY_HOST])?;
     }

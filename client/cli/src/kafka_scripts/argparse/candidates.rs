@@ -20,7 +20,7 @@ pub(super) fn nearest<'a>(
     rated.into_iter().map(|(_, shown)| shown).collect()
 }
 
-/// Returns the edit distance from `a` to `b`, where swapping neighbours is free.
+/// Returns the edit distance from `a` to `b`, where swapping two adjacent characters costs nothing.
 fn distance(a: &str, b: &str) -> usize {
     let (a, b): (Vec<char>, Vec<char>) = (a.chars().collect(), b.chars().collect());
     let mut rows: Vec<Vec<usize>> = vec![(0..=b.len()).collect()];

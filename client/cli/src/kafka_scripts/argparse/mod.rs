@@ -50,7 +50,7 @@ pub struct Arg {
     kind: Type,
     required: bool,
     default: Option<&'static str>,
-    /// True if it can be repeated, which adds values.
+    /// True if repeating the argument adds to its values instead of replacing them.
     repeats: bool,
     /// The index of its group.
     group: Option<usize>,
@@ -63,9 +63,9 @@ pub struct Group {
     pub title: &'static str,
     /// The description before the arguments on the help page.
     pub description: &'static str,
-    /// True if at most one of them can be given.
+    /// True if at most one of the group's arguments can be given.
     pub exclusive: bool,
-    /// True if one of them is required.
+    /// True if one of the group's arguments is required.
     pub required: bool,
 }
 

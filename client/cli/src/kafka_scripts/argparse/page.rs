@@ -7,7 +7,7 @@ use super::{Arg, Command, Group, HELP, Parser, Takes};
 const HELP_COLUMN: usize = 25;
 /// The maximum length of a name that has its description on the same line.
 const TITLE_MAX: usize = 21;
-/// The number of columns of the terminal that stay free.
+/// The number of columns left empty at the right edge of the terminal.
 const MARGIN: usize = 5;
 const DEFAULT_WIDTH: usize = 75;
 /// The maximum length of a program name that shares its line with the arguments.
@@ -150,7 +150,7 @@ impl<'a> Level<'a> {
         page
     }
 
-    /// Returns the placeholder for a command: the list of names, or a word if commands have a title.
+    /// Returns the placeholder for a command: the list of command names, or `COMMAND` if commands are listed under their own title.
     fn any_command(self) -> String {
         match self.parser.titles_commands {
             true => "COMMAND".into(),
@@ -216,12 +216,12 @@ fn with_metavar(flag: &str, arg: &Arg) -> String {
     }
 }
 
-/// Formats an argument for the usage, as a member of an exclusive group.
+/// Formats an argument for the usage line, without the brackets that mark it as optional.
 fn bare(arg: &Arg) -> String {
     with_metavar(arg.name(), arg)
 }
 
-/// Formats an argument for the usage.
+/// Formats an argument for the usage line, in brackets if it is optional.
 fn short(arg: &Arg) -> String {
     if arg.required { bare(arg) } else { format!("[{}]", bare(arg)) }
 }

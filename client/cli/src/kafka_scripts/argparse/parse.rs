@@ -114,7 +114,7 @@ struct State<'a> {
     parsed: Parsed,
     /// The arguments that have been given on this level.
     used: BTreeSet<&'static str>,
-    /// A missing argument and its level, to report if there is no other error.
+    /// The error message for a missing argument, and its level. It is reported only if there is no other error.
     deferred: Option<(String, Level<'a>)>,
 }
 

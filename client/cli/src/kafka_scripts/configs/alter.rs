@@ -8,7 +8,7 @@ use super::{credentials, quotas, resource};
 use crate::kafka_scripts::link::Link;
 use crate::kafka_scripts::{Parsed, Screen, Thrown};
 
-/// The settings of users and clients that are quotas or credentials.
+/// The names of the quota settings of users and clients.
 const QUOTAS: &[&str] =
     &["consumer_byte_rate", "controller_mutation_rate", "producer_byte_rate", "request_percentage"];
 const CREDENTIALS: &[&str] = &["SCRAM-SHA-256", "SCRAM-SHA-512"];
@@ -48,7 +48,7 @@ pub(super) async fn alter(
     Ok(())
 }
 
-/// Checks that the broker has all these loggers, beginning with those whose levels are removed.
+/// Checks that all loggers in `changes` exist on the broker. The error first lists the loggers whose levels were to be removed.
 async fn check_loggers(
     resource: &Resource,
     changes: &[(String, ConfigChange)],

@@ -1,4 +1,4 @@
-//! The entities on the command line of `kafka-configs`, which has two notations for them.
+//! The entities on the command line of `kafka-configs`, given either as `--entity-type topics --entity-name t` or as `--topic t`.
 
 use super::options::{
     BROKER, BROKER_DEFAULTS, BROKER_LOGGER, CLIENT, CLIENT_DEFAULTS, CLIENT_METRICS,
@@ -6,7 +6,7 @@ use super::options::{
 };
 use crate::kafka_scripts::{Opt, Parsed, Thrown};
 
-/// All types, in the order of the error message.
+/// All entity types, in the order in which the error message for an invalid type lists them.
 pub(super) const TYPES: &[&str] =
     &["broker-loggers", "topics", "clients", "users", "brokers", "ips", "client-metrics", "groups"];
 

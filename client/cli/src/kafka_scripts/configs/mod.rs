@@ -1,4 +1,4 @@
-//! `kafka-configs`: shows and changes the settings of topics, brokers, groups and client metrics subscriptions.
+//! `kafka-configs`: shows and changes the settings of topics, brokers, users, clients, IP addresses, groups and client metrics.
 
 mod alter;
 mod changes;

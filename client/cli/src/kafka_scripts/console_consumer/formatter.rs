@@ -21,7 +21,7 @@ pub(super) enum Formatter {
 }
 
 impl Formatter {
-    /// Creates the formatter with this class name. The error is a message for the help page.
+    /// Creates the formatter with this class name. If the class is unknown, returns its name as the message of a usage error.
     pub(super) fn new(
         class: &str,
         properties: &Properties,

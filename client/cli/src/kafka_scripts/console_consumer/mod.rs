@@ -73,7 +73,7 @@ fn output_closed(screen: &mut Screen) -> End {
     End::Enough
 }
 
-/// Logs an error of the consumer, and ends normally.
+/// Logs an error of the consumer, and ends reading without treating the error as a failure.
 fn give_up(thrown: &Thrown, screen: &mut Screen) -> End {
     let what = "Error processing message, terminating consumer process";
     screen.complain(format!("ERROR {what}: {thrown}"));
@@ -191,7 +191,7 @@ impl Job {
         let is_written = !screen.has_failed();
         match is_written {
             true => put_back(consumer, rest),
-            // There is no way to know how many of them were written.
+            // There is no way to know how many of the records were written, so put all of them back.
             false => put_back(consumer, records),
         }
         shown.map(|()| is_written)

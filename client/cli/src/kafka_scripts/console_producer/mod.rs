@@ -56,8 +56,8 @@ fn prepare(words: &[String], screen: &mut Screen) -> Result<(Parsed, LineReader,
     Ok((parsed, reader, producer))
 }
 
-/// Returns the properties of the producer. In order of increasing precedence, they come from the file, the property arguments, and
-/// the options that were given or have defaults.
+/// Returns the properties of the producer. In order of increasing precedence, they come from the defaults of options, the file, the
+/// property arguments, and the options that were given. `compression.type` always comes from the options.
 fn producer_properties(parsed: &Parsed) -> Result<Properties, Stop> {
     let file = parsed.value(options::COMMAND_CONFIG)?.or(parsed.value(options::PRODUCER_CONFIG)?);
     let mut config = command_config(file.as_deref())?;
@@ -76,14 +76,14 @@ fn producer_properties(parsed: &Parsed) -> Result<Properties, Stop> {
             config.set(key, parsed.value(*option)?.unwrap_or_default());
         }
     }
-    // `max.block.ms` limits the time for fetching metadata, which is the API timeout of this client.
+    // `max.block.ms` limits the time for fetching metadata. In this client, the API timeout sets that limit.
     if let Some(ms) = config.get("max.block.ms").map(within_an_int) {
         config.set("default.api.timeout.ms", ms);
     }
     Ok(config)
 }
 
-/// Clamps `max.block.ms` to the largest valid timeout, which is too long for the difference to matter.
+/// Clamps `max.block.ms` to the largest valid timeout. That is almost 25 days, so the difference does not matter.
 fn within_an_int(text: &str) -> String {
     let number = text.trim().parse::<i64>();
     number.map_or_else(|_| text.to_owned(), |ms| ms.min(i32::MAX.into()).to_string())
@@ -181,7 +181,7 @@ impl Sent {
         !self.deliveries.is_empty()
     }
 
-    /// Processes all deliveries that are settled, and waits for the oldest ones if there are too many.
+    /// Processes the completed deliveries at the front of the queue, and waits for the oldest ones if too many are pending.
     async fn settle_ready(&mut self, screen: &mut Screen) {
         while self.deliveries.len() > DELIVERIES_MAX {
             self.settle_first(screen).await;

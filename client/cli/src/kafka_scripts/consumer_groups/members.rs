@@ -16,7 +16,7 @@ struct Table {
     /// True if any member has a `group.instance.id`.
     instances: bool,
     verbose: bool,
-    /// The width of each column, including the last one of the short table.
+    /// The width of each column. The last column is padded as well.
     widths: Vec<usize>,
 }
 
@@ -87,7 +87,7 @@ impl Table {
         self.line(&cells)
     }
 
-    /// Formats a line. The last column of the short table is followed by a space.
+    /// Formats a line. Without `--verbose`, the last column is followed by a space.
     fn line(&self, cells: &[String]) -> String {
         let line = columns(cells, &self.widths);
         if self.verbose { line } else { format!("{line} ") }

@@ -172,7 +172,7 @@ pub(super) const PARSER: Parser = Parser::new(
 /// The actions, of which exactly one is required.
 const ACTIONS: &[Opt] = &[LIST, DESCRIBE, DELETE, RESET_OFFSETS, DELETE_OFFSETS, VALIDATE_REGEX];
 
-/// The options for the new offsets, of which exactly one is required.
+/// The options that determine the new offsets. `--reset-offsets` requires exactly one of them.
 const SCENARIOS: &[Opt] =
     &[TO_OFFSET, TO_DATETIME, BY_DURATION, TO_EARLIEST, TO_LATEST, TO_CURRENT, SHIFT_BY, FROM_FILE];
 

@@ -11,7 +11,7 @@ use crate::kafka_scripts::{Screen, Thrown, hash_order, partition_hash};
 /// The new offset of each partition.
 pub(super) type Plan = BTreeMap<TopicPartition, Offset>;
 
-/// Jackson only checks strings up to this length for characters that need quoting. It always quotes longer ones.
+/// Jackson, Kafka's CSV writer, always quotes strings longer than this. It quotes other strings only if they contain special characters.
 const UNQUOTED_LENGTH_MAX: usize = 24;
 
 /// Returns the rows of a plan in the same order as Kafka's tool.

@@ -46,7 +46,7 @@ impl Row {
 }
 
 impl Call<'_> {
-    /// Returns the rows of a group: first those of the members with the most partitions, and last the unassigned ones.
+    /// Returns the rows of a group: assigned partitions, starting with the member that has the most, then unassigned partitions.
     pub(super) async fn rows(&self, group: &GroupDescription) -> Result<Vec<Row>, Thrown> {
         let committed = self.committed(&group.group).await?;
         let mut members: Vec<&GroupMember> =

@@ -21,7 +21,7 @@ const LATEST: &str = "4.4-IV2";
 /// A feature other than `metadata.version`.
 struct Feature {
     name: &'static str,
-    /// For each level, the `metadata.version` at which it becomes the default for new clusters. Before the first entry, the default is 0.
+    /// Pairs of a `metadata.version` and the default level for new clusters from that version on. For earlier versions, the default is 0.
     defaults: &'static [(i16, i16)],
     last: i16,
     /// The level that depends on a `metadata.version`, and that version.
@@ -74,7 +74,7 @@ pub(super) fn metadata_level(release: &str) -> Result<i16, String> {
     })
 }
 
-/// Returns the default level of each feature in a new cluster of a release, including those at 0.
+/// Returns the default level of each feature in a new cluster of a release, including features whose level is 0.
 pub(super) fn defaults(metadata: i16) -> impl Iterator<Item = (&'static str, i16)> {
     FEATURES.iter().map(move |feature| (feature.name, feature.default_at(metadata)))
 }

@@ -76,7 +76,7 @@ fn time(parsed: &Parsed) -> Result<OffsetAt, Thrown> {
     Ok(OffsetAt::Timestamp(TimestampMs(number)))
 }
 
-/// Returns the partitions that match the filter, in the order of Kafka's maps, which determines the order of errors.
+/// Returns the partitions that match the filter, with topics in Java's `HashMap` order, so that errors are ordered as in Kafka's tool.
 async fn partitions(
     parsed: &Parsed,
     filter: &Filter,

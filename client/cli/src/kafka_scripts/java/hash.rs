@@ -2,7 +2,7 @@
 //!
 //! Several tools print entries in the order of a map, which depends on hash codes. That order is the same in every run,
 //! scripts may rely on it, and it is easy to compute: the bucket is the hash code, with its upper half XORed into its
-//! lower, modulo the table size. Within a bucket, entries are in insertion order.
+//! lower half, modulo the table size. Within a bucket, entries are in insertion order.
 
 use std::collections::HashSet;
 use std::hash::Hash;
@@ -20,7 +20,7 @@ pub fn hash_map_order<T>(items: Vec<T>, key: impl Fn(&T) -> String) -> Vec<T> {
     hash_order(items, |item| string_hash(&key(item)))
 }
 
-/// Like [`hash_map_order`], with the hash codes of the keys.
+/// Like [`hash_map_order`], but `hash` returns the hash code of an item's key.
 pub fn hash_order<T>(items: Vec<T>, hash: impl Fn(&T) -> u32) -> Vec<T> {
     sized_order(items, DEFAULT_CAPACITY, hash)
 }

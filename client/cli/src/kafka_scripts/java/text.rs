@@ -1,4 +1,4 @@
-//! Parsing and joining strings, with the exceptions of Java and Kafka.
+//! Parsing and joining strings, throwing the same exceptions as Java and Kafka.
 
 use protocol::ErrorCode;
 use protocol::ids::TopicName;
@@ -23,7 +23,7 @@ pub(crate) fn principal(text: &str) -> Result<String, Thrown> {
     if text.contains(':') { Ok(text.to_owned()) } else { Err(Thrown::illegal_argument(message)) }
 }
 
-/// Validates a topic name. The error is the same as from a broker.
+/// Validates a topic name. The error is the same one that a broker returns.
 pub(crate) fn topic_name(text: &str) -> Result<TopicName, Thrown> {
     TopicName::new(text).map_err(|_| Thrown::of_code(ErrorCode::InvalidTopicException, None))
 }

@@ -1,6 +1,6 @@
 //! An emulation of Java's `BreakIterator`, which determines the line breaks of help pages.
 //!
-//! An unbreakable piece consists of opening marks, a core (letters and most signs, or a number), and dashes or closing
+//! An unbreakable piece consists of opening marks, a core (letters and most symbols, or a number), and dashes or closing
 //! marks. Pieces that are joined by `'` or `$` stay together, and spaces or one tab belong to the piece before them.
 //! Only ASCII is handled precisely, since help pages contain nothing else.
 
@@ -70,7 +70,7 @@ fn piece_end(text: &[u8]) -> usize {
     end + usize::from(text.get(end).is_some_and(|c| is_break(*c)))
 }
 
-/// Returns the end of the longest word. Its core is either letters and signs, or a number with points and commas.
+/// Returns the end of the longest word. Its core is either letters and symbols, or a number with periods and commas.
 fn word_end(text: &[u8], from: usize) -> usize {
     let plain = suffix_end(text, run(text, run(text, from, opens), is_core));
     number_end(text, from).map_or(plain, |end| plain.max(suffix_end(text, end)))

@@ -25,7 +25,7 @@ impl Parsed {
         }
     }
 
-    /// Stops if `used` is combined with one of the others.
+    /// Stops if `used` is combined with one of the options in `others`.
     pub fn forbid(&self, used: Opt, others: &[Opt]) -> Result<(), Stop> {
         if !self.has(used) {
             return Ok(());

@@ -68,7 +68,7 @@ pub struct Opt {
     argument: &'static str,
     /// The default value.
     default: Option<&'static str>,
-    /// True for joptsimple's own `required()`, which the help page marks.
+    /// True if the parser itself requires the option, like joptsimple's `required()`. The help page marks such options.
     required: bool,
     /// The separator between several values in one argument.
     separator: Option<char>,

@@ -1,4 +1,4 @@
-//! The help page: joptsimple's two columns in 80 characters.
+//! The help page: joptsimple's two-column layout, 80 characters wide.
 
 use super::{Opt, Parser, Takes, breaks};
 

@@ -61,7 +61,7 @@ impl Parser {
         Ok(parsed)
     }
 
-    /// Parses `name`, `name=value`, or a group of single-letter options, which Kafka's tools do not have.
+    /// Parses `name` or `name=value`. As in joptsimple, the error for an unknown name after a single dash shows only its first letter.
     fn option_word<'a>(
         &self,
         word: &str,
@@ -116,7 +116,7 @@ impl Parser {
         if unavailable.is_empty() {
             return Ok(());
         }
-        // The keys of Java's map are lists with one name.
+        // In joptsimple, each key of the map is a list with one name, so use the hash code of such a list.
         let listed = |name: &&str| string_hash(name).wrapping_add(31);
         let unavailable = hash_order(unavailable, listed).join(", ");
         let message = format!(
@@ -126,7 +126,7 @@ impl Parser {
     }
 }
 
-/// Returns whether the next word is the value of an option whose value is optional. A negative number can be one.
+/// Returns whether the next word is the value of an option whose value is optional. A numeric option accepts negative numbers.
 fn is_argument(option: Opt, next: &str) -> bool {
     let looks_like_an_option = next.starts_with('-') && next != "-" && next != "--";
     let is_number = matches!(option.kind, super::Kind::Integer | super::Kind::Long);

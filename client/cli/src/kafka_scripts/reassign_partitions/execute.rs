@@ -159,7 +159,7 @@ pub(super) async fn cancel(
     }
 }
 
-/// Sends the reassignments to the controller. Failures are listed below a heading that gives their count.
+/// Sends the reassignments to the controller. Failures are listed below a heading, which `headline` builds from their count.
 async fn change(
     link: &Link,
     targets: Vec<(TopicPartition, Target)>,

@@ -1,6 +1,6 @@
 //! `--generate`: proposes an assignment for the partitions of some topics.
 //!
-//! Kafka's tool creates a new random assignment each time. This one leaves replicas where they are if the result is
+//! Kafka's tool creates a new random assignment each time. Sapwood's tool leaves replicas where they are if the result is
 //! balanced, with the same algorithm as `sapwood cluster balance`.
 
 use std::collections::BTreeSet;

@@ -1,7 +1,7 @@
 //! The log directories of replicas, and whether they match the requested ones.
 //!
-//! Sapwood's brokers never move a replica to another directory. A file may only name the current one, as the rollback
-//! file from this tool does.
+//! Sapwood's brokers never move a replica to another directory. An assignment file may only name the current directory,
+//! as the rollback file from this tool does.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use crate::kafka_scripts::{Link, Thrown};
 pub(super) struct Location {
     /// The current directory; `None` if the replica does not exist, or its directory has failed.
     current: Option<String>,
-    /// The directory that it is being moved to. Sapwood's brokers never do that, but others may.
+    /// The directory that the replica is being moved to. Only brokers other than Sapwood move replicas between directories.
     future: Option<String>,
     /// The broker's only directory, if it has just one.
     only: Option<String>,

@@ -40,7 +40,7 @@ pub(super) const SCRIPT: Script = Script {
 /// The default `client.id`.
 const CLIENT_ID: &str = "reassign-partitions-tool";
 
-/// Runs the tool. Usage errors go to standard error, and all others to standard output.
+/// Runs the tool. Usage errors go to standard error, and all other errors to standard output.
 async fn reassign_partitions(words: &[String], screen: &mut Screen) -> u8 {
     let parsed = match options::parse(words) {
         Ok(parsed) => parsed,

@@ -1,4 +1,4 @@
-//! `kafka-topics`: lists, describes, creates, extends and deletes topics.
+//! `kafka-topics`: lists, describes, creates and deletes topics, and adds partitions to them.
 
 mod alter;
 mod create;
@@ -20,7 +20,7 @@ pub(super) const SCRIPT: Script = Script {
     run: |words| super::start(async move |screen| topics(&words, screen).await),
 };
 
-/// Runs the tool. Usage errors go to standard error, and all others to standard output.
+/// Runs the tool. Usage errors go to standard error, and errors from the action go to standard output.
 async fn topics(words: &[String], screen: &mut Screen) -> u8 {
     let (parsed, link) = match prepare(words, screen) {
         Ok(prepared) => prepared,

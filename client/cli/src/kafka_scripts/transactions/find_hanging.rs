@@ -16,7 +16,7 @@ use crate::kafka_scripts::java::sized_order;
 use crate::kafka_scripts::{Link, Screen, Thrown, hash_order, partition_hash, table};
 
 const MINUTE_MS: i64 = 60_000;
-/// The number of partitions per request, which is visible in errors.
+/// The number of partitions per request. Error messages include this number.
 const BATCH: usize = 500;
 
 pub(super) async fn run(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), String> {
@@ -53,7 +53,7 @@ fn why(what: String, error: Error) -> String {
     failed(what, Thrown::from(error).message())
 }
 
-/// Returns the partitions of one or all topics with a replica on the broker.
+/// Returns the partitions of the given topic, or of all topics. If a broker is given, returns only those with a replica on it.
 async fn partitions(
     parsed: &Parsed,
     link: &Link,

@@ -38,7 +38,7 @@ pub(super) fn of_fence(id: &str, error: Error) -> String {
 
 pub(super) fn of_producers(of: &TopicPartition, broker: Option<NodeId>, error: Error) -> String {
     let why = match (error.code(), broker) {
-        // Kafka's tool keeps retrying for a minute.
+        // Kafka's tool retries these errors for a minute, so it has no specific message for them.
         (None | Some(E::UnknownTopicOrPartition), _) => return plain(error),
         (Some(E::NotLeaderOrFollower), Some(id)) => format!("on brokerId {id}"),
         (Some(E::TopicAuthorizationFailed), _) => {
@@ -49,7 +49,7 @@ pub(super) fn of_producers(of: &TopicPartition, broker: Option<NodeId>, error: E
     format!("Failed to describe active producers for partition {of} {why}")
 }
 
-/// Formats the transaction to abort like Java.
+/// Formats the transaction to abort, like `AbortTransactionSpec.toString()` in Java.
 pub(super) fn spec(of: &TopicPartition, transaction: TransactionInPartition) -> String {
     let TransactionInPartition { producer, epoch, coordinator_epoch } = transaction;
     format!(

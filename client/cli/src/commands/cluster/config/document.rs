@@ -100,7 +100,7 @@ pub(super) async fn own(admin: &Admin, scope: Scope) -> Result<Vec<ConfigEntry>,
     Ok(all)
 }
 
-/// Returns the scopes: all brokers, and each live one.
+/// Returns the scopes: the one for all brokers, and one for each live broker.
 pub(super) async fn scopes(admin: &Admin) -> Result<Vec<Scope>, Failure> {
     let view = admin.cluster().refresh(Wanted::Brokers).await?;
     Ok(std::iter::once(None).chain(view.brokers.keys().copied().map(Some)).collect())

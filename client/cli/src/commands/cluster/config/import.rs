@@ -81,7 +81,7 @@ async fn plan(admin: &Admin, wanted: &Document, listing: &mut Listing) -> Result
         for (key, after) in settings {
             let before = own.iter().find(|config| config.name == *key);
             let value = before.and_then(|config| config.value.as_ref());
-            // A secret may have changed, but only the broker can tell.
+            // Brokers do not reveal secrets, so always treat a secret as changed.
             let is_secret = before.is_some_and(|config| config.sensitive);
             if value == after.as_ref() && !is_secret {
                 continue;

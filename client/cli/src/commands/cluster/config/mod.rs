@@ -1,4 +1,4 @@
-//! `sapwood cluster config …`: the settings of one or all brokers, and the log levels of one.
+//! `sapwood cluster config …`: the settings of one or all brokers, and the log levels of a single broker.
 
 mod document;
 mod export;

@@ -6,8 +6,8 @@
 //!                            └─► exchange ─► printed, counted
 //! ```
 //!
-//! Data is forwarded unchanged, except for broker addresses in responses: a client would bypass the tap and connect to
-//! the brokers that Metadata lists, so each of them gets its own listener, whose address replaces that of the broker.
+//! Data is forwarded unchanged, except for broker addresses in responses: a client would otherwise bypass the tap and connect to
+//! the brokers that Metadata lists. Each broker gets its own listener, whose address replaces that of the broker.
 //! This works with any Kafka-compatible broker.
 
 mod exchange;

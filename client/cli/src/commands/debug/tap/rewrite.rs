@@ -75,7 +75,7 @@ fn change<R: ApiBody>(
     Some(encoded.into_vec())
 }
 
-/// Replaces a broker's address with that of its listener. Errors have an empty address, which is kept.
+/// Replaces a broker's address with that of its listener. Error responses have no valid address, and stay unchanged.
 fn replace(host: &mut StrBytes, port: &mut i32, routes: &Arc<Routes>, here: IpAddr) {
     let Some(broker) = u16::try_from(*port).ok().filter(|port| *port > 0) else { return };
     match routes.open(Address::new(host.as_str(), broker), 0) {

@@ -59,7 +59,7 @@ async fn accept(listener: TcpListener, broker: Address, routes: Arc<Routes>) {
             Ok((client, from)) => {
                 tokio::spawn(serve(client, from, broker.clone(), Arc::clone(&routes)));
             }
-            // This only affects one client.
+            // A failed accept affects only one client, so keep listening.
             Err(error) => tracing::debug!(%error, "accept"),
         }
     }

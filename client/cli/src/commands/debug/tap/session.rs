@@ -70,7 +70,7 @@ pub(super) async fn run(
     ended
 }
 
-#[expect(clippy::disallowed_methods, reason = "ring 3: measures response times")]
+#[expect(clippy::disallowed_methods, reason = "measures response times")]
 fn now() -> Instant {
     Instant::now()
 }

@@ -1,7 +1,7 @@
 //! The format of records in the input.
 //!
 //! A format consists of fields with text between them, such as `%k\t%v\n`. The trailing text terminates each record, so values
-//! may contain line breaks if the terminator is not one. The tokens are those of kcat and rpk: `%k` key, `%v` or `%s` value, `%p`
+//! may contain line breaks if another terminator is used. The tokens are those of kcat and rpk: `%k` key, `%v` or `%s` value, `%p`
 //! partition, `%d` or `%T` timestamp in milliseconds, `%%`; `{hex}`, `{base64}` and `{json}` select the encoding.
 
 use bytes::Bytes;

@@ -148,7 +148,7 @@ impl Produce {
         }
     }
 
-    /// Returns the producer options: this command's defaults, overridden by the profile, the file, `-X` and then its own arguments.
+    /// Returns the producer options: this command's defaults, overridden by the profile, `--command-config`, `-X` and its arguments.
     fn options(&self) -> Result<ProducerOptions, Failure> {
         let timeout = self.brokers.timeout();
         let mut options = ProducerOptions {
@@ -223,7 +223,7 @@ impl Input<'_> {
     }
 }
 
-/// Converts a line to a record. Without the delimiter, the line has no key of its own.
+/// Converts a line to a record. A line that does not contain the delimiter gets the template's key.
 fn split(template: &Record, delimiter: &[u8], line: Bytes) -> Record {
     let (key, value) = match find(&line, delimiter) {
         Some(at) => (Some(line.slice(..at)), line.slice(at + delimiter.len()..)),
