@@ -168,3 +168,14 @@ fn a_second_broker_with_the_same_node_id_is_refused_until_it_has_its_own() {
     let created = run_cli(&cluster, &["topic", "create", "orders", "-r", "2"]);
     assert_eq!(created.code, Some(0), "{created:?}");
 }
+
+/// The request used to go to any broker, which rejected it unless it was the broker in question.
+#[test]
+fn the_loggers_of_each_broker_can_be_listed() {
+    let cluster = Cluster::start(3).expect("three brokers");
+    for id in ["1", "2", "3"] {
+        succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", id]);
+        let listed = run_cli(&cluster, &["cluster", "config", "list", "--broker", id, "--loggers"]);
+        assert_eq!(listed.code, Some(0), "{listed:?}");
+    }
+}
