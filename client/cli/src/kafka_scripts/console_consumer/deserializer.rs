@@ -40,7 +40,7 @@ impl Deserializer {
             Self::Short => number("ShortDeserializer", bytes, i16::from_be_bytes),
             Self::Integer => number("IntegerDeserializer", bytes, i32::from_be_bytes),
             Self::Long => number("LongDeserializer", bytes, i64::from_be_bytes),
-            Self::Float => number("Deserializer", bytes, |raw| f64::from(f32::from_be_bytes(raw))),
+            Self::Float => number("Deserializer", bytes, f32::from_be_bytes),
             Self::Double => number("Deserializer", bytes, f64::from_be_bytes),
             Self::Boolean => match bytes {
                 [0] => Ok("false".into()),
@@ -66,4 +66,14 @@ fn number<const N: usize, T: std::fmt::Debug>(
 
 fn invalid(message: &str) -> Thrown {
     Thrown::kafka("SerializationException", message)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_float_is_printed_with_its_own_precision() {
+        assert_eq!(Deserializer::Float.show(&0.1_f32.to_be_bytes()).ok().as_deref(), Some("0.1"));
+    }
 }
