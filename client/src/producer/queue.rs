@@ -17,7 +17,7 @@
 //! |---|---|
 //! | a batch comes back | it keeps its stamp (producer id, epoch and sequence), so that the broker detects a duplicate |
 //! | the broker rejects it permanently | the next batch gets its sequence number, which the broker never used |
-//! | it is abandoned without a response | the broker's sequence is unknown: a new epoch starts from 0 (KIP-360) |
+//! | it is abandoned, and an attempt had no response | the broker's sequence is unknown: a new epoch starts from 0 (KIP-360) |
 //! | the broker has lost the producer's state | a new epoch starts as well, unless another broker may have written the batch |
 //!
 //! A broker without any state for a producer accepts any first sequence number (KIP-360). If the very first batch came
@@ -215,10 +215,10 @@ impl Queue {
         self.waiting.insert(place, batch);
     }
 
-    /// Handles a batch that has failed permanently. `certain` means that the broker confirmed that it was not written.
-    pub(super) fn fail_batch(&mut self, batch: &Batch, certain: bool) {
+    /// Handles a batch that has failed permanently. `is_rejected` means that the broker did not write the latest attempt.
+    pub(super) fn fail_batch(&mut self, batch: &Batch, is_rejected: bool) {
         self.remove_in_flight(batch);
-        self.forget(batch, certain);
+        self.forget(batch, is_rejected && !batch.may_be_written);
     }
 
     /// Returns whether a sequence error for this batch means that the broker has lost the producer's state. It does not if an earlier batch
@@ -518,6 +518,20 @@ mod tests {
         story.come_back(b, ErrorCode::OutOfOrderSequenceNumber, false);
         story.rest();
         assert_eq!(stamps(&story.take_all()), [(0, 1)]);
+    }
+
+    /// Regression test: the next batch reused the sequence, and the broker acknowledged it as a duplicate without writing it.
+    #[test]
+    fn the_sequence_of_a_rejected_retry_is_not_reused_if_an_earlier_attempt_may_be_written() {
+        let mut story = Story::established();
+        drop(story.append());
+        let batch = story.take_all().pop().expect("taken");
+        story.come_back(batch, ErrorCode::NetworkException, false);
+        story.rest();
+        let retry = story.take_all().pop().expect("taken");
+        story.queue.fail_batch(&retry, true);
+        drop(story.append());
+        assert!(story.take_all().is_empty() && story.queue.wants_identity(story.identity));
     }
 
     #[test]
