@@ -133,9 +133,10 @@ fn serves(root: &CleanRoot, environment: &[(&str, &str)], client: &str) {
     start.env("XDG_DATA_HOME", "/var/lib").envs(environment.iter().copied());
     let log = tempfile::NamedTempFile::new().expect("a file");
     let mut broker = Child::start("the package", &mut start, log.path()).expect("sapwood starts");
-    let create = format!("sapwood {client} topic create made --if-not-exists");
-    let created = wait::until("the topic", LIMIT, || root.sh(&create).ok());
-    assert!(created.is_ok(), "{}", broker.output_tail());
+    let sapwood = |command: &str| root.sh(&format!("sapwood {client} {command}"));
+    let serving = wait::until("the broker", LIMIT, || sapwood("topic list").ok());
+    assert!(serving.is_ok(), "{}", broker.output_tail());
+    sapwood("topic create made").expect("the topic is created");
     // The child process is `unshare`. Its `--kill-child` does not apply to the broker, which has changed its user. So kill the broker
     // directly, as if the machine had gone down.
     let unshare = broker.pid();
