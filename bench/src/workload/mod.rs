@@ -36,7 +36,7 @@ pub struct Workload {
 pub struct Generated {
     /// The key, if there is one.
     pub key: Option<Bytes>,
-    /// The value, which has the size that the workload prescribes. If the run is verified, a seal replaces its first bytes.
+    /// The value, with the size that the workload prescribes. In a verified run, a seal (verification mark) replaces its first bytes.
     pub value: Bytes,
 }
 

@@ -1,4 +1,4 @@
-//! Sizes: how the sizes of a load's values are distributed.
+//! The size distribution of the record values in a workload.
 
 use std::fmt;
 use std::str::FromStr;

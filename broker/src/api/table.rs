@@ -17,7 +17,7 @@ const HEAD: &str = "# The protocol\n\n\
     APIs marked in the column *controllers* are also served by controllers, on their own listener, for administrators \
     (KIP-919).\n\n\
     The last column lists the permissions that a user needs if [access control lists](security.md#access-control) are \
-    enabled. The user needs all permissions that are separated by semicolons.\n\n\
+    enabled. If several are separated by semicolons, all of them are required.\n\n\
     | key | API | versions | controllers | permissions |\n|---:|---|---|---|---|\n";
 
 #[test]

@@ -1,6 +1,6 @@
 //! Maps environment variables to keys.
 //!
-//! The rules are those of Kafka's container images: `KAFKA_LOG_DIRS` is `log.dirs`, two underscores stand for one and three for a dash.
+//! The rules are those of Kafka's container images: `KAFKA_LOG_DIRS` is `log.dirs`; `__` stands for `_`, and `___` for `-`.
 //! `SAPWOOD_LOG_DIRS` is the same key and takes precedence, so that a file written for Kafka's image can be reused and amended.
 //!
 //! Kubernetes sets variables in every container that describe the services around it. Their names begin with the service's
@@ -38,7 +38,7 @@ const NOT_KEYS: &[&str] = &[
     "SAPWOOD_TEST_BROKER",
 ];
 
-/// Returns whether Kubernetes, or Docker for a link, set this variable to describe a service: `KAFKA_SERVICE_HOST`,
+/// Returns whether this variable was set by Kubernetes (or by Docker's `--link`) to describe a service: `KAFKA_SERVICE_HOST`,
 /// `KAFKA_SERVICE_PORT_CLIENTS`, `KAFKA_PORT=tcp://10.0.0.1:9092`, `KAFKA_PORT_9092_TCP_ADDR`.
 fn describes_service(variable: &str, value: &str) -> bool {
     let is_address = ["tcp://", "udp://", "sctp://"].iter().any(|kind| value.starts_with(kind));

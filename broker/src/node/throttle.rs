@@ -9,7 +9,7 @@ use crate::machine::Instant;
 /// The burst that is allowed beyond the rate: a single fetch can return a lot of data.
 const AHEAD: Duration = Duration::from_secs(1);
 
-/// Pauses its user until the average is back within the rate. The excess is kept in bytes, so that a higher rate applies at once.
+/// Tells callers how long to pause to stay within a rate. It tracks the excess in bytes, not time, so a rate increase applies at once.
 #[derive(Debug, Default)]
 pub(crate) struct Throttle(Mutex<Excess>);
 

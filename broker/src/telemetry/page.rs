@@ -1,4 +1,4 @@
-//! Writes the page of `/metrics`, in Prometheus' text format.
+//! Writes the `/metrics` page, in Prometheus' text format.
 //!
 //! Samples can be added in any order. They are grouped by name, because the format requires all samples of a name under one
 //! `# HELP` and one `# TYPE`. Each sample is written under its native name and under all enabled aliases.
@@ -48,7 +48,7 @@ impl Page {
         });
     }
 
-    /// Adds a histogram: the number of durations up to each bound in seconds, and the sum of all.
+    /// Adds a histogram: each bucket's upper bound in seconds with its cumulative count, and the sum of all durations.
     pub fn histogram(
         &mut self,
         row: &'static MetricRow,

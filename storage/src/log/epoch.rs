@@ -54,7 +54,7 @@ impl EpochCache {
     /// any record of that epoch is acknowledged.
     ///
     /// This is called for every appended batch, so the common case (no change) takes one comparison. Existing entries whose epoch or offset
-    /// is not below the new one are removed: the latest information is the correct one.
+    /// is not below the new one are removed: the newer entry takes precedence.
     ///
     /// # Panics
     /// If the epoch or the offset is negative. Do not call this for a batch without an epoch (format v0 or v1).

@@ -1,15 +1,15 @@
 //! Our versions of Kafka's scripts must match Apache Kafka's own tools: the same output, line by line, and the same exit code.
 //!
 //! The command lines are data, one per row: `tests/scripts/kafka-tools/*.txt`. Each file is run twice against one broker, with Kafka's
-//! tools and with ours, under the same names. Everything that the file created is deleted between the runs. Rows can be:
+//! tools and with ours, using the same topic and group names. Everything that the file created is deleted between the runs. Rows can be:
 //!
 //! ```text
 //! # a comment
-//! file NAME TEXT                 creates a file, which rows call {dir}/NAME; \n in the text ends a line; each of the two runs
+//! file NAME TEXT                 creates a file, which rows refer to as {dir}/NAME; \n in the text ends a line; each of the two runs
 //!                                starts with {dir} empty
 //! set sapwood … [<< TEXT]        prepares something with our own command line
 //! member kafka-console-consumer …  starts our consumer as a group member, and waits for its first record
-//! leave                          stops all members, as the end of the file does too
+//! leave                          stops all members; this also happens at the end of the file
 //! kafka-topics {b} --list        a command to compare; {b} stands for --bootstrap-server ADDRESS, {a} for ADDRESS, {c} and
 //!                                {ac} for those of the broker's controller
 //! ```

@@ -28,7 +28,7 @@ impl Api for OffsetDeleteRequest {
 }
 
 /// Returns the requested deletion, and the response for the partitions that do not exist: a
-/// mistyped name must be reported. The offsets of a deleted topic are deleted with it.
+/// mistyped name must be reported. A deleted topic is reported as unknown too, since its offsets were deleted along with it.
 fn delete(
     request: &OffsetDeleteRequest,
     image: &Image,

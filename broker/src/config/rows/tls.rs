@@ -22,7 +22,7 @@ choice! {
 
 section! {
     /// On listeners with the protocol `SSL` or `SASL_SSL`, the node presents the certificate in its keystore, and trusts the certificates
-    /// in its truststore. Both are files in the format PEM, PKCS12 or JKS, or PEM text in the configuration. Changed files are reloaded for
+    /// in its truststore. Both are files in PEM, PKCS12 or JKS format, or PEM text in the configuration. Changed files are reloaded for
     /// new connections. Each key applies to all listeners; `listener.name.<name>.<key>`, with the name in lower case, applies to one.
     /// Brokers and controllers use the same keys to connect to each other over such a listener. [Security](security.md) has an example.
     Tls, "TLS";
@@ -49,7 +49,7 @@ section! {
     /// The rules that map the distinguished name of a client certificate to a user name, such as `RULE:^CN=(.*?),.*$/$1/L,DEFAULT`, as in
     /// Kafka (KIP-371).
     ssl_principal_mapping_rules: String = "ssl.principal.mapping.rules", "DEFAULT", Check::Any, READ_ONLY;
-    /// The enabled TLS versions. Older versions are insecure and not supported.
+    /// The enabled TLS versions. Versions before TLS 1.2 are insecure and not supported.
     ssl_enabled_protocols: Vec<String> = "ssl.enabled.protocols", "TLSv1.2,TLSv1.3", Check::Among(&["TLSv1.2", "TLSv1.3"]), READ_ONLY;
     /// The enabled cipher suites, by their IANA names. If the list is empty, all supported ones are enabled; each of them is secure.
     ssl_cipher_suites: Vec<String> = "ssl.cipher.suites", "", Check::Any, READ_ONLY;
@@ -73,9 +73,9 @@ section! {
         /// The JVM's random number generator for TLS.
         "ssl.secure.random.implementation": String = null, Check::Any, PER_BROKER, NO_JVM;
         /// If true, a certificate can be replaced by one with another distinguished name.
-        "ssl.allow.dn.changes": Boolean = "false", Check::Any, READ_ONLY, FORMAT_DETECTED;
+        "ssl.allow.dn.changes": Boolean = "false", Check::Any, READ_ONLY, "a new certificate may always have other names";
         /// If true, a certificate can be replaced by one with other subject alternative names.
-        "ssl.allow.san.changes": Boolean = "false", Check::Any, READ_ONLY, FORMAT_DETECTED;
+        "ssl.allow.san.changes": Boolean = "false", Check::Any, READ_ONLY, "a new certificate may always have other names";
     }
     refused {
         /// A plug-in that implements TLS.

@@ -24,7 +24,7 @@ impl Waiter for NoopWaiter {
 
 const ME: NodeId = NodeId(1);
 
-/// A coordinator on a partition of an in-memory disk, driven by hand.
+/// A coordinator whose partition is stored on an in-memory disk, driven by hand.
 struct Driver {
     disk: MemDisk,
     partition: Partition<MemDisk, NoopWaiter>,

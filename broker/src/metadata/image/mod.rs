@@ -64,7 +64,7 @@ impl Image {
     /// # Panics
     ///
     /// Panics on a record that no controller could have written for this image, such as a change to a partition that does
-    /// not exist. The log does not belong to this image then, and every later image would be wrong.
+    /// not exist. Such a record means that the log does not belong to this image, so every later image would be wrong.
     pub fn fold(&mut self, record: &Record) {
         match record {
             Record::Cluster(record) => self.cluster_id = Some(record.cluster_id.clone()),

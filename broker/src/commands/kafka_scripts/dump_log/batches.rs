@@ -53,7 +53,7 @@ impl Batches {
         Ok(Self { file, path: self.path.clone(), size: self.size, position: start, end })
     }
 
-    /// Returns the end of the batches, in bytes.
+    /// Returns the position in the file at which this slice ends.
     pub(super) fn len(&self) -> u64 {
         self.end
     }
