@@ -155,19 +155,21 @@ fn commits_for_others(
     group: &Group,
     commits: &[Commit<'_>],
 ) -> Vec<Violation> {
-    let mut violations = Vec::new();
+    let (mut violations, since) = (Vec::new(), recreated(evidence, group));
     for commit in commits.iter().filter(|commit| commit.is_accepted) {
         for partition in commit.offsets.keys() {
             let before = evidence.events.iter().take_while(|timed| timed.at < commit.asked);
-            let last = before.filter_map(|timed| match &timed.event {
-                Event::Owns { member, partitions, .. }
+            let claims = before.filter_map(|timed| match &timed.event {
+                Event::Owns { member, generation, partitions }
                     if group.members.contains(member) && partitions.contains(partition) =>
                 {
-                    Some(*member)
+                    Some(((timed.at >= since, *generation), *member))
                 }
                 _ => None,
             });
-            if let Some(owner) = last.last().filter(|owner| *owner != commit.member) {
+            // The highest epoch wins, because a fenced member may receive a delayed assignment after its successor has started.
+            let owner = claims.max_by_key(|(rank, _)| *rank).map(|(_, member)| member);
+            if let Some(owner) = owner.filter(|owner| *owner != commit.member) {
                 let found = format!(
                     "at {:.3} s member {} committed for {partition}, which member {owner} owns",
                     commit.asked.as_secs_f64(),

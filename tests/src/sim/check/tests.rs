@@ -261,3 +261,12 @@ fn a_subscriber_may_not_commit_for_another_members_partition() {
     let own = owned.commits(other, 2, 1).committed(other, false);
     assert_eq!(own.broken(), [""; 0]);
 }
+
+#[test]
+fn a_delayed_assignment_does_not_make_a_fenced_subscriber_the_owner() {
+    let [fenced, owner] = SUBSCRIBERS;
+    let owned = good().all_read().owns(fenced, 1).owns(owner, 2).owns(fenced, 1);
+    assert_eq!(owned.clone().commits(owner, 2, 1).committed(owner, false).broken(), [""; 0]);
+    let late = owned.commits(fenced, 1, 1).committed(fenced, false);
+    assert_eq!(late.broken(), ["a partition has one owner"]);
+}
