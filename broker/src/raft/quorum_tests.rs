@@ -384,3 +384,16 @@ async fn an_interrupted_change_of_voters_is_completed() {
         assert!(settled.is_ok(), "after {millis} ms: {:?}", host.quorum());
     }
 }
+
+/// Regression test: the node looked for itself in Raft's metrics, which lagged behind, and waited for another round of discovery.
+#[tokio::test(start_paused = true)]
+async fn the_only_controller_creates_its_cluster_in_one_round() {
+    let mut quorum = Quorum::new(1);
+    quorum.open_with(1, &[], endpoints(1)).await;
+    let began = tokio::time::Instant::now();
+    let me = ConfiguredController { id: Some(NodeId(1)), endpoints: endpoints(1).into() };
+    let options =
+        JoinOptions { controllers: vec![me], may_bootstrap: true, role: QuorumRole::Voter };
+    quorum.hosts()[0].join_quorum(&options).await.expect("it creates the cluster");
+    assert!(began.elapsed() < super::configured::ASK_AGAIN, "{:?}", began.elapsed());
+}

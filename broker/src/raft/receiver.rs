@@ -180,11 +180,11 @@ impl<D: Disk> LocalMember for Receiver<D> {
 
     fn membership_entry(&self) -> BoxFuture<'_, Result<Option<(Member, bool)>, String>> {
         async move {
-            // Wait for Raft to respond: by then it has read its log.
-            self.raft.is_initialized().await.map_err(error_text)?;
-            let metrics = self.raft.metrics();
-            let metrics = metrics.borrow();
-            let membership = metrics.membership_config.membership();
+            // Raft's metrics would lag behind a change that has just been made.
+            let current =
+                self.raft.with_raft_state(|state| state.membership_state.effective().clone());
+            let current = current.await.map_err(error_text)?;
+            let membership = current.membership();
             let votes = membership.voter_ids().any(|voter| voter == self.me);
             Ok(membership.get_node(&self.me).map(|member| (member.clone(), votes)))
         }
