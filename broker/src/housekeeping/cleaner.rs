@@ -94,11 +94,12 @@ impl Cleaner {
         }
     }
 
-    /// Prevents the compaction of a log while its segments are rewritten. Dropping the guard also clears the log's
-    /// damaged mark. Returns `None` if the log is being compacted.
+    /// Prevents the compaction of a log while its segments are repaired or moved. Dropping the guard also clears the log's
+    /// damaged mark. Returns `None` if the log is being compacted or is already reserved.
     pub(super) fn reserve(&self, hosted: &Hosted) -> Option<Reserved<'_>> {
         let log = hosted.key();
-        self.taken.lock().insert(log).then_some(Reserved { cleaner: self, log })
+        let is_free = self.taken.lock().insert(log);
+        is_free.then(|| Reserved { cleaner: self, log })
     }
 
     /// Asks all rounds to stop. Segments that they have already rewritten stay in place.
@@ -160,8 +161,9 @@ impl Cleaner {
             .collect();
         let dirty_range: Vec<DirtyRange> = jobs.iter().map(|job| job.dirty_range).collect();
         let job = jobs.swap_remove(schedule::choose(&dirty_range)?);
-        self.taken.lock().insert(job.hosted.key());
-        Some(job)
+        // The log may have been reserved since it was examined.
+        let is_free = self.taken.lock().insert(job.hosted.key());
+        is_free.then_some(job)
     }
 
     fn job(&self, hosted: &Arc<Hosted>, config: &Arc<TopicConfig>) -> Option<Job> {
@@ -175,7 +177,7 @@ impl Cleaner {
             (log.compaction(partition.compactable()), log.truncations())
         };
         let policy = policy(config);
-        let point = self.broker.partitions.logs.cleaner_point(hosted.log_dir, &hosted.id);
+        let point = self.broker.partitions.logs.cleaner_point(hosted.log_dir(), &hosted.id);
         match compaction.dirty_range(point, self.broker.platform.clock.wall(), &policy) {
             Ok(dirty_range) if dirty_range.needs_compaction(&policy) => Some(Job {
                 hosted: Arc::clone(hosted),
@@ -236,14 +238,14 @@ impl Cleaner {
         match partition.log_mut().swap_in(swap) {
             Ok(Some(removal)) => {
                 let now = self.broker.platform.clock.instant();
-                self.broker.partitions.removals.note(hosted.log_dir, now, removal);
+                self.broker.partitions.removals.note(hosted.log_dir(), now, removal);
                 ControlFlow::Continue(())
             }
             Ok(None) => ControlFlow::Break(()),
             Err(failure) => {
                 drop(partition);
                 let error = io::Error::other(failure.to_string());
-                self.broker.partitions.fail_log_dir(hosted.log_dir, "compaction", &error);
+                self.broker.partitions.fail_log_dir(hosted.log_dir(), "compaction", &error);
                 ControlFlow::Break(())
             }
         }
@@ -264,7 +266,7 @@ impl Cleaner {
                 Outcome::Postponed
             }
             Err(CompactError::Io(error)) => {
-                self.broker.partitions.fail_log_dir(hosted.log_dir, "compaction", &error);
+                self.broker.partitions.fail_log_dir(hosted.log_dir(), "compaction", &error);
                 Outcome::Postponed
             }
             Err(CompactError::Batch(error)) => {
@@ -280,11 +282,11 @@ impl Cleaner {
     fn note(&self, hosted: &Hosted, point: Offset) -> Outcome {
         match hosted.lock() {
             Ok(partition) if partition.is_in_service() => {
-                self.broker.partitions.logs.note_cleaner_point(hosted.log_dir, &hosted.id, point);
+                self.broker.partitions.logs.note_cleaner_point(hosted.log_dir(), &hosted.id, point);
             }
             _ => return Outcome::Postponed,
         }
-        if let Err(error) = self.broker.partitions.logs.write_cleaner_points(hosted.log_dir) {
+        if let Err(error) = self.broker.partitions.logs.write_cleaner_points(hosted.log_dir()) {
             // The only consequence is that a restart reads more than necessary.
             warn!(partition = %hosted.id, %error, "cannot write the cleaner checkpoint");
         }

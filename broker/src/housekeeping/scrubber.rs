@@ -101,7 +101,7 @@ impl Scrubber {
         self.broker.metrics.totals.damaged_segments.increment();
         warn!(%partition, base, %damage, "found a damaged segment");
         let Some(_reserved) = self.cleaner.reserve(hosted) else {
-            return info!(%partition, base, "the log is being compacted; the next round repairs it");
+            return info!(%partition, base, "the log is being compacted or moved; the next round repairs it");
         };
         match replication::repair(&self.broker, hosted, segment, truncations).await {
             Ok(source) => {
