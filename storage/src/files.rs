@@ -189,9 +189,9 @@ impl<D: Disk> Slot<D> {
         lock(&self.state).map.take()
     }
 
-    /// Marks the file as about to be replaced. If the file is not open now, it can no longer be opened (`NotFound`).
-    pub(crate) fn retire(&self) {
-        lock(&self.state).retired = true;
+    /// Sets whether the file is about to be replaced. A retired file that is not open cannot be opened (`NotFound`).
+    pub(crate) fn set_retired(&self, retired: bool) {
+        lock(&self.state).retired = retired;
     }
 
     /// Removes the file and the map from the slot. Users that hold them can continue to use them.

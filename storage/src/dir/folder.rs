@@ -18,11 +18,11 @@ const CLUSTER_METADATA: &str = "__cluster_metadata";
 pub enum Folder {
     /// `<topic>-<partition>`: a partition's log.
     Partition(TopicPartition),
-    /// `<topic>-<partition>.<32 digits>-delete`: its topic was deleted. Removal resumes at the next startup.
+    /// `<topic>-<partition>.<32 digits>-delete`: it was deleted, or has moved to another log dir. Removal resumes at the next startup.
     Deleting(String),
     /// `<topic>-<partition>.<32 digits>-stray`: no topic claims it. It is left alone.
     Stray(String),
-    /// `<topic>-<partition>.<32 digits>-future`: an incomplete copy from another log dir.
+    /// `<topic>-<partition>.<32 digits>-future`: a copy of a partition that is [moving](super::Move) here from another log dir.
     Future(String),
 }
 
@@ -53,6 +53,20 @@ impl Folder {
     /// Returns the directory of a partition that no topic claims.
     pub fn stray(partition: &TopicPartition, unique: Uuid) -> Self {
         Self::Stray(retired_name(partition, unique, STRAY_SUFFIX))
+    }
+
+    /// Returns the directory of a partition's copy, or `None` if the whole name of the topic does not fit.
+    pub fn future(partition: &TopicPartition, unique: Uuid) -> Option<Self> {
+        let name = format!("{partition}.{}{FUTURE_SUFFIX}", unique.simple());
+        (name.len() <= NAME_LENGTH_MAX).then_some(Self::Future(name))
+    }
+
+    /// Returns the arguments of [`Folder::future`], if this is such a directory.
+    pub(super) fn as_future(&self) -> Option<(TopicPartition, Uuid)> {
+        let Self::Future(name) = self else { return None };
+        let (partition, unique) = name.strip_suffix(FUTURE_SUFFIX)?.rsplit_once('.')?;
+        let (partition, unique) = (parse_partition(partition)?, Uuid::try_parse(unique).ok()?);
+        (Self::future(&partition, unique).as_ref() == Some(self)).then_some((partition, unique))
     }
 
     /// Returns the directory's name.

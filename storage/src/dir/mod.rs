@@ -31,6 +31,7 @@ mod generations;
 mod health;
 mod identity;
 mod last_process;
+mod moves;
 mod siblings;
 #[cfg(test)]
 mod tests;
@@ -48,6 +49,7 @@ pub use self::generations::Generations;
 pub use self::health::{Failure, Health};
 pub use self::identity::{ClusterId, DirectoryId, Identity, IdentityError};
 pub use self::last_process::{Freshness, Process};
+pub use self::moves::{Move, recover_moves};
 pub use self::siblings::{SIBLINGS_FILE_NAME, SiblingsError, check_siblings, note_siblings};
 use crate::checkpoint::{Checkpoint, Malformed, Offsets, ReadError, lines, replace};
 use crate::disk::{Disk, DiskFile, OpenMode};
@@ -244,13 +246,14 @@ impl<D: Disk> LogDir<D> {
         how: Retire,
         unique: Uuid,
     ) -> io::Result<Folder> {
-        let to = match how {
-            Retire::Delete => Folder::deleting(partition, unique),
-            Retire::Stray => Folder::stray(partition, unique),
-        };
-        self.disk.rename(&self.partition_path(partition), &self.path.join(to.name()))?;
-        self.disk.sync_dir(&self.path)?;
+        let to = how.folder(partition, unique);
+        self.rename(&Folder::Partition(partition.clone()), &to)?;
         Ok(to)
+    }
+
+    fn rename(&self, from: &Folder, to: &Folder) -> io::Result<()> {
+        self.disk.rename(&self.path.join(from.name()), &self.path.join(to.name()))?;
+        self.disk.sync_dir(&self.path)
     }
 
     /// Deletes a retired directory and its content. This is slow: do not call it on a thread that serves requests. After a crash,
@@ -298,10 +301,19 @@ pub fn cluster_of<D: Disk>(disk: &D, path: &Path) -> Option<ClusterId> {
 /// The reason for renaming a partition's directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Retire {
-    /// Its topic was deleted. The files are removed in the background.
+    /// It is no longer needed. The files are removed in the background.
     Delete,
     /// No topic claims it. It is kept for an operator to inspect, so that wrong metadata never destroys data.
     Stray,
+}
+
+impl Retire {
+    fn folder(self, partition: &TopicPartition, unique: Uuid) -> Folder {
+        match self {
+            Self::Delete => Folder::deleting(partition, unique),
+            Self::Stray => Folder::stray(partition, unique),
+        }
+    }
 }
 
 fn identify<D: Disk>(disk: &D, path: &Path, owner: &Owner) -> Result<Identity, OpenError> {

@@ -12,6 +12,7 @@
 //!   log.retention(..)   ─► Removal          run()                      removes files
 //!   log.compaction(..)  ─► Compaction       run() ─► log.swap_in(..)   keeps the last record of every key
 //!   log.sealed_segments() ─► SealedSegment  repair() ─► log.swap_in(..) rewrites damaged segments
+//!   log.copy_source()   ─► LogCopy          advance() ─► log.relocate(..) moves the log to another disk
 //! ```
 //!
 //! Only rare operations block the owner, such as opening, truncation, closing, and swapping in a rewritten segment.
@@ -41,6 +42,7 @@ mod open_error;
 mod produced;
 mod read;
 mod recover;
+mod relocate;
 mod repair;
 mod retention;
 mod scan;
@@ -73,6 +75,7 @@ pub use open::Opening;
 pub use open_error::OpenError;
 pub use read::{ReadError, ReadLimits, ReadPlan};
 pub use recover::{Cut, Lost, Recovery};
+pub use relocate::{CopySource, CopyStep, LogCopy, RelocateError};
 pub use repair::{Damage, Inspection, SealedSegment, SegmentRepair, SegmentRepairError};
 pub use retention::{Removal, Retained};
 pub use timestamps::{FoundTimestamp, TimestampSearch};
@@ -122,8 +125,8 @@ struct Unsynced<D: Disk> {
     epochs: bool,
     /// The state of the producers when the active segment began.
     snapshot: Option<Snapshot>,
-    /// The number of truncations: a flush that began before a truncation says nothing about later appends. Locked while a flush writes
-    /// small files, so that none of them refers to truncated records.
+    /// The number of truncations and relocations: a flush that began before one says nothing about later appends. Locked while a flush
+    /// writes small files, so that none of them refers to truncated records.
     truncations: Arc<Mutex<u64>>,
     /// A counter of changes to file names and epochs, so that a flush clears only those that it has covered.
     changes: u64,

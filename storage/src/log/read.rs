@@ -142,7 +142,7 @@ impl<D: Disk> ReadPlan<D> {
         }
     }
 
-    /// Reads the data. This blocks. If the file is missing (`NotFound`), retention has deleted it in the meantime.
+    /// Reads the data. This blocks. If the file is missing (`NotFound`), it was deleted or moved in the meantime.
     pub fn load(&self) -> io::Result<Vec<Bytes>> {
         match &self.0 {
             Plan::Nothing => Ok(Vec::new()),

@@ -94,7 +94,7 @@ impl<D: Disk> Log<D> {
         Ok(at.end)
     }
 
-    /// Returns the number of truncations since the log was opened. When it changes, work on the log's segments must start again.
+    /// Returns the number of truncations and relocations since the log was opened. When it changes, work on its segments must restart.
     pub fn truncations(&self) -> u64 {
         *self.unsynced.truncations()
     }

@@ -76,7 +76,7 @@ enum Surplus {
     Uncut(u64),
     /// The segment is sealed with this size, and the file has the same length.
     Cut(u64),
-    /// The segment is deleted.
+    /// The segment was deleted, replaced or moved.
     Gone,
 }
 
@@ -119,6 +119,15 @@ impl<D: Disk> Segment<D> {
     ) -> Arc<Self> {
         let least = usize::from(len > UNINDEXED_MAX);
         Self::new(files, dir, base, offset_entries.max(least), time_entries.max(least))
+    }
+
+    /// Creates the segment for a copy of this segment's files in another directory.
+    pub(crate) fn relocated(&self, dir: &Arc<Path>) -> Arc<Self> {
+        let copy = Self::new(&self.files, dir, self.base, 0, 0);
+        *copy.offsets() = self.offsets().clone();
+        *copy.times() = self.times().clone();
+        *lock(&copy.largest) = self.known_largest();
+        copy
     }
 
     pub(crate) fn base(&self) -> Offset {
@@ -179,7 +188,17 @@ impl<D: Disk> Segment<D> {
     /// Marks the segment as no longer part of the log. Its files may vanish at any time.
     pub(crate) fn retire(&self) {
         *lock(&self.surplus) = Surplus::Gone;
-        self.log.retire();
+        self.log.set_retired(true);
+    }
+
+    /// Undoes [`Segment::retire`] while the files still exist. `sealed_size` is `None` for the active segment.
+    pub(crate) fn reinstate(&self, sealed_size: Option<u64>) {
+        *lock(&self.surplus) = sealed_size.map_or(Surplus::Growing, Surplus::Cut);
+        self.log.set_retired(false);
+    }
+
+    pub(crate) fn is_retired(&self) -> bool {
+        matches!(*lock(&self.surplus), Surplus::Gone)
     }
 
     /// Removes the segment's files. This blocks.

@@ -37,7 +37,7 @@ pub(crate) enum Floor<E> {
 }
 
 /// An index of one segment. The file has `saved` entries; `tail` holds the last entries, saved or not.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Sparse<E> {
     base: Offset,
     /// The number of entries in the file.

@@ -6,6 +6,7 @@
 
 use std::collections::VecDeque;
 use std::io::{self, IoSlice};
+use std::path::Path;
 use std::sync::{Arc, Weak};
 
 use protocol::batch::StampedBatch;
@@ -113,6 +114,15 @@ impl<D: Disk> Writer<D> {
             appends: self.appends,
             ..Self::new(segment, self.limits, WriterState::default())
         }
+    }
+
+    /// Creates the writer for a synced copy of the segment in another directory. The copy has no preallocated space.
+    pub(crate) fn relocated(&self, dir: &Arc<Path>) -> Self {
+        let Self { size, since_entry, largest, last_time_entry, first_timestamp, .. } = *self;
+        let allocated = size;
+        let state =
+            WriterState { size, allocated, since_entry, largest, last_time_entry, first_timestamp };
+        Self::new(self.segment.relocated(dir), self.limits, state)
     }
 
     pub(crate) fn segment(&self) -> &Arc<Segment<D>> {

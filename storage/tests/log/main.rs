@@ -13,5 +13,6 @@ mod test_indexes;
 mod test_kafka;
 mod test_lost;
 mod test_model;
+mod test_relocate;
 mod test_run_out;
 mod test_txn;

@@ -19,7 +19,7 @@ fn fixture(name: &str) -> Vec<u8> {
     std::fs::read(folder.join(name)).expect("a fixture")
 }
 
-fn written() -> Vec<RecordBatch> {
+pub(crate) fn written() -> Vec<RecordBatch> {
     let files = ["00000000000000000000.log", "00000000000000000002.log"].map(fixture);
     batches(Bytes::from(files.concat())).map(|batch| batch.expect("valid data")).collect()
 }

@@ -186,6 +186,11 @@ impl MemDisk {
         self.world().tree.saved_files(dir)
     }
 
+    /// Returns the names of those subdirectories of a directory that are certain to survive a power cut.
+    pub fn saved_folders(&self, dir: &Path) -> Vec<String> {
+        self.world().tree.saved_folders(dir)
+    }
+
     /// Sets the time that the device takes for each operation of this kind.
     pub fn set_latency(&self, work: Work, latency: Duration) {
         let mut world = self.world();

@@ -163,6 +163,20 @@ impl Tree {
 
     /// Returns the files whose names are certain to survive a power cut. There are none if the directory itself might not survive.
     pub(super) fn saved_files(&self, dir: &Path) -> Vec<(String, Saved)> {
+        let files = self.saved_entries(dir).into_iter().filter_map(|(name, node)| match node {
+            Node::File(inode) => Some((name, lock(&inode).content.saved())),
+            Node::Folder(_) => None,
+        });
+        files.collect()
+    }
+
+    /// Like [`Self::saved_files`], but returns the subdirectories.
+    pub(super) fn saved_folders(&self, dir: &Path) -> Vec<String> {
+        let entries = self.saved_entries(dir).into_iter();
+        entries.filter(|(_, node)| matches!(node, Node::Folder(_))).map(|(name, _)| name).collect()
+    }
+
+    fn saved_entries(&self, dir: &Path) -> Vec<(String, Node)> {
         let mut folder = self.root.clone();
         for component in dir.components() {
             let Component::Normal(name) = component else { continue };
@@ -170,12 +184,7 @@ impl Tree {
             let Some(Node::Folder(next)) = next else { return Vec::new() };
             folder = next;
         }
-        let folder = lock(&folder);
-        let files = folder.durable.iter().filter_map(|(name, node)| match node {
-            Node::File(inode) => Some((name.clone(), lock(inode).content.saved())),
-            Node::Folder(_) => None,
-        });
-        files.collect()
+        lock(&folder).durable.clone().into_iter().collect()
     }
 
     /// Returns a copy of a directory as readers see it. Everything in the copy is durable.

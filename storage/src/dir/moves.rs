@@ -1,0 +1,103 @@
+//! The directories of a partition that moves from one log dir to another, and their recovery after a crash.
+//!
+//! | step | source dir | target dir | after a crash |
+//! |---|---|---|---|
+//! | [`Move::begin`] | `t-0` | `t-0.<id>-future` | the copy starts over |
+//! | [`Move::commit`] | `t-0.<id>-delete` | `t-0.<id>-future` | [`recover_moves`] renames the copy |
+//! | [`Move::finish`] | `t-0.<id>-delete` | `t-0` | the original is removed |
+//!
+//! Only the commit gives the original the copy's id, so a matching id proves that the copy is complete.
+
+use std::io;
+use std::path::PathBuf;
+
+use protocol::ids::TopicPartition;
+use uuid::Uuid;
+
+use super::{Folder, LogDir, Retire};
+use crate::disk::{Disk, has_run_out};
+use crate::log::RelocateError;
+
+/// The move of a partition to another log dir.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Move {
+    partition: TopicPartition,
+    id: Uuid,
+    future: Folder,
+}
+
+impl Move {
+    /// Returns `None` if the topic's name is too long to fit in the copy's directory name.
+    pub fn new(partition: &TopicPartition, id: Uuid) -> Option<Self> {
+        Some(Self { partition: partition.clone(), id, future: Folder::future(partition, id)? })
+    }
+
+    /// Returns the move whose copy is in this directory, if there is one.
+    pub fn of(folder: &Folder) -> Option<Self> {
+        let (partition, id) = folder.as_future()?;
+        Some(Self { partition, id, future: folder.clone() })
+    }
+
+    /// Returns the partition that is moving.
+    pub fn partition(&self) -> &TopicPartition {
+        &self.partition
+    }
+
+    /// Returns the directory of the copy.
+    pub fn path<D: Disk>(&self, target: &LogDir<D>) -> PathBuf {
+        target.path().join(self.future.name())
+    }
+
+    /// Creates the directory of the copy durably.
+    pub fn begin<D: Disk>(&self, target: &LogDir<D>) -> io::Result<()> {
+        target.disk().create_dir(&self.path(target))?;
+        target.disk().sync_dir(target.path())
+    }
+
+    /// Retires the original. The copy must be complete and synced. Returns the directory to remove after [`Move::finish`].
+    pub fn commit<D: Disk>(&self, source: &LogDir<D>) -> Result<Folder, RelocateError> {
+        source.retire(&self.partition, Retire::Delete, self.id).map_err(|error| {
+            // A full disk may have no room for the longer name.
+            let is_unchanged = source.disk().list(&source.partition_path(&self.partition)).is_ok();
+            match is_unchanged && has_run_out(&error) {
+                true => RelocateError::Copy(error),
+                false => RelocateError::Rename(error),
+            }
+        })
+    }
+
+    /// Gives the copy the name of its partition.
+    pub fn finish<D: Disk>(&self, target: &LogDir<D>) -> io::Result<()> {
+        target.rename(&self.future, &Folder::Partition(self.partition.clone()))
+    }
+
+    /// Retires the copy of a move that was not committed. Returns its new directory.
+    pub fn abandon<D: Disk>(&self, target: &LogDir<D>, how: Retire) -> io::Result<Folder> {
+        let retired = how.folder(&self.partition, self.id);
+        target.rename(&self.future, &retired)?;
+        Ok(retired)
+    }
+}
+
+/// Finishes the moves that were committed before a crash, and returns the directories in each log dir. This must be called before
+/// any deleted directory is removed.
+pub fn recover_moves<D: Disk>(dirs: &[&LogDir<D>]) -> io::Result<Vec<Vec<Folder>>> {
+    let mut folders = dirs.iter().map(|dir| dir.folders()).collect::<io::Result<Vec<_>>>()?;
+    if !folders.iter().flatten().any(|folder| matches!(folder, Folder::Deleting(_))) {
+        return Ok(folders);
+    }
+    // The last process may have been killed between a rename and its sync.
+    dirs.iter().try_for_each(|dir| dir.disk().sync_dir(dir.path()))?;
+    for (target, dir) in dirs.iter().enumerate() {
+        for index in 0..folders[target].len() {
+            let Some(moving) = Move::of(&folders[target][index]) else { continue };
+            let exists = |folder: &Folder| folders.iter().any(|listed| listed.contains(folder));
+            let partition = Folder::Partition(moving.partition.clone());
+            if exists(&Folder::deleting(&moving.partition, moving.id)) && !exists(&partition) {
+                moving.finish(dir)?;
+                folders[target][index] = partition;
+            }
+        }
+    }
+    Ok(folders)
+}
