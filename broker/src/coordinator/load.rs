@@ -62,6 +62,9 @@ impl<M: PartitionMachine> Loader<M> {
         &mut self,
         partition: &Partition<D, W>,
     ) -> Result<Option<ReadPlan<D>>, LoadError> {
+        if partition.log().is_failed() {
+            return Err(LoadError::Partition(ErrorCode::KafkaStorageError));
+        }
         // Records that were deleted in the meantime are not needed.
         self.from = self.from.max(partition.offsets().start);
         if self.from >= self.end {
@@ -75,7 +78,7 @@ impl<M: PartitionMachine> Loader<M> {
     /// Applies the records of a chunk.
     pub fn replay(&mut self, read: io::Result<Vec<Bytes>>) -> Result<(), LoadError> {
         let bytes = match read {
-            // The cleaner has replaced this segment in the meantime.
+            // The segment was compacted or moved in the meantime.
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
             read => Bytes::from(read?.concat()),
         };

@@ -1,4 +1,4 @@
-//! The flushers: a few threads that sync appended records, so that no other thread ever waits for a disk.
+//! The flushers: a few threads that sync appended records, so that requests do not wait for a disk on their own threads.
 //!
 //! A partition with unsynced records is queued only once. A flusher takes it, gets the sync task under the partition's lock, syncs
 //! without the lock, and reports what the sync covered: everything that was appended before it began (group commit).
@@ -86,7 +86,7 @@ impl Flusher {
             self.broker.partitions.flush_queue.note(hosted);
         } else {
             let why = io::Error::other(failure.to_string());
-            self.broker.partitions.fail_log_dir(hosted.log_dir, "sync", &why);
+            self.broker.partitions.fail_log_dir(hosted.log_dir(), "sync", &why);
         }
     }
 }

@@ -1,9 +1,9 @@
 //! Housekeeping: the background work of a broker.
 //!
-//! [`flush`] syncs records, [`cleaner`] compacts logs, [`scrubber`] looks for damage, [`disk_probe`] for hung disks, and [`clock`] for a
-//! wrong clock. This file runs the remaining tasks, each at its own interval. It deletes old segments, writes the checkpoints for the
-//! next start, and monitors free space. It also syncs records that no producer waits for, so that a power failure loses only seconds of
-//! them, not the half minute that the kernel allows (a minute with `write.caching`).
+//! [`flush`] syncs records, [`cleaner`] compacts logs, and [`mover`] moves them between log dirs. [`scrubber`] looks for damage,
+//! [`disk_probe`] for hung disks, and [`clock`] for a wrong clock. This file runs the remaining tasks, each at its own interval. It
+//! deletes old segments, writes the checkpoints for the next start, and monitors free space. It also syncs records that no producer waits
+//! for, so that a power failure loses only seconds of them, not the half minute that the kernel allows (a minute with `write.caching`).
 //!
 //! Each log dir has its own loop, so that a hung disk does not delay the others.
 
@@ -12,6 +12,7 @@ pub(crate) mod cleaner;
 pub(crate) mod clock;
 pub(crate) mod disk_probe;
 pub(crate) mod flush;
+pub(crate) mod mover;
 pub(crate) mod scrubber;
 
 use std::sync::Arc;
@@ -81,7 +82,7 @@ impl Broker {
             if has_failed {
                 // Some writers, such as a group coordinator, cannot report the failure themselves.
                 let why = std::io::Error::other("a write to one of its logs failed");
-                self.partitions.fail_log_dir(hosted.log_dir, "append", &why);
+                self.partitions.fail_log_dir(hosted.log_dir(), "append", &why);
             } else if is_left {
                 self.partitions.flush_queue.ask(&hosted);
             }

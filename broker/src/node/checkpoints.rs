@@ -49,7 +49,7 @@ impl Broker {
             }
         }
         let stays_empty = points.recovery.is_empty() && !self.partitions.logs.lists_any(log_dir);
-        if stays_empty || self.partitions.logs.dir(log_dir).health().failure().is_some() {
+        if stays_empty || self.partitions.has_failed(log_dir) {
             return true;
         }
         if let Err(error) = self.partitions.logs.write_checkpoints(&guard, &points) {

@@ -71,7 +71,7 @@ impl FlushQueue {
 
     /// Adds a partition that is already marked as queued.
     pub(crate) fn push(&self, hosted: Arc<Hosted>) {
-        let queue = &self.queues[hosted.log_dir];
+        let queue = &self.queues[hosted.log_dir()];
         queue.waiting.lock().push_back(hosted);
         queue.count.add_permits(1);
     }

@@ -139,7 +139,7 @@ impl Source {
     pub(crate) fn note_dirs(&self, log_dirs: &[usize]) {
         let mut state = self.state.lock();
         let State { followed, changed, .. } = &mut *state;
-        let in_dirs = followed.iter().filter(|(_, hosted)| log_dirs.contains(&hosted.log_dir));
+        let in_dirs = followed.iter().filter(|(_, hosted)| log_dirs.contains(&hosted.log_dir()));
         changed.extend(in_dirs.map(|(key, _)| *key));
     }
 

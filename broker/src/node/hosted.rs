@@ -1,6 +1,6 @@
 //! A hosted partition: a [`Partition`] with its lock, and the registry in which requests find it.
 
-use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 use std::task::Waker;
 use std::time::Duration;
@@ -26,16 +26,15 @@ pub(crate) type Partition = partition::Partition<AnyDisk, Waker>;
 pub(crate) struct Hosted {
     pub(crate) id: TopicPartition,
     pub(crate) topic_id: TopicId,
-    /// The index of the log dir that contains it.
-    pub(crate) log_dir: usize,
+    log_dir: AtomicUsize,
     /// The metrics of its topic.
     pub(crate) metrics: Arc<TopicMetrics>,
     partition: Mutex<Partition>,
     flush: AtomicU8,
     /// True if it is scheduled for a sync that no request waits for.
     lazy_sync: AtomicBool,
-    /// Held by the flusher that syncs it.
-    syncing: tokio::sync::Mutex<()>,
+    /// Held by the task that syncs it.
+    syncing: Arc<tokio::sync::Mutex<()>>,
     /// True if its topic was deleted. Changes under the partition's lock.
     retired: AtomicBool,
 }
@@ -63,14 +62,29 @@ impl Hosted {
         Arc::new(Self {
             id,
             topic_id,
-            log_dir,
+            log_dir: AtomicUsize::new(log_dir),
             metrics,
             partition: Mutex::new(partition),
             flush,
             lazy_sync: AtomicBool::new(false),
-            syncing: tokio::sync::Mutex::new(()),
+            syncing: Arc::default(),
             retired: AtomicBool::new(false),
         })
+    }
+
+    /// Returns the index of the log dir that contains it. It cannot change while the partition or that dir's checkpoints are locked.
+    pub(crate) fn log_dir(&self) -> usize {
+        self.log_dir.load(Ordering::Acquire)
+    }
+
+    /// Records that the log has moved. The caller holds the partition's lock, and the checkpoint locks of both dirs.
+    pub(crate) fn set_log_dir(&self, log_dir: usize) {
+        self.log_dir.store(log_dir, Ordering::Release);
+    }
+
+    /// Waits for a sync in progress, and prevents the next one until the guard is dropped.
+    pub(crate) async fn pause_syncs(&self) -> tokio::sync::OwnedMutexGuard<()> {
+        Arc::clone(&self.syncing).lock_owned().await
     }
 
     /// Locks the partition. The lock is normally held only for a memory copy or an index lookup, and never across an await.
@@ -118,7 +132,7 @@ impl Hosted {
             partition.go_offline(ErrorCode::UnknownTopicOrPartition);
             self.retired.store(true, Ordering::Relaxed);
         }
-        drop(self.syncing.lock().await);
+        drop(self.pause_syncs().await);
     }
 
     /// Marks the partition for a sync. Returns whether the caller must add it to the flush queue.
@@ -238,7 +252,7 @@ impl Registry {
     /// Returns every partition in a log dir, in no particular order.
     pub(crate) fn partitions_in(&self, log_dir: usize) -> Vec<Arc<Hosted>> {
         let mut partitions = self.partitions();
-        partitions.retain(|hosted| hosted.log_dir == log_dir);
+        partitions.retain(|hosted| hosted.log_dir() == log_dir);
         partitions
     }
 

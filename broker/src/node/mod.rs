@@ -25,6 +25,8 @@ pub(crate) mod leaderless;
 mod log_limit;
 pub(crate) mod logs;
 pub(crate) mod lookup;
+mod move_requests;
+pub(crate) mod moves;
 pub(crate) mod partitions;
 pub(crate) mod peers;
 pub(crate) mod producer_ids;
@@ -121,7 +123,8 @@ impl Broker {
         if write_modes.iter().all(|mode| *mode == WriteMode::All) {
             return Vec::new();
         }
-        let is_unserved = |hosted: &Hosted| !write_modes[hosted.log_dir].accepts(&hosted.id.topic);
+        let is_unserved =
+            |hosted: &Hosted| !write_modes[hosted.log_dir()].accepts(&hosted.id.topic);
         let image = self.image();
         let is_counted_on = |hosted: &Arc<Hosted>| {
             let topic = image.topics().by_id(hosted.topic_id);

@@ -15,6 +15,7 @@ use super::fetch_sessions::Sessions;
 use super::flush_queue::FlushQueue;
 use super::hosted::{Hosted, Registry};
 use super::logs::Logs;
+use super::moves::Moves;
 use super::removals::Removals;
 use super::wake_queue::WakeQueue;
 use crate::config::Settings;
@@ -36,6 +37,7 @@ pub(crate) struct Partitions {
     pub(crate) flush_queue: Arc<FlushQueue>,
     /// The files of deleted segments.
     pub(crate) removals: Removals,
+    pub(crate) moves: Moves,
     pub(crate) fetch_sessions: Sessions,
     /// Held by a request whose records take long to decompress. Half of the processors stay free for other requests.
     pub(crate) decompressions: Semaphore,
@@ -65,6 +67,7 @@ impl Partitions {
             disk_space: DiskSpace::new(log_dirs),
             flush_queue: Arc::new(FlushQueue::new(log_dirs.len(), wakes)),
             removals: Removals::default(),
+            moves: Moves::default(),
             fetch_sessions: Sessions::new(slots, platform.random.fork()),
             decompressions: Semaphore::new(processors.div_ceil(2)),
             clock: platform.clock,
@@ -82,6 +85,11 @@ impl Partitions {
     pub(crate) fn takes_records(&self) -> bool {
         (0..self.disk_space.len())
             .any(|dir| self.disk_space.has_space(dir) && self.is_responsive(dir))
+    }
+
+    /// Returns whether a log dir is offline.
+    pub(crate) fn has_failed(&self, log_dir: usize) -> bool {
+        self.logs.dir(log_dir).health().failure().is_some()
     }
 
     /// Returns whether the disk of a log dir responds within the broker session timeout.
@@ -102,7 +110,7 @@ impl Partitions {
     /// Returns the error for a failed append. If the disk has failed, its log dir goes offline.
     pub(crate) fn append_failed(&self, hosted: &Hosted, error: &AppendError) -> ErrorCode {
         if error.is_disk_failure() {
-            self.fail_log_dir(hosted.log_dir, "append", &io::Error::other(error.to_string()));
+            self.fail_log_dir(hosted.log_dir(), "append", &io::Error::other(error.to_string()));
         }
         error.code()
     }
@@ -119,8 +127,10 @@ impl Partitions {
              second one may report success for lost data. Check the disk, then restart"
         );
         for hosted in self.registry.partitions() {
-            if hosted.log_dir == log_dir
+            if hosted.log_dir() == log_dir
                 && let Ok(mut partition) = hosted.lock()
+                // It may have moved while this thread waited for the lock.
+                && hosted.log_dir() == log_dir
             {
                 partition.go_offline(ErrorCode::KafkaStorageError);
             }
@@ -129,7 +139,7 @@ impl Partitions {
 
     /// Returns whether a follower may append to this replica. The last free space is reserved for offsets, metadata and deletions.
     pub(crate) fn may_copy(&self, hosted: &Hosted) -> bool {
-        self.disk_space.has_space(hosted.log_dir) || hosted.id.topic.is_internal()
+        self.disk_space.has_space(hosted.log_dir()) || hosted.id.topic.is_internal()
     }
 
     /// Returns which records each log dir accepts, in configuration order. A full or hung dir is closed to writes only if another
@@ -137,7 +147,7 @@ impl Partitions {
     pub(crate) fn write_modes(&self) -> Vec<WriteMode> {
         let takes_records = self.takes_records();
         let mode = |number| match number {
-            _ if self.logs.dir(number).health().failure().is_some() => WriteMode::Nothing,
+            _ if self.has_failed(number) => WriteMode::Nothing,
             _ if !takes_records => WriteMode::All,
             _ if !self.is_responsive(number) => WriteMode::Nothing,
             _ if !self.disk_space.has_space(number) => WriteMode::Internal,

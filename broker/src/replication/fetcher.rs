@@ -79,7 +79,7 @@ impl Fetcher {
     /// Returns whether any partition followed from this leader is writable. A leader creates no session for a fetch without partitions.
     fn has_room_for_any(&self) -> bool {
         let write_modes = self.broker.partitions.write_modes();
-        self.source.any(|hosted| write_modes[hosted.log_dir].accepts(&hosted.id.topic))
+        self.source.any(|hosted| write_modes[hosted.log_dir()].accepts(&hosted.id.topic))
     }
 
     /// Copies until no partition is left to follow, or until an error.
@@ -229,7 +229,7 @@ impl Fetcher {
         }
         if has_new_start {
             self.source.note(hosted.key());
-            self.broker.partitions.logs.want_checkpoints(hosted.log_dir);
+            self.broker.partitions.logs.want_checkpoints(hosted.log_dir());
         } else if bytes == 0 && leader.start > Offset::ZERO {
             // The leader repeats its log start until the follower has reported the same one.
             self.source.note(hosted.key());
@@ -258,8 +258,8 @@ impl Fetcher {
         let held = Arc::clone(hosted);
         let work = move |broker: &Arc<Broker>| {
             // Must be taken before the partition's lock, in the same order as when checkpoints are written.
-            let turn = broker.partitions.logs.lock_checkpoints(held.log_dir);
-            let lower = |end| broker.partitions.logs.lower(&turn, &held.id, end);
+            let guard = broker.partitions.logs.lock_checkpoints_of(&held);
+            let lower = |end| broker.partitions.logs.lower(&guard, &held.id, end);
             held.lock()
                 .map_err(TruncationError::NotFollowing)?
                 .truncate_to_leader(epoch, truncation, lower)
@@ -270,13 +270,13 @@ impl Fetcher {
                 info!(partition = %hosted.id, ?truncation, end = end.get(), "truncated a replica to where it matches its leader");
                 self.source.note(hosted.key());
                 if let Truncation::StartAt(_) = truncation {
-                    self.broker.partitions.logs.want_checkpoints(hosted.log_dir);
+                    self.broker.partitions.logs.want_checkpoints(hosted.log_dir());
                 }
                 Ok(())
             }
             Err(error) => {
                 if let Some(failure) = error.disk_failure() {
-                    self.broker.partitions.fail_log_dir(hosted.log_dir, "truncate", failure);
+                    self.broker.partitions.fail_log_dir(hosted.log_dir(), "truncate", failure);
                 }
                 warn!(partition = %hosted.id, %error, "cannot truncate a replica");
                 Err(error.to_string())

@@ -159,6 +159,6 @@ fn swap_in(
         swap.discard(partition.log().disk()).map_err(SegmentRepairError::from)?;
         return Err(RepairError::Changed);
     };
-    broker.partitions.removals.note(hosted.log_dir, broker.platform.clock.instant(), removal);
+    broker.partitions.removals.note(hosted.log_dir(), broker.platform.clock.instant(), removal);
     Ok(())
 }

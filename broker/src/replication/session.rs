@@ -156,7 +156,7 @@ impl Session {
     /// Returns whether the log dir of a partition accepts records. If not, the partition is removed from the session: a
     /// caught-up follower that cannot write would rejoin the ISR, and be removed again at its next heartbeat.
     fn is_writable(&mut self, hosted: &Hosted) -> bool {
-        let is_writable = self.write_modes[hosted.log_dir].accepts(&hosted.id.topic);
+        let is_writable = self.write_modes[hosted.log_dir()].accepts(&hosted.id.topic);
         if !is_writable && self.fetched.remove(&hosted.key()).is_some() {
             self.forgotten.push(hosted.key());
         }

@@ -18,7 +18,7 @@ impl Created {
     pub(super) fn beside(broker: &Broker) -> Self {
         let mut used = BTreeMap::new();
         let hosted = broker.partitions.registry.partitions();
-        let open = hosted.iter().map(|hosted| hosted.log_dir);
+        let open = hosted.iter().map(|hosted| hosted.log_dir());
         for log_dir in open.chain(broker.partitions.logs.unopened_dirs()) {
             *used.entry(log_dir).or_insert(0) += 1;
         }
@@ -31,7 +31,7 @@ impl Created {
     }
 
     pub(super) fn push(&mut self, hosted: Arc<Hosted>, config: Arc<TopicConfig>) {
-        *self.used.entry(hosted.log_dir).or_insert(0) += 1;
+        *self.used.entry(hosted.log_dir()).or_insert(0) += 1;
         self.hosted.push((hosted, config));
     }
 

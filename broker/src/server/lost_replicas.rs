@@ -49,12 +49,12 @@ impl Reconciler {
     /// Makes sure that a checkpoint lists a log before records are appended to it. Otherwise, a restart could
     /// not tell a deleted directory from one that was never created. A single write lists all new logs of the log dir.
     pub(super) fn list(&mut self, hosted: &Hosted) -> Result<(), String> {
-        let unlisted = self.unlisted.entry(hosted.log_dir).or_default();
+        let unlisted = self.unlisted.entry(hosted.log_dir()).or_default();
         if unlisted.contains(&hosted.id) {
             self.broker
                 .partitions
                 .logs
-                .list(hosted.log_dir, &*unlisted)
+                .list(hosted.log_dir(), &*unlisted)
                 .map_err(|error| error.to_string())?;
             unlisted.clear();
         }
@@ -73,7 +73,7 @@ impl Reconciler {
         match self.hosted_of(id, topic) {
             Some(hosted) => {
                 let is_cut = hosted.lock().is_ok_and(|held| held.log().lost().is_some());
-                is_cut || logs.is_outdated(hosted.log_dir)
+                is_cut || logs.is_outdated(hosted.log_dir())
             }
             // A log that cannot be opened may still be complete.
             None => logs.dir_of_unopened(id).is_some_and(|log_dir| logs.is_outdated(log_dir)),

@@ -177,6 +177,7 @@ impl Node {
             tokio::spawn(housekeeping::clock::run(Arc::clone(broker))),
             tokio::spawn(housekeeping::audit::run(Arc::clone(broker))),
             tokio::spawn(housekeeping::disk_probe::run(Arc::clone(broker))),
+            tokio::spawn(housekeeping::mover::run(Arc::clone(broker), Arc::clone(&cleaner))),
             tokio::spawn(housekeeping::scrubber::run(Arc::clone(broker), Arc::clone(&cleaner))),
         ]);
         background.extend(registration.map(|(registration, _)| {

@@ -79,7 +79,7 @@ impl Reconciler {
             hosted.push((Hosted::new(opened, log_dir, metrics), config));
         }
         // A checkpoint must always see a log as either hosted or unopened. It keeps the offsets of an unopened log.
-        let dirs: BTreeSet<usize> = hosted.iter().map(|(hosted, _)| hosted.log_dir).collect();
+        let dirs: BTreeSet<usize> = hosted.iter().map(|(hosted, _)| hosted.log_dir()).collect();
         let _guards: Vec<_> =
             dirs.into_iter().map(|dir| self.broker.partitions.logs.lock_checkpoints(dir)).collect();
         self.broker.partitions.registry.add(&hosted);

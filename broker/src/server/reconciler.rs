@@ -64,7 +64,10 @@ impl Reconciler {
             unlisted: BTreeMap::new(),
             open_again_at: Instant::default(),
         };
-        reconciler.open_logs(&reconciler.broker.image(), &found);
+        reconciler.open_logs(&reconciler.broker.image(), &found.logs);
+        for (moving, target) in found.moves {
+            reconciler.broker.partitions.resume_move(moving, target)?;
+        }
         Ok(reconciler)
     }
 
@@ -227,9 +230,11 @@ impl Reconciler {
         let config = self.broker.resolve_topic(image, &id.topic);
         let now = self.broker.platform.clock.wall();
         let logs = &self.broker.partitions.logs;
-        // Prefer the dirs that accept records, and among these the one with the fewest partitions.
+        // Prefer the dirs that accept records, and among these the requested one, or else the one with the fewest partitions.
+        let requested = self.broker.partitions.moves.take_preference(id);
+        let load = |dir| if requested == Some(dir) { 0 } else { 1 + created.in_dir(dir) };
         let write_modes = self.broker.partitions.write_modes();
-        let rank = |number: usize| (write_modes[number] != WriteMode::All, created.in_dir(number));
+        let rank = |number: usize| (write_modes[number] != WriteMode::All, load(number));
         let made = logs.create(id, topic_id, log_config(&config, id), now, rank);
         let (log_dir, log) = made.map_err(|error| error.to_string())?;
         self.unlisted.entry(log_dir).or_default().insert(id.clone());
@@ -251,7 +256,7 @@ impl Reconciler {
         let Leadership { epoch, partition_epoch, .. } = leadership;
         let hosted = self.hosted(partition)?;
         // Do not lead a partition whose log dir has failed, even if its log has had no error: nothing is written there any more.
-        if self.broker.partitions.logs.dir(hosted.log_dir).health().failure().is_some() {
+        if self.broker.partitions.has_failed(hosted.log_dir()) {
             return Ok(());
         }
         self.list(&hosted)?;
@@ -305,13 +310,13 @@ impl Reconciler {
         &mut self,
         hosted: &'a Hosted,
     ) -> Result<MutexGuard<'a, Partition>, String> {
-        let is_hanging = self.hanging.contains(&hosted.log_dir);
+        let is_hanging = self.hanging.contains(&hosted.log_dir());
         let timeout = if is_hanging { Duration::ZERO } else { LOCK_TIMEOUT };
         match hosted.lock_within(timeout) {
             Some(held) => held.map_err(|code| code.to_string()),
             None => {
-                self.hanging.insert(hosted.log_dir);
-                let dir = self.broker.partitions.logs.dir(hosted.log_dir).path().display();
+                self.hanging.insert(hosted.log_dir());
+                let dir = self.broker.partitions.logs.dir(hosted.log_dir()).path().display();
                 Err(format!("the disk of log dir {dir} is not responding"))
             }
         }

@@ -46,7 +46,7 @@ impl Reconciler {
                     Ok(mut partition) => {
                         partition.log_mut().set_config(log_config(&config, &hosted.id));
                     }
-                    Err(why) if self.hanging.contains(&hosted.log_dir) => configured = Err(why),
+                    Err(why) if self.hanging.contains(&hosted.log_dir()) => configured = Err(why),
                     // The partition is out of service.
                     Err(_) => {}
                 }

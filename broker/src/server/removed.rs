@@ -14,7 +14,12 @@ impl Reconciler {
         topic_id: TopicId,
         how: Retire,
     ) -> Result<(), String> {
-        let hosted = self.hosted_of(id, topic_id).map(|hosted| hosted.log_dir);
+        let hosted = self.hosted_of(id, topic_id);
+        if let Some(pending) = hosted.as_ref().and_then(|one| self.broker.partitions.moves.of(one))
+        {
+            self.broker.partitions.cancel_move(&pending);
+        }
+        let hosted = hosted.map(|hosted| hosted.log_dir());
         let log_dir = hosted.or_else(|| self.broker.partitions.logs.dir_of_unopened(id));
         if let Some(number) = log_dir {
             let folder = self.rename_away(id, number, how)?;

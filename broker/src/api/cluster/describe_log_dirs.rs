@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use protocol::clock_skew::ClockSkew;
+use protocol::ids::TopicName;
 use protocol::log_end::LogEnd;
 use protocol::lost_records::LostRecords;
 use protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
@@ -18,6 +19,7 @@ use crate::api::prelude::*;
 use crate::node::Broker;
 use crate::node::disk_space::space;
 use crate::node::hosted::Hosted;
+use crate::node::moves::PendingMove;
 
 impl Api for DescribeLogDirsRequest {
     const VERSIONS: RangeInclusive<i16> = 1..=5;
@@ -65,7 +67,14 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
         match dir.health().failure() {
             Some(_) => result.with_error_code(ErrorCode::KafkaStorageError.code()),
             None => {
-                let here = hosted.iter().filter(|hosted| hosted.log_dir == number);
+                let here = hosted.iter().filter_map(|hosted| {
+                    let described = match broker.partitions.moves.of(hosted) {
+                        _ if hosted.log_dir() == number => current(hosted),
+                        Some(pending) if pending.target == number => future(&pending),
+                        _ => None,
+                    };
+                    Some((&hosted.id.topic, described?))
+                });
                 result.with_topics(topics(here))
             }
         }
@@ -86,28 +95,43 @@ fn named(topics: &[DescribableLogDirTopic]) -> BTreeMap<&str, BTreeSet<i32>> {
     named
 }
 
-fn topics<'a>(hosted: impl Iterator<Item = &'a Arc<Hosted>>) -> Vec<DescribeLogDirsTopic> {
+/// Describes a replica.
+fn current(hosted: &Hosted) -> Option<DescribeLogDirsPartition> {
+    let partition = hosted.lock().ok()?;
+    let log = partition.log();
+    let lost = log.lost().map(|Lost { from, up_to }| LostRecords { from, up_to }.to_fields());
+    let mut fields = lost.unwrap_or_default();
+    let high_watermark = partition.offsets().high_watermark;
+    LogEnd { epoch: log.latest_epoch(), offset: log.end_offset(), high_watermark }.put(&mut fields);
+    let described = DescribeLogDirsPartition::default()
+        .with_partition_index(hosted.id.partition.get())
+        .with_partition_size(to_i64(log.size_bytes()));
+    Some(described.with_unknown_tagged_fields(fields))
+}
+
+/// Describes the copy of a replica that is moving to another log dir.
+fn future(pending: &PendingMove) -> Option<DescribeLogDirsPartition> {
+    let offsets = pending.hosted.lock().ok()?.offsets();
+    let progress = *pending.progress.lock();
+    let copied = progress.offset.clamp(offsets.start, offsets.end);
+    let described = DescribeLogDirsPartition::default()
+        .with_partition_index(pending.hosted.id.partition.get())
+        .with_partition_size(to_i64(progress.bytes))
+        .with_offset_lag(offsets.end.get() - copied.get());
+    Some(described.with_is_future_key(true))
+}
+
+/// Groups partitions that are sorted by topic.
+fn topics<'a>(
+    partitions: impl Iterator<Item = (&'a TopicName, DescribeLogDirsPartition)>,
+) -> Vec<DescribeLogDirsTopic> {
     let mut topics: Vec<DescribeLogDirsTopic> = Vec::new();
-    for hosted in hosted {
-        let Ok(partition) = hosted.lock() else { continue };
-        let log = partition.log();
-        let lost = log.lost();
-        let lost = lost.map(|Lost { from, up_to }| LostRecords { from, up_to }.to_fields());
-        let mut fields = lost.unwrap_or_default();
-        let high_watermark = partition.offsets().high_watermark;
-        LogEnd { epoch: log.latest_epoch(), offset: log.end_offset(), high_watermark }
-            .put(&mut fields);
-        let described = DescribeLogDirsPartition::default()
-            .with_partition_index(hosted.id.partition.get())
-            .with_partition_size(to_i64(log.size_bytes()))
-            .with_unknown_tagged_fields(fields);
+    for (topic, described) in partitions {
         match topics.last_mut() {
-            Some(last) if last.name.as_str() == hosted.id.topic.as_str() => {
-                last.partitions.push(described);
-            }
+            Some(last) if last.name.as_str() == topic.as_str() => last.partitions.push(described),
             _ => topics.push(
                 DescribeLogDirsTopic::default()
-                    .with_name(messages::TopicName(wire(&hosted.id.topic)))
+                    .with_name(messages::TopicName(wire(topic)))
                     .with_partitions(vec![described]),
             ),
         }

@@ -116,7 +116,7 @@ fn listed(
                 leader_epoch: found.leader_epoch,
             }),
             Ok(_) => Ok(NOTHING),
-            // Retention or compaction has removed the segment in the meantime.
+            // The segment was deleted, compacted or moved in the meantime.
             Err(error) if error.kind() == ErrorKind::NotFound => {
                 listed(broker, topic, wanted, isolation)
             }

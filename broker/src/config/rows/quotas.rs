@@ -2,7 +2,7 @@
 
 use super::reasons::{NO_JAVA_CLASSES, NO_QUOTAS};
 use crate::config::check::{Check, at_least};
-use crate::config::row::{CLUSTER_WIDE, READ_ONLY, chapter};
+use crate::config::row::{READ_ONLY, chapter};
 
 chapter! {
     /// Client quotas are set with `sapwood quota` or `kafka-configs.sh`. [Security](security.md#quotas) has examples.
@@ -25,8 +25,6 @@ chapter! {
         "controller.quota.window.num": Int = "11", at_least(1), READ_ONLY, NO_QUOTAS;
         /// The duration of each sample for the rate of metadata changes, in seconds.
         "controller.quota.window.size.seconds": Int = "1", at_least(1), READ_ONLY, NO_QUOTAS;
-        /// The maximum rate of moves between log directories, in bytes per second.
-        "replica.alter.log.dirs.io.max.bytes.per.second": Long = "9223372036854775807", Check::Any, CLUSTER_WIDE, NO_QUOTAS;
     }
     refused {
         /// A plug-in that determines client quotas.

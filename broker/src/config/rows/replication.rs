@@ -40,6 +40,8 @@ section! {
     /// The maximum rate at which this broker fetches records for its own throttled replicas that are not in sync, in bytes per second. The
     /// topics' `follower.replication.throttled.replicas` lists these replicas.
     follower_replication_throttled_rate: i64 = "follower.replication.throttled.rate", "9223372036854775807", at_least(0), CLUSTER_WIDE;
+    /// The maximum rate at which this broker copies replicas between its log directories, in bytes per second.
+    replica_alter_log_dirs_io_max_bytes_per_second: i64 = "replica.alter.log.dirs.io.max.bytes.per.second", "9223372036854775807", at_least(0), CLUSTER_WIDE;
     /// If true, leadership is automatically moved back to the preferred replicas.
     auto_leader_rebalance_enable: bool = "auto.leader.rebalance.enable", "true", Check::Any, READ_ONLY;
     /// The interval between checks for partitions that are not led by their preferred replica, in seconds.

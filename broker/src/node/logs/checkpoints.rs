@@ -8,6 +8,7 @@ use storage::checkpoint::Checkpoint;
 
 use super::{Dir, FoundLog, Logs};
 use crate::node::checkpoint_offsets::CheckpointOffsets;
+use crate::node::hosted::Hosted;
 
 /// The write order. The log start offset comes first: without it, deleted records below the recovery point would count as lost.
 const ORDER: [Checkpoint; 4] = [
@@ -37,8 +38,25 @@ impl Logs {
         self.save(guard, changed)
     }
 
-    /// Removes an earlier log with the same name from the checkpoints, before a new one is created: its offsets no longer apply.
-    pub(super) fn forget(
+    /// Adds a log that is about to move to another dir to that dir's checkpoints.
+    pub(crate) fn copy_checkpoints(
+        &self,
+        [source, target]: [&CheckpointGuard<'_>; 2],
+        id: &TopicPartition,
+        offsets: &crate::partition::Offsets,
+    ) -> io::Result<()> {
+        let cleaner_point = self.dirs[source.log_dir].points.lock().cleaner.get(id).copied();
+        let mut points = self.dirs[target.log_dir].points.lock();
+        let mut changed = points.forget(id);
+        points.note(id, offsets);
+        points.cleaner.extend(cleaner_point.map(|point| (id.clone(), point)));
+        changed.extend(ORDER.into_iter().filter(|kind| points.of(*kind).contains_key(id)));
+        drop(points);
+        self.save(target, changed)
+    }
+
+    /// Removes a log from the checkpoints, because it has left the dir or a new log is about to take its name.
+    pub(crate) fn forget(
         &self,
         guard: &CheckpointGuard<'_>,
         id: &TopicPartition,
@@ -79,6 +97,23 @@ impl Logs {
     /// Acquires the lock needed to read the offsets of the logs in a dir and write them to its checkpoints.
     pub(crate) fn lock_checkpoints(&self, log_dir: usize) -> CheckpointGuard<'_> {
         CheckpointGuard { log_dir, _held: self.dirs[log_dir].write_lock.lock() }
+    }
+
+    /// Locks the checkpoints of the dir that contains a partition. The partition stays in that dir until the guard is dropped.
+    pub(crate) fn lock_checkpoints_of(&self, hosted: &Hosted) -> CheckpointGuard<'_> {
+        loop {
+            let guard = self.lock_checkpoints(hosted.log_dir());
+            if guard.log_dir == hosted.log_dir() {
+                return guard;
+            }
+        }
+    }
+
+    /// Locks the checkpoints of two different dirs, in ascending order to prevent deadlocks.
+    pub(crate) fn lock_both_checkpoints(&self, dirs: [usize; 2]) -> [CheckpointGuard<'_>; 2] {
+        let [one, other] = dirs;
+        let [low, high] = [one.min(other), one.max(other)].map(|dir| self.lock_checkpoints(dir));
+        if one < other { [low, high] } else { [high, low] }
     }
 
     /// Writes the checkpoints of a dir, except for the cleaner's.

@@ -87,8 +87,12 @@ impl Logs {
 
     /// Makes every earlier copy of a dir detectable as outdated. In round two, each dir stores the others' generations from round one.
     pub(crate) fn outdate_copies(&self) {
-        let all = 0..self.dirs.len();
-        all.clone().chain(all).for_each(|log_dir| self.next_generation(log_dir));
+        self.outdate_copies_of(0..self.dirs.len());
+    }
+
+    /// Like [`Self::outdate_copies`], for some of the dirs.
+    pub(crate) fn outdate_copies_of(&self, dirs: impl Iterator<Item = usize> + Clone) {
+        dirs.clone().chain(dirs).for_each(|log_dir| self.next_generation(log_dir));
     }
 
     /// Returns whether a dir was restored from an older copy, so that its logs may lack acknowledged records.

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use protocol::ids::{NodeId, Offset, TimestampMs, TopicId, TopicPartition};
 use storage::checkpoint::{Checkpoint, Offsets};
 use storage::dir::{
-    self, ClusterId, DirectoryId, Folder, Freshness, Generations, LogDir, Owner, Retire,
+    self, ClusterId, DirectoryId, Folder, Freshness, Generations, LogDir, Move, Owner, Retire,
 };
 use storage::disk::{AnyDisk, Disk};
 use storage::files::OpenFiles;
@@ -63,6 +63,14 @@ struct Dir {
 pub(crate) struct FoundLog {
     pub(crate) partition: TopicPartition,
     pub(crate) log_dir: usize,
+}
+
+/// The content of the log dirs when the broker started.
+#[derive(Debug)]
+pub(crate) struct Found {
+    pub(crate) logs: Vec<FoundLog>,
+    /// The unfinished moves, each with its target dir.
+    pub(crate) moves: Vec<(Move, usize)>,
 }
 
 impl Logs {
@@ -129,11 +137,12 @@ impl Logs {
 
     /// Returns every partition in the dirs, and finishes any deletions that were interrupted when the broker stopped. A partition
     /// in two dirs is an error, unless one dir was restored from an older copy: then the restored replica is set aside.
-    pub(crate) fn find(&self, random: &Random) -> io::Result<Vec<FoundLog>> {
-        let mut found: Vec<FoundLog> = Vec::new();
+    pub(crate) fn find(&self, random: &Random) -> io::Result<Found> {
+        let (mut found, mut moves) = (Vec::<FoundLog>::new(), Vec::new());
         let mut places = HashMap::new();
-        for (log_dir, dir) in self.dirs().enumerate() {
-            for folder in dir.folders()? {
+        let folders = dir::recover_moves(&self.dirs().collect::<Vec<_>>())?;
+        for (log_dir, (dir, folders)) in self.dirs().zip(folders).enumerate() {
+            for folder in folders {
                 match folder {
                     Folder::Partition(partition) => {
                         if self.is_outdated(log_dir) && places.contains_key(&partition) {
@@ -156,11 +165,12 @@ impl Logs {
                         found.push(FoundLog { partition, log_dir });
                     }
                     Folder::Deleting(_) => dir.remove(&folder)?,
-                    Folder::Stray(_) | Folder::Future(_) => {}
+                    Folder::Future(_) => moves.extend(Move::of(&folder).map(|one| (one, log_dir))),
+                    Folder::Stray(_) => {}
                 }
             }
         }
-        Ok(found)
+        Ok(Found { logs: found, moves })
     }
 
     /// Opens a log that was found. If that fails, the log is remembered with the reason.
@@ -223,6 +233,11 @@ impl Logs {
     /// Returns the dir of a log that could not be opened.
     pub(crate) fn dir_of_unopened(&self, partition: &TopicPartition) -> Option<usize> {
         self.unopened.lock().get(partition).map(|why| why.log_dir)
+    }
+
+    /// Treats a log in a dir as unopened until the next start, so that the dir's checkpoints keep its offsets.
+    pub(crate) fn mark_unopened(&self, partition: &TopicPartition, log_dir: usize) {
+        self.unopened.lock().insert(partition.clone(), Unopened { log_dir, is_transient: false });
     }
 
     /// Forgets an unopened log, because it is hosted now or its directory is gone.

@@ -182,7 +182,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "an older copy of a log dir counts as complete",
         by: By::Cluster,
         file: "broker/src/server/lost_replicas.rs",
-        place: "is_cut || «logs.is_outdated(hosted.log_dir)»",
+        place: "is_cut || «logs.is_outdated(hosted.log_dir())»",
         wrong: "false",
     },
     Planted {
@@ -245,7 +245,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a truncation does not lower the recovery point",
         by: By::Cluster,
         file: "broker/src/replication/fetcher.rs",
-        place: "let lower = |end| «broker.partitions.logs.lower(&turn, &held.id, end)»;",
+        place: "let lower = |end| «broker.partitions.logs.lower(&guard, &held.id, end)»;",
         wrong: "Ok(())",
     },
     Planted {

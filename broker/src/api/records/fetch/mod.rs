@@ -342,7 +342,7 @@ impl Attempt {
             let Some(plan) = records.cold.take() else { continue };
             match workers.run(move || plan.load()).await {
                 Ok(Ok(pieces)) => records.bytes = joined(pieces),
-                // Retention deleted the segment before it was read. The next fetch learns the new log start offset.
+                // The segment was deleted or moved before it was read. The next fetch finds its successor.
                 Ok(Err(error)) if error.kind() == std::io::ErrorKind::NotFound => {}
                 Ok(Err(error)) => {
                     failed.push((records.hosted.id.clone(), error));

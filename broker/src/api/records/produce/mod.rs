@@ -350,7 +350,7 @@ impl ProduceContext {
         let is_open = verified_at.map_or(Ok(()), |verified_at| {
             self.check_open(&partition, verified_at?, batch.header().producer_id)
         });
-        if let Err(code) = is_open.and_then(|()| broker.partitions.check_space(hosted.log_dir)) {
+        if let Err(code) = is_open.and_then(|()| broker.partitions.check_space(hosted.log_dir())) {
             if code.is_retriable() {
                 partition.defer(&[batch], now);
             }
