@@ -444,6 +444,7 @@ fn administration(asked: &mut Asked) {
     });
     asked.every::<DescribeClientQuotasRequest>(|_| DescribeClientQuotasRequest::default());
     asked.every::<ListConfigResourcesRequest>(|_| ListConfigResourcesRequest::default());
+    asked.every::<AlterReplicaLogDirsRequest>(|_| AlterReplicaLogDirsRequest::default());
     asked.every::<DescribeLogDirsRequest>(|_| DescribeLogDirsRequest::default().with_topics(None));
     asked.every::<SaslHandshakeRequest>(|_| SaslHandshakeRequest::default());
     asked.every::<SaslAuthenticateRequest>(|_| SaslAuthenticateRequest::default());

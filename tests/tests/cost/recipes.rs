@@ -441,6 +441,14 @@ fn administration(sender: &mut impl Sender) {
         _ => ListConfigResourcesRequest::default()
             .with_resource_types(items.parts(|index| if index % 2 == 0 { TOPIC } else { 4 })),
     });
+    sender.every::<AlterReplicaLogDirsRequest>(|_, items| {
+        use alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic};
+        let topics = items.topics(|name| {
+            AlterReplicaLogDirTopic::default().with_name(name).with_partitions(items.parts(|at| at))
+        });
+        let dir = AlterReplicaLogDir::default().with_path(text("/nowhere")).with_topics(topics);
+        AlterReplicaLogDirsRequest::default().with_dirs(vec![dir])
+    });
     sender.every::<DescribeLogDirsRequest>(|_, items| {
         let topics = items.topics(|name| {
             describe_log_dirs_request::DescribableLogDirTopic::default()

@@ -1,6 +1,7 @@
 //! The APIs that describe and change the cluster as a whole.
 
 mod add_raft_voter;
+mod alter_replica_log_dirs;
 pub(super) mod api_versions;
 mod describe_cluster;
 mod describe_log_dirs;
@@ -15,6 +16,7 @@ use super::pipeline::{Row, row};
 
 pub(super) const APIS: &[Row] = &[
     row::<messages::AddRaftVoterRequest>(),
+    row::<messages::AlterReplicaLogDirsRequest>(),
     row::<messages::ApiVersionsRequest>(),
     row::<messages::DescribeClusterRequest>(),
     row::<messages::DescribeLogDirsRequest>(),
