@@ -19,7 +19,6 @@ impl Partitions {
     /// Starts to move a replica to the log dir at `path`, and cancels a move to any other dir. `unique` must be random. Blocks.
     ///
     /// Fails with REPLICA_NOT_AVAILABLE if this broker has no such replica. If it gets one later, it creates it in that dir.
-    #[allow(dead_code, reason = "AlterReplicaLogDirs is not served yet")]
     pub(crate) fn move_replica(
         &self,
         id: &TopicPartition,

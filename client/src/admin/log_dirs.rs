@@ -1,15 +1,21 @@
 //! Log directories of brokers, and the partitions in them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
 use protocol::clock_skew::ClockSkew;
+use protocol::fields::text;
 use protocol::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use protocol::log_end::LogEnd;
 use protocol::lost_records::LostRecords;
+use protocol::messages::alter_replica_log_dirs_request::{
+    AlterReplicaLogDir, AlterReplicaLogDirTopic,
+};
 use protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
 use protocol::messages::describe_log_dirs_response::DescribeLogDirsResult;
-use protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
+use protocol::messages::{
+    AlterReplicaLogDirsRequest, DescribeLogDirsRequest, DescribeLogDirsResponse,
+};
 
 use super::{Admin, Each};
 use crate::cluster::{Lane, Wanted};
@@ -96,6 +102,38 @@ impl Admin {
         let response = self.describe_log_dirs(id, topics).await?;
         let results = response.results.iter();
         Ok(results.map(|result| (result.log_dir.to_string(), log_dir(id, result))).collect())
+    }
+
+    /// Starts to move replicas of one broker to the log directories with these paths. Naming a replica's current directory
+    /// cancels its move. If the broker does not have a replica yet, it returns REPLICA_NOT_AVAILABLE and creates the replica there later.
+    pub async fn move_replicas(
+        &self,
+        broker: NodeId,
+        targets: &BTreeMap<TopicPartition, String>,
+    ) -> Result<Each<TopicPartition, ()>, Error> {
+        let paths: BTreeSet<&String> = targets.values().collect();
+        let dirs = paths.into_iter().map(|path| {
+            let moving = targets.iter().filter(|(_, target)| *target == path);
+            let indexes = moving.map(|(of, _)| (of, of.partition.get()));
+            let topics = by_topic(indexes, |name, partitions| {
+                AlterReplicaLogDirTopic::default().with_name(name).with_partitions(partitions)
+            });
+            AlterReplicaLogDir::default().with_path(text(path)).with_topics(topics)
+        });
+        let request = AlterReplicaLogDirsRequest::default().with_dirs(dirs.collect());
+        let response = self.cluster.node(broker, Lane::Ordinary).await?.call(&request).await?;
+        let each = response.results.iter().flat_map(|topic| {
+            topic.partitions.iter().filter_map(|result| {
+                let topic = TopicName::new(&topic.topic_name).ok()?;
+                let of =
+                    TopicPartition { topic, partition: PartitionIndex(result.partition_index) };
+                let path = targets.get(&of)?;
+                let doing = || format!("move {of} to {path} on broker {broker}");
+                let outcome = Error::check(result.error_code, None, doing);
+                Some((of, outcome))
+            })
+        });
+        Ok(each.collect())
     }
 
     /// Returns each live broker, with its clock skew if its clock is wrong. Only Sapwood reports it.

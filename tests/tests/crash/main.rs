@@ -3,5 +3,6 @@
 mod apache_kafka;
 mod disk;
 mod kill;
+mod moves;
 mod power;
 mod restart;

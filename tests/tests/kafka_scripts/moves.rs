@@ -54,3 +54,45 @@ fn partitions_are_reassigned_and_their_preferred_leaders_elected() {
     let again = stage.both("kafka-leader-election", again);
     assert_eq!(again, "Valid replica already elected for partitions a-0\n");
 }
+
+#[test]
+fn both_tools_move_replicas_between_log_dirs_and_cancel_the_moves() {
+    const REASSIGN: &str = "kafka-reassign-partitions";
+    let cluster = Cluster::start_with(2, |_, properties| {
+        let root = properties.dir().display().to_string();
+        properties.set("log.dirs", &format!("{root}/a,{root}/b"));
+    });
+    let mut stage = Stage::of(cluster.expect("two brokers"));
+    stage.ours("kafka-topics", "--create --topic a --replica-assignment 1");
+    let load = "--topic a --num-records 1000 --record-size 100 --throughput -1";
+    stage.ours("kafka-producer-perf-test", load);
+    for (file, broker, dir) in [("1b", 1, "b"), ("2b", 2, "b"), ("2a", 2, "a")] {
+        let dir = stage.cluster.brokers[broker - 1].properties().dir().join(dir);
+        let replica = format!(r#""replicas":[{broker}],"log_dirs":["{}"]"#, dir.display());
+        stage
+            .write(file, &format!(r#"{{"partitions":[{{"topic":"a","partition":0,{replica}}}]}}"#));
+    }
+    let with =
+        |action: &str, file: &str| format!("{action} --reassignment-json-file {{dir}}/{file}");
+    let finish = |stage: &mut Stage, file| {
+        let is_over = || {
+            let told = stage.ours(REASSIGN, &with("--verify", file));
+            (told.contains("is completed.") && told.contains("successfully.")).then_some(())
+        };
+        wait::until("the replica to move", LIMIT, is_over).expect("in time");
+        stage.both(REASSIGN, &with("--verify", file));
+    };
+    let slowly = with("--execute --replica-alter-log-dirs-throttle 1", "1b");
+    let cancel = with("--cancel", "1b");
+    let ours = [&slowly, &cancel].map(|line| stage.ours(REASSIGN, line));
+    let started = stage.kafkas(REASSIGN, &slowly);
+    assert!(stage.both(REASSIGN, &with("--verify", "1b")).contains("is still in progress."));
+    assert_eq!(ours, [started, stage.kafkas(REASSIGN, &cancel)]);
+    assert!(stage.both(REASSIGN, &with("--verify", "1b")).contains("is not being moved"));
+
+    // The replica does not exist on broker 2 until the reassignment has begun.
+    stage.ours(REASSIGN, &with("--execute", "2b"));
+    finish(&mut stage, "2b");
+    stage.kafkas(REASSIGN, &with("--execute", "2a"));
+    finish(&mut stage, "2a");
+}

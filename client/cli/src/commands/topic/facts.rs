@@ -104,7 +104,7 @@ pub(crate) async fn replicas(admin: &Admin, outcome: &mut Outcome) -> Result<Vec
         let dirs = outcome.note(dirs).unwrap_or_default();
         for dir in dirs.into_iter().filter_map(|dir| outcome.note(dir)) {
             let path = dir.path;
-            let here = dir.partitions.into_iter();
+            let here = dir.partitions.into_iter().filter(|on_disk| !on_disk.is_future);
             all.extend(here.map(|on_disk| Replica { broker, dir: path.clone(), on_disk }));
         }
     }

@@ -1,13 +1,14 @@
 //! `--execute` and `--cancel`: starting and cancelling reassignments.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use client::admin::{Reassignment, ReplicationFactor, Target};
 use client::cluster::{ClusterView, Wanted};
 use protocol::ErrorCode;
 use protocol::ids::{NodeId, TopicPartition};
 
-use super::assignment::{self, Assignment, Replica, Replicas, failed};
+use super::assignment::{self, Assignment, Replicas, failed};
 use super::options::{
     ADDITIONAL, KEEP_FACTOR, LOG_DIRS_THROTTLE, PRESERVE_THROTTLES, REASSIGNMENT_JSON_FILE,
     THROTTLE, TIMEOUT,
@@ -33,8 +34,7 @@ pub(super) async fn execute(
 ) -> Result<(), Thrown> {
     let text = json::file(&parsed.value(REASSIGNMENT_JSON_FILE)?.unwrap_or_default())?;
     let rates = Rates::of(parsed)?;
-    // The timeout is only validated, since this tool never waits.
-    parsed.value(TIMEOUT)?;
+    let timeout = timeout(parsed)?;
     let file = Assignment::read(&text)?;
     let targets = file.executable()?;
     let ongoing = super::ongoing(link, screen).await?;
@@ -44,7 +44,6 @@ pub(super) async fn execute(
     let view = link.admin.cluster().refresh(Wanted::All).await?;
     check_brokers(&view, &targets)?;
     let current = current(&view, &targets)?;
-    log_dirs::refuse_moves(link, &file.log_dirs).await?;
     let dirs = log_dirs::current(link, replicas_of(&current, &view)).await?;
     screen.line("Current partition replica assignment\n");
     screen.line(assignment::to_json(&current, &dirs));
@@ -58,12 +57,12 @@ pub(super) async fn execute(
     change(link, wanted.collect(), factor, |_| "Error reassigning partition(s):".into()).await?;
     let (count, names) = (plural(targets.len()), join(targets.keys(), ","));
     screen.line(format!("Successfully started partition reassignment{count} for {names}"));
-    for (Replica { of, broker }, log_dir) in &file.log_dirs {
-        screen.line(format!(
-            "Successfully started moving log directory to {log_dir} for replica {of} with broker {broker} "
-        ));
-    }
-    Ok(())
+    log_dirs::start_moves(link, file.log_dirs, timeout, screen).await
+}
+
+fn timeout(parsed: &Parsed) -> Result<Duration, Thrown> {
+    let millis: i64 = parsed.number(TIMEOUT)?.unwrap_or_default();
+    Ok(Duration::from_millis(millis.try_into().unwrap_or(0)))
 }
 
 /// The requested and current reassignments.
@@ -135,7 +134,7 @@ pub(super) async fn cancel(
     screen: &mut Screen,
 ) -> Result<(), Thrown> {
     let text = json::file(&parsed.value(REASSIGNMENT_JSON_FILE)?.unwrap_or_default())?;
-    parsed.value(TIMEOUT)?;
+    let timeout = timeout(parsed)?;
     let file = Assignment::read(&text)?;
     let partitions = file.replicas();
     let mut moving = super::ongoing(link, screen).await?;
@@ -151,8 +150,12 @@ pub(super) async fn cancel(
         let (count, names) = (plural(moving.len()), join(moving.keys(), ","));
         screen.line(format!("Successfully cancelled partition reassignment{count} for: {names}"));
     }
-    // Like Kafka's tool, this does not end the line.
-    screen.text("None of the specified partition moves are active.");
+    let back = log_dirs::moving(link, &file.log_dirs).await?;
+    match back.is_empty() {
+        // Like Kafka's tool, this does not end the line.
+        true => screen.text("None of the specified partition moves are active."),
+        false => log_dirs::start_moves(link, back, timeout, screen).await?,
+    }
     match parsed.has(PRESERVE_THROTTLES) {
         true => Ok(()),
         false => throttles::clear(link, &partitions, screen).await,

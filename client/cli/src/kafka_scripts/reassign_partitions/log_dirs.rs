@@ -1,24 +1,27 @@
-//! The log directories of replicas, and whether they match the requested ones.
-//!
-//! Sapwood's brokers never move a replica to another directory. An assignment file may only name the current directory,
-//! as the rollback file from this tool does.
+//! The log directories of replicas: finding them, and moving replicas between them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
+use protocol::ErrorCode;
 use protocol::ids::{NodeId, TopicPartition};
+use tokio::time::{Instant, sleep};
 
 use super::assignment::{Replica, failed};
-use crate::kafka_scripts::{Link, Thrown};
+use super::throttles::plural;
+use crate::kafka_scripts::java::join;
+use crate::kafka_scripts::{Link, Screen, Thrown};
+
+/// The delay before a broker is asked again to move a replica that it does not have yet.
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// The location of a replica on its broker.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Location {
     /// The current directory; `None` if the replica does not exist, or its directory has failed.
     current: Option<String>,
-    /// The directory that the replica is being moved to. Only brokers other than Sapwood move replicas between directories.
+    /// The directory that the replica is being moved to.
     future: Option<String>,
-    /// The broker's only directory, if it has just one.
-    only: Option<String>,
 }
 
 /// Returns the locations of these replicas.
@@ -33,10 +36,8 @@ pub(super) async fn locations(
     let mut locations = BTreeMap::new();
     for (broker, partitions) in by_broker {
         let dirs = link.admin.log_dirs_with(broker, &partitions).await.map_err(Thrown::wrapped)?;
-        let only = dirs.first().filter(|_| dirs.len() == 1).map(|(path, _)| path.clone());
         for of in partitions {
-            let location = Location { only: only.clone(), ..Location::default() };
-            locations.insert(Replica { broker, of }, location);
+            locations.insert(Replica { broker, of }, Location::default());
         }
         for (path, dir) in dirs {
             for found in dir.map(|dir| dir.partitions).unwrap_or_default() {
@@ -60,23 +61,72 @@ pub(super) async fn current(
     Ok(locations.filter_map(|(replica, location)| Some((replica, location.current?))).collect())
 }
 
-/// Rejects a directory that would move an existing replica, or that the broker might not choose for a new one.
-pub(super) async fn refuse_moves(
+/// Returns the current directories of those replicas that are moving to another one.
+pub(super) async fn moving(
     link: &Link,
     wanted: &BTreeMap<Replica, String>,
+) -> Result<BTreeMap<Replica, String>, Thrown> {
+    let mut locations = locations(link, wanted.keys().cloned()).await?;
+    locations.retain(|_, location| location.future.is_some());
+    let locations = locations.into_iter();
+    Ok(locations.filter_map(|(replica, location)| Some((replica, location.current?))).collect())
+}
+
+/// Starts the moves. A reassignment may still have to create a replica, so missing replicas are retried until the timeout.
+pub(super) async fn start_moves(
+    link: &Link,
+    mut pending: BTreeMap<Replica, String>,
+    timeout: Duration,
+    screen: &mut Screen,
 ) -> Result<(), Thrown> {
-    let locations = locations(link, wanted.keys().cloned()).await?;
-    let elsewhere = wanted.iter().find(|(replica, wanted)| {
-        let location = locations.get(replica).cloned().unwrap_or_default();
-        location.current.or(location.only).as_ref() != Some(wanted)
-    });
-    match elsewhere {
-        None => Ok(()),
-        Some((Replica { broker, of }, wanted)) => Err(failed(format!(
-            "broker {broker} cannot place {of} in {wanted}: a replica stays in the log directory that the broker has chosen for \
-             it. Use \"any\" instead"
-        ))),
+    let began = Instant::now();
+    loop {
+        for replica in try_moves(link, &pending).await? {
+            let (Replica { of, broker }, log_dir) = (&replica, pending.remove(&replica));
+            let log_dir = log_dir.unwrap_or_default();
+            screen.line(format!(
+                "Successfully started moving log directory to {log_dir} for replica {of} with broker {broker} "
+            ));
+        }
+        if pending.is_empty() {
+            return Ok(());
+        }
+        if began.elapsed() >= timeout {
+            let (count, names) = (plural(pending.len()), join(pending.keys(), ","));
+            return Err(Thrown::terse(format!(
+                "Timed out before log directory move{count} could be started for: {names}"
+            )));
+        }
+        sleep(RETRY_DELAY).await;
     }
+}
+
+/// Asks the brokers to move replicas, and returns the replicas whose moves have started.
+async fn try_moves(
+    link: &Link,
+    wanted: &BTreeMap<Replica, String>,
+) -> Result<BTreeSet<Replica>, Thrown> {
+    let mut by_broker: BTreeMap<NodeId, BTreeMap<TopicPartition, String>> = BTreeMap::new();
+    for (replica, log_dir) in wanted {
+        by_broker.entry(replica.broker).or_default().insert(replica.of.clone(), log_dir.clone());
+    }
+    let mut started = BTreeSet::new();
+    for (broker, targets) in by_broker {
+        let each = link.admin.move_replicas(broker, &targets).await.map_err(Thrown::wrapped)?;
+        for (of, outcome) in each {
+            let replica = Replica { broker, of };
+            match outcome {
+                Ok(()) => drop(started.insert(replica)),
+                Err(error) if error.code() == Some(ErrorCode::ReplicaNotAvailable) => {}
+                Err(error) => {
+                    let why = Thrown::from(error);
+                    let why = why.message();
+                    return Err(failed(format!("Failed to alter dir for {replica}: {why}")));
+                }
+            }
+        }
+    }
+    Ok(started)
 }
 
 /// Returns the progress of a move to the wanted directory, and whether it has ended.
