@@ -121,7 +121,7 @@ impl Plan {
         let (members, is_cooperative) = ([0, 0, 1, 2, 3][rng.random_range(0..5)], rng.random());
         // Two copiers take partitions over from each other. Copiers make a run longer, so not every run has them.
         let copiers = [0, 0, 0, 1, 2][rng.random_range(0..5)];
-        Self {
+        let mut plan = Self {
             settings: settings(&mut rng, &shape),
             writers: writers(&mut rng, retention),
             retention,
@@ -136,7 +136,11 @@ impl Plan {
             is_long,
             has_tenant: rng.random_ratio(1, 3),
             shape,
+        };
+        if plan.shape.log_dirs > 1 && rng.random_bool(0.6) {
+            plan.operator.actions.push(Action::MoveDisks);
         }
+        plan
     }
 }
 

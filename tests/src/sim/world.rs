@@ -60,9 +60,19 @@ impl World {
 
     /// Returns the files of a replica by name, with the content that is certain to survive a power cut.
     pub(super) fn saved_files(&self, id: NodeId, of: &TopicPartition) -> Vec<(String, Saved)> {
-        let folder = format!("{}-{}", of.topic, of.partition.get());
-        let folders = self.shape.dirs().map(|dir| dir.join(&folder));
-        folders.flat_map(|folder| self.disk(id).saved_files(&folder)).collect()
+        let files = |name: &str| -> Vec<_> {
+            self.shape.dirs().flat_map(|dir| self.disk(id).saved_files(&dir.join(name))).collect()
+        };
+        let current = files(&of.to_string());
+        if !current.is_empty() {
+            return current;
+        }
+        // In a move between log dirs, the copy counts as soon as the original is marked for deletion under the same id.
+        let names: Vec<String> =
+            self.shape.dirs().flat_map(|dir| self.disk(id).saved_folders(&dir)).collect();
+        let originals = names.iter().filter_map(|name| name.strip_suffix("-delete"));
+        let originals = originals.filter(|stem| stem.starts_with(&format!("{of}.")));
+        originals.flat_map(|stem| files(&format!("{stem}-future"))).collect()
     }
 
     pub(super) fn note(&self, event: Event) {

@@ -39,9 +39,11 @@ pub(in crate::sim) enum Action {
     Trim,
     /// Changes `min.insync.replicas` of a topic.
     ChangeMinimum,
+    /// Moves replicas between the log dirs of a broker, sometimes slowly.
+    MoveDisks,
 }
 
-/// All actions.
+/// The actions that need only one log dir.
 pub(in crate::sim) const ACTIONS: &[Action] = &[
     Action::Reassign,
     Action::Bounce,
@@ -146,6 +148,7 @@ impl Operator {
                 let _ = self.admin.unregister_broker(id).await;
             }
             Action::Trim => self.trim().await,
+            Action::MoveDisks => self.move_disks().await,
             Action::ChangeMinimum => {
                 let topic =
                     self.partitions.choose(&mut self.rng).expect("not empty").topic.to_string();
@@ -182,6 +185,24 @@ impl Operator {
             sleep(Duration::from_millis(10)).await;
         }
         self.change(to(&self.brokers)).await;
+    }
+
+    async fn move_disks(&mut self) {
+        let id = *self.brokers.choose(&mut self.rng).expect("not empty");
+        let dirs: Vec<String> =
+            self.world.shape.dirs().map(|dir| dir.display().to_string()).collect();
+        let partitions = self.some_partitions().into_iter();
+        let target = |of| (of, dirs.choose(&mut self.rng).expect("not empty").clone());
+        let targets: BTreeMap<_, _> = partitions.map(target).collect();
+        let rate =
+            [20_000, 200_000, i64::MAX].choose(&mut self.rng).expect("not empty").to_string();
+        self.note(&format!(
+            "moves replicas of broker {id} at {rate} bytes per second: {targets:?}"
+        ));
+        let key = "replica.alter.log.dirs.io.max.bytes.per.second".to_owned();
+        let change = [(key, ConfigChange::Set(rate))];
+        let _ = self.admin.alter_configs(&Resource::Broker(Some(id)), &change, false).await;
+        let _ = self.admin.move_replicas(id, &targets).await;
     }
 
     /// Returns some partitions, often all of them, so that changes overlap.

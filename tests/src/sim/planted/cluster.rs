@@ -269,4 +269,11 @@ pub(super) const FAULTS: &[Planted] = &[
         place: "leader.acknowledged = «leader.acknowledged.max(acknowledged)»;",
         wrong: "acknowledged",
     },
+    Planted {
+        fault: "a replica that moves to another log dir is not synced there",
+        by: By::Cluster,
+        file: "storage/src/log/relocate.rs",
+        place: "«to.sync()»?;",
+        wrong: "io::Result::Ok(())",
+    },
 ];
