@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hdrhistogram::Histogram;
 
-/// The longest duration that the histogram distinguishes.
+/// The longest duration that the histogram can represent.
 const LONGEST: Duration = Duration::from_secs(600);
 
 /// A set of durations.

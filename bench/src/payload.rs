@@ -16,7 +16,7 @@ pub struct Payloads {
 
 #[derive(Clone, Debug)]
 enum Kind {
-    /// This number of random capital letters.
+    /// A string of random capital letters with this length.
     Letters(usize),
     /// One of these, chosen at random.
     Given(Vec<Bytes>),

@@ -11,7 +11,7 @@ pub struct Bytes(pub usize);
 /// A number per second: `5000`, `50k`, `2M`; `max` is as fast as possible.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Rate {
-    /// This number per second, for all clients together.
+    /// A fixed number of records per second, for all clients together.
     PerSecond(f64),
     /// Each record is sent as soon as the producer's buffer has room for it.
     Max,

@@ -16,7 +16,7 @@ use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::time::Duration;
 
 const LIMIT: Duration = Duration::from_secs(60);
-/// The smallest segment size that a topic may have. `UNREAD` is enough records to fill eight segments.
+/// The smallest segment size that a topic may have.
 const SEGMENT_BYTES: usize = 1 << 20;
 /// The size of a record.
 pub const RECORD_BYTES: usize = 10_000;

@@ -162,7 +162,7 @@ fn removed_configs_are_ignored_and_values_are_trimmed() {
     assert_eq!(told, [(text("retention.ms"), Some(text("5000")))]);
 }
 
-/// Previously, a list of 0.4 MB took 29 seconds, during which nothing else could be changed.
+/// Previously, appending 0.4 MB to a list config took 29 seconds, during which nothing else could be changed.
 #[test]
 fn a_list_config_has_a_maximum_length() {
     use incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};

@@ -112,7 +112,8 @@ async fn a_foreign_host_name_that_resolves_to_the_loopback_address_is_rejected()
     assert!(get("localhost", "/").contains(policy));
 }
 
-/// Probes used to wait in the backlog until the silent connections timed out. A connection still open at the end proves there was no wait.
+/// Health checks used to wait in the backlog until the silent connections timed out. If a silent connection is still open at the end, the
+/// check did not wait.
 #[test]
 fn silent_connections_do_not_delay_health_checks() {
     let address = SocketAddr::from(([127, 0, 0, 1], free_port()));

@@ -44,7 +44,7 @@ fn a_leader_cut_off_from_other_brokers_acknowledges_nothing_and_is_replaced() {
     trial.end();
 }
 
-/// Cuts `ways`, waits until clients continue, and checks the results.
+/// Cuts the network in the directions that `ways` returns, waits until clients continue, and checks the results.
 fn survives_cut(test: &str, ways: impl FnOnce(&Trial) -> BTreeSet<Way>) {
     let Some(mut trial) = Trial::begin(test) else { return };
     let ways = ways(&trial);

@@ -118,7 +118,7 @@ impl Consume {
             From::Start => OffsetAt::Start,
             From::End => OffsetAt::End,
         };
-        // Aborted records do not count as lost.
+        // Verification implies read_committed, so that records of aborted transactions are skipped.
         let only_committed = self.read_committed || self.verify;
         let mut options = consumer_options(&self.brokers, reset, only_committed)?;
         if let Some(bytes) = self.fetch_max {

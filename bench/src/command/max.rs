@@ -146,7 +146,7 @@ impl Max {
         Ok(())
     }
 
-    /// Prints the result of a rate, and returns whether it was sustained.
+    /// Prints the result of the run at this rate, and returns whether the rate was sustained.
     fn print(
         &self,
         out: &mut (dyn Write + Send),

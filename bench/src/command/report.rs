@@ -16,7 +16,7 @@ pub struct Report {
     /// The result, written by `--json` or by OpenMessaging's benchmark
     #[arg(value_name = "RESULT")]
     result: PathBuf,
-    /// File to write: .html, .md, or .svg for one drawing per chart
+    /// File to write: .html, .md, or .svg (one file per chart)
     #[arg(short, long, value_name = "FILE")]
     output: PathBuf,
 }

@@ -131,7 +131,7 @@ impl Run {
         run: u64,
         topics: &[NewTopic],
     ) -> Result<Plan, Failure> {
-        // End-to-end latency can only be measured for records with a seal, which holds the due time. A value may be too short for it.
+        // End-to-end latency needs the due time, which is stored in a seal (verification mark). Values may be too short to hold one.
         let is_sealed = workload.is_read() && workload.message_size >= SEAL_LEN;
         let group = |number| Subscription::Group(format!("sub-{number:03}-{run:016x}"));
         let phases = workload.phases();

@@ -51,7 +51,7 @@ pub(super) struct BacklogPhases {
     begins: Duration,
     holds: Duration,
     phase: Phase,
-    /// The furthest progress in this phase, and the time when it was made.
+    /// The best progress so far in this phase, and the time when it was reached.
     furthest: (u64, Duration),
 }
 

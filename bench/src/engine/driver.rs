@@ -190,7 +190,7 @@ impl Driver {
 }
 
 impl ProducerSlot {
-    /// Creates the next record, which was due at `due`, and the note that is stored with it.
+    /// Creates the next record, which was due at `due`, and its note: the data that the producer returns with the record's outcome.
     fn make(&mut self, start: Start, due: Duration, now: Duration) -> Note {
         let made = self.source.make();
         let (sequence, is_aborted) = match &self.transactions {

@@ -58,7 +58,7 @@ pub trait Observer {
     /// Called when an interval is over.
     ///
     /// # Errors
-    /// An error when writing the output.
+    /// If the output cannot be written.
     fn interval(&mut self, interval: &Interval) -> Result<(), Failure>;
 }
 

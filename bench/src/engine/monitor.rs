@@ -133,7 +133,7 @@ impl<'a> RunMonitor<'a> {
         self.has_begun() && self.current.ended >= self.interval_end()
     }
 
-    /// Returns whether the interval has begun. In a read-only run, it begins with its first read, since the topic may have no more records.
+    /// Returns whether the interval has begun. In a read-only run, it begins only once records arrive, since the topic may be exhausted.
     fn has_begun(&self) -> bool {
         !self.only_reads() || self.current.is_warmup || self.current.stats.reading.is_some()
     }
@@ -247,7 +247,7 @@ impl<'a> RunMonitor<'a> {
         }
     }
 
-    /// Reports unread records as errors: an idle timeout only means the end of the topic if there is no lag.
+    /// Reports unread records as errors. An idle timeout means that the end of the topic was reached only if there is no lag.
     fn report_unread(&mut self) {
         let left = self.left_to_read().unwrap_or(0);
         let errors = &mut self.total.stats;
@@ -273,7 +273,7 @@ impl<'a> RunMonitor<'a> {
         self.used.0 = self.used.0.followed_by(interval.client);
         self.used.1 =
             self.used.1.zip(interval.broker).map(|(before, more)| before.followed_by(more));
-        // Nothing arrives while the last connections close.
+        // Drop a short, empty last interval: it only covers the time in which the connections were closing.
         let is_empty = interval.stats.is_empty() && !self.rows.is_empty();
         if is_last && is_empty && interval.took < self.plan.interval {
             return Ok(());

@@ -23,7 +23,8 @@ use crate::verify::Verifier;
 
 /// The maximum time that a poll waits.
 const POLL: Duration = Duration::from_millis(100);
-/// The poll timeout while the consumer has no position yet. The measurement begins with the poll that returns the first records.
+/// The poll timeout while the consumer has no position yet. It is short because the measurement starts at the beginning of the first poll
+/// that returns records.
 const POLL_WITHOUT_POSITION: Duration = Duration::from_millis(10);
 /// The backoff after an error that will not clear up immediately.
 const ERROR_BACKOFF: Duration = Duration::from_millis(250);

@@ -82,7 +82,7 @@ impl Transactions {
         self.open.iter_mut().for_each(|open| open.records -= 1);
     }
 
-    /// Marks the transaction as spoiled, because its last record was rejected.
+    /// Marks the transaction as impossible to commit, because its last record was rejected.
     pub(super) fn spoil(&mut self) {
         self.open.iter_mut().for_each(|open| open.is_spoiled = true);
     }

@@ -33,8 +33,8 @@ pub(super) const fn max_messages(help: &'static str) -> Arg {
     Arg::value(&["--max-messages"], "MAX-MESSAGES", help).of(Type::Integer).defaults_to("-1")
 }
 
-/// Returns the job for a command line, or the exit code if there is nothing to do. `properties` fails if the command
-/// line is invalid, and `job` fails if the client cannot be created.
+/// Parses the command line, builds the client's settings with `properties`, and creates the tool's work with `job`. Returns the exit code
+/// instead if there are no arguments or a step fails.
 pub(super) fn begin<J>(
     words: &[String],
     parser: &Parser,

@@ -32,7 +32,7 @@ impl BrokerProcess {
                 (at.port() == port && serves).then_some(inode)
             })
         })?;
-        // A wildcard socket only serves the addresses of this machine.
+        // A wildcard socket matches any address above, so check that the address belongs to this machine.
         let is_here = wanted.iter().any(|ip| std::net::UdpSocket::bind((*ip, 0)).is_ok());
         let pid = is_here.then(|| holder(inode)).flatten()?;
         let name = fs::read_to_string(format!("/proc/{pid}/comm")).unwrap_or_default();

@@ -69,7 +69,8 @@ pub struct Stats {
     pub written: Tally,
     /// The records read by consumers. Each counts once per group.
     pub read: Tally,
-    /// The time from the request for the first records to the arrival of the last ones, whether or not they count as read.
+    /// The period from the start of the first poll that returned records to the end of the last one. Records that are not counted in `read`
+    /// extend it too.
     pub reading: Option<Period>,
     /// The number of failed records, by error.
     pub errors: BTreeMap<String, u64>,

@@ -92,7 +92,7 @@ impl Chart {
         let count = lines.iter().map(|line| line.points.len()).max()?;
         let mut places = result.series("time");
         if places.len() != count {
-            // Results of other tools have no times, but all of their intervals are equally long.
+            // Results of other tools have no timestamps. Their intervals are equally long, so number them instead.
             places = (1..=count).map(|number| number as f64).collect();
         }
         let title = title.to_owned();

@@ -223,7 +223,7 @@ fn numbers(all: impl Iterator<Item = f64>) -> Value {
     Value::Array(all.map(number).collect())
 }
 
-/// Rounds a number to six decimal places, which is as much as can be trusted.
+/// Rounds a number to six decimal places. Further digits would only be noise.
 fn number(value: f64) -> Value {
     Value::from((value * 1e6).round() / 1e6)
 }

@@ -93,7 +93,7 @@ fn write_error(error: &dyn std::error::Error) -> Failure {
     Failure::other("write the measurements", error)
 }
 
-/// Values in the log are microseconds; HdrHistogram's plotter shows milliseconds.
+/// The number of microseconds per millisecond: the log holds microseconds, but HdrHistogram's plotter shows milliseconds.
 const PER_MS: f64 = 1000.0;
 
 fn write_head(file: &mut impl Write) -> std::io::Result<()> {

@@ -154,7 +154,8 @@ impl Verifier {
         self.producers.entry(producer_key).or_default().written = Some(numbers.clone());
     }
 
-    /// Returns the verdict, assuming that everything was read. A producer whose writes are unknown is assumed to have left no gaps.
+    /// Returns the verdict, assuming that everything was read. If a producer's acknowledgements were not tracked, every number below the
+    /// highest one seen is assumed to have been written.
     pub fn verdict(&self) -> Verdict {
         let lost = Some(self.producers.values().map(ProducerHistory::lost).sum());
         let Self { corrupt, aborted, foreign, .. } = *self;

@@ -11,7 +11,8 @@ use bytes::Bytes;
 use rand::rngs::SmallRng;
 use rand::{Rng, RngExt, SeedableRng};
 
-/// The number of bytes to generate, or four times the longest value if that is more: a codec's window never sees the same bytes twice.
+/// The minimum size of the pool. The pool also holds at least four times the longest value, so that a compression codec never sees the same
+/// bytes twice within its window.
 const POOL_BYTES: usize = 4 << 20;
 
 /// The source of the values.
@@ -83,12 +84,12 @@ impl Pool {
         }
     }
 
-    /// Returns a value, which has this size unless the values were given.
+    /// Returns the next value. `size` applies only to generated values, not to given ones.
     pub fn choose(&mut self, size: usize, rng: &mut impl Rng) -> Bytes {
         match self {
             Self::Generated { all, next } => {
                 if *next + size > all.len() {
-                    // Do not use the same slices again.
+                    // Restart at a random offset, so that the next pass yields different slices.
                     *next = rng.random_range(0..=(all.len() - size).min(size));
                 }
                 let at = *next;

@@ -16,11 +16,11 @@ pub enum Keys {
     None,
     /// Each record has the next number.
     Sequential,
-    /// This number of keys, in turn.
+    /// A fixed number of keys, used in round-robin order.
     Cycle(u64),
-    /// This number of keys, all equally likely.
+    /// A fixed number of keys, all equally likely.
     Random(u64),
-    /// This number of keys, the n-th with a probability proportional to 1/n: a few keys get most of the records.
+    /// A fixed number of keys. The n-th has a probability proportional to 1/n, so a few keys get most of the records.
     Zipf(u64),
 }
 

@@ -58,7 +58,7 @@ pub(super) trait Api:
     fn handle(call: Call<'_>, request: Self) -> Stage<Self::Response>;
 }
 
-/// The limit on items for a request to the controller, which handles it in one step while all other requests wait.
+/// The maximum number of items in a request to the controller, which handles them in one step while all other requests wait.
 pub(super) const CHANGES_MAX: usize = 20_000;
 /// The limit on items for a request that returns a long description of each item.
 pub(super) const DESCRIPTIONS_MAX: usize = 20_000;

@@ -74,7 +74,8 @@ impl Authorizer {
             || has_acls() && self.allows(acls, requester, Operation::ClusterAction, cluster)
     }
 
-    /// Returns whether `requester` may perform the operation on at least one possible resource of this type. A wildcard deny entry wins.
+    /// Returns whether `requester` may perform the operation on at least one resource of this type, whether or not that resource exists. A
+    /// wildcard deny entry overrides all allow entries.
     pub fn allows_any(
         &self,
         acls: &Acls,

@@ -9,8 +9,8 @@
 //! chosen layer, authorization identity ─────────► accepts the login
 //! ```
 //!
-//! It uses the system's GSSAPI library (MIT or Heimdal), so it is only built with the feature `gssapi`. The library reads
-//! the keytab: this is the only module in ring 1, the pure code (docs/architecture.md), that touches files.
+//! This module uses the system's GSSAPI library (MIT or Heimdal), so it is only built with the feature `gssapi`. The library reads the
+//! keytab, which makes this the only module that touches files in the otherwise I/O-free layer (ring 1 in docs/architecture.md).
 
 use libgssapi::context::{SecurityContext, ServerCtx};
 use libgssapi::error::Error;

@@ -142,7 +142,7 @@ pub(super) fn decoy(hash: ScramHash, user: &str, users: &Users) -> ScramCredenti
     let any_credential = users.iter().flat_map(|(_, credentials)| credentials.values()).next();
     let secret = any_credential.map_or(&[][..], |credential| &credential.keys.server);
     let derived = hash.salt(user, secret, NonZeroU32::MIN);
-    // Salts created by `sapwood user` are text.
+    // Use a text salt, so that it looks like the salts that `sapwood user` creates.
     let salt = URL_SAFE_NO_PAD.encode(&derived[..18]).into_bytes();
     let keys = Keys { stored: derived.clone(), server: derived };
     ScramCredential { salt, iterations: ITERATIONS, keys }

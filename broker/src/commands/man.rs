@@ -9,7 +9,7 @@ use cli::Failure;
 /// The arguments of `sapwood man`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct Manual {
-    /// The directory for a page about each command; without it, the first page is printed
+    /// Write a page for each command to this directory; without it, the top-level page is printed
     #[arg(value_name = "DIR")]
     dir: Option<PathBuf>,
 }

@@ -16,8 +16,8 @@ const TIMEOUT: Duration = Duration::from_secs(4);
 
 /// Check that the brokers of this user on this machine respond, without credentials
 ///
-/// The command finds their processes, and reads their addresses from the same file, variables and flags as they did. The
-/// state of the cluster does not affect the result; `sapwood cluster health` checks that.
+/// The command finds the broker processes, and reads their addresses from the configuration file, environment and flags that they were
+/// started with. The state of the cluster does not affect the result; `sapwood cluster health` checks that.
 #[derive(Debug, Args)]
 #[command(
     after_help = "Exit codes: 0 they respond, 1 no broker is running or one does not respond."
@@ -40,7 +40,7 @@ fn probe(broker: &Process) -> Result<(), Failure> {
     let loaded = load(&broker.sources().ok_or_else(unreadable)?);
     let (http, listeners) =
         (&loaded.config().telemetry.http_listener, &loaded.config().cluster.listeners);
-    // The HTTP port comes first, because it also responds while logs are recovered.
+    // Prefer the HTTP port, because it responds even during log recovery.
     let address = http.address.as_ref().or(listeners.first().map(|listener| &listener.bind));
     let address = address.ok_or_else(unreadable)?;
     check_response(address, http.address.is_some() && !http.is_secure)

@@ -300,7 +300,8 @@ mod tests {
         };
         let lag = [("min.compaction.lag.ms", "10"), ("max.compaction.lag.ms", "5")];
         assert!(together(lag).is_err());
-        // Valid, as in Kafka: its smallest segment is 12 bytes smaller than its default batch limit. Appends reject such batches.
+        // Valid, as in Kafka, whose minimum `segment.bytes` is 12 bytes less than its default `max.message.bytes`. A batch that is larger
+        // than a segment is rejected when it is appended.
         let size = [("segment.bytes", "1048576"), ("max.message.bytes", "1048588")];
         assert_eq!(together(size), Ok(()));
     }

@@ -125,7 +125,7 @@ impl BrokerConfig {
     fn check_loopback(&self, reader: &mut Reader<'_>) {
         let cluster = &self.cluster;
         let hosts: BTreeSet<&str> = cluster.controllers().map(|at| at.host.as_str()).collect();
-        // If a controller's configuration names only one host, it may be the controller's own.
+        // A controller whose quorum names only one host may be that host itself, so the cluster need not span machines.
         let is_spread = hosts.len() > 1 || !self.node.process_roles.controller;
         if !is_spread || hosts.iter().all(|host| is_loopback(host)) {
             return;
@@ -145,7 +145,7 @@ impl BrokerConfig {
         }
     }
 
-    /// Checks rules that involve keys of different chapters.
+    /// Checks rules that involve keys from different sections of the configuration.
     fn check_together(&self, reader: &mut Reader<'_>) {
         self.check_authorizer(reader);
         self.check_loopback(reader);

@@ -3,7 +3,7 @@
 //! `log.retention.ms`, `.minutes` and `.hours` are one setting. As in Kafka, the key with the smallest unit that is set takes precedence,
 //! no matter which static source it comes from.
 
-/// A key that can replace another: its value times `factor` is a value of the other key.
+/// A key for the same setting in another unit. Multiplying its value by `factor` converts it to the unit of the primary key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Synonym {
     /// The key.

@@ -181,15 +181,15 @@ topic_keys! {
     delete_retention_ms: i64 = "delete.retention.ms", at_least(0), from("log.cleaner.delete.retention.ms", |broker| broker.log.cleaner_delete_retention_ms);
     /// The minimum time that a record remains uncompacted, in milliseconds.
     min_compaction_lag_ms: i64 = "min.compaction.lag.ms", at_least(0), from("log.cleaner.min.compaction.lag.ms", |broker| broker.log.cleaner_min_compaction_lag_ms);
-    /// The maximum time that a record remains uncompacted, in milliseconds. The active segment is rolled in time to meet it.
+    /// The maximum time that a record remains uncompacted, in milliseconds. The active segment is rolled early enough to meet this limit.
     max_compaction_lag_ms: i64 = "max.compaction.lag.ms", at_least(1), from("log.cleaner.max.compaction.lag.ms", |broker| broker.log.cleaner_max_compaction_lag_ms);
     /// The minimum ratio of uncompacted data to the size of a log before it is compacted again.
     min_cleanable_dirty_ratio: f64 = "min.cleanable.dirty.ratio", Check::Fraction(0.0, 1.0), from("log.cleaner.min.cleanable.ratio", |broker| broker.log.cleaner_min_cleanable_ratio);
-    /// The replicas to which leaders send at most `leader.replication.throttled.rate` while they are not in sync: `partition:broker` pairs,
-    /// or `*` for all.
+    /// The replicas that `leader.replication.throttled.rate` applies to while they are not in sync: `partition:broker` pairs, or `*` for
+    /// all.
     leader_replication_throttled_replicas: ThrottledReplicas = "leader.replication.throttled.replicas", Check::Replicas, fixed("");
-    /// The replicas that fetch at most `follower.replication.throttled.rate` while they are not in sync: `partition:broker` pairs, or `*`
-    /// for all.
+    /// The replicas that `follower.replication.throttled.rate` applies to while they are not in sync: `partition:broker` pairs, or `*` for
+    /// all.
     follower_replication_throttled_replicas: ThrottledReplicas = "follower.replication.throttled.replicas", Check::Replicas, fixed("");
 
     no_effect {
@@ -202,7 +202,7 @@ topic_keys! {
         "local.retention.bytes": Long = at_least(-2), from("log.local.retention.bytes", ()), NO_TIERS;
         /// The minimum age of a segment before it is copied to remote storage, in milliseconds.
         "remote.copy.lag.ms": Long = at_least(-1), from("log.remote.copy.lag.ms", ()), NO_TIERS;
-        /// The minimum amount of data after a segment before it is copied to remote storage, in bytes.
+        /// The minimum amount of newer data that must follow a segment before it is copied to remote storage, in bytes.
         "remote.copy.lag.bytes": Long = at_least(-1), from("log.remote.copy.lag.bytes", ()), NO_TIERS;
         /// If true, no further segments are copied to remote storage.
         "remote.log.copy.disable": Boolean = Check::Any, fixed("false"), NO_TIERS;

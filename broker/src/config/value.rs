@@ -121,7 +121,7 @@ whole_number!(i16, Short);
 whole_number!(i32, Int);
 whole_number!(i64, Long);
 
-/// Longer than any machine runs, and short enough to be added to any time without overflow.
+/// The duration that stands for "forever": longer than any uptime, but short enough to be added to any time without overflow.
 pub(super) const FOREVER: Duration = Duration::from_secs(u32::MAX as u64);
 
 /// Defines a duration in a unit.

@@ -85,7 +85,7 @@ impl Connection {
     }
 }
 
-/// Returns whether the connection is open. Carbon never responds, so there is nothing to read.
+/// Returns whether the connection is open. Carbon never responds, so a read on an open connection would block.
 fn is_open(stream: &TcpStream) -> bool {
     let would_block = |error: io::Error| error.kind() == io::ErrorKind::WouldBlock;
     stream.try_read(&mut [0]).is_err_and(would_block)

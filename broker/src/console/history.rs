@@ -141,7 +141,7 @@ impl History {
         if let Some(track) = self.topics.get_mut(name) {
             track.sample(counts, seconds);
         } else if counts != Counts::default() {
-            // Leave out earlier traffic: its time is unknown.
+            // Start from the current counts, because it is unknown when the earlier traffic occurred.
             self.topics.insert(Arc::clone(name), Track::begin(counts));
         }
     }

@@ -17,8 +17,8 @@ use crate::node::Broker;
 use crate::platform::watch;
 use crate::telemetry::Compat;
 
-/// The maximum number of browsers that tail topics at once. Each keeps a connection open, and the
-/// remaining connections must stay free for probes and scrapers.
+/// The maximum number of browsers that tail topics at once. Each keeps a connection open, and the remaining connections must stay free for
+/// health checks and metrics scrapers.
 const TAILS_MAX: usize = 64;
 
 /// The state behind the pages.

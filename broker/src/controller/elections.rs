@@ -15,7 +15,8 @@ use crate::metadata::{Partition, Topic};
 /// A request to elect leaders.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ElectLeaders {
-    /// True for an unclean election. Only the first release sets it; later ones send [`UncleanElections`], ranked by log end offset.
+    /// True for an unclean election. Only the first release sets this flag; later releases send [`UncleanElections`], which
+    /// ranks the candidates by log end offset.
     pub unclean: bool,
     /// The partitions; `None` for all.
     pub partitions: Option<Vec<(String, PartitionIndex)>>,

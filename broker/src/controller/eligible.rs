@@ -46,7 +46,8 @@ pub(super) fn eligible(
     replicas.iter().copied().filter(|id| has_all(id) && !isr.contains(id)).collect()
 }
 
-/// Clears eligible replicas after a change of `min.insync.replicas`: if the ISR is large enough now, they will miss new committed records.
+/// Clears the eligible replicas if a change of `min.insync.replicas` makes the ISR large enough. Records can then be
+/// committed without those replicas.
 pub(super) fn review(draft: &mut Draft) {
     let image = draft.image().clone();
     for topic in image.topics().iter() {

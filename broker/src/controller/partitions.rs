@@ -153,8 +153,8 @@ fn additional_partitions(request: &MorePartitions, topic: &Topic) -> Result<usiz
     })
 }
 
-/// Checks that a topic may get more partitions. Internal topics may not: their number of partitions determines where each
-/// group or transactional id is stored, and almost all of them would be looked up in the wrong partition.
+/// Checks that a topic may get more partitions. Internal topics may not: the partition count determines where each group or transactional
+/// id is stored, so after a change almost all ids would be looked up in the wrong partition.
 fn check_may_grow(topic: &TopicName) -> Result<(), Refusal> {
     if !topic.is_internal() {
         return Ok(());
@@ -262,7 +262,7 @@ fn check_proposed(
         );
         return Err(Refusal::new(ErrorCode::InvalidRequest, message));
     }
-    // A replica that stays in the ISR has every acknowledged record, regardless of its broker's status.
+    // Only joining replicas are checked. One that stays in the ISR has every acknowledged record, whatever its broker's status.
     for id in change.isr.iter().filter(|id| !partition.isr.contains(id)) {
         let heard = change.joining.iter().find(|(joining, _)| joining == id);
         let epoch = heard.map_or(-1, |(_, epoch)| *epoch);

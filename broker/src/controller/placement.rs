@@ -2,7 +2,7 @@
 //!
 //! Brokers are arranged in a row so that racks alternate. Each partition's leader is one position after the previous
 //! partition's, so leaders spread evenly. The other replicas are taken from the positions after the leader, starting with
-//! racks without a replica (KIP-36). After each pass over the row, they start one position later, so that the same brokers are not
+//! racks without a replica (KIP-36). After each pass over the row, the followers start one position later, so that the same brokers are not
 //! always paired. The topic id determines the first position, so that small topics do not all start on one broker.
 
 use std::collections::{BTreeMap, VecDeque};

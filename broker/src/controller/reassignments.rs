@@ -70,8 +70,8 @@ impl Controller {
         request.partitions.into_iter().zip(&names).map(reassign).collect()
     }
 
-    /// Adds replicas to the coordinators' topics if they were created with too few brokers. Otherwise a
-    /// cluster that started with one broker would lose all committed offsets and transactions with that broker.
+    /// Adds replicas to the coordinators' topics if they were created when the cluster had too few brokers. Otherwise a cluster that
+    /// started with one broker would lose all committed offsets and transactions if it lost that broker.
     pub(super) fn grow_internal_topics(&self, draft: &mut Draft) {
         let options = &self.options;
         grow(TopicName::CONSUMER_OFFSETS, options.offsets_replication_factor, draft);

@@ -175,7 +175,7 @@ impl Controller {
     }
 }
 
-/// Updates the partitions affected if the request has changed `min.insync.replicas`.
+/// Updates the affected partitions, in case the request has changed `min.insync.replicas`.
 fn reviewed<T>(reply: T, draft: &mut Draft) -> T {
     eligible::review(draft);
     completion::finish_all(draft);

@@ -126,7 +126,7 @@ impl<M: PartitionMachine> Host<M> {
         self.parked.last_end().max(self.outgoing.last_end())
     }
 
-    /// Returns when the first reply will have waited for too long.
+    /// Returns the time at which the oldest waiting reply times out.
     pub(super) fn expires_at(&self) -> Option<Instant> {
         self.parked.first_deadline()
     }

@@ -40,7 +40,7 @@ impl<O> Parked<O> {
         self.queue.drain(..count).map(|waiting| waiting.output)
     }
 
-    /// Removes the outputs that have waited for too long, in order.
+    /// Removes the outputs that have timed out, in order.
     pub(super) fn expire(&mut self, now: Instant) -> impl Iterator<Item = O> {
         let count = self.queue.partition_point(|waiting| waiting.deadline <= now);
         self.queue.drain(..count).map(|waiting| waiting.output)

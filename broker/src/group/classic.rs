@@ -30,7 +30,7 @@ pub(super) struct ClassicGroup {
     pub(super) state: GroupState,
     /// When the group entered its state.
     pub(super) since: TimestampMs,
-    /// Ahead of the stored generation from the end of the join phase until the assignment is recorded.
+    /// The generation. It is ahead of the stored one from the end of the join phase until the assignment is recorded.
     pub(super) generation: Generation,
     /// The protocol type of the members. An empty group keeps that of its last members.
     pub(super) protocol_type: Option<Arc<str>>,

@@ -33,8 +33,8 @@ pub struct GroupConfig {
     pub offsets_retention_check_interval: Duration,
     /// `offsets.commit.timeout.ms`: how long a response may wait for the log before the client is told to retry.
     pub commit_timeout: Duration,
-    /// True if commits store the topic id. Kafka 4.3 does, in a layout that monitoring tools from before 2025 cannot
-    /// read (Debian's Burrow among them), so it is off by default; see `docs/decisions/offset-records.md`.
+    /// True if commits store the topic id, as in Kafka 4.3. This is off by default, because monitoring tools from before 2025 (including
+    /// Debian's Burrow) cannot read that record layout; see `docs/decisions/offset-records.md`.
     pub offset_topic_ids: bool,
     /// The `max.message.bytes` of the offsets topic: the largest record, and the largest batch, that it accepts.
     pub record_bytes_max: usize,

@@ -37,7 +37,7 @@ impl Context<'_> {
         self.out.record(record);
     }
 
-    /// Sends a reply that promises nothing durable, such as an error.
+    /// Sends a reply that does not depend on durable state, such as an error.
     pub(super) fn reply_now(&mut self, ticket: Ticket, reply: Reply) {
         self.out.now(Output { ticket, reply });
     }

@@ -56,7 +56,7 @@ impl Coordinator {
         self.timers.set(Timer::Sweep, now.instant.after(wait));
     }
 
-    /// Tracks when groups of the consumer protocol became empty. A failover resets this time, which only keeps offsets longer.
+    /// Tracks when groups of the consumer protocol became empty. A failover resets this time, which only delays the expiry of offsets.
     fn track_empty_groups(&mut self, wall: TimestampMs) {
         let is_empty = |group: &StoredGroup| group.consumer.is_some() && !group.has_consumers();
         let empty_since = self.stored.groups().filter(|(_, group)| is_empty(group));

@@ -213,7 +213,7 @@ mod tests {
         TopicName::new("logs").expect("a valid topic name")
     }
 
-    /// A response without partitions means that nothing is committed, and the consumer starts at the beginning.
+    /// A consumer takes a response without partitions to mean that nothing is committed, and starts at the beginning.
     #[test]
     fn a_rejected_fetch_or_commit_lists_every_partition() {
         let partitions: Vec<_> = (0..2).map(PartitionIndex).collect();

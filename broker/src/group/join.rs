@@ -78,8 +78,8 @@ impl ClassicGroup {
         }
     }
 
-    /// Gives the client a member id, and waits until it joins with it (KIP-394). A client that times out and starts
-    /// over leaves only an id behind, not a member that all others wait for.
+    /// Gives the client a member id, and waits for the client to rejoin with that id (KIP-394). A client that times out and starts over
+    /// then leaves behind only an id, not a member that all others wait for.
     fn assign_member_id(
         &mut self,
         context: &mut Context<'_>,
@@ -131,7 +131,7 @@ impl ClassicGroup {
         let is_answered = match self.state {
             // The member has probably missed its JoinGroup response.
             GroupState::CompletingRebalance => is_unchanged,
-            // A follower may be late. A leader rejoins a stable group to compute a new assignment, because the topics have changed.
+            // A follower's join may simply be late. A leader rejoins a stable group to compute a new assignment after topics change.
             GroupState::Stable => is_unchanged && !self.members.is_leader(id),
             GroupState::PreparingRebalance | GroupState::Empty | GroupState::Dead => false,
         };

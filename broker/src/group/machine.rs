@@ -36,7 +36,7 @@ pub struct Coordinator {
     pub(super) soft_state: BTreeMap<GroupId, SoftState>,
     /// Soft: when a sweep first found a group of the consumer protocol empty. The records do not say when its last member left.
     pub(super) empty_since: BTreeMap<GroupId, TimestampMs>,
-    /// Soft: true after the first input, which makes the stored groups with members live.
+    /// Soft: true after the first input, which loads the stored groups that have members into `live`.
     awake: bool,
     /// Soft: the number of generations that were started since this machine was created.
     pub(super) generations: u64,
@@ -193,7 +193,7 @@ impl Coordinator {
         }
     }
 
-    /// Makes the stored groups live after a replay: each one is stable, and every member gets a full session timeout.
+    /// Loads the stored groups into `live` after a replay: each one is stable, and every member gets a full session timeout.
     fn wake(&mut self, now: Now, out: &mut Out<Self>) {
         if std::mem::replace(&mut self.awake, true) {
             return;

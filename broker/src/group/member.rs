@@ -23,7 +23,7 @@ pub(super) struct Member {
     pub(super) protocols: Vec<Protocol>,
     /// Its assignment from the last generation that had one.
     pub(super) assignment: Bytes,
-    /// True until its first join is answered. Such a member cannot send heartbeats, so its parked join does not keep it alive.
+    /// True until its first join is answered. Unlike other members, a new member can time out while its join is parked.
     pub(super) is_new: bool,
     /// The id of its JoinGroup request, while that is parked (waiting for a response).
     pub(super) join: Option<Ticket>,

@@ -3,7 +3,7 @@
 //! A [`Coordinator`] manages one partition of `__consumer_offsets`: all groups whose id hashes to it (see
 //! [`partition_for`](crate::machine::partition_for)), and all their offsets. This module has the classic protocol, in which the leader of
 //! the group computes the assignment, and the coordinator only distributes it. The consumer protocol is in [`consumer`]. Members may
-//! rebalance eagerly or cooperatively (KIP-429): the coordinator does not inspect their subscriptions and assignments.
+//! rebalance eagerly or cooperatively (KIP-429): the coordinator does not interpret their assignments.
 //!
 //! # The states of a group
 //!
@@ -35,8 +35,8 @@
 //! # Hard and soft state
 //!
 //! Hard state is [`Stored`], the content of the records: the last durable generation of each group, and its offsets.
-//! Only [`apply`](crate::machine::Machine::apply) changes it. Everything else is soft: the live groups, the parked
-//! requests, the timers. A live group starts from its record and runs ahead of it:
+//! Only [`apply`](crate::machine::Machine::apply) changes it. Everything else is soft: the live (in-memory) groups, the parked requests and
+//! the timers. A live group starts from its record and can be ahead of it:
 //!
 //! - **A generation starts before it is recorded.** The responses to the joins contain generation n + 1 while the
 //!   record has n; n + 1 is recorded with the leader's assignment. If the coordinator fails in between, the next one
@@ -55,7 +55,7 @@
 //! # The host
 //!
 //! The host replays the partition's records with [`Record::decode`] and `apply`. For every input, it calls `handle`, encodes the records
-//! and appends them as one batch, applies them, and releases the outputs when they are due. At `wake_at`, it sends [`Input::Tick`]. Member
+//! and appends them, applies them, and releases the outputs when they are due. At `wake_at`, it sends [`Input::Tick`]. Member
 //! ids need a unique part, which the host generates and passes with each join.
 //!
 //! # Omissions

@@ -24,7 +24,7 @@ impl ClassicGroup {
         self.restart_session(context, &request.member_id);
         match self.state {
             GroupState::PreparingRebalance => ErrorCode::RebalanceInProgress,
-            // Clients send heartbeats as soon as their join is answered, while the assignment is still awaited.
+            // Clients send heartbeats as soon as their join is answered, while they still wait for the assignment.
             GroupState::CompletingRebalance | GroupState::Stable => ErrorCode::None,
             GroupState::Empty | GroupState::Dead => ErrorCode::UnknownMemberId,
         }

@@ -21,7 +21,7 @@ const WRONG_MAX: u32 = 3;
 pub(crate) async fn run(broker: Arc<Broker>) {
     let mut wrong = 0;
     loop {
-        // The clock may jump before the response arrives.
+        // Read the clock before sending the request, because it may jump before the response arrives.
         let asked = broker.platform.clock.now();
         let compared = broker.controller.compare_clocks(broker.platform.clock, PAUSE).await;
         broker.peers.clock_check.note(asked, &compared);

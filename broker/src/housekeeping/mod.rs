@@ -2,8 +2,9 @@
 //!
 //! [`flush`] syncs records, [`cleaner`] compacts logs, and [`mover`] moves them between log dirs. [`scrubber`] looks for damage,
 //! [`disk_probe`] for hung disks, and [`clock`] for a wrong clock. This file runs the remaining tasks, each at its own interval. It
-//! deletes old segments, writes the checkpoints for the next start, and monitors free space. It also syncs records that no producer waits
-//! for, so that a power failure loses only seconds of them, not the half minute that the kernel allows (a minute with `write.caching`).
+//! deletes old segments, writes the checkpoints for the next start, and monitors free space. It also syncs records that no
+//! producer waits for, so that a power failure loses only seconds of them (a minute with `write.caching`). The kernel alone
+//! may leave them unsynced for half a minute.
 //!
 //! Each log dir has its own loop, so that a hung disk does not delay the others.
 
@@ -37,7 +38,8 @@ const COOLING: Duration = Duration::from_secs(30);
 /// The maximum number of producers that one partition tracks. A client can request any number of producer ids, so a limit is needed.
 const PRODUCERS_MAX: usize = 100_000;
 
-/// How often a log dir's generation increases. After a crash, a restored backup is detected if it is more than two generations old.
+/// The interval at which a log dir's generation counter is incremented. After a crash, the broker detects a restored backup
+/// if that backup is more than two generations old.
 const GENERATION: Duration = Duration::from_secs(5);
 
 /// The interval at which the free space is checked.

@@ -144,7 +144,7 @@ impl Job {
             let released = lock(&broker, &pending)?.flushed(flushed);
             released.into_iter().for_each(Waker::wake);
         }
-        // While these are held, the log is not truncated and no new log start offset is acknowledged.
+        // While these locks are held, the log is not truncated and no new log start offset is acknowledged.
         let [source, target] = partitions.logs.lock_both_checkpoints([self.source, pending.target]);
         let offsets = lock(&broker, &pending)?.offsets();
         partitions.logs.copy_checkpoints([&source, &target], id, &offsets)?;
@@ -189,7 +189,7 @@ impl Job {
         let relocated = partition.log_mut().relocate(&mut self.copy, &path, rename);
         // The log was flushed, so requests may be ready for their acknowledgement.
         partition.settle();
-        // If the target has failed during the switch, it did not count this partition as its own yet.
+        // If the target dir failed during the switch, this partition was not in it yet, and so was not taken offline with it.
         let has_failed = partitions.has_failed(hosted.log_dir());
         if has_failed || matches!(relocated, Err(RelocateError::Rename(_))) {
             partition.go_offline(ErrorCode::KafkaStorageError);

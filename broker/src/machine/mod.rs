@@ -19,7 +19,7 @@
 //! - **replay**: hard state rebuilt from the emitted records equals live hard state;
 //! - **silence**: `apply` emits nothing and cannot fail;
 //! - **determinism**: the same inputs at the same times give the same records and outputs;
-//! - **forgetting**: without any soft state, the state that `apply` rebuilds is still valid.
+//! - **forgetting**: the state that `apply` rebuilds is valid even though all soft state is lost.
 
 pub mod fields;
 mod marker_cursor;
@@ -73,7 +73,8 @@ pub struct Ticket(pub u64);
 /// The time at which an output may be sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Release {
-    /// After everything in the log at the time of the output is committed. This is the default, since the receiver may rely on it.
+    /// After everything that was in the log when the output was produced is committed. This is the default, since the
+    /// receiver may rely on the output.
     Committed,
     /// At once. For outputs that do not depend on the log: errors, retries, heartbeats.
     Now,

@@ -5,7 +5,7 @@
 #[derive(Clone, Copy, Debug)]
 pub struct SnapshotSchedule {
     every: u64,
-    /// The number of bytes since the last snapshot at which the next one is requested.
+    /// The next snapshot is requested once this many bytes have been applied since the last snapshot.
     due_at: u64,
 }
 

@@ -52,8 +52,8 @@ const FREE_ALLOWANCE: usize = 16 << 10;
 /// sizes, and newly allocated memory costs a page fault for each page.
 const BUFFER_KEPT: Duration = Duration::from_secs(1);
 
-/// The time for which a connection is served while others wait for the same thread. A busy connection would
-/// otherwise hold the thread for a tenth of a second.
+/// The maximum time that a connection is served while others wait for the same thread. Without this limit, a busy connection would hold the
+/// thread for a tenth of a second.
 const TIME_SLICE: Duration = Duration::from_micros(300);
 
 /// The connection of one client, over any bidirectional byte stream.
@@ -74,7 +74,7 @@ pub(crate) struct Connection<S> {
     /// The last activity of the client: it connected, sent bytes, or accepted response bytes.
     active_at: Instant,
     /// The deadline for the first request, or for one that has partly arrived.
-    /// It only applies while connection slots or memory are scarce.
+    /// Once the client has authenticated, it only applies while connection slots or memory are scarce.
     request_due: Option<Instant>,
     /// The time at which a large buffer that is kept for the next request is released.
     kept_until: Option<Instant>,

@@ -66,8 +66,8 @@ pub(crate) fn bind(address: SocketAddr, options: &SocketOptions) -> io::Result<T
     socket.set_reuse_address(true)?;
     socket.set_nonblocking(true)?;
     #[cfg(target_os = "linux")]
-    // If the system's default is BBR, its pacing costs a third of the throughput on a fast network,
-    // and 50% more processor time. A kernel without cubic keeps its default.
+    // Use CUBIC even if the system's default is BBR, whose pacing costs a third of the throughput on a fast network and uses 50% more CPU
+    // time. A kernel without CUBIC keeps its default.
     let _ = socket.set_tcp_congestion(b"cubic");
     if let Some(bytes) = options.send_buffer {
         socket.set_send_buffer_size(bytes)?;

@@ -17,7 +17,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The modification time and the size of a file, which tell whether it was replaced.
 type Stamp = (SystemTime, u64);
 
-/// The value loaded from the files, and the expiry of their certificate if warnings about it should be logged.
+/// The value loaded from the files, with the certificate's expiry if expiry warnings should be logged.
 pub(super) type Loaded<T> = Result<(T, Option<Expiry>), TlsError>;
 
 /// The current value. Existing connections keep the value that they started with.
@@ -46,7 +46,7 @@ impl<T: Clone> Reloaded<T> {
         Ok(Self { files, make: Box::new(make), current: Mutex::new(current) })
     }
 
-    /// Returns the time at which the certificate expires, since the Unix epoch.
+    /// Returns the certificate's expiry time, as a duration since the Unix epoch.
     pub(super) fn ends(&self) -> Option<Duration> {
         self.current.lock().expiry.as_ref().map(|expiry| expiry.ends)
     }

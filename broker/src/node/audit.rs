@@ -1,4 +1,4 @@
-//! The audit log: which principal did what to which resource from where, and whether it was allowed.
+//! The audit log: records the principal, operation, resource and client address of a request, and whether it was allowed.
 //!
 //! Requests add lines without waiting. A background task writes them. If it cannot keep up, lines
 //! are dropped, and the next line reports how many.
@@ -148,10 +148,10 @@ impl Audit {
             return;
         }
         let is_due = event.is_allowed || self.denied.lock().admit(event.client.key(), now.instant);
-        // Take the count, so that two threads cannot both report it.
+        // Take and reset the count of dropped lines, so that two threads cannot both report it.
         let left_out = self.left_out.swap(0, Ordering::Relaxed);
         if is_due && let Ok(slot) = self.lines.try_reserve() {
-            // Count the line first, because the writer may subtract it at once.
+            // Count the line before sending it, because the writer may decrement the count at once.
             self.unwritten.send_modify(|count| *count += 1);
             slot.send(line(now, event, left_out));
         } else {

@@ -22,7 +22,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(11);
 /// The maximum throttle time for the quota on request time: clients must be able to send heartbeats.
 const PAUSE_FOR_TIME_MAX: Duration = Duration::from_secs(1);
 
-/// The allowed burst of partition changes, as a time at their rate, as in Kafka. `Throttle` allows one more second on top of this.
+/// The allowed burst of partition changes, in seconds' worth of quota, as in Kafka. `Throttle` allows one more second on top of this.
 const MUTATIONS_AHEAD: Duration = Duration::from_secs(10);
 
 /// The maximum time that a new connection is delayed.
@@ -79,7 +79,7 @@ impl ClientQuotas {
         throttle.wait(rate, now).min(most)
     }
 
-    /// Admits the creation or deletion of partitions. An error is the time to wait before a retry.
+    /// Admits the creation or deletion of partitions. The `Err` value is the time to wait before a retry.
     pub(crate) fn admit_mutations(
         &self,
         quota: AppliedQuota,

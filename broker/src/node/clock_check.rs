@@ -27,7 +27,7 @@ use crate::raft::ClocksCompared;
 /// The maximum skew of a trusted clock. Synchronized clocks differ by milliseconds, and a delayed message can add seconds.
 pub(crate) const SKEW_MAX: Duration = Duration::from_secs(120);
 
-/// The time after a clock is set until comparisons no longer include its earlier readings.
+/// The time that it takes for a clock's old readings to drop out of the comparisons after the clock is set.
 const SETTLING: Duration = Duration::from_secs(20);
 
 /// The minimum number of clocks for a unanimous majority, which is trusted without waiting for [`SETTLING`].
@@ -44,8 +44,8 @@ pub(crate) struct ClockCheck {
 
 const NO_MAJORITY: i64 = i64::MIN;
 
-/// The number of consecutive responses that report no other node's clock, after which a node counts as alone. A
-/// new active controller has heard from all nodes by then.
+/// A node assumes that it is alone after this many consecutive responses that report no other node's clock. A new active controller has
+/// heard from all nodes by then.
 const UNHEARD_MAX: u32 = 5;
 
 #[derive(Clone, Copy, Debug)]

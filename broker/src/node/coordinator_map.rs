@@ -77,7 +77,7 @@ pub(super) struct RunningCoordinator<M: PartitionMachine> {
 struct State<M: PartitionMachine> {
     term: CoordinatorTerm<M>,
     reply_senders: BTreeMap<Ticket, oneshot::Sender<M::Output>>,
-    /// The offset that the coordinator needs acknowledged, and the id of the waker that it has parked on the partition for that.
+    /// The offset that the coordinator is waiting to have acknowledged, and the id of the waker that it has parked on the partition.
     watched: Option<(Offset, WaiterId)>,
 }
 

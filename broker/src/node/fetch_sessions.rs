@@ -100,8 +100,8 @@ impl Session {
         self.additions
     }
 
-    /// Wakes a waiting fetch when partitions are added, so that the count of additions exceeds `seen`. This may have
-    /// happened already, since the next request is read before this fetch starts to wait.
+    /// Wakes a waiting fetch once partitions are added, that is, once the number of additions exceeds `seen`. This may have happened
+    /// already, since the next request is read before this fetch starts to wait.
     pub(crate) fn park(&mut self, seen: u64, waker: Waker) {
         match self.additions == seen {
             true => self.parked = Some(waker),

@@ -4,12 +4,12 @@
 //! network has cut off is not notified. It notices that no controller answers its heartbeats, and that no replica fetches from it. Records
 //! that it appends then reach no replica, and a client that is connected to no other broker would never learn of the new leaders.
 //!
-//! But if the silent nodes are dead, clients can read only from this broker. So it alternates: for one session timeout it
-//! redirects its clients to the other brokers, and for the next three it serves those that come back. It names no successor:
-//! even with the right successor, a client would not know the new leader epoch, and the old epoch could lead it back here.
+//! But if the silent nodes are dead, clients can read only from this broker. So it alternates: for one session timeout it redirects its
+//! clients to the other brokers, and for the next three it serves the clients that come back. The redirect names no new leader: even with
+//! the right leader, a client would not know the new leader epoch, and the old epoch could lead it back here.
 //!
-//! A process that has ended is easier to detect: its port refuses connections. While all other
-//! brokers refuse them, none can lead, so this broker is alone and not cut off.
+//! A process that has ended is easier to detect: its port refuses connections. While all other brokers refuse connections, none of them can
+//! be a leader, so this broker counts as the only one left rather than as cut off.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -39,7 +39,7 @@ pub(crate) struct Partitions {
     pub(crate) removals: Removals,
     pub(crate) moves: Moves,
     pub(crate) fetch_sessions: Sessions,
-    /// Held by a request whose records take long to decompress. Half of the processors stay free for other requests.
+    /// A request whose records are slow to decompress holds a permit. The limit keeps half of the processors free for other requests.
     pub(crate) decompressions: Semaphore,
     clock: Clock,
     settings: Arc<ArcSwap<Settings>>,

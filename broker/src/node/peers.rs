@@ -44,7 +44,7 @@ pub(crate) struct Peers {
     /// One connection for each broker and API that was used recently. Responses are sent in order, and the response to adding partitions
     /// to a transaction may wait until markers are written. Sending those markers on the same connection would deadlock.
     connections: Mutex<BTreeMap<(NodeId, i16), Arc<Connection>>>,
-    /// The broker epoch of each broker whose latest connection attempt from this node succeeded.
+    /// The brokers that this node reached on its latest connection attempt, each with its broker epoch.
     reached: Mutex<BTreeMap<NodeId, i64>>,
     node_id: NodeId,
     clock: Clock,

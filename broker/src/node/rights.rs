@@ -66,7 +66,7 @@ impl Rights {
         self.record(operation, resource, name, self.decide(operation, resource, name))
     }
 
-    /// Like [`Self::require`], but also accepts permission for `on_cluster` on the cluster.
+    /// Like [`Self::require`], but also succeeds if the client may perform the operation `on_cluster` on the cluster resource.
     pub(crate) fn require_or_cluster(
         &self,
         operation: Operation,
@@ -120,8 +120,9 @@ impl Rights {
         self.for_topic(name, id, check).is_ok()
     }
 
-    /// Runs a check for the name of a topic. If a request has both a name and an id, both must pass, because they may belong to
-    /// different topics. An unknown id fails: the controller, or this broker a moment later, may be able to resolve it.
+    /// Runs a check for the name of a topic. If a request has both a name and an id, both must pass, because they may belong
+    /// to different topics. With an authorizer, an unknown id is denied, because the controller (or this broker, a moment
+    /// later) may resolve it to a topic that was never checked.
     pub(crate) fn for_topic(
         &self,
         name: &str,

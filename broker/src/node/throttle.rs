@@ -49,8 +49,8 @@ impl Throttle {
         excess.left(excess.rate, now) <= 0.0
     }
 
-    /// Admits usage unless it would have to wait for longer than `most`. Returns the delay or, as
-    /// the error, the time to wait before a retry.
+    /// Admits usage unless it would have to wait for longer than `most`. Returns `Ok` with the delay, or `Err` with the time to wait before
+    /// a retry.
     pub(crate) fn admit(
         &self,
         bytes: usize,

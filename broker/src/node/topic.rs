@@ -20,7 +20,7 @@ pub(crate) fn produce_rules(topic: &TopicConfig, produce_version: i16, now: Time
         timestamp_after_max_ms: topic.message_timestamp_after_max_ms,
         compression: stored_compression(topic),
         max_unpacked_record_size: topic.max_decompressed_message_bytes,
-        // Compaction would stop at a batch that is too large for it.
+        // Compacted topics have their own limit, because compaction would stop at a batch that is too large to process.
         unpacked_len_max: match topic.cleanup_policy.compact {
             true => COMPACTED_BATCH_MAX,
             false => RecordBatch::UNPACKED_LEN_MAX,

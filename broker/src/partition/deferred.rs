@@ -22,10 +22,11 @@ use protocol::batch::RecordBatch;
 use protocol::ids::{ProducerEpoch, ProducerId, Sequence, TimestampMs};
 use storage::producer::{ProducerState, Producers, Rejected};
 
-/// Limits the memory spent on producers with a gap. Old gaps are evicted; further producers get Kafka's standard response.
+/// The maximum number of producers whose missing batch (gap) is tracked. At the limit, old gaps are evicted; if none is old
+/// enough, further producers get Kafka's standard response.
 const PRODUCERS_MAX: usize = 10_000;
 
-/// The time for which a rejected batch blocks a producer without records in the log. By then its client has retried or
+/// The time for which a rejected batch blocks later batches of a producer that has no records in the log. By then the client has retried or
 /// given up. The limit is needed because such a producer may also be an old one whose state has expired.
 const UNKNOWN_MAX_MS: i64 = 5 * 60 * 1000;
 

@@ -1,4 +1,4 @@
-//! Deletion of records by offset (KIP-107), which completes when no possible leader can bring the records back.
+//! Deletion of records by offset (KIP-107). It is complete once no replica that could become the leader can bring the records back.
 //!
 //! The leader advances its log start at once. Its followers learn it from their next fetch response, after `replica.fetch.wait.max.ms` at
 //! the latest, write it to their checkpoint, and report it with a later fetch. The *low watermark* is the lowest start that the in-sync

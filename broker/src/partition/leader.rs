@@ -186,7 +186,7 @@ pub(super) fn check_epoch(epoch: LeaderEpoch, claimed: LeaderEpoch) -> Result<()
     }
 }
 
-/// The final state of an ended leadership. Some of its last records may be acknowledged although no response has been sent yet.
+/// The final state of a leadership that has ended. Its last records may count as acknowledged although their responses are still unsent.
 #[derive(Debug)]
 pub(super) struct PastLeadership {
     pub(super) leader: Leader,

@@ -50,7 +50,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
     pub fn list_offset(&self, spec: OffsetSpec) -> Result<Listing<D>, ErrorCode> {
         let leader = self.leader()?;
         let (epoch, offsets) = (leader.epoch(), self.offsets());
-        // An earlier leader may have shown a higher end offset, and the end must never decrease.
+        // An earlier leader may have returned a higher end offset, and clients must never see the end offset decrease.
         if spec != OffsetSpec::Earliest && offsets.high_watermark < leader.epoch_start() {
             return Err(ErrorCode::OffsetNotAvailable);
         }

@@ -9,8 +9,8 @@
 //! the request allows: replicas may come back and acknowledge the records.
 //!
 //! An idempotent producer relies on the order of responses. It treats an acknowledged batch as proof that all earlier
-//! batches are stored, and reports those that failed as delivered without an offset. So [`Partition::conclude`]
-//! acknowledges nothing after a failure, but still acknowledges what was on all replicas when a leadership ended.
+//! batches are stored, and reports those that failed as delivered without an offset. So [`Partition::conclude`] acknowledges no batch that
+//! follows a failed one, but still acknowledges batches that were on all replicas when a leadership ended.
 //!
 //! | response | when |
 //! |---|---|

@@ -224,7 +224,7 @@ impl Replicas {
         }
         let belongs = |id: &&NodeId| {
             let Some(follower) = self.followers.get(id) else { return **id == self.me };
-            // A replica that would be removed by the next call does not join.
+            // This also keeps a lagging replica from joining, only to be removed by the next call.
             let follows = now.since(follower.caught_up) <= lag_max;
             let has_all = || self.in_sync.contains(id) || follower.may_join(position);
             follows && has_all() && serves(**id, follower.broker_epoch)
@@ -298,7 +298,7 @@ pub struct Silence {
     pub controllers: bool,
     /// True if all nodes have been silent for so long that other brokers may have taken over this broker's partitions.
     pub is_cut_off: bool,
-    /// The start of the silence. Replicas heard from later are not silent.
+    /// The start of the silence. A replica that was heard from after this time does not count as silent.
     pub began: Instant,
 }
 

@@ -51,7 +51,7 @@ pub struct ControllerConnections {
 #[derive(Debug)]
 struct OpenConnection {
     connection: Connection,
-    /// The time of the first abandoned message since the last response.
+    /// The time of the first message since the last response that its sender stopped waiting for.
     silent_since: Option<Instant>,
 }
 

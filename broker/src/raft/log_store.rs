@@ -85,7 +85,7 @@ impl RaftLogReader<Types> for LogStore {
         let mut taken = 0;
         let fits = |(_, entry): &(&u64, &Entry)| {
             let first = taken == 0;
-            // Count entries without records too, so that only the first entry sees a total of zero.
+            // An entry without records counts as one byte, so that `taken` is zero only for the first entry.
             taken += bytes(entry).max(1);
             first || taken <= MESSAGE_BYTES
         };

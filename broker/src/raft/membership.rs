@@ -177,7 +177,7 @@ pub(super) async fn remove_member<D: Disk>(
             let votes = |id: &DirectoryId| membership.voter_ids().any(|voter| voter == *id);
             let gone = membership.nodes().filter(|(id, at)| at.node_id == node && !votes(id));
             let gone: BTreeSet<DirectoryId> = gone.map(|(id, _)| *id).collect();
-            // Without the metadata log, a live broker would never learn that it has to register again.
+            // A removed broker stops receiving the metadata log, so a live one would never learn that it has to register again.
             if is_alive(&metrics, &gone) {
                 return Err(format!("node {node} is still running"));
             }

@@ -20,7 +20,7 @@ type Instant = <Runtime as AsyncRuntime>::Instant;
 /// majority may have elected another controller, which fences the brokers that can reach only this node.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
 
-/// The maximum age of a timestamp. Greater ages are capped at one month when they are sent.
+/// The maximum age of a timestamp in a message: one month. A greater age is capped when the message is decoded.
 const AGE_MAX_MS: u64 = 30 * 24 * 60 * 60 * 1_000;
 
 /// The state of the quorum, as returned by DescribeQuorum.

@@ -157,7 +157,7 @@ impl<D: Disk> LocalMember for Receiver<D> {
     fn take_over(&self) -> BoxFuture<'_, Result<(), String>> {
         async move {
             let leader = self.raft.metrics().borrow().vote;
-            // The request that the leader would send during a clean shutdown.
+            // Simulate the request that the leader would have sent during a clean shutdown.
             let request = TransferLeaderRequest::new(leader, self.me, None);
             let stands = self.raft.handle_transfer_leader(request).await.map_err(error_text)?;
             stands.map_err(error_text)

@@ -72,7 +72,7 @@ impl StaleDiskCheck {
         self.ask_all(self.controllers.clone()).await
     }
 
-    /// Asks the silent controllers until they respond. After a power failure, all members start at the same time.
+    /// Asks the silent controllers until they respond. This is needed after a power failure, when all members start at the same time.
     ///
     /// # Errors
     /// As for [`StaleDiskCheck::run`].

@@ -135,7 +135,7 @@ impl<D: Disk> RaftStateMachine<Types> for StateMachine<D> {
         self.clone()
     }
 
-    /// First waits until the truncation of conflicting entries is durable: after a restart they would contradict the snapshot.
+    /// Installs a snapshot once the truncation of conflicting entries is durable. Otherwise they would contradict it after a restart.
     async fn install_snapshot(
         &mut self,
         _: &SnapshotMeta,

@@ -184,7 +184,7 @@ impl Round {
         }
     }
 
-    /// Executes the requests and reports the results. Returns `None` after a panic, which loses the journal.
+    /// Executes the requests and reports the results. Returns the journal, or `None` if a panic has dropped it.
     async fn write<D: Disk>(
         self,
         mut journal: Journal<D>,

@@ -4,8 +4,8 @@
 //! marker to all replicas, even if leaders change, and then reports to the coordinator. If the coordinator moves to another broker, that
 //! broker starts over.
 //!
-//! Each transactional id has one delivery at a time. Before `transaction.version` 2, a producer reuses its epoch for
-//! the next transaction, which a repeated marker would end.
+//! Each transactional id has one delivery at a time. Before `transaction.version` 2, a producer reuses its epoch for the next transaction,
+//! so a repeated marker would end that transaction.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};

@@ -141,7 +141,7 @@ impl Session {
         Ok(())
     }
 
-    /// Marks the partitions in log dirs whose write mode has changed since the last fetch.
+    /// Marks partitions to be reported to the leader if the write mode of their log dir has changed since the last fetch.
     fn check_log_dirs(&mut self, broker: &Broker, source: &Source) {
         let now = broker.partitions.write_modes();
         let before = std::mem::replace(&mut self.write_modes, now);
@@ -177,7 +177,7 @@ impl Session {
         changed
             .retain(|hosted| !self.paused_keys.contains(&hosted.key()) && self.is_writable(hosted));
         gone.append(&mut self.forgotten);
-        // Some partitions were removed and added again.
+        // A partition that was removed and then added again must stay in the session.
         gone.retain(|key| changed.iter().all(|hosted| hosted.key() != *key));
         self.fetched.retain(|key, _| !gone.contains(key));
         let mut wanted: IndexMap<TopicId, Vec<FetchPartition>> = IndexMap::new();

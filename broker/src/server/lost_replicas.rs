@@ -66,7 +66,8 @@ impl Reconciler {
         let local = self.local.topics.get(&id.topic);
         let local = local.and_then(|local| local.partitions.get(&index));
         if local.is_none_or(|local| local.topic_id != topic) {
-            // Only logs listed in a checkpoint can have had records. If a deleted topic left this directory, the entry is for that topic.
+            // A log can only have had records if a checkpoint lists it. If the directory is left over from a deleted topic
+            // with the same name, the checkpoint entry refers to that topic.
             let is_listed = (0..logs.dirs().len()).any(|log_dir| logs.lists(log_dir, id));
             return !logs.are_intact() || is_listed && local.is_none();
         }

@@ -88,7 +88,7 @@ impl Reconciler {
             .for_each(|(hosted, _)| self.broker.partitions.logs.forget_unopened(&hosted.id));
     }
 
-    /// Retries the logs that could not be opened. Retries delay new topics, so the pause after a retry grows with its duration.
+    /// Retries the logs that could not be opened. A retry delays new topics, so the longer it takes, the longer the pause before the next.
     pub(super) fn open_again(&mut self, image: &Image) {
         let (began, found) =
             (self.broker.platform.clock.instant(), self.broker.partitions.logs.to_open_again());

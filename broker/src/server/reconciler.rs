@@ -162,7 +162,7 @@ impl Reconciler {
         self.hanging.clear();
         let mut created = Created::beside(&self.broker);
         for action in actions {
-            // New partitions are published before anything is done with them, all at once.
+            // Add all new partitions to the registry at once, before any other action uses them.
             if !matches!(action, Action::Create { .. }) {
                 created.publish(&self.broker.partitions.registry);
             }

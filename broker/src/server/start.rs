@@ -138,7 +138,7 @@ fn runtime() -> io::Result<tokio::runtime::Runtime> {
         .worker_threads(processors.max(THREADS_MIN))
         .enable_all()
         .thread_name("network")
-        // Tasks run for long time slices, and new events should not wait for many of them.
+        // Each task may run for a long time slice, so check for new events after only a few tasks.
         .event_interval(EVENT_INTERVAL)
         .build()
 }

@@ -6,8 +6,8 @@
 //! - *Counted* metrics are fields of a struct ([`Metrics`], [`TopicMetrics`], [`ListenerMetrics`]). The code that does the
 //!   work holds the struct and updates the field: one relaxed atomic add, without a lookup or lock. A partition keeps a
 //!   handle to its topic's metrics, and a connection keeps a handle to its listener's metrics.
-//! - *Observed* metrics are constants. Their values exist anyway (the size of a log, the topics in an image), so they are
-//!   not counted, but read and added to the [`Page`] when `/metrics` is requested.
+//! - *Observed* metrics are declared as constants, not fields. The broker already has their values (the size of a log, the
+//!   number of topics), so it reads them and adds them to the [`Page`] when `/metrics` is requested.
 //!
 //! Each metric has a native name, `sapwood_…`, in base units. Many also have the names that common dashboards use
 //! ([`Compat`]), so that a dashboard made for Kafka's exporters works immediately.

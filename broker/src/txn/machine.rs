@@ -24,7 +24,7 @@ pub struct Coordinator {
     pub(super) stored: BTreeMap<TransactionalId, Transaction>,
     /// Soft state: the requests that wait for the markers of the previous transaction, with their deadlines.
     pub(super) waiting: BTreeMap<TransactionalId, VecDeque<(Instant, Ticket, Request)>>,
-    /// Soft state: the previous producer of each id, which may repeat a request if it has missed the response (KIP-360).
+    /// Soft state: each id's previous producer id and epoch, so that a producer that missed a response can repeat its request (KIP-360).
     pub(super) previous_producers: BTreeMap<TransactionalId, Producer>,
     /// Soft state: for each id, the sequence number of the decision (to commit or abort) whose markers are being written.
     pub(super) pending_markers: BTreeMap<TransactionalId, u64>,

@@ -33,7 +33,7 @@
 //! # Hard and soft state
 //!
 //! Hard state is the content of the records: one [`Transaction`] per id. Soft state: timers, waiting requests, and each producer's previous
-//! epoch. A producer that has missed the response with its next epoch may ask for it again (KIP-360).
+//! epoch. A producer that has missed the response containing its next epoch may repeat the request (KIP-360).
 //!
 //! Once the decision to commit or abort is on disk, the producer gets its response and the markers are requested ([`Output::Markers`]). The
 //! request is repeated after a replay or a timeout, until the marker writer confirms with [`Input::Written`]. Until then, duplicate markers

@@ -7,7 +7,7 @@ use super::ids::TransactionalId;
 pub(super) enum Timer {
     /// A transaction has reached its timeout.
     Open(TransactionalId),
-    /// The markers of a transaction are due to be requested, or requested again.
+    /// It is time to request the markers of a transaction, for the first time or again.
     Markers(TransactionalId),
     /// The first request that is parked on this transactional id may be ready, or may have timed out.
     Waiting(TransactionalId),

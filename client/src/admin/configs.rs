@@ -82,7 +82,7 @@ pub struct ConfigEntry {
     pub sensitive: bool,
     /// The broker's documentation of it, if requested and available.
     pub documentation: Option<String>,
-    /// The other values it could take, in order of precedence, if requested.
+    /// Its values from each configuration source, in order of precedence, if requested.
     pub synonyms: Vec<ConfigSynonym>,
 }
 

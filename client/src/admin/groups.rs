@@ -157,7 +157,7 @@ async fn describe_group(
     let doing = || format!("describe group \"{group}\"");
     let nothing = || Error::refused(doing(), ErrorCode::GroupIdNotFound, None);
     match description(response.groups.first().ok_or_else(nothing)?, coordinator) {
-        // Its members may use the consumer protocol, if the broker supports it.
+        // No classic group has this id, but the group may use the consumer protocol (KIP-848).
         Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {
             describe_consumers(connection, group, coordinator).await?.ok_or(error)
         }

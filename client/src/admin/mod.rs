@@ -97,7 +97,7 @@ impl Admin {
             done => return done,
         };
         if first.code() != Some(ErrorCode::NotController) {
-            // The broker may have made the change: a retry could report our own success as a conflict.
+            // Do not retry: the first attempt may have succeeded, and a retry could then fail with a conflict.
             return Err(first);
         }
         self.cluster

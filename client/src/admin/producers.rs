@@ -52,7 +52,7 @@ pub struct TransactionInPartition {
 }
 
 impl ActiveProducer {
-    /// Identifies the open transaction. If no coordinator has written a marker yet, any epoch is accepted, even 0.
+    /// Identifies the open transaction. The coordinator epoch defaults to 0, since a partition accepts any epoch before the first marker.
     pub fn transaction(&self) -> TransactionInPartition {
         TransactionInPartition {
             producer: self.id,

@@ -91,8 +91,8 @@ struct Shared {
     nodes: Mutex<Nodes>,
     /// The known coordinators. An entry is removed when its broker turns out not to be the coordinator.
     coordinators: Mutex<BTreeMap<(CoordinatorType, String), NodeId>>,
-    /// Locks that let only one caller at a time connect to a broker (or to any, if `None`), so that the others find the
-    /// same connection. A broker that is down does not block connections to other brokers.
+    /// One lock per broker (`None` for any broker), so that only one caller connects at a time and the others reuse its
+    /// connection. A broker that is down does not block connections to other brokers.
     connecting: Mutex<BTreeMap<Option<NodeId>, Arc<tokio::sync::Mutex<()>>>>,
 }
 
@@ -258,14 +258,14 @@ impl Cluster {
         Err(Error::none_of(failures))
     }
 
-    /// Explains a connection failure. If none of the advertised addresses was ever reached or used for bootstrapping,
-    /// the cluster advertises wrong ones. Otherwise the broker is down.
+    /// Explains a connection failure. If the client has never reached an advertised address, and none is a bootstrap address,
+    /// the advertised addresses are assumed to be wrong. Otherwise the broker is down.
     fn advertised(&self, node: NodeId, advertised: &Address, error: Error) -> Error {
         let (view, given) = (self.view(), &self.options().bootstrap);
         let bootstrap = {
             let nodes = self.shared.nodes.lock();
             nodes.bootstrap_address().filter(|_| {
-                // The newest view may no longer list this broker, or any other.
+                // Include this address explicitly, since the latest view may no longer list this broker, or may be empty.
                 let mut all = view.brokers.values().map(|one| &one.address).chain([advertised]);
                 !all.any(|address| given.contains(address) || nodes.has_reached(address))
             })
@@ -283,8 +283,8 @@ impl Cluster {
     }
 }
 
-/// Spawns a task for work that other callers may wait for. A caller may keep a future without polling it (a consumer does
-/// not poll its fetches during a commit). If that future held the lock for connecting, the commit would wait forever.
+/// Runs work that other callers may wait for in its own task, because a caller may hold a future without polling it. For example,
+/// a consumer does not poll its fetches during a commit. If a fetch held the lock for connecting, the commit would wait forever.
 async fn detached<T: Send + 'static>(
     work: impl Future<Output = Result<T, Error>> + Send + 'static,
 ) -> Result<T, Error> {

@@ -27,7 +27,7 @@ pub(super) struct Nodes {
     bootstrap: Option<Connection>,
     /// The bootstrap address that answered last, for error messages about other addresses.
     answered: Option<Address>,
-    /// The advertised addresses that have been reached. If one fails now, its broker may come back.
+    /// The advertised addresses that have been reached before. If one fails later, its broker is down, not misconfigured.
     reached: BTreeSet<Address>,
 }
 

@@ -81,7 +81,7 @@ impl Consumer {
         }
     }
 
-    /// Makes the final commit. Of the group's events since the last poll, only those that change the member's identity matter.
+    /// Makes the final commit. First applies any changes to the member's identity from group events since the last poll.
     pub(super) async fn commit_on_close(&mut self) -> Result<(), Error> {
         while let Some(event) = self.next_event() {
             self.handle_while_closing(event);

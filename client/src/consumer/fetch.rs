@@ -1,10 +1,10 @@
 //! The fetcher, which keeps track of the fetches in flight and of the fetched records.
 //!
-//! Each leader has at most one fetch in flight, on its own connection, for its partitions without buffered records. So
-//! a slow application never has more than one response per partition buffered, and a fast one does not have to wait: the
-//! next fetch is sent before the records of the last one are returned. While some partitions of a leader have buffered
-//! records, its other partitions are only fetched if they are known to have new records. Otherwise the fetch might wait at the broker, and
-//! the busy partitions would be blocked by it.
+//! Each leader has at most one fetch in flight, on its own connection. A fetch only includes partitions without buffered records,
+//! so a slow application never buffers more than one response per partition. A fast application does not have to wait, because
+//! the next fetch is sent before the records of the previous one are returned. While some partitions of a leader have buffered
+//! records, its other partitions are only fetched if they are known to have new records. Otherwise the fetch might wait at the
+//! broker and block the busy partitions.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -288,7 +288,7 @@ impl Fetcher {
             }
             let drained = self.drain_fetch(&mut fetched, &mut records);
             positions.advance(&fetched.partition, fetched.next, fetched.epoch);
-            // A newer leader may have overwritten these records since the fetch, so the position must be validated against it again.
+            // Record which leader returned these records. A newer leader may have overwritten them, so it must validate the position.
             positions.validated(&fetched.partition, fetched.leader);
             match drained {
                 Ok(true) => {}

@@ -165,7 +165,7 @@ impl Consumer {
             let records = self.fetcher.drain(&mut self.positions)?;
             if !records.is_empty() || !in_time || Instant::now() >= deadline {
                 return match self.fetch_ahead() {
-                    // The positions are already past these records: they would be lost if they were not returned.
+                    // Return the records now and defer the error. The positions have already advanced, so the records would be lost.
                     Err(error) if !records.is_empty() => {
                         self.fetcher.defer_error(error);
                         Ok(records)
@@ -228,7 +228,7 @@ impl Consumer {
 
     /// Seeks to the start or end of a partition, or to a timestamp.
     pub fn seek_to(&mut self, partition: &TopicPartition, at: OffsetAt) {
-        // A pending response may be for an earlier call.
+        // Discard any pending ListOffsets request, since it may belong to an earlier seek.
         self.pending.places = PendingRequest::default();
         self.positions.place(partition, Position::Resetting(at));
     }
@@ -262,7 +262,7 @@ impl Consumer {
             let sent = membership.commands.send(group::Command::Leave(done));
             if sent.is_ok() {
                 let limit = self.cluster.options().connection.request_timeout;
-                // If it takes longer, the session timeout removes this member.
+                // If leaving times out, the coordinator removes this member when its session expires.
                 let _ = tokio::time::timeout(limit, left).await;
             }
         }
@@ -387,7 +387,7 @@ mod tests {
         (consumer, heard, teller)
     }
 
-    /// Regression test: the group waited until the poll interval was exceeded, and then read all records again.
+    /// Regression test: a dropped poll stalled the rebalance until the poll interval expired, and all records were then read again.
     #[tokio::test(start_paused = true)]
     async fn a_rebalance_continues_in_the_next_poll_if_one_is_dropped() {
         let (mut consumer, mut heard, group) = member();

@@ -20,7 +20,7 @@ use crate::offsets::{Committed, EpochEnds, Listed, OffsetAt, ReadEpoch};
 pub(super) struct PendingRequests {
     /// The cluster's metadata.
     pub(super) view: PendingRequest<Wanted, Arc<ClusterView>>,
-    /// The group's committed offsets. They may be stale after a rebalance, so the request includes the identity.
+    /// The group's committed offsets. The key includes the member's identity, so that a rebalance discards a stale request.
     pub(super) commits: PendingRequest<(Option<Identity>, Vec<TopicPartition>), Committed>,
     /// The offsets of the start or end of partitions, or at a timestamp.
     pub(super) places: PendingRequest<BTreeMap<TopicPartition, OffsetAt>, Listed>,

@@ -27,7 +27,7 @@ impl Slot {
 }
 
 impl Positions {
-    /// Returns the positions to validate with the leaders of a view.
+    /// Returns the positions that must be validated against the partition leaders in this view.
     fn unvalidated(&self, view: &ClusterView) -> BTreeMap<TopicPartition, ReadEpoch> {
         let to_validate = |(of, slot): (&TopicPartition, &Slot)| {
             let known = view.partition(of).filter(|known| known.leader.is_some())?;

@@ -31,7 +31,7 @@ pub struct Stream {
 }
 
 impl Stream {
-    /// Creates a stream from another, such as one end of [`tokio::io::duplex`].
+    /// Wraps an async stream, such as one end of [`tokio::io::duplex`].
     pub fn new(stream: impl AsyncRead + AsyncWrite + Send + 'static) -> Self {
         let (reader, writer) = tokio::io::split(stream);
         Self { reader: Box::new(reader), writer: Box::new(writer) }

@@ -20,7 +20,7 @@ pub struct Identity {
     pub epoch: ProducerEpoch,
 }
 
-/// The identity and sequence number of a batch within its partition.
+/// The producer id, epoch and sequence number with which a batch is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Stamp {
     pub(super) identity: Identity,

@@ -129,7 +129,7 @@ impl Producer {
         self.take(record, Some(note)).await.map(drop)
     }
 
-    /// Like [`Producer::post`], but returns `false` instead of waiting, without accepting the record. Can be called
+    /// Like [`Producer::post`], but never waits: if it would have to, it returns `false` and does not accept the record. Can be called
     /// from any thread. `now` is an argument so that callers that send millions of records need not read the clock twice.
     pub fn try_post(&self, record: &Record, note: Note, now: Instant) -> Result<bool, Error> {
         let view = self.shared.cluster.view();
@@ -300,7 +300,7 @@ impl Shared {
         })
     }
 
-    /// Accepts no more records. The sender ends when all records are settled.
+    /// Stops accepting records. The sender ends when every record has been written or has failed.
     fn close(&self) {
         let state = self.state.lock();
         self.closed.store(true, Ordering::Release);

@@ -20,16 +20,16 @@
 //! | it is abandoned, and an attempt had no response | the broker's sequence is unknown: a new epoch starts from 0 (KIP-360) |
 //! | the broker has lost the producer's state | a new epoch starts as well, unless another broker may have written the batch |
 //!
-//! A broker without any state for a producer accepts any first sequence number (KIP-360). If the very first batch came
-//! back and the second did not, the second would be written first. So only one batch is in flight until a batch with the current
+//! A broker without any state for a producer accepts any first sequence number (KIP-360). If the very first batch needed a
+//! retry and the second did not, the second would be written first. So only one batch is in flight until a batch with the current
 //! identity (producer id and epoch) has been acknowledged.
 //!
 //! Brokers detect duplicates among a producer's last five batches. The oldest batch in flight may be at an unresponsive former leader,
-//! while the new leader accepts later ones. So the limit is not the number in flight, but how far the next batch is ahead of the oldest.
+//! while the new leader accepts later ones. So the queue limits how far the next batch is ahead of the oldest, not the number in flight.
 //!
-//! A new epoch starts when no batch of the old one is in flight or stamped. After a batch was abandoned without a
-//! response, those behind it get new stamps, so one of them may be written twice if the broker had written it without
-//! confirming. Without transactions, idempotence cannot prevent that.
+//! A new epoch starts once no batch is in flight or stamped with the old epoch. If a batch is abandoned without a response,
+//! the batches behind it get new stamps. If the broker has already written one of them without acknowledging it, that batch is
+//! written twice. Without transactions, idempotence cannot prevent that.
 //!
 //! The logic is pure: time is an argument, and the next action is a return value.
 
@@ -208,7 +208,7 @@ impl Queue {
         self.unwinding = true;
         self.broken |= lost_track;
         self.failures += 1;
-        // Random jitter is not worth it for one partition, so this uses the middle of the range.
+        // Use a fixed value from the middle of the jitter range, since a single partition gains little from randomness.
         self.not_before = Some(now + limits.backoff.wait(self.failures.min(8), 0.5));
         self.last_error = Some(error);
         let place = self.waiting.partition_point(|waiting| waiting.number < batch.number);
@@ -221,8 +221,8 @@ impl Queue {
         self.forget(batch, is_rejected && !batch.may_be_written);
     }
 
-    /// Returns whether a sequence error for this batch means that the broker has lost the producer's state. It does not if an earlier batch
-    /// is also being retried, or if an earlier attempt may have written this batch, since the error may then come from a former leader.
+    /// Returns whether a sequence error for this batch means that the broker has lost the producer's state. Returns `false` if an earlier
+    /// batch is still pending, or if an earlier attempt may have written this batch, since the error may then come from a former leader.
     pub(super) fn has_lost_track(&self, batch: &Batch) -> bool {
         !batch.may_be_written && !self.is_behind_another(batch)
     }

@@ -12,7 +12,7 @@ use crate::error::Error;
 /// The user data attached to a record, such as the time at which it was due.
 pub type Note = [u64; 3];
 
-/// Records that were settled together.
+/// The records of one batch, which has been written or has failed.
 #[derive(Clone, Copy, Debug)]
 pub struct Settled<'a> {
     /// The partition that they were sent to.

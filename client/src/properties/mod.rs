@@ -1,6 +1,6 @@
 //! Reads `.properties` files as Java does.
 //!
-//! Users bring files from Java, so the full grammar is supported: comments with `#` and `!`, keys that end at the first
+//! Users reuse files written for Java, so the full grammar is supported: comments with `#` and `!`, keys that end at the first
 //! `=`, `:` or blank, escapes with a backslash, and continued lines. There are two differences. The text is UTF-8, as
 //! editors write it; only a file that is not valid UTF-8 is read as ISO-8859-1, as in Java. Also, a single backslash at the end of the file
 //! is ignored, where Java reads an empty key.

@@ -244,7 +244,7 @@ const SETTINGS: &[Setting] = &[
         &[],
         &[Consumer(|options, text| {
             let interval = parse::millis(text)?;
-            // `enable.auto.commit` decides whether it commits at all.
+            // Only change the interval: `enable.auto.commit` controls whether automatic commits are enabled.
             options.auto_commit = options.auto_commit.map(|_| interval);
             Ok(())
         })],

@@ -1,4 +1,4 @@
-//! A read buffer beneath TLS: rustls reads 4 KB at a time, and each read would be a system call.
+//! A read buffer between the socket and TLS. rustls reads 4 KB at a time, and without a buffer each read would be a system call.
 
 use std::io;
 use std::pin::{Pin, pin};

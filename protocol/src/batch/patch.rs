@@ -1,8 +1,8 @@
 //! Sets the fields that a broker assigns when it appends a batch.
 //!
-//! The CRC does not cover the base offset and the leader epoch, so changing these twelve bytes needs no new checksum. It
-//! does cover the append time, so that requires a new one. In both cases, the records stay the same. So a stamped batch is a
-//! new 61-byte header with the old records, which are not copied.
+//! The CRC does not cover the base offset and the leader epoch, so changing these twelve bytes needs no new checksum. The CRC does cover
+//! the append time, so setting that time requires a new checksum. In both cases, the records stay the same. So a stamped batch is a new
+//! 61-byte header with the old records, which are not copied.
 
 use bytes::{Bytes, BytesMut};
 

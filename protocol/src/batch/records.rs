@@ -252,7 +252,7 @@ impl Iterator for Records {
     }
 
     fn size_hint(&self) -> (usize, Option<usize>) {
-        // Do not trust the declared count: there cannot be more than one record for each seven bytes.
+        // Do not trust the declared count: every record takes at least seven bytes.
         let left = usize::try_from(self.count - self.at).unwrap_or(0);
         (0, Some(left.min(self.data.len() / RECORD_LEN_MIN + 1)))
     }

@@ -35,7 +35,8 @@ use schema::{Element, Field, Kind, Schema};
 
 /// The memory that decoding may allocate for each byte of a body.
 const COST_PER_BYTE: usize = 36;
-/// The additional memory that decoding may allocate: almost forty times the twelve bytes before each body.
+/// The memory that decoding may allocate regardless of the body's size. At least 12 bytes of a frame precede the body, so this stays
+/// within the limit of 40 times the frame's size.
 const COST_BASE: usize = 448;
 
 /// The reason why a body is rejected before it is decoded.
@@ -57,7 +58,7 @@ pub enum GuardProblem {
     /// The body ends within the field.
     #[error("it is truncated")]
     Truncated,
-    /// The length exceeds its type or the body.
+    /// The declared length is invalid, or exceeds the rest of the body.
     #[error("its length is {declared}, but only {left} bytes are left")]
     Length {
         /// The declared length.

@@ -19,7 +19,7 @@ impl<'a> Sanitized<'a> {
         Self { body, done: 0, out: Vec::with_capacity(body.len()) }
     }
 
-    /// Replaces a string and its length field, which starts where `left` bytes remain.
+    /// Replaces a string and its length field. The length field starts at position `left`.
     pub(super) fn replace(
         &mut self,
         left: usize,
@@ -48,7 +48,7 @@ impl<'a> Sanitized<'a> {
         std::mem::take(&mut self.out)
     }
 
-    /// Ends a tagged field where `left` bytes are left, and puts its length before it.
+    /// Ends a tagged field at position `left`, and writes the field's length before it.
     pub(super) fn end_tagged(&mut self, mut before: Vec<u8>, left: usize) {
         self.copy_to(left);
         let len = u32::try_from(self.out.len()).expect("three times a frame's length fits");

@@ -29,7 +29,7 @@ pub(super) struct Field {
 /// The type of a field.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Kind {
-    /// A number of bytes.
+    /// A fixed-size value of this many bytes.
     Fixed(usize),
     /// Text, with a two-byte or compact length.
     String,
@@ -44,7 +44,7 @@ pub(super) enum Kind {
 /// The type of an array's elements.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Element {
-    /// A number of bytes, which is the same on the wire and in memory.
+    /// A fixed-size value of this many bytes, both on the wire and in memory.
     Fixed(usize),
     /// Text.
     String,

@@ -1,9 +1,9 @@
 //! Request versions that Kafka has dropped. The response to them is always UNSUPPORTED_VERSION.
 //!
-//! Clients that do not negotiate versions still send them. If the broker closed the connection, they would silently reconnect at
-//! once, whereas they report an error in a partition. These formats share one structure, so each needs only one table row: the fields
-//! before the topics and in each partition of the request, and the fields of each partition in the response. Versions newer than
-//! those of the codec have no row, because their formats are unknown.
+//! Clients that do not negotiate versions still send them. If the broker closed the connection, these clients would silently reconnect at
+//! once. If it returns a partition error, they report it. These formats share one structure, so each needs only one table row: the fields
+//! before the topics and in each partition of the request, and the fields of each partition in the response. Versions newer than those of
+//! the codec have no row, because their formats are unknown.
 
 use bytes::{BufMut, Bytes, BytesMut};
 
@@ -13,7 +13,7 @@ use crate::{ApiKey, ErrorCode};
 /// A field of the request that the response does not repeat.
 #[derive(Clone, Copy)]
 enum Skipped {
-    /// A number of bytes.
+    /// A fixed-size value of this many bytes.
     Fixed(usize),
     /// Text with a two-byte length.
     Text,
@@ -83,7 +83,7 @@ forms! {
 use Given::{Error, Filler, Index};
 use Skipped::{Fixed, Records, Text};
 
-/// Returns the whole frame that answers a dropped version; `None` if its format is unknown, or if the body does not match it.
+/// Returns the whole response frame for a request of a dropped version; `None` if its format is unknown, or the body does not match it.
 pub fn refusal(head: &RequestHead, body: &[u8]) -> Option<Bytes> {
     let key = head.key()?;
     let form = FORMS.iter().find(|form| form.key == key && form.version == head.version)?;

@@ -7,9 +7,9 @@
 //! apache_logs 1 4
 //! ```
 //!
-//! Only the count reveals a file that was cut short between two lines, and only the line feed after the last entry reveals a cut within
-//! that entry. Both are required here: a number that has lost its last digits is worse than no number. (Kafka requires the count,
-//! and accepts a missing line feed.)
+//! The count detects a file that was truncated between two lines, and the final line feed detects one that was truncated within the last
+//! entry. This parser requires both: a number that has lost its last digits is worse than no number. (Kafka requires the count, and accepts
+//! a missing line feed.)
 
 use std::fmt::{Display, Write};
 

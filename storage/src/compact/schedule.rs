@@ -110,8 +110,8 @@ pub fn choose(logs: &[DirtyRange]) -> Option<usize> {
         .map(|(at, _)| at)
 }
 
-/// Divides the segments below `up_to` into groups, each of which is rewritten into one segment. A group has as many consecutive segments as
-/// fit into `segment_bytes` if nothing is dropped, and into the range of an index's relative offsets.
+/// Divides the segments below `up_to` into groups, each of which is rewritten into one segment. A group takes consecutive segments as long
+/// as their size before compaction fits into `segment_bytes`, and their offsets fit into the relative offsets of an index.
 pub fn groups(segments: &[Segment], up_to: Offset, segment_bytes: u64) -> Vec<Range<usize>> {
     let mut groups: Vec<Range<usize>> = Vec::new();
     let mut bytes = 0u64;

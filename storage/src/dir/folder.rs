@@ -55,13 +55,13 @@ impl Folder {
         Self::Stray(retired_name(partition, unique, STRAY_SUFFIX))
     }
 
-    /// Returns the directory of a partition's copy, or `None` if the whole name of the topic does not fit.
+    /// Returns the directory of a partition's copy, or `None` if the directory name would be too long.
     pub fn future(partition: &TopicPartition, unique: Uuid) -> Option<Self> {
         let name = format!("{partition}.{}{FUTURE_SUFFIX}", unique.simple());
         (name.len() <= NAME_LENGTH_MAX).then_some(Self::Future(name))
     }
 
-    /// Returns the arguments of [`Folder::future`], if this is such a directory.
+    /// Returns the partition and the ID that were passed to [`Folder::future`], or `None` for any other kind of directory.
     pub(super) fn as_future(&self) -> Option<(TopicPartition, Uuid)> {
         let Self::Future(name) = self else { return None };
         let (partition, unique) = name.strip_suffix(FUTURE_SUFFIX)?.rsplit_once('.')?;

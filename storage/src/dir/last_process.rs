@@ -4,9 +4,9 @@
 //! 0b9a5c0e-6a2e-4b5b-9a53-6f0f3c1c2f11 5d0f1f6e-52c5-4a3e-8d70-2f0b7a2b9e55
 //! ```
 //!
-//! Each broker process generates an ID. Before it registers with the controller, it writes this ID into every dir, followed by the ID of
-//! the previous registration, or by its own if there is none. A dir that has neither ID of the last registration was restored from an older
-//! copy, and may lack acknowledged records.
+//! Each broker process generates an ID. Before it registers with the controller, it writes two IDs into every dir: its own, and that of the
+//! previous registration (its own again if there is none). A dir in which neither ID matches the last registration was restored from an
+//! older copy, and may lack acknowledged records.
 
 use std::io::{self, IoSlice};
 use std::path::PathBuf;
@@ -33,7 +33,8 @@ pub enum Freshness {
 }
 
 impl Freshness {
-    /// Returns the last line of the file. The line stays until the loss is reported to the controller, so that a crash cannot hide it.
+    /// Returns the line that records this state at the end of the file. It stays until the loss is reported to the controller, so that a
+    /// crash cannot hide the loss.
     fn line(self) -> &'static str {
         match self {
             Self::Current => "",

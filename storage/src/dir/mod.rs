@@ -5,7 +5,7 @@
 //! meta.properties                    the owner of the dir               (identity)
 //! sapwood-log-dirs                   all dirs of this broker            (siblings)
 //! sapwood-last-process               the last process that used it      (last_process)
-//! sapwood-generations                the age of this copy of the dir    (generations)
+//! sapwood-generations                counters that reveal a stale copy  (generations)
 //! .kafka_cleanshutdown               the last shutdown was clean        (clean_shutdown)
 //! *-offset-checkpoint                one offset for each partition      (crate::checkpoint)
 //! apache_logs-0/                     a partition                        (folder, crate::log)

@@ -6,7 +6,7 @@
 //! | [`Move::commit`] | `t-0.<id>-delete` | `t-0.<id>-future` | [`recover_moves`] renames the copy |
 //! | [`Move::finish`] | `t-0.<id>-delete` | `t-0` | the original is removed |
 //!
-//! Only the commit gives the original the copy's id, so a matching id proves that the copy is complete.
+//! Only the commit adds the copy's id to the name of the original directory, so matching ids prove that the copy is complete.
 
 use std::io;
 use std::path::PathBuf;

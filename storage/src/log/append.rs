@@ -178,7 +178,7 @@ impl<D: Disk> Log<D> {
         self.roll_if_there_is_room()
     }
 
-    /// Rolls only because of the segment's age. Without room for a new segment, the active one stays, and the next check tries again.
+    /// Rolls if the disk has room for a new segment. Otherwise the active one stays, and the next check tries again.
     pub(super) fn roll_if_there_is_room(&mut self) -> Result<bool, AppendError> {
         match self.roll(self.offsets.end) {
             Err(AppendError::NoSpace(_)) => Ok(false),

@@ -104,8 +104,8 @@ impl<D: Disk> Log<D> {
         })
     }
 
-    /// Returns whether a flush has nothing to do. Even if every record is durable, there may be indexes to save, or names that were
-    /// changed.
+    /// Returns whether a flush would have nothing to do. Even if every record is durable, there may be indexes to save, or changed file
+    /// names to sync.
     pub fn is_flushed(&self) -> bool {
         let Unsynced { sealed, names, epochs, snapshot, .. } = &self.unsynced;
         let is_saved = sealed.is_empty() && !names && !epochs && snapshot.is_none();
@@ -140,8 +140,8 @@ impl<D: Disk> Unsynced<D> {
         lock(&self.truncations)
     }
 
-    /// Adds a sealed segment whose indexes a reader had to rebuild. Only flushes write to the directory, so that a deletion only has to
-    /// wait for flushes.
+    /// Adds a sealed segment whose indexes a reader had to rebuild. The next flush saves them. Readers never write to the directory, so a
+    /// deletion only has to wait for flushes.
     pub(super) fn save_indexes(&mut self, segment: &Arc<Segment<D>>) {
         if !self.sealed.iter().any(|(listed, _)| Arc::ptr_eq(listed, segment)) {
             self.sealed.push((segment.clone(), None));

@@ -125,7 +125,7 @@ struct Unsynced<D: Disk> {
     epochs: bool,
     /// The state of the producers when the active segment began.
     snapshot: Option<Snapshot>,
-    /// The number of truncations and relocations: a flush that began before one says nothing about later appends. Locked while a flush
+    /// The number of truncations and relocations. If it changes during a flush, the result of that flush is ignored. Locked while a flush
     /// writes small files, so that none of them refers to truncated records.
     truncations: Arc<Mutex<u64>>,
     /// A counter of changes to file names and epochs, so that a flush clears only those that it has covered.

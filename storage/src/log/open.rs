@@ -197,7 +197,7 @@ impl<D: Disk> Log<D> {
         }
         self.producers.advance_end(end);
         if behind {
-            // None of the batches read just now may be compacted before this snapshot is written.
+            // Compaction must not remove the batches that were just replayed until this snapshot is written.
             self.unsynced.snapshot = self.producers.closing_snapshot();
         }
         Ok(())

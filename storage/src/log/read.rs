@@ -77,7 +77,7 @@ const SEGMENTS_SEARCHED: usize = 16;
 const MAPPED_FROM: u64 = 64 << 10;
 /// The number of bytes kept in memory behind a reader of old records, for other readers of the same range.
 const KEPT_BEHIND: u64 = 16 << 20;
-/// The number of bytes before the `KEPT_BEHIND` range that are dropped from memory. It is larger than a single read.
+/// The size of the range that is dropped from memory, just before the `KEPT_BEHIND` range. It is larger than a single read.
 const DROPPED_BEHIND: u64 = 64 << 20;
 
 impl<D: Disk> Log<D> {

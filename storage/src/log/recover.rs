@@ -207,7 +207,7 @@ impl<D: Disk> Loader<'_, D> {
 }
 
 impl Scanned {
-    /// Returns whether the log continues in `next`, after this segment with a file of `len` bytes.
+    /// Returns whether `next` continues the log after this segment, whose file has `len` bytes.
     fn is_followed_by<D: Disk>(&self, next: &FoundSegment<D>, len: u64) -> bool {
         let (base, expected) = (next.segment.base(), self.next.expected);
         if self.end == End::Broken || base <= expected {

@@ -110,7 +110,7 @@ impl<D: Disk> TimestampSearch<D> {
     }
 
     fn search(&self, view: &View<D>, timestamp: TimestampMs) -> io::Result<Option<FoundTimestamp>> {
-        // Up to the entry's offset, no timestamp exceeds the entry's, which is lower than the wanted one.
+        // All records up to the index entry's offset have timestamps below the wanted one, so the search can start there.
         let before = view.last_time(Some(timestamp))?;
         let after = before.map_or(self.start, |entry| entry.offset.max(self.start));
         self.each_batch(view, after, |batch| {

@@ -162,7 +162,7 @@ impl<D: Disk> Log<D> {
         let found = FoundSegment { segment: self.active.segment().clone(), len: at.position };
         let (found, _) = find_end(&found)?;
         self.active.reset(&found);
-        // An empty segment has no age. If it were rolled because of removed records, the next segment would need the same name.
+        // Reset the age of an empty segment. Otherwise it could be rolled for its age, and the next segment would have the same name.
         self.active_since = self.active_since.filter(|_| at.position > 0);
         self.forget_from(at.end)
     }

@@ -32,7 +32,7 @@ pub enum Origin {
     },
     /// A group coordinator that writes the offsets of a transaction. Its records have no sequences, so these are not checked.
     Coordinator {
-        /// As for clients.
+        /// The same as `verified` in `Origin::Client`.
         verified: bool,
     },
     /// WriteTxnMarkers: the transaction coordinator ends transactions.

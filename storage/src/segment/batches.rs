@@ -17,7 +17,7 @@ use crate::disk::DiskFile;
 
 /// The number of bytes to read at once.
 const CHUNK: u64 = 1 << 20;
-/// The maximum length of a batch: a larger value is damage.
+/// The maximum length of a batch: a larger value indicates corruption.
 const BATCH_LEN_MAX: u64 = 1 << 30;
 
 /// The part of a file that is still to be read.

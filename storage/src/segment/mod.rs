@@ -234,7 +234,7 @@ impl<D: Disk> Segment<D> {
         Ok(None)
     }
 
-    /// Writes the index entries that are only in memory: all of them, or only if they fill a page. This blocks.
+    /// Writes the index entries that are only in memory. Unless `all` is set, does so only if they fill a page. This blocks.
     pub(crate) fn save_indexes(&self, all: bool) -> io::Result<()> {
         let surplus = lock(&self.surplus);
         if matches!(*surplus, Surplus::Gone) {

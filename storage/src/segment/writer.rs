@@ -166,7 +166,7 @@ impl<D: Disk> Writer<D> {
         self.file.clone()
     }
 
-    /// Returns whether this number of bytes, up to this offset, still fits into the segment. The segment must not be empty.
+    /// Returns whether `bytes` more bytes, ending at `last_offset`, fit into the segment. The segment must not be empty.
     pub(crate) fn has_room(&self, bytes: u64, last_offset: Offset) -> bool {
         let entries = self.segment.offsets().len().max(self.segment.times().len()) as u64;
         let index_full = (entries + 1) * TimeEntry::LEN as u64 > self.limits.index_bytes;

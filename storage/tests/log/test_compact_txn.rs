@@ -67,7 +67,7 @@ struct Written {
     offset: Offset,
     key: u8,
     has_value: bool,
-    /// The producer whose transaction must be committed first.
+    /// The producer whose open transaction must commit before this record counts.
     open: Option<u8>,
 }
 

@@ -364,7 +364,7 @@ fn truncated_batches_do_not_reappear_after_a_shorter_append() {
         let (mut log, _) =
             open_with(&disk, Path::new(DIR), LogConfig::default(), opening(false, Offset(2)));
         assert_eq!(log.end_offset(), Offset(2), "a truncation is durable");
-        // This has the length of the old batch, so that the next stale batch would follow without a gap.
+        // The new batch is as long as the one it replaces, so the next stale batch would follow it without a gap.
         crate::support::append(&mut log, batch_of(&[77], 3000, options)).expect("appended");
         disk.crash(seed + 1000);
         let (log, _) =

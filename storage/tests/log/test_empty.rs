@@ -28,7 +28,8 @@ fn try_open(disk: &MemDisk, dir: &str, clean: bool, point: Offset) -> Result<Off
     opened.map(|(log, _)| log.end_offset())
 }
 
-/// Such a log used to restart at offset 0: consumers lost their position, and the old files conflicted with the new ones once restored.
+/// A log without its segments used to restart at offset 0: consumers lost their position, and the old files, once restored, conflicted with
+/// the new ones.
 #[test]
 fn a_log_without_its_segments_is_unchanged_and_opens_when_they_are_back() {
     let disk = mem_disk();

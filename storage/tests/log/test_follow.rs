@@ -70,7 +70,7 @@ fn a_new_replica_accepts_the_batch_in_which_its_leaders_log_begins() {
     assert_eq!(log.epochs().epoch_at(Offset(5)), Some(LeaderEpoch(3)));
 }
 
-/// Found by simulation: the segment of the first batch counted as synced by a flush that had begun before the segment existed.
+/// Found by simulation: a flush that began before the first batch's segment existed still marked that segment as synced.
 #[test]
 fn the_first_batch_of_a_new_replica_is_synced_even_if_it_arrives_during_a_flush() {
     for seed in 0..16 {

@@ -47,7 +47,7 @@ fn cut(disk: &MemDisk, base: i64, len: u64) {
     file.set_len(len).expect("cut");
 }
 
-/// This used to go unnoticed, after a clean shutdown as well as after a crash.
+/// Missing records used to go unnoticed, after a clean shutdown as well as after a crash.
 #[test]
 fn missing_records_are_reported() {
     let size = batch(&[0], 200).size_in_bytes() as u64;

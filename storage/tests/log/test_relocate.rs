@@ -57,7 +57,7 @@ impl<'a> Mover<'a> {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 200, failure_persistence: None, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
-    /// Each source is collected before a change and used after it, as happens when a step runs without the lock.
+    /// Each copy source is taken before the log changes and used afterwards, as happens when a copy step runs without the lock.
     #[test]
     fn a_log_that_changes_during_its_moves_behaves_like_a_vector(
         moves in prop::collection::vec(prop::collection::vec((step(), 0..9000u64), 0..30), 1..4),

@@ -469,7 +469,7 @@ fn image(counts: &[i32]) -> Arc<Image> {
     topics::image(&counts)
 }
 
-/// Previously, a heartbeat without the instance id erased it, and the member lost partitions that it was still reading to another member.
+/// Previously, a heartbeat without the instance id erased that id, and another member got partitions that this one was still reading.
 #[test]
 fn a_static_member_keeps_its_instance_id_when_a_heartbeat_omits_it() {
     let mut run = Run::begin();
@@ -543,7 +543,7 @@ proptest! {
         }
         let group = run.group().expect("the group has members");
         prop_assert_eq!(group.state(), ConsumerGroupState::Stable);
-        // The last client has died. Its partitions are those of its last assignment.
+        // Leave out the last client: it has died, and still lists the partitions of its last assignment.
         let alive = run.clients.range(..4).map(|(_, client)| client);
         let read: PartitionSet = alive.flat_map(|client| client.reads.iter().copied()).collect();
         prop_assert_eq!(read.len(), run.image.topics().partition_count());

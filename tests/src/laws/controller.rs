@@ -37,7 +37,7 @@ impl Subject for Controllers {
         Some(Input::Tick)
     }
 
-    /// Checks nothing: this runs after each record, but the records of one decision are valid only together.
+    /// Checks nothing: this runs after each record, but the state is only consistent after all records of a decision are applied.
     fn check(&self, _: &Controller) -> Result<(), String> {
         Ok(())
     }

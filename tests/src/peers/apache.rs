@@ -1,4 +1,4 @@
-//! Apache Kafka 4.4.0 and its tools, from the published jars. Every suite is first run against it as the oracle.
+//! Apache Kafka 4.4.0 and its tools, from the published jars. It is the reference (oracle): every suite is first run against it.
 
 use super::commands;
 use crate::process::{Child, Properties, ran, wait};

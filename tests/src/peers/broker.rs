@@ -14,7 +14,7 @@ const SWITCH: &str = "SAPWOOD_TEST_BROKER";
 pub enum Kind {
     /// Ours, built from this checkout.
     Sapwood,
-    /// The oracle: a test that fails against it is wrong.
+    /// Apache Kafka, the reference: if a test fails against it, the test is wrong.
     ApacheKafka,
     /// A broker that was started by the caller. Its implementation is unknown.
     External(SocketAddr),

@@ -16,8 +16,8 @@ use tempfile::TempDir;
 const PACKAGE: &str = "@confluentinc/kafka-javascript@1.10.1";
 /// The directory of librdkafka in the package.
 const SOURCES: &str = "node_modules/@confluentinc/kafka-javascript/deps/librdkafka";
-/// TLS and SASL need headers that few machines have, and a broker that supports them. Without optimization the build is faster, and the
-/// suite spends most of its time waiting.
+/// TLS and SASL are disabled: they need headers that few machines have, and a broker that supports them. Optimization is disabled to speed
+/// up the build, since the suite spends most of its time waiting anyway.
 const CONFIGURE: &str =
     "--disable-ssl --disable-gssapi --disable-curl --disable-zstd --disable-optimization";
 /// The directories and targets to build.

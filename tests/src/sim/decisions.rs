@@ -30,7 +30,8 @@ fn in_sync_min(shape: &Shape, image: &Image, topic: &TopicName) -> usize {
     own.and_then(|value| value.parse().ok()).unwrap_or(shape.in_sync_min)
 }
 
-/// Detects a reassignment that ended before a new replica was in sync. After three or more changes, it may have joined and left the ISR.
+/// Detects a reassignment that ended before a new replica was in sync. Skips the check if the partition has changed three or more times,
+/// because the replica may have joined the ISR and left it again.
 fn has_finished_early(last: &Partition, now: &Partition) -> bool {
     let is_settled = |of: &Partition, id: &NodeId| {
         of.replicas.contains(id) && !of.reassignment.adding.contains(id)

@@ -125,8 +125,8 @@ pub(super) async fn lose_partition(
     true
 }
 
-/// Lets the followers of the victim fall behind by different amounts, and then deletes its journal topic directories. Returns whether it
-/// did.
+/// Lets the victim's followers fall behind by different amounts, and then deletes the victim's directories of the journal topic. Returns
+/// whether they were deleted.
 pub(super) async fn lose_last(
     world: &World,
     fleet: &mut Fleet,

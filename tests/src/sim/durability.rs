@@ -75,8 +75,8 @@ impl Durability {
         Self { state: Arc::new(Mutex::new(state)), changed: Arc::default() }
     }
 
-    /// Keeps checking the disks. Returns at the first broken promise of any kind: its consequences reveal nothing new, and take a long time
-    /// to run.
+    /// Keeps checking the disks. Returns as soon as any promise is broken: simulating the consequences would take a long time and reveal
+    /// nothing new.
     pub(super) async fn watch(&self, world: &World) {
         while !world.history.has_broken() {
             let next = Instant::now() + PERIOD;
@@ -161,8 +161,8 @@ impl Durability {
         self.state.lock().at_risk.iter().cloned().collect()
     }
 
-    /// Announces that a broker is going to lose its replicas of one topic or of all. Returns false if that would lose the last complete
-    /// replica of a partition.
+    /// Announces that a broker is going to lose its replicas of the topic `only`, or of all topics. Returns false if that would lose the
+    /// last complete replica of a partition.
     ///
     /// The [journal](JOURNAL) is an exception. If it loses its last complete replica, the operator elects an incomplete one, and only the
     /// records of the best remaining replica must survive.

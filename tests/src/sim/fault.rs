@@ -241,7 +241,7 @@ const KINDS: &[Kind] = &[
         turns: rng.random_range(2..6),
     }),
     kind("wrong clock", 2, Requires::SeveralNodes, |rng| NodeFault::WrongDate {
-        // Stay less than an hour behind, or the node would reject incoming records because their timestamps are too far in the future.
+        // Set the clock back by less than an hour, or the node would reject incoming records for timestamps too far in the future.
         ahead: one_of(rng, &[-30, 10, 120, 200 * 60]) * 60_000,
         restarts: rng.random(),
         is_inherited: rng.random(),

@@ -214,7 +214,8 @@ impl Process {
         self.backups = (self.lives, self.world.shape.dirs().filter_map(copy).collect());
     }
 
-    /// Returns the copy of a log dir if the broker has restarted since the backup. Otherwise it could not detect that the copy is old.
+    /// Returns the copy of a log dir, but only if the broker has restarted since the backup: otherwise the broker could not detect that the
+    /// copy is old.
     pub(super) fn backup(&self, dir: &Path) -> Option<FolderCopy> {
         let (life, copies) = &self.backups;
         copies.get(dir).filter(|_| *life < self.lives).cloned()

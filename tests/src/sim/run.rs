@@ -13,7 +13,7 @@ use super::workload::{Found, READER, READER_OF_COPIES, TIMEOUT, Workload, groups
 use super::world::World;
 use super::{panics, replication};
 
-/// The longest time that a broker may not notice that another has taken over from it, because of silent or slow links or a hung disk.
+/// The longest time that a broker can remain unaware that another has taken over from it, because of silent or slow links or a hung disk.
 const TAKEOVER: Duration = Duration::from_secs(60);
 
 /// The outcome of a run.

@@ -101,7 +101,7 @@ impl World {
         self.cluster_for(client, Duration::from_secs(30))
     }
 
-    /// Returns the cluster with a different operation timeout: a broker with a slow disk takes a long time to stop.
+    /// Returns the cluster with a custom operation timeout, because a broker with a slow disk takes a long time to stop.
     pub(super) fn cluster_for(&self, client: u32, patience: Duration) -> Cluster {
         let brokers = self.shape.brokers().into_iter().map(|id| Address::new(host(id), PORT));
         let mut options = ClusterOptions::new(brokers.collect());

@@ -169,7 +169,7 @@ fn a_second_broker_with_the_same_node_id_is_refused_until_it_has_its_own() {
     assert_eq!(created.code, Some(0), "{created:?}");
 }
 
-/// The request used to go to any broker, which rejected it unless it was the broker in question.
+/// The request used to go to an arbitrary broker, which rejected it if it asked for the loggers of another broker.
 #[test]
 fn the_loggers_of_each_broker_can_be_listed() {
     let cluster = Cluster::start(3).expect("three brokers");

@@ -251,7 +251,7 @@ async fn an_unregistered_broker_that_lost_its_disk_does_not_become_leader() {
     elect_after_losing_the_last_complete_copy(true).await;
 }
 
-/// Previously, there was no leader with `min.insync.replicas=1`, although both brokers that had returned had all records.
+/// Previously, with `min.insync.replicas=1`, the partition had no leader, although the two brokers that were back had all records.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn any_replica_can_lead_after_all_brokers_were_killed_at_once() {
     let mut cluster = Cluster::start(3).expect("three brokers");

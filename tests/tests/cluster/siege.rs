@@ -16,7 +16,7 @@ struct Client {
     name: &'static str,
     endurance: Endurance,
     shipping: Child,
-    /// The longest time until fifty more records were acknowledged after a stop, and after a kill.
+    /// The longest waits for fifty more acknowledged records: one after a stop, and one after a kill.
     slowest: [Duration; 2],
 }
 

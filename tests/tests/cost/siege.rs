@@ -23,7 +23,7 @@ const TIMES_MAX: u64 = 40;
 /// The limit for a request's CPU time, in seconds. A request with quadratic cost takes many seconds, and any other takes at most a
 /// quarter of a second.
 const PROCESSOR_MAX: f64 = 1.0;
-/// On a busy machine, any request occasionally takes twice as long. An expensive request is slow on every attempt.
+/// The number of attempts. On a busy machine any request occasionally takes twice as long, but an expensive one is slow every time.
 const ATTEMPTS: usize = 5;
 
 /// The client that sends the requests.

@@ -53,7 +53,7 @@ impl Sender for Prober<'_> {
                 let request = request(version, Items { kind, size: 2, ids: self.ids });
                 self.ask(version, &format!("{kind:?}"), &request);
             }
-            // Without names, many requests are about everything that exists.
+            // Many APIs treat a request without names as a request for everything.
             self.ask(
                 version,
                 "nothing",

@@ -72,7 +72,7 @@ impl TwoDisks {
         each[0].1.as_ref().err().map(|error| error.code().expect("the broker's error"))
     }
 
-    /// Returns for each dir whether it has the replica (`false`) or a copy (`true`).
+    /// Returns what each dir has: the replica (`Some(false)`), a future copy (`Some(true)`), or neither (`None`).
     async fn places(&self, of: &TopicPartition) -> Vec<Option<bool>> {
         let dirs = self.admin().await.log_dirs_with(self.id(), std::slice::from_ref(of)).await;
         let dirs = dirs.expect("a response").into_iter().map(|(_, dir)| dir.expect("it is online"));

@@ -74,7 +74,7 @@ impl Shell {
 
 #[test]
 fn records_that_could_not_be_printed_are_not_committed() {
-    // Previously, the console consumer read the whole topic into a full disk and never ended. Both tools committed all records.
+    // Previously, the console consumer read the whole topic although its output was full, and never ended. Both tools committed everything.
     let shell = Shell::new();
     shell.ran("sapwood topic create t -p 1");
     shell.ran("seq 5 | sapwood topic produce t");
@@ -154,7 +154,7 @@ fn a_producer_stopped_by_a_signal_sends_its_unfinished_batches() {
 
 #[test]
 fn a_failed_write_is_reported_without_waiting_for_more_input() {
-    // Previously, the console producer checked a record's result after 50,000 more records, and `topic produce` after one more.
+    // Previously, the console producer checked a record's result only after 50,000 more records, and `topic produce` after one more.
     let shell = Shell::new();
     shell.ran("sapwood topic create t -p 1 -c max.message.bytes=1000");
     for (line, told) in [

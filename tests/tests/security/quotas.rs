@@ -40,7 +40,7 @@ fn produce_and_fetch_quotas_limit_a_client() {
         assert!(status.success());
         began.elapsed()
     };
-    // The first second's worth is not throttled, and the last request need not wait.
+    // The data allowed for the first second is not throttled, and the last request need not wait.
     assert!(write("noisy") >= Duration::from_secs(2));
     write("quiet");
     let read = |client: &str| {

@@ -119,7 +119,7 @@ fn a_member_of_the_consumer_protocol_sees_only_authorized_topics() {
     assert_eq!(told.collect::<Vec<_>>(), [("hers", 0, 1), ("all", refused, 0)]);
 }
 
-/// Previously, the response named only the first topic, as forbidden, so the client blamed a topic that its user may write to.
+/// Previously, the response listed only the first topic and marked it as forbidden, so the client blamed a topic that was allowed.
 #[test]
 fn the_unauthorized_topics_of_a_transaction_are_named() {
     let (_broker, open, address) = start();

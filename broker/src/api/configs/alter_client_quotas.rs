@@ -47,7 +47,7 @@ impl Api for AlterClientQuotasRequest {
     }
 }
 
-/// Returns the result for an entity, without its outcome.
+/// Returns the response entry for an entity, with no error code or message set yet.
 fn result(entity: impl Iterator<Item = EntityData>) -> response::EntryData {
     let entity = entity.map(|part| {
         response::EntityData::default()

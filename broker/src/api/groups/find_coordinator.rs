@@ -84,7 +84,7 @@ impl Api for FindCoordinatorRequest {
     }
 }
 
-/// The maximum time that the first request waits for newly created coordinators. They take milliseconds.
+/// The maximum time that the first request waits for newly created coordinators. They normally become ready within milliseconds.
 const AVAILABLE_WAIT: Duration = Duration::from_secs(1);
 
 fn names(version: i16, request: &FindCoordinatorRequest) -> Vec<String> {

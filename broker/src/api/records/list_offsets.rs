@@ -144,7 +144,7 @@ fn before(
         0.. => {
             let at_time = wanted.clone().with_current_leader_epoch(LeaderEpoch::NONE.get());
             let first = listed(broker, topic, &at_time, Isolation::ReadUncommitted)?.offset;
-            // A segment counts if all of its records are older: the next one starts at or before the first newer record.
+            // Count the segments that lie entirely before the timestamp: those whose successor starts at or before `first`.
             let later = places.iter().skip(1).filter(|place| **place <= first).count();
             if first == NOTHING.offset { places.len() } else { later }
         }

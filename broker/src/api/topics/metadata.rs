@@ -193,8 +193,8 @@ fn to_response(
     response
 }
 
-/// Reports this broker as fenced, as the controllers would, so that the client asks another broker for the new leaders. A
-/// partition with no other in-sync replica has no new leader, so a client that asks only for such partitions is not redirected.
+/// Reports this broker as fenced, as the controllers would, so that the client asks another broker for the new leaders. A partition with no
+/// other in-sync replica cannot have a new leader, so a client that asks only for such partitions is not redirected.
 fn redirect_clients(me: BrokerId, response: &mut MetadataResponse) {
     let partitions = response.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
     let mut is_replaced = false;

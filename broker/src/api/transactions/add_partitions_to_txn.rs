@@ -114,7 +114,7 @@ impl Api for AddPartitionsToTxnRequest {
     }
 }
 
-/// Returns all requested partitions or, as an error, those that do not exist. In that case none is added.
+/// Returns the requested partitions if all of them exist. Otherwise, the error lists the missing ones, and no partition is added.
 fn partitions(
     topics: &[AddPartitionsToTxnTopic],
     image: &Image,

@@ -144,7 +144,7 @@ fn append(
     Ok(())
 }
 
-/// Returns the results of the appends grouped by marker as in the coordinator's request.
+/// Returns the results of the appends, grouped by marker in the same way as the coordinator's request.
 fn to_response(markers: &[WritableTxnMarker], written: ProduceResponse) -> WriteTxnMarkersResponse {
     let mut topics = written.responses.into_iter();
     let markers = markers.iter().map(|marker| {

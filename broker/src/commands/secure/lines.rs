@@ -87,7 +87,7 @@ impl<'a> ClusterSettings<'a> {
             listeners(all),
             listeners(&in_url(host))
         );
-        // A single controller does not need to resolve its own name.
+        // Omit the list of voters for a single controller, so that it does not have to resolve its own host name.
         if self.hosts.len() > 1 || !is_controller {
             let voter =
                 |(id, host): (usize, &String)| format!("{id}@{}:{controllers}", in_url(host));

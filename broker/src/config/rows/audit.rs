@@ -33,7 +33,7 @@ section! {
     /// Sapwood-specific.
     audit_log_allowed: Vec<String> = "audit.log.allowed", "CREATE,DELETE,ALTER,ALTER_CONFIGS,CREATE_TOKENS", Check::Among(OPERATIONS), READ_ONLY;
     /// The maximum number of denied operations and failed logins that are logged per second for one principal, or for one address if the
-    /// client has not authenticated. The limit for all clients together is ten times as high. The next entry contains the number of omitted
-    /// ones. Sapwood-specific.
+    /// client has not authenticated. The limit for all clients together is ten times as high. Entries over the limit are dropped, and the
+    /// next entry that is logged says how many. Sapwood-specific.
     audit_log_denied_per_second: i32 = "audit.log.denied.per.second", "100", at_least(1), READ_ONLY;
 }

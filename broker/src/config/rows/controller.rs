@@ -16,8 +16,9 @@ section! {
     /// there. If there is none yet, the nodes create one together. A node that is both broker and controller and sets neither this key nor
     /// `controller.quorum.voters` is a cluster of one.
     controller_quorum_bootstrap_servers: BootstrapServers = "controller.quorum.bootstrap.servers", "", Check::Any, READ_ONLY;
-    /// If true, a new controller that uses `controller.quorum.bootstrap.servers` becomes a voter as soon as this makes the number of voters
-    /// odd. If false, it only replicates the metadata log until it is added with `kafka-metadata-quorum.sh add-controller`.
+    /// If true, a new controller that uses `controller.quorum.bootstrap.servers` becomes a voter automatically, once its promotion results
+    /// in an odd number of voters. If false, it only replicates the metadata log until it is added with `kafka-metadata-quorum.sh
+    /// add-controller`.
     controller_quorum_auto_join_enable: bool = "controller.quorum.auto.join.enable", "true", Check::Any, READ_ONLY;
     /// The listeners for controllers, as a comma-separated list of names. They are used for Raft and for requests that brokers forward, and
     /// are never advertised to clients.

@@ -16,8 +16,8 @@ section! {
     group_min_session_timeout: Ms<i32> = "group.min.session.timeout.ms", "6000", at_least(0), READ_ONLY;
     /// The maximum session timeout that a member can request, in milliseconds.
     group_max_session_timeout: Ms<i32> = "group.max.session.timeout.ms", "1800000", at_least(0), READ_ONLY;
-    /// The time that an empty group waits for further members after the first one before it assigns partitions, in milliseconds. A longer
-    /// delay avoids rebalances when many consumers start; 0 is useful for tests.
+    /// The time that an empty group waits for more members after the first one joins, before it assigns partitions, in milliseconds. A
+    /// longer delay avoids rebalances when many consumers start; 0 is useful for tests.
     group_initial_rebalance_delay: Ms<i32> = "group.initial.rebalance.delay.ms", "3000", at_least(0), READ_ONLY;
     /// The maximum number of members in a group.
     group_max_size: Count<i32> = "group.max.size", "2147483647", at_least(1), READ_ONLY;
@@ -49,9 +49,9 @@ section! {
     group_consumer_heartbeat_interval: Ms<i32> = "group.consumer.heartbeat.interval.ms", "5000", at_least(1), READ_ONLY;
     /// The maximum number of members in a group with the consumer protocol.
     group_consumer_max_size: Count<i32> = "group.consumer.max.size", "2147483647", at_least(1), READ_ONLY;
-    /// The assignors for groups with the consumer protocol. The first one that exists is used if the members do not choose one. `uniform`
-    /// gives all members the same number of partitions; `range` gives a member the same partitions of several topics. Members can choose
-    /// either, even if it is not in the list.
+    /// The assignors for groups with the consumer protocol. If the members do not choose one, the first supported assignor in the list is
+    /// used. `uniform` gives all members the same number of partitions; `range` gives a member the same partitions of several topics.
+    /// Members can choose either, even if it is not in the list.
     group_consumer_assignors: Vec<String> = "group.consumer.assignors", "uniform,range", Check::Any, READ_ONLY;
 
     no_effect {

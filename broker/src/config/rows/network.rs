@@ -37,9 +37,10 @@ section! {
     connections_max_idle: Ms<i64> = "connections.max.idle.ms", "600000", Check::Any, READ_ONLY;
     /// The delay of the response to a failed authentication, in milliseconds.
     connection_failed_authentication_delay: Ms<i32> = "connection.failed.authentication.delay.ms", "100", at_least(0), READ_ONLY;
-    /// The maximum time for a new connection to send its first complete request, in milliseconds. The timeout only applies while less than
-    /// an eighth of `max.connections`, `max.connections.per.ip` or the file descriptors is left, to keep silent connections from locking
-    /// out others. Otherwise, `connections.max.idle.ms` applies. Authentication must always complete within this time. Sapwood-specific.
+    /// The maximum time for a new connection to send its first complete request, in milliseconds. It keeps silent connections from locking
+    /// out others, and only applies while connections are scarce: less than an eighth of `max.connections`, `max.connections.per.ip` or the
+    /// file descriptor limit is left. Otherwise, `connections.max.idle.ms` applies. Authentication must always complete within this
+    /// timeout. Sapwood-specific.
     connection_first_request_timeout: Ms<i64> = "connection.first.request.timeout.ms", "30000", at_least(1), READ_ONLY;
     /// The maximum time for a request to arrive after its first byte, in milliseconds, plus one second for every 16 KB of its size. The
     /// timeout only applies while connections are scarce (see `connection.first.request.timeout.ms`) or less than an eighth of

@@ -25,6 +25,7 @@ section! {
     /// The rules that map Kerberos principals to user names. The first rule that matches is used. `DEFAULT` takes the first part of the
     /// principal, if its realm is the broker's own.
     sasl_kerberos_principal_to_local_rules: Vec<String> = "sasl.kerberos.principal.to.local.rules", "DEFAULT", Check::Any, READ_ONLY;
-    /// The mechanism for connections between brokers. With `GSSAPI`, the first enabled mechanism that has a `username` is used.
+    /// The mechanism for connections between brokers. `GSSAPI` is not supported for these connections: if it is set, the first enabled
+    /// mechanism that has a `username` is used instead.
     sasl_mechanism_inter_broker_protocol: String = "sasl.mechanism.inter.broker.protocol", "GSSAPI", Check::Any, PER_BROKER;
 }

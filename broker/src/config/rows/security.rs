@@ -57,7 +57,7 @@ chapter! {
         "sasl.oauthbearer.assertion.claim.iss": String = null, Check::Any, READ_ONLY, NO_SASL;
         /// If true, assertions for an OAuth provider have a unique ID.
         "sasl.oauthbearer.assertion.claim.jti.include": Boolean = "false", Check::Any, READ_ONLY, NO_SASL;
-        /// The time before its creation from which an assertion is valid, in seconds.
+        /// The time by which the start of an assertion's validity (its `nbf` claim) is backdated, in seconds.
         "sasl.oauthbearer.assertion.claim.nbf.seconds": Int = "60", between(0, 3600), READ_ONLY, NO_SASL;
         /// The subject in assertions for an OAuth provider.
         "sasl.oauthbearer.assertion.claim.sub": String = null, Check::Any, READ_ONLY, NO_SASL;

@@ -16,7 +16,7 @@ chapter! {
         "log.local.retention.bytes": Long = "-2", at_least(-2), CLUSTER_WIDE, NO_TIERS;
         /// The minimum age of a segment before it is copied to remote storage, in milliseconds.
         "log.remote.copy.lag.ms": Long = "0", at_least(-1), CLUSTER_WIDE, NO_TIERS;
-        /// The minimum amount of data after a segment before it is copied to remote storage, in bytes.
+        /// The minimum amount of newer data that must follow a segment before it is copied to remote storage, in bytes.
         "log.remote.copy.lag.bytes": Long = "-1", at_least(-1), CLUSTER_WIDE, NO_TIERS;
         /// The maximum time for a fetch from remote storage, in milliseconds.
         "remote.fetch.max.wait.ms": Int = "500", at_least(1), CLUSTER_WIDE, NO_TIERS;

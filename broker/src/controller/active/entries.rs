@@ -1,4 +1,4 @@
-//! The log entries of a proposal. A proposal is split only where the cluster stays consistent if just the first part is committed.
+//! Splits a proposal into log entries, but only at points where committing just the first part leaves the cluster consistent.
 //!
 //! An entry is sent between controllers in one message and written in one piece, so its size must not grow with the
 //! cluster. The records of a request stay together, except for partition changes: a failed broker may lead thousands of

@@ -50,7 +50,7 @@ pub type Answered<T> = (T, Result<Reply, SubmitError>);
 /// The active controller. See the module documentation.
 #[derive(Debug)]
 pub struct ActiveController<T> {
-    /// The controller. Its image is ahead of the log by the current proposal.
+    /// The controller. Its image already includes the current proposal, which is not committed yet.
     controller: Controller,
     /// True once the controller has received its first tick.
     has_begun: bool,

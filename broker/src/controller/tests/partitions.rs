@@ -195,7 +195,7 @@ fn fence(harness: &mut Harness, id: i32) {
     harness.leaders_react();
 }
 
-/// Regression: three brokers lost power and two returned. The ISR had shrunk to the third, although the two had missed no writes.
+/// Regression: three brokers lost power and two returned. The ISR had shrunk to the third, although the other two had missed no writes.
 #[test]
 fn when_all_replicas_fail_at_once_the_first_to_return_leads() {
     let mut harness = Harness::with_brokers(&[1, 2, 3]);

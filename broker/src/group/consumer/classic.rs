@@ -2,7 +2,7 @@
 //! protocol without downtime, one client at a time, and in either direction.
 //!
 //! Such a member sends JoinGroup, SyncGroup and Heartbeat as usual. Its generation is its member epoch, there is no leader, and the
-//! coordinator computes its assignment. It revokes partitions by rejoining, and is told to do so whenever its assignment changes.
+//! coordinator computes its assignment. It revokes partitions by rejoining, and is told to rejoin whenever its assignment changes.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -35,7 +35,7 @@ impl ConsumerGroup {
             |partition| current.assigned.get(&partition).is_some_and(|since| *since <= epoch);
         match epoch == current.epoch || epoch < current.epoch && partitions.all(is_owned) {
             true => Ok(()),
-            // STALE_MEMBER_EPOCH is fatal for Java's producer. After ILLEGAL_GENERATION, it aborts its transaction and continues.
+            // Java's producer treats STALE_MEMBER_EPOCH as fatal. After ILLEGAL_GENERATION, it aborts its transaction and continues.
             false if is_classic || is_staged => Err(ErrorCode::IllegalGeneration),
             false => Err(ErrorCode::StaleMemberEpoch),
         }

@@ -35,7 +35,7 @@ use crate::machine::{Now, Out};
 use crate::metadata::Image;
 
 impl ConsumerGroup {
-    /// Returns the facts that describe a classic group. Each member keeps its partitions. `None` if they are not consumers.
+    /// Returns the facts that describe a classic group, or `None` if its members are not consumers. Each member keeps its partitions.
     pub(super) fn from_classic(group: &ClassicGroup, image: &Image) -> Option<Vec<Fact>> {
         if !group.is_consumer() {
             return None;
@@ -149,7 +149,7 @@ pub(super) fn encode_assignment(current: &Current, image: &Image) -> Bytes {
 
 /// Returns whether the assignor of a group sends its members data that the consumer protocol cannot carry.
 fn needs_user_data(group: &ClassicGroup) -> bool {
-    // In librdkafka, this assignor sends the user data of each subscription back, and ignores it.
+    // librdkafka's version of this assignor copies each subscription's user data into the assignment, but never uses it.
     if group.protocol.as_deref() == Some("cooperative-sticky") {
         return false;
     }
@@ -224,7 +224,7 @@ impl Coordinator {
         self.forget_live(id);
     }
 
-    /// Handles a classic member that joins: converts the group if all its members are classic. Returns whether it is a classic group.
+    /// Handles a JoinGroup: converts the group if all its members use the classic protocol. Returns whether the group is now classic.
     pub(in crate::group) fn convert_to_classic(
         &mut self,
         now: Now,
@@ -262,7 +262,7 @@ impl Coordinator {
         self.live.insert(id.clone(), live);
         out.record(Record::Group { group: id.clone(), value: Some(metadata) });
         if has_members {
-            // No client believes that it is the leader, so none would notice new partitions.
+            // Rebalance, because no client knows that it is the leader yet, so none would notice new partitions.
             self.with_group(now, id, out, |group, context| {
                 group.prepare_rebalance(context, "all members use the classic protocol again");
             });

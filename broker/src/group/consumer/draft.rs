@@ -35,7 +35,7 @@ impl<'a> Draft<'a> {
         self.facts.iter().all(|fact| fact.size_max() + FRAME <= record_bytes_max)
     }
 
-    /// Returns the facts as records. The group epoch comes first: if only some reach the disk, the assignment is still recomputed.
+    /// Returns the facts as records. The group epoch comes first, so the assignment is recomputed even if only some records reach the disk.
     pub(super) fn into_records(mut self, group: &GroupId) -> impl Iterator<Item = Record> {
         self.facts.sort_by_key(|fact| !matches!(fact, Fact::Epoch(_)));
         self.facts

@@ -135,7 +135,8 @@ pub(super) fn no_such_group(id: &GroupId) -> Refused {
     Refused { error: ErrorCode::GroupIdNotFound, message }
 }
 
-/// The client rejoins after this error. GROUP_ID_NOT_FOUND would be fatal, although the group may merely have been converted or expired.
+/// Returns the error that makes a client rejoin. Clients treat GROUP_ID_NOT_FOUND as fatal, although the group may only have
+/// expired or been converted.
 pub(super) fn no_such_member(id: &MemberId) -> Refused {
     let message = format!("Unknown member {id}: it must rejoin.");
     Refused { error: ErrorCode::UnknownMemberId, message }
@@ -171,7 +172,7 @@ fn validate(request: &ConsumerHeartbeat) -> Result<(), Refused> {
     }
 }
 
-/// Checks that the member may join or stay. Afterwards the draft contains it, unless it is new.
+/// Checks that the member may join or stay. On success, the draft contains the member, unless it is a new one.
 fn admit(
     draft: &mut Draft<'_>,
     request: &ConsumerHeartbeat,

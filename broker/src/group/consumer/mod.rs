@@ -1,8 +1,9 @@
 //! The consumer protocol (KIP-848): the coordinator assigns partitions to the members, and a rebalance does not stop them.
 //!
 //! A member sends a single kind of request, the heartbeat. It contains the member's subscription and partitions; the response contains its
-//! assignment. The coordinator computes a *target* for each member, and moves the members there one by one: first, members revoke the
-//! partitions that they should not own; then these go to their new owners. All other partitions are read without interruption.
+//! assignment. The coordinator computes a *target* assignment for each member, and moves each member to its target
+//! independently: first, members revoke the partitions that they should not own; then these partitions go to their new
+//! owners. All other partitions are read without interruption.
 //!
 //! # The epochs
 //!

@@ -12,7 +12,7 @@ pub(in crate::group) struct SoftState {
     pub(super) image: Arc<Image>,
     /// The metadata that each pattern was last matched against.
     pub(super) patterns: BTreeMap<Arc<str>, Arc<Image>>,
-    /// The members that have not confirmed a change of their assignment. The response may have been lost, so it is
-    /// repeated until they do: clients report their partitions only once after each change.
+    /// The members that have not confirmed a change of their assignment. The response may have been lost, so the coordinator repeats the
+    /// assignment until they confirm it. Clients report their partitions only once after each change.
     pub(super) unconfirmed: BTreeSet<MemberId>,
 }

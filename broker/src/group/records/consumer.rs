@@ -312,7 +312,7 @@ fn by_topic<'a>(
     topics.map(topic).collect()
 }
 
-/// Returns each partition with the epoch in which it was assigned. `since` is the default.
+/// Returns each partition with the epoch in which it was assigned, or with `since` if the record has no epoch for it.
 fn from_topics(topics: Vec<AssignedTopic>, since: i32) -> BTreeMap<TopicIdPartition, i32> {
     let of_topic = |AssignedTopic { topic_id, partitions, assignment_epochs }| {
         let epochs = assignment_epochs.into_iter().flatten().chain(std::iter::repeat(since));

@@ -131,7 +131,7 @@ impl Record {
                 offset(group, topic, partition, Some(value))
             }
             Self::Consumer { group, fact } => fact.encode(group),
-            // The batch itself carries all the information.
+            // A marker needs no key or value here: its control batch carries all the information.
             Self::Ended { .. } => Encoded { key: Bytes::new(), value: None },
             Self::Group { group, value } => {
                 let key = ClassicGroupKey { group: text(group) };

@@ -29,7 +29,7 @@ const PLAIN: i16 = 3;
 const WITH_TOPIC_ID: i16 = 4;
 
 impl CommittedOffset {
-    /// Clears the fields that its layout cannot store, so that the state in memory equals the state after a replay.
+    /// Clears the fields that the record layout cannot store, so that the state in memory equals the state after a replay.
     pub(in crate::group) fn normalized(mut self) -> Self {
         if self.expires != TimestampMs::NONE {
             self.leader_epoch = LeaderEpoch::NONE;

@@ -26,7 +26,7 @@ impl Tokens {
         self.0.iter()
     }
 
-    /// Returns the changes since `old`. The cost depends on their number, and hardly on the number of tokens.
+    /// Returns the changes since `old`. The cost depends mainly on the number of changes, not on the number of tokens.
     pub fn changes<'a>(&'a self, old: &'a Self) -> Vec<Change<'a, Arc<str>, Arc<DelegationToken>>> {
         self.0.changes(&old.0, Arc::ptr_eq)
     }

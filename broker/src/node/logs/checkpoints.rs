@@ -18,7 +18,7 @@ const ORDER: [Checkpoint; 4] = [
     Checkpoint::Cleaner,
 ];
 
-/// The lock for writing the checkpoints of a log dir. It is acquired before a partition's lock.
+/// The lock for writing the checkpoints of a log dir. It must be acquired before a partition's lock.
 #[derive(Debug)]
 pub(crate) struct CheckpointGuard<'a> {
     log_dir: usize,

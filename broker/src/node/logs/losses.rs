@@ -48,7 +48,7 @@ impl Logs {
         let all: Vec<&LogDir<AnyDisk>> = self.dirs().collect();
         known.outdate_others(&all);
         *self.generations.lock() = known;
-        // The controller forgets the last process of a broker that is unregistered. Only the generations then reveal an older copy.
+        // The controller forgets an unregistered broker's last process, so only the generations can then reveal an older copy.
         self.outdate_copies();
         Ok(dir::note_siblings(&all, metadata_log_dir)?)
     }
@@ -85,7 +85,8 @@ impl Logs {
         }
     }
 
-    /// Makes every earlier copy of a dir detectable as outdated. In round two, each dir stores the others' generations from round one.
+    /// Makes every earlier copy of a dir detectable as outdated. Increments each dir's generation twice, so that in the
+    /// second round each dir stores the generations that the others reached in the first.
     pub(crate) fn outdate_copies(&self) {
         self.outdate_copies_of(0..self.dirs.len());
     }

@@ -181,7 +181,7 @@ impl<D: Disk> Journal<D> {
         Ok(())
     }
 
-    /// Overwrites a zero after the last record with a zero, to check that the disk responds.
+    /// Writes a zero byte to the zeroed space after the last record, to check that the disk responds.
     pub(super) fn touch(&mut self) -> io::Result<()> {
         if self.room() > 0 {
             let written = self.active.file.write_at(&[IoSlice::new(&[0])], self.active.end);

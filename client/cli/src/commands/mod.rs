@@ -11,7 +11,7 @@
 //! | 3 | something does not exist, or already exists |
 //! | 4 | not authorized |
 //! | 5 | no broker was reachable, or none responded in time |
-//! | 10 | the cluster responded, but has a problem (`cluster health`, `doctor`) |
+//! | 10 | the cluster responded, but has a problem (`cluster health`, `doctor`, `group lag --max`) |
 
 mod acl;
 mod cluster;

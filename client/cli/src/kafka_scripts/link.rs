@@ -159,7 +159,7 @@ pub fn check_servers(servers: &str) -> Result<(), String> {
     }
 }
 
-/// Parses a list of addresses. Kafka has the same message for all errors.
+/// Parses a list of addresses. As in Kafka, every parse error has the same message.
 fn addresses(servers: &str) -> Result<Vec<Address>, Thrown> {
     let failed = || {
         Thrown::new(

@@ -22,7 +22,7 @@ pub fn producer_options(config: &Properties) -> Result<ProducerOptions, Thrown> 
     let settings = settings(Kind::Producer, config)?;
     let mut options = ProducerOptions::default();
     settings.apply_to_producer(&mut options);
-    // Kafka silently disables idempotence if acks do not allow it, unless it was enabled explicitly.
+    // Kafka silently disables idempotence if `acks` is not `all`, but fails if idempotence was enabled explicitly.
     let asked = settings.get("enable.idempotence");
     let asked = asked.is_some_and(|text| text.eq_ignore_ascii_case("true"));
     if asked && options.acks != Acks::All {

@@ -3,7 +3,7 @@
 use super::jopt::Parser;
 use super::{KAFKA_VERSION, Screen, Thrown};
 
-/// The reason why a tool ends early. Kafka's tools call `exit` or throw an exception instead.
+/// The reason why a tool ends early. In these cases, Kafka's tools call `exit` or throw an exception.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Stop {
     /// The command line is invalid or help was requested: prints this message and the help page, with exit code 1.

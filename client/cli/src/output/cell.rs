@@ -1,4 +1,4 @@
-//! Cells, which have one value for programs and a readable one for users.
+//! Cells, which hold a raw value for programs and a readable form for users.
 
 use jiff::{SignedDuration, Timestamp};
 use protocol::ids::{

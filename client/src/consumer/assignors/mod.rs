@@ -1,7 +1,7 @@
 //! Assignors: the group leader uses one to assign partitions to members.
 //!
-//! They are pure functions of the members and partition counts. They follow Kafka's algorithms exactly wherever the
-//! results of two members would have to agree.
+//! They are pure functions of the members and partition counts. The range and round-robin assignors follow Kafka's
+//! algorithms. The sticky assignor may produce a different assignment than Kafka's.
 
 mod range;
 mod round_robin;

@@ -82,7 +82,7 @@ impl Sender {
         Self { shared, peers, id_state, refreshing: false, adding_partitions: false, events }
     }
 
-    /// Sends batches until the producer is closed and all records are settled.
+    /// Sends batches until the producer is closed and every record has been written or has failed.
     pub(super) async fn run(mut self) {
         let shared = Arc::clone(&self.shared);
         let mut fresh_until = Instant::now() + VIEW_AGE_MAX;

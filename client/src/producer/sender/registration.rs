@@ -1,4 +1,4 @@
-//! The producer's identity and the partitions of its transaction, which the sender requests before it can send records.
+//! Requesting a producer id and adding partitions to the transaction, which the sender must do before it can send records.
 
 use std::sync::Arc;
 

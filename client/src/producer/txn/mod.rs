@@ -76,7 +76,7 @@ impl Producer {
         sent
     }
 
-    /// Accepts no more records, waits until those of the transaction are written, and commits it.
+    /// Stops accepting records, waits until the transaction's records are written, and commits the transaction.
     ///
     /// Errors: after a retriable error the outcome is unknown, and this method must be called again. After any other error, such as
     /// a record that was not written, the transaction can only be aborted. After PRODUCER_FENCED, the producer is unusable.
@@ -154,7 +154,7 @@ impl State {
         abandoned
     }
 
-    /// Marks the transaction, if there is one, as missing records.
+    /// Marks the current transaction, if there is one, as failed, so that it cannot be committed.
     pub(super) fn note_failure(&mut self, error: &Error) {
         if let Some(transaction) = &mut self.transaction {
             transaction.note_failure(error);

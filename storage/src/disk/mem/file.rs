@@ -184,7 +184,7 @@ impl Drop for MemFile {
     }
 }
 
-/// A window into a [`MemFile`]. It checks the rules of a map, and copies the data.
+/// A window into a [`MemFile`]. It asserts that callers follow the rules for a memory map, and copies the data.
 #[derive(Debug)]
 pub struct MemMap {
     file: MemFile,

@@ -181,12 +181,12 @@ impl MemDisk {
         self.world().tree.bytes(Path::new(""))
     }
 
-    /// Returns those files of a directory, and that part of their content, that are certain to survive a power cut. More may survive.
+    /// Returns the files of a directory, and the part of their content, that are certain to survive a power cut. More may survive.
     pub fn saved_files(&self, dir: &Path) -> Vec<(String, Saved)> {
         self.world().tree.saved_files(dir)
     }
 
-    /// Returns the names of those subdirectories of a directory that are certain to survive a power cut.
+    /// Returns the names of the subdirectories that are certain to survive a power cut.
     pub fn saved_folders(&self, dir: &Path) -> Vec<String> {
         self.world().tree.saved_folders(dir)
     }
@@ -388,7 +388,7 @@ impl Disk for MemDisk {
         Ok(world.free(world.volume_of(dir)))
     }
 
-    /// Always true, so that simulations exercise the code for this case.
+    /// Always true, so that simulations exercise the code that handles memory pressure.
     fn is_memory_short(&self) -> bool {
         true
     }

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use rustix::system;
 
-/// Memory is short if less than 1/N of it is free: the system reserves about 1% for itself.
+/// Memory is short if less than `1 / FREE_PART` of it is free. The system reserves about 1% for itself.
 const FREE_PART: u64 = 16;
 
 /// Returns whether data that is read from now on displaces other data in the page cache.

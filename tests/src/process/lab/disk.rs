@@ -111,7 +111,7 @@ impl Disk {
 
 impl Drop for Disk {
     fn drop(&mut self) {
-        // A process that is blocked on the disk could not be killed and reaped.
+        // Unfreeze the disk, or a process that is blocked on it could not be killed and reaped.
         if let Err(error) = self.go_on() {
             eprintln!("cannot unfreeze {}: {error:#}", self.path.display());
         }

@@ -2,7 +2,7 @@
 //!
 //! The keeper is the first process in a PID namespace, so the kernel kills all processes in the namespace when it ends. Networks are freed
 //! with their last process, mounts with their namespace, loop devices with their mounts, and the disk images are in memory. Only a
-//! directory remains, which the keeper removes. The keeper detects the end of the test when a pipe that only the test holds open is closed.
+//! directory remains, which the keeper removes. The test holds a pipe open, and the keeper knows that the test has ended when it closes.
 
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};

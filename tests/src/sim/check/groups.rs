@@ -32,7 +32,7 @@ struct Commit<'a> {
     asked: Duration,
     /// The latest time at which it could have taken effect.
     settled: Duration,
-    /// The latest time at which a stalled attempt could arrive after its own retry. As in Kafka, it is not fenced within the generation.
+    /// The latest time at which a stalled request could arrive after its retry. As in Kafka, the same generation still accepts it.
     repeated: Duration,
     is_accepted: bool,
     generation: i32,
@@ -74,7 +74,7 @@ fn commits<'a>(evidence: &'a Evidence<'_>, group: &Group) -> Vec<Commit<'a>> {
     commits
 }
 
-/// Returns the time of the last event that shows that the group was deleted. A group is deleted if all sessions expire before any commit.
+/// Returns the time of the last event that revealed a deletion of the group. A group is deleted if all sessions expire before any commit.
 /// The next group with the same name then starts at generation 1.
 fn recreated(evidence: &Evidence<'_>, group: &Group) -> Duration {
     let (mut generations, mut at) = (BTreeMap::new(), Duration::ZERO);

@@ -102,7 +102,7 @@ pub(in crate::sim) async fn operate(
     operator.check_trimmed().await;
 }
 
-/// Keeps electing leaders for the partitions that have no in-sync or eligible replica left, as the documentation tells operators to.
+/// Keeps electing leaders for the partitions that have no in-sync or eligible replica left, as the documentation advises operators to do.
 /// Runs after the last fault.
 pub(in crate::sim) async fn elect_uncleanly(world: World) {
     let admin = Admin::new(world.cluster(ID + 1));

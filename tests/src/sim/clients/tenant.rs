@@ -39,7 +39,7 @@ pub(in crate::sim) async fn churn_topics(world: World, until: Instant) {
     }
 }
 
-/// Returns whether the name can be used again. An attempt without a response may still be in flight, and could hit the next topic.
+/// Returns whether the name can be reused. An unanswered request may still be in flight, and could affect the next topic of that name.
 async fn run_round(world: &World, admin: &Admin, round: u32) -> Result<bool, Error> {
     let created_at_once =
         persist(&[ErrorCode::TopicAlreadyExists], || create(admin.clone())).await?;

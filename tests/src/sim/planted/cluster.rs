@@ -137,21 +137,21 @@ pub(super) const FAULTS: &[Planted] = &[
         wrong: "false",
     },
     Planted {
-        fault: "a commit is confirmed when the replica that has not synced it becomes eligible (found by a seed)",
+        fault: "a commit is acknowledged although an eligible leader replica has not synced it (found by a seed)",
         by: By::Replicas,
         file: "broker/src/partition/leader.rs",
         place: "{ «in_sync.min(self.eligible_synced)» }",
         wrong: "in_sync",
     },
     Planted {
-        fault: "a folder that is deleted before the first checkpoint is not missed (was a real bug)",
+        fault: "the loss of a partition directory before the first checkpoint goes unnoticed (was a real bug)",
         by: By::Cluster,
         file: "broker/src/server/lost_replicas.rs",
         place: "if «unlisted.contains(&hosted.id)» {",
         wrong: "false",
     },
     Planted {
-        fault: "a rejection voids an earlier ISR proposal that had no response (was a real bug)",
+        fault: "a leader assumes that an unanswered ISR proposal failed when a later one is rejected (was a real bug)",
         by: By::Replicas,
         file: "broker/src/partition/in_sync.rs",
         place: "let is_in_doubt = «proposal.is_in_doubt»;",
@@ -172,7 +172,7 @@ pub(super) const FAULTS: &[Planted] = &[
         wrong: "true",
     },
     Planted {
-        fault: "DeleteRecords is answered before the followers have deleted (was a real bug)",
+        fault: "DeleteRecords is answered before the followers have deleted the records (was a real bug)",
         by: By::Cluster,
         file: "broker/src/partition/deletion.rs",
         place: "«leader.lowest_start(self.start_on_disk())»",
@@ -221,7 +221,7 @@ pub(super) const FAULTS: &[Planted] = &[
         wrong: "false",
     },
     Planted {
-        fault: "an outdated reading of another clock confirms a wrong one (found by a seed)",
+        fault: "a wrong clock is trusted because it matches an outdated reading of another clock (found by a seed)",
         by: By::Cluster,
         file: "broker/src/node/clock_check.rs",
         place: "&& «comparison.majority == Majority::Settled»",

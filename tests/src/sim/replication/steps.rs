@@ -336,7 +336,7 @@ impl World {
         Some(format!("broker {id}"))
     }
 
-    /// Destroys a disk, unless no other replica is complete, or a reassignment is in progress and might delete that replica.
+    /// Destroys a disk, but only if another replica is complete, and no reassignment that might delete that replica is in progress.
     fn lose_disk(&mut self, id: NodeId) -> Option<String> {
         let is_whole = |other: &NodeId| *other != id && !self.nodes[other].has_unreported_loss;
         let survives = self.control.counted_on().iter().any(is_whole);

@@ -56,7 +56,8 @@ impl Api for FetchRequest {
         }
     }
 
-    /// A consumer's request names only the changes to its session, so [`Readable`] authorizes topics as they are read instead.
+    /// Checks only followers. A consumer's request may list only the changes to its session, so [`Readable`] authorizes its topics as they
+    /// are read.
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
         match self.replica_id.0 < 0 && self.replica_state.replica_id.0 < 0 {
             true => Ok(()),

@@ -49,7 +49,7 @@ impl Responder {
         }
     }
 
-    /// Wakes a waiting fetch when partitions are added to the session after `seen` additions.
+    /// Registers a waker that fires when partitions are added to the session. `seen` is the number of additions that the caller has seen.
     pub(super) fn park(&self, seen: u64, waker: Waker) {
         if let Opened::Created(_, session) | Opened::Continued(_, session) = &self.opened {
             session.lock().park(seen, waker);

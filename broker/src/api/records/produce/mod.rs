@@ -123,7 +123,7 @@ fn produce(
             && let Err(code) =
                 broker.add_or_verify_transaction(asked, context.version >= TXN_V2_SINCE).await
         {
-            // The client can abort the transaction and continue. For an older client the error is fatal.
+            // TRANSACTION_ABORTABLE lets the client abort and continue. Older clients get INVALID_TXN_STATE, which is fatal.
             let code = match code {
                 ErrorCode::InvalidTxnState if context.version >= ABORTABLE_SINCE => {
                     ErrorCode::TransactionAbortable
@@ -171,8 +171,8 @@ struct AcceptedTopic {
 struct Accepted {
     hosted: Arc<Hosted>,
     records: Records,
-    /// The position in the partition's sequence of transaction markers when the coordinator was asked to verify it, used to detect that
-    /// the transaction has ended since. Holds an error if the verification failed.
+    /// The partition's position in its sequence of transaction markers at the time when the coordinator was asked for verification. It
+    /// reveals whether the transaction has ended since. Holds an error if the verification failed.
     verified_at: Option<Result<MarkerCursor, ErrorCode>>,
 }
 
@@ -241,8 +241,8 @@ impl ProduceContext {
         Ok(Accepted { hosted, records, verified_at: None })
     }
 
-    /// Returns the partitions that the transaction has not written to yet, with its producer. Its coordinator must
-    /// know about them, or it would end the transaction without them, and their readers would wait forever (KIP-890).
+    /// Returns the producer, and the partitions that its transaction has not written to yet. The coordinator must know about these
+    /// partitions. Otherwise, it would write no marker to them, and their consumers would wait forever (KIP-890).
     fn unverified(&self, topics: &mut [AcceptedTopic]) -> Option<VerifyPartitions> {
         let id = self.transaction.clone()?;
         let (mut partitions, mut producer) = (BTreeSet::new(), None);

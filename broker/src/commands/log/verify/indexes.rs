@@ -12,8 +12,8 @@ use super::report::Problem;
 use super::scan::{BatchSummary, Scan};
 use crate::commands::log::entries::Entries;
 
-/// The indexes of a segment. They are read before its batches, so that a running broker cannot have
-/// written an entry for a batch that was not read.
+/// The indexes of a segment. They are read before its batches, so that every entry refers to a batch that the scan will see, even if a
+/// broker is appending.
 #[derive(Debug)]
 pub(super) struct Indexes {
     offsets: Option<Entries<OffsetEntry>>,
@@ -95,7 +95,7 @@ fn entries<E: Entry>(
 fn offset_entry(entry: &OffsetEntry, scan: &Scan) -> Option<String> {
     let (position, offset) = (entry.position, entry.last_offset);
     if position >= scan.readable && !scan.problems.is_empty() {
-        // The batches there could not be read, which is already reported.
+        // The entry points into an unreadable part of the segment, which has already been reported.
         return None;
     }
     let at = scan.batches.binary_search_by_key(&position, |seen| seen.position);

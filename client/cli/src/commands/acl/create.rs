@@ -27,7 +27,7 @@ pub struct Create {
     /// All operations that are needed to write to the topics
     #[arg(long, conflicts_with = "operation")]
     producer: bool,
-    /// All operations that are needed to read the topics with the groups
+    /// All operations that are needed to consume the topics as a member of the groups
     #[arg(long, conflicts_with = "operation")]
     consumer: bool,
     #[command(flatten)]

@@ -14,9 +14,9 @@ use crate::commands::topic::facts::{TopicConfigs, is_under_replicated};
 
 /// The maximum number of partitions to name. The others are only counted.
 const NAMED_MAX: usize = 3;
-/// A file system is nearly full if less than this fraction is free (1/20),
+/// A file system is nearly full if less than 1/20 of it is free, unless `FREE_ENOUGH` bytes are free.
 const FREE_FRACTION_MIN: i64 = 20;
-/// unless at least this many bytes are free: 5 % of a large disk lasts for days.
+/// A file system with this many free bytes never counts as nearly full: 5% of a large disk lasts for days.
 const FREE_ENOUGH: i64 = 10 << 30;
 
 /// The time after which a silent voter counts as down. Voters fetch several times per second.

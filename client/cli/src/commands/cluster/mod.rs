@@ -42,7 +42,7 @@ pub enum Cluster {
     Upgrade(features::Upgrade),
     /// Move all partitions from a broker to others, before it is removed
     Drain(moves::Drain),
-    /// Spread the partitions evenly over the brokers, after one has been added
+    /// Spread the partitions evenly over the brokers, after a broker has been added
     Balance(moves::Balance),
     /// Remove a permanently failed node from the quorum and the cluster
     Forget(moves::Forget),

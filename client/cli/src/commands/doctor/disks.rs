@@ -9,7 +9,7 @@ use crate::output::size;
 
 /// Warn below this percentage of free space. It leaves hours to react, even if a topic suddenly grows.
 const FREE_PERCENT_LOW: i64 = 10;
-/// The percentage below which the next burst or compaction may fill the disk, which stops the broker.
+/// The percentage of free space below which a burst of writes or a compaction may fill the disk and stop the broker.
 const FREE_PERCENT_MIN: i64 = 2;
 
 /// Checks each log directory of each broker.

@@ -40,8 +40,8 @@ impl<'a> Progress<'a> {
         Ok(partitions.into_iter().map(line).collect())
     }
 
-    /// Returns the lag: the number of records after the committed offset, or in the whole partition if that offset is
-    /// before the start. Without a committed offset the lag is unknown, unless the partition is empty.
+    /// Returns the lag: the number of records from the committed offset to the end. An offset before the start of the partition
+    /// counts as the start. Without a committed offset the lag is unknown, unless the partition is empty.
     pub(super) fn lag(&self) -> Option<i64> {
         let end = self.extent.end?;
         if self.extent.start == Some(end) {

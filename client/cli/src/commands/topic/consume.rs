@@ -248,7 +248,7 @@ impl Consume {
                     offset.into_iter().for_each(|offset| consumer.seek(of, offset));
                 }
                 (OffsetArg::End, ..) => consumer.seek_to(of, OffsetAt::End),
-                // The extents were not needed, or the partition has no leader yet.
+                // The start and end offsets were not fetched because they are not needed, or the partition has no leader yet.
                 _ => consumer.seek_to(of, OffsetAt::Start),
             }
         }

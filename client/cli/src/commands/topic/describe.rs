@@ -33,7 +33,7 @@ pub struct Describe {
 
 /// All columns except for the size.
 const PARTITIONS: &[Column] = WITH_SIZES.split_at(WITH_SIZES.len() - 1).0;
-/// Sizes are only fetched with `--partitions`, since a broker has to check each segment of a partition.
+/// All columns. Sizes are only fetched with `--partitions`, since a broker has to check each segment of a partition.
 const WITH_SIZES: &[Column] = &[
     Column::number("partition"),
     Column::number("leader"),

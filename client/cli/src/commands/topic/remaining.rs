@@ -99,7 +99,7 @@ pub(super) async fn ends(
         Isolation::ReadUncommitted => {
             extents.iter().filter_map(|(of, extent)| Some((of.clone(), extent.end?))).collect()
         }
-        // With read_committed, reading stops at the first open transaction, and would never reach a later end.
+        // A read_committed consumer stops at the first open transaction, so use the last stable offset as the end.
         Isolation::ReadCommitted => list(OffsetAt::End).await?,
     };
     match stop {

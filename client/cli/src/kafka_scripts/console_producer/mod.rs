@@ -56,8 +56,8 @@ fn prepare(words: &[String], screen: &mut Screen) -> Result<(Parsed, LineReader,
     Ok((parsed, reader, producer))
 }
 
-/// Returns the properties of the producer. In order of increasing precedence, they come from the defaults of options, the file, the
-/// property arguments, and the options that were given. `compression.type` always comes from the options.
+/// Returns the properties of the producer. From lowest to highest precedence, the sources are: option defaults, the properties
+/// file, `key=value` arguments, and explicit options. `compression.type` always comes from the options.
 fn producer_properties(parsed: &Parsed) -> Result<Properties, Stop> {
     let file = parsed.value(options::COMMAND_CONFIG)?.or(parsed.value(options::PRODUCER_CONFIG)?);
     let mut config = command_config(file.as_deref())?;

@@ -57,7 +57,7 @@ fn field(text: &str) -> String {
     if plain { text.to_owned() } else { format!("\"{}\"", text.replace('"', "\"\"")) }
 }
 
-/// Parses a CSV file, and returns the plans by group. `single` is the group for lines without one.
+/// Parses a CSV file, and returns the plans by group. Lines without a group column belong to the group `single`.
 pub(super) fn parse(text: &str, single: Option<&str>) -> Result<BTreeMap<String, Plan>, Thrown> {
     let mut plans: BTreeMap<String, Plan> = BTreeMap::new();
     for line in text.lines().filter(|line| !line.trim().is_empty()) {

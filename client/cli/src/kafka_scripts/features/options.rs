@@ -26,7 +26,7 @@ pub(super) const NODE_ID: Arg = Arg::value(
      controller/broker.",
 )
 .of(Type::Integer);
-/// This constant and the next four are also used to look up values in other commands, whose arguments differ only in their help text.
+/// Other commands also look up their values with this constant and the next four, since their arguments differ only in the help text.
 pub(super) const METADATA: Arg = metadata(
     "DEPRECATED -- The level to which we should upgrade the metadata. For example, 3.3-IV3.",
 );

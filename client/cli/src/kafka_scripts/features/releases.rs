@@ -24,7 +24,7 @@ struct Feature {
     /// Pairs of a `metadata.version` and the default level for new clusters from that version on. For earlier versions, the default is 0.
     defaults: &'static [(i16, i16)],
     last: i16,
-    /// The level that depends on a `metadata.version`, and that version.
+    /// A dependency, as a pair: a level of this feature, and the `metadata.version` that this level requires.
     needs: Option<(i16, i16)>,
 }
 

@@ -26,7 +26,7 @@ pub(super) fn wanted(
         }
         let metadata = releases::metadata_level(&release).map_err(Thrown::terse)?;
         wanted.push((METADATA_VERSION.to_owned(), metadata));
-        // Features that the release lacks are only removed by a downgrade.
+        // Only a downgrade disables the features that the release does not have.
         let others =
             releases::defaults(metadata).filter(|(_, level)| command == DOWNGRADE || *level > 0);
         wanted.extend(others.map(|(name, level)| (name.to_owned(), level)));

@@ -152,7 +152,7 @@ pub(super) async fn cancel(
     }
     let back = log_dirs::moving(link, &file.log_dirs).await?;
     match back.is_empty() {
-        // Like Kafka's tool, this does not end the line.
+        // Like Kafka's tool, print this message without a line break.
         true => screen.text("None of the specified partition moves are active."),
         false => log_dirs::start_moves(link, back, timeout, screen).await?,
     }

@@ -100,7 +100,7 @@ fn copies(
     copies
 }
 
-/// Removes all throttles from the topics of these partitions and from all brokers, since the former sources are unknown.
+/// Removes all throttles from the topics of these partitions. Also clears every broker, since the source brokers are no longer known.
 pub(super) async fn clear(
     link: &Link,
     partitions: &Replicas,

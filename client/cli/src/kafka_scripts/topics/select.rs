@@ -8,7 +8,7 @@ use super::options::{EXCLUDE_INTERNAL, IF_EXISTS, TOPIC};
 use crate::kafka_scripts::link::Link;
 use crate::kafka_scripts::{Parsed, Screen, Thrown};
 
-/// The internal topics, regardless of what the broker reports.
+/// The topics that always count as internal, even if the broker does not mark them as such.
 const INTERNAL: &[&str] = &["__consumer_offsets", "__transaction_state", "__share_group_state"];
 
 /// Returns the existing topics that match `--topic`, sorted by name.

@@ -38,7 +38,7 @@ impl BrokerConfig {
 /// The broker whose settings are shown or changed.
 #[derive(Debug, Args)]
 pub struct OfBroker {
-    /// Broker id [default: any to show settings, all to change them]
+    /// Broker id [default: any broker when showing settings, all brokers when changing them]
     #[arg(long, value_name = "ID")]
     broker: Option<i32>,
     /// Use the broker's log levels instead of its settings; changes last until it restarts

@@ -13,7 +13,7 @@ use tokio::sync::mpsc;
 use super::exchange::Exchange;
 use super::session;
 
-/// The maximum number of listeners. Larger clusters are not debugged by hand.
+/// The maximum number of listeners, which is enough for any cluster that is debugged by hand.
 const ROUTES_MAX: usize = 1000;
 
 /// The listeners by broker, and the channel for captured requests.

@@ -94,7 +94,7 @@ impl Produce {
             sent = self.send_all(&producer, &input, &mut deliveries, out) => (sent, Ok(())),
             _ = signals.next() => (Ok(()), Err(Failure::failed("stopped before the end of the input"))),
         };
-        // Valid records before the first invalid one, or before a signal, are written and reported, except in a transaction.
+        // After an invalid record or a signal, the earlier records are still written and reported. A transaction is aborted instead.
         let should_commit = sent.is_ok() && ended.is_ok();
         let finish = async {
             match is_transactional {
