@@ -21,6 +21,7 @@ pub mod log_end;
 pub mod lost_records;
 pub mod message;
 pub mod messages;
+pub mod placement;
 pub mod replication;
 pub mod sasl;
 pub mod varint;

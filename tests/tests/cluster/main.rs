@@ -181,6 +181,8 @@ fn a_broker_can_be_drained_forgotten_and_added_again() {
     does(&cluster, "bench produce -t kept --no-create --verify -n 3000");
     let stuck = run_cli(&cluster, &["cluster", "forget", "3", "--yes"]);
     assert!(stuck.err.contains("it is running"), "{stuck:?}");
+    // A second run finds nothing more to plan, but must still wait for the moves of the first.
+    does(&cluster, "cluster drain 3 --yes");
     does(&cluster, "cluster drain 3 --yes --wait");
     cluster.brokers[2].stop().expect("a clean shutdown");
     does(&cluster, "cluster forget 3 --yes");
@@ -194,6 +196,34 @@ fn a_broker_can_be_drained_forgotten_and_added_again() {
     let nothing = does(&cluster, "cluster balance --yes");
     assert!(nothing.contains("nothing to move"), "{nothing}");
     does(&cluster, "bench consume -t kept --verify");
+}
+
+/// Regression test: the new broker got its share of replicas in alphabetical order, which left it with only the empty ones.
+#[tokio::test]
+async fn a_fourth_broker_gets_its_share_of_the_bytes() {
+    let mut cluster = Cluster::start(3).expect("three brokers");
+    let does = |cluster: &Cluster, words: &str| {
+        let output = run_cli(cluster, &words.split(' ').collect::<Vec<_>>());
+        assert_eq!(output.code, Some(0), "{words}: {output:?}");
+        output.out
+    };
+    does(&cluster, "topic create empty -p 24 -r 3");
+    does(&cluster, "topic create full -p 12 -r 3");
+    does(&cluster, "bench produce -t full --no-create --verify -n 30000 -s 1000");
+    cluster.join("broker").expect("a fourth broker");
+    let plan = does(&cluster, "cluster balance --yes --wait");
+    let admin = sapwood_tests::test_client::TestClient::to(cluster.brokers[0].address()).admin();
+    let is_level = async || {
+        let brokers = admin.log_dirs().await.expect("the log dirs").into_iter();
+        let dirs = brokers.flat_map(|(_, dirs)| dirs.expect("it responds")).flatten();
+        let sizes: Vec<i64> =
+            dirs.map(|dir| dir.partitions.iter().map(|one| one.size_bytes).sum()).collect();
+        let average = sizes.iter().sum::<i64>() / 4;
+        sizes.len() == 4 && sizes.iter().all(|size| (size - average).abs() <= average / 10)
+    };
+    wait::until_async("equal bytes", Duration::from_secs(30), is_level).await.expect(&plan);
+    assert!(does(&cluster, "cluster balance --yes").contains("nothing to move"));
+    does(&cluster, "bench consume -t full --verify");
 }
 
 /// The isolated broker's last metadata still shows a healthy cluster.

@@ -1,19 +1,20 @@
 //! `sapwood cluster drain`, `balance` and `forget`: moving partitions between brokers, and removing brokers.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::time::Duration;
 
 use clap::Args;
 use client::admin::{Admin, RaftVoter};
-use client::cluster::{ClusterView, Wanted};
+use client::cluster::Wanted;
 use protocol::ids::NodeId;
+use protocol::placement::{Load, Move, Partition, Planner};
 
 use crate::brokers::BrokerArgs;
-use crate::commands::placement::{Move, Plan};
+use crate::commands::placement;
 use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
-use crate::output::{Column, Listing, OutputArgs, counted};
+use crate::output::{Cell, Column, Listing, OutputArgs, counted, size};
 
 /// The interval at which `--wait` checks the progress.
 const LOOK: Duration = Duration::from_millis(500);
@@ -59,73 +60,125 @@ pub struct Forget {
     brokers: BrokerArgs,
 }
 
-const COLUMNS: &[Column] =
-    &[Column::text("partition"), Column::text("replicas"), Column::text("then")];
+const MOVE_COLUMNS: &[Column] = &[
+    Column::text("partition"),
+    Column::text("replicas"),
+    Column::text("new_replicas"),
+    Column::number("copied_bytes"),
+];
+
+const BROKER_COLUMNS: &[Column] = &[
+    Column::number("broker"),
+    Column::text("size"),
+    Column::text("replicas"),
+    Column::text("leaders"),
+];
 
 impl Drain {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let (admin, leaving) = (self.moving.brokers.admin()?, NodeId(self.broker));
-        let view = admin.cluster().refresh(Wanted::All).await?;
         registered(&admin, leaving).await?;
-        let moves = Plan::new(&view).without(leaving).map_err(|stuck| {
-            Failure::usage(format!("broker {leaving} cannot be drained"))
-                .because(format!("no other live broker can take its replica of {stuck}"))
-                .advise(format!(
-                    "start another broker, or run `sapwood topic alter {} --replicas N`",
-                    stuck.topic
-                ))
-        })?;
+        let drain = |planner: &mut Planner| {
+            planner.drain(leaving).map_err(|stuck| {
+                Failure::usage(format!("broker {leaving} cannot be drained"))
+                    .because(format!("no other live broker can take its replica of {stuck}"))
+                    .advise(format!(
+                        "start another broker, free disk space, or run `sapwood topic alter {} --replicas N`",
+                        stuck.topic
+                    ))
+            })
+        };
         let nothing = format!("broker {leaving} has no partitions");
-        self.moving.carry_out(&admin, &view, &moves, &nothing, out).await
+        self.moving.carry_out(&admin, drain, &nothing, out).await
     }
 }
 
 impl Balance {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.moving.brokers.admin()?;
-        let view = admin.cluster().refresh(Wanted::All).await?;
-        let moves = Plan::new(&view).balanced();
-        self.moving.carry_out(&admin, &view, &moves, "the brokers are balanced", out).await
+        let balance = |planner: &mut Planner| {
+            planner.balance();
+            Ok(())
+        };
+        self.moving.carry_out(&admin, balance, "the brokers are balanced", out).await
     }
 }
 
 impl MoveArgs {
-    /// Shows the plan, asks for confirmation, and starts the moves.
+    /// Makes a plan and shows it, asks for confirmation, and starts the moves.
     async fn carry_out(
         &self,
         admin: &Admin,
-        view: &ClusterView,
-        moves: &[Move],
+        plan: impl FnOnce(&mut Planner) -> Result<(), Failure>,
         nothing: &str,
         out: &mut (dyn Write + Send),
     ) -> Result<(), Failure> {
+        let mut planner = placement::planner(admin).await?;
+        let before = planner.loads();
+        plan(&mut planner)?;
+        let moves = planner.moves();
         if moves.is_empty() {
-            return Ok(writeln!(out, "{nothing}; there is nothing to move")?);
+            match admin.reassignments().await?.len() {
+                0 => writeln!(out, "{nothing}; there is nothing to move")?,
+                count => writeln!(
+                    out,
+                    "still reassigning {}; no further moves are needed",
+                    counted(count, "partition")
+                )?,
+            }
+            return self.wait_for(admin, &moves).await;
         }
-        OutputArgs::default().print(out, &plan(view, moves))?;
+        for listing in [moves_listing(&moves), loads_listing(&before, &planner.loads())] {
+            OutputArgs::default().print(out, &listing)?;
+            writeln!(out)?;
+        }
         let count = counted(moves.len(), "partition");
+        let copied = size(moves.iter().map(Move::bytes).sum());
         if self.confirm.dry_run {
-            return Ok(writeln!(out, "would reassign {count}")?);
+            return Ok(writeln!(out, "would reassign {count} and copy {copied}")?);
         }
-        self.confirm.ask(&format!("reassign {count}, and copy their records?"))?;
-        admin.reassign(moves).await?;
+        self.confirm.ask(&format!("reassign {count} and copy {copied}?"))?;
+        admin.reassign(&placement::targets(&moves)).await?;
         writeln!(
             out,
             "reassigning {count}; old replicas are removed once the new ones are in sync"
         )?;
-        while self.wait && !is_done(admin, moves).await? {
+        self.wait_for(admin, &moves).await
+    }
+
+    /// With `--wait`, waits for these moves and for earlier ones, which the plan has assumed to be complete.
+    async fn wait_for(&self, admin: &Admin, moves: &[Move]) -> Result<(), Failure> {
+        let should_wait = self.wait && !self.confirm.dry_run;
+        while should_wait
+            && !(admin.reassignments().await?.is_empty() && is_done(admin, moves).await?)
+        {
             tokio::time::sleep(LOOK).await;
         }
         Ok(())
     }
 }
 
-fn plan(view: &ClusterView, moves: &[Move]) -> Listing {
+fn moves_listing(moves: &[Move]) -> Listing {
     let listed = |ids: &[NodeId]| ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
-    let mut listing = Listing::new(COLUMNS);
-    for (id, replicas) in moves {
-        let before = view.partition(id).map(|partition| listed(&partition.replicas));
-        listing.row([id.to_string().into(), before.into(), listed(replicas).into()]);
+    let mut listing = Listing::new(MOVE_COLUMNS);
+    for one in moves {
+        let [before, after] =
+            [&one.partition.replicas, &one.replicas].map(|ids| listed(ids).into());
+        let copied = Cell::bytes(one.bytes().try_into().ok());
+        listing.row([one.partition.id.to_string().into(), before, after, copied]);
+    }
+    listing
+}
+
+fn loads_listing(before: &BTreeMap<NodeId, Load>, after: &BTreeMap<NodeId, Load>) -> Listing {
+    let mut listing = Listing::new(BROKER_COLUMNS);
+    for ((id, before), after) in before.iter().zip(after.values()) {
+        listing.row([
+            (*id).into(),
+            format!("{} -> {}", size(before.bytes), size(after.bytes)).into(),
+            format!("{} -> {}", before.replicas, after.replicas).into(),
+            format!("{} -> {}", before.leaders, after.leaders).into(),
+        ]);
     }
     listing
 }
@@ -133,7 +186,7 @@ fn plan(view: &ClusterView, moves: &[Move]) -> Listing {
 /// Returns whether each partition has exactly its new replicas, all in sync. Deleted partitions count as done.
 async fn is_done(admin: &Admin, moves: &[Move]) -> Result<bool, Failure> {
     let view = admin.cluster().refresh(Wanted::All).await?;
-    Ok(moves.iter().all(|(id, wanted)| {
+    Ok(moves.iter().all(|Move { partition: Partition { id, .. }, replicas: wanted }| {
         let set = |ids: &[NodeId]| ids.iter().copied().collect::<BTreeSet<_>>();
         view.partition(id).is_none_or(|partition| {
             set(&partition.replicas) == set(wanted) && set(&partition.in_sync) == set(wanted)

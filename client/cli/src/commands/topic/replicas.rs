@@ -4,9 +4,9 @@ use std::io::Write;
 
 use client::admin::Admin;
 use client::cluster::Wanted;
-use protocol::ids::{TopicName, TopicPartition};
+use protocol::ids::TopicName;
 
-use crate::commands::placement::Plan;
+use crate::commands::placement;
 use crate::failure::Failure;
 
 /// Changes the number of replicas of each partition of the topic.
@@ -17,32 +17,28 @@ pub(super) async fn replicate(
     dry_run: bool,
     out: &mut (dyn Write + Send),
 ) -> Result<(), Failure> {
-    // Fetch all topics, since new replicas go to the brokers with the fewest replicas.
     let view = admin.cluster().refresh(Wanted::All).await?;
-    let Some(topic) = view.topics.get(name) else {
+    if !view.topics.contains_key(name) {
         return Err(Failure::usage(format!("topic \"{name}\" was deleted in the meantime")));
-    };
-    if topic.partitions.iter().all(|partition| partition.replicas.len() == factor) {
+    }
+    let mut planner = placement::planner(admin).await?;
+    planner.replicate(name, factor).map_err(|stuck| {
+        let why = match view.brokers.len() {
+            live if live < factor => format!("each needs its own broker; live brokers: {live}"),
+            _ => format!("no other live broker has room for {stuck}"),
+        };
+        Failure::usage(format!("topic \"{name}\" cannot have {}", counted(factor))).because(why)
+    })?;
+    let moves = planner.moves();
+    if moves.is_empty() {
         return Ok(writeln!(out, "topic \"{name}\" already has {}", counted(factor))?);
     }
-    if view.brokers.len() < factor {
-        let what = format!("topic \"{name}\" cannot have {}", counted(factor));
-        let why = format!("each needs its own broker; live brokers: {}", view.brokers.len());
-        return Err(Failure::usage(what).because(why));
-    }
-    let mut plan = Plan::new(&view);
-    let moves = topic.partitions.iter().map(|partition| {
-        let id = TopicPartition { topic: name.clone(), partition: partition.index };
-        (id, plan.with_replicas(partition, factor))
-    });
-    let moves: Vec<_> = moves.collect();
     if dry_run {
         return Ok(writeln!(out, "would change topic \"{name}\" to {}", counted(factor))?);
     }
-    admin.reassign(&moves).await?;
+    admin.reassign(&placement::targets(&moves)).await?;
     writeln!(out, "changed topic \"{name}\" to {}", counted(factor))?;
-    let copies = topic.partitions.iter().any(|partition| partition.replicas.len() < factor);
-    if copies {
+    if moves.iter().any(|one| one.added().next().is_some()) {
         writeln!(
             out,
             "new replicas are catching up; `sapwood topic describe {name}` shows the ISR"

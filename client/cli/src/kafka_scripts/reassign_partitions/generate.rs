@@ -1,18 +1,18 @@
 //! `--generate`: proposes an assignment for the partitions of some topics.
 //!
 //! Kafka's tool creates a new random assignment each time. Sapwood's tool leaves replicas where they are if the result is
-//! balanced, with the same algorithm as `sapwood cluster balance`.
+//! balanced, with the same planner as `sapwood cluster balance`. Like Kafka's tool, it ignores the sizes of partitions.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use client::cluster::{ClusterView, Wanted};
 use protocol::ids::{NodeId, TopicName};
+use protocol::placement::Planner;
 
 use super::assignment::{self, Replicas, failed, wrong_file};
 use super::options::{BROKER_LIST, DISABLE_RACK_AWARE, TOPICS_TO_MOVE_JSON_FILE};
 use super::{existing, log_dirs, replicas_of};
-use crate::commands::placement::{Move, Plan, partitions};
+use crate::commands::placement;
 use crate::kafka_scripts::java::string_hash;
 use crate::kafka_scripts::{Link, Parsed, Screen, Thrown, broker_ids, duplicates, json};
 
@@ -34,7 +34,7 @@ pub(super) async fn generate(
     let dirs = log_dirs::current(link, replicas_of(&current, &view)).await?;
     view.brokers.retain(|id, _| brokers.contains(id));
     arrange_racks(&mut view, !parsed.has(DISABLE_RACK_AWARE))?;
-    let proposed = proposed(view)?;
+    let proposed = proposed(&view)?;
     screen.line("Current partition replica assignment");
     screen.line(assignment::to_json(&current, &dirs));
     screen.line("\nProposed partition reassignment configuration");
@@ -70,7 +70,7 @@ fn topics(text: &str) -> Result<Vec<String>, Thrown> {
 
 /// Returns the current replicas of all partitions in the view.
 fn held(view: &ClusterView) -> Replicas {
-    partitions(view).map(|(id, partition)| (id, partition.replicas.clone())).collect()
+    placement::partitions(view).into_iter().map(|one| (one.id, one.replicas)).collect()
 }
 
 /// Clears the racks if rack awareness is disabled. Otherwise, either all brokers or none must have a rack.
@@ -89,8 +89,8 @@ fn arrange_racks(view: &mut ClusterView, matter: bool) -> Result<(), Thrown> {
 }
 
 /// Proposes replicas on the brokers of the view.
-fn proposed(mut view: ClusterView) -> Result<Replicas, Thrown> {
-    let held = held(&view);
+fn proposed(view: &ClusterView) -> Result<Replicas, Thrown> {
+    let held = held(view);
     let factor = held.values().map(Vec::len).max().unwrap_or(0);
     let refused =
         |message: String| Err(Thrown::kafka("InvalidReplicationFactorException", message));
@@ -108,42 +108,18 @@ fn proposed(mut view: ClusterView) -> Result<Replicas, Thrown> {
         }
         _ => {}
     }
-    // First balance each topic on its own, so that the load of a busy topic is spread over the brokers.
-    for (name, topic) in view.topics.clone() {
-        let mut alone = view.clone();
-        alone.topics = [(name, topic)].into();
-        settle(&mut alone);
-        view.topics.extend(alone.topics);
+    let mut planner = Planner::new(placement::brokers(view), placement::partitions(view));
+    for unlisted in planner.loads().into_keys().filter(|id| !view.brokers.contains_key(id)) {
+        planner.drain(unlisted).expect("there are enough brokers for all replicas");
     }
-    settle(&mut view);
-    Ok(self::held(&view))
-}
-
-/// Moves all replicas off brokers that are not in the view, and then balances the remaining brokers.
-fn settle(view: &mut ClusterView) {
-    let held = held(view);
-    let strangers: BTreeSet<NodeId> =
-        held.values().flatten().copied().filter(|id| !view.brokers.contains_key(id)).collect();
-    for stranger in strangers {
-        let moves = Plan::new(view).without(stranger);
-        apply(view, moves.expect("there are enough brokers for all replicas"));
-    }
-    let moves = Plan::new(view).balanced();
-    apply(view, moves);
-}
-
-fn apply(view: &mut ClusterView, moves: Vec<Move>) {
-    for (id, replicas) in moves {
-        let topic = view.topics.get_mut(&id.topic).map(Arc::make_mut);
-        let partitions = topic.into_iter().flat_map(|topic| &mut topic.partitions);
-        for partition in partitions.filter(|partition| partition.index == id.partition) {
-            partition.replicas.clone_from(&replicas);
-        }
-    }
+    planner.balance();
+    Ok(held.into_iter().chain(placement::targets(&planner.moves())).collect())
 }
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use client::Address;
     use client::cluster::{Broker, Partition, Topic};
     use protocol::ids::{LeaderEpoch, PartitionIndex, TopicId};
@@ -176,7 +152,7 @@ mod tests {
             ..ClusterView::default()
         };
         let mut proposal = vec![Vec::new(); topics.len()];
-        for (id, replicas) in proposed(view)? {
+        for (id, replicas) in proposed(&view)? {
             let topic: usize = id.topic["topic".len()..].parse().expect("its number");
             proposal[topic].push(replicas.iter().map(|id| id.get()).collect());
         }

@@ -1,0 +1,255 @@
+//! Balances a cluster. These are the goals, most important first:
+//!
+//! 1. The replicas of each partition are in different racks.
+//! 2. Each topic is spread evenly over the brokers, which also spreads its traffic.
+//! 3. Each broker stores the same number of bytes, within [a tolerance](TOLERANCE_PERCENT).
+//! 4. Each broker has the same number of replicas.
+//! 5. Each broker is the preferred leader of about the same number of partitions, in each topic and in total. This copies nothing.
+//!
+//! Every move improves one goal and does not harm a more important one, so planning ends, and a balanced cluster needs no moves.
+//! A partition with a replica on a broker that is down stays as it is.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
+use super::State;
+use super::planner::{Node, Planned, Planner};
+
+/// The tolerated deviation of a broker's bytes from the average.
+const TOLERANCE_PERCENT: u64 = 5;
+
+/// A deviation that is always tolerated, so that the replicas of an almost empty cluster do not move for their size.
+const TOLERANCE_BYTES_MIN: u64 = 1 << 20;
+
+/// A quantity that should be the same on all brokers.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Goal {
+    TopicReplicas,
+    Bytes,
+    Replicas,
+}
+
+impl Goal {
+    /// Returns a broker's quantity, and the amount that one replica of the partition contributes to it.
+    fn measure(self, node: &Node, partition: &Planned) -> (u64, u64) {
+        match self {
+            Self::TopicReplicas => (node.topics[partition.topic].replicas, 1),
+            Self::Bytes => (node.weight, partition.weight),
+            Self::Replicas => (node.load.replicas, 1),
+        }
+    }
+}
+
+/// The moves that a pass may make.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Pass {
+    /// Only moves that take neither broker past the average, so that no other move has to compensate for them.
+    Direct,
+    /// Any move that narrows a gap. Racks and large partitions can put the average out of reach.
+    Any,
+}
+
+impl Planner {
+    /// Plans the moves that balance racks, topics, bytes, replicas and preferred leaders, in this order of importance.
+    pub fn balance(&mut self) {
+        let level = |planner: &mut Self, goal| {
+            planner.level(goal, Pass::Direct) || planner.level(goal, Pass::Any)
+        };
+        while self.spread_over_racks()
+            || level(self, Goal::TopicReplicas)
+            || level(self, Goal::Bytes)
+            || self.swap_for_bytes()
+            || level(self, Goal::Replicas)
+        {}
+        while self.spread_leaders() {}
+    }
+
+    /// Returns whether a partition may change.
+    fn is_movable(&self, index: usize) -> bool {
+        let mut replicas = self.partitions[index].replicas.iter();
+        replicas.all(|node| self.nodes[*node].broker.state != State::Down)
+    }
+
+    /// Returns the number of a partition's replicas in the rack of `node`, not counting the one on `except`.
+    fn in_rack(&self, index: usize, node: usize, except: usize) -> usize {
+        let others = self.partitions[index].replicas.iter().filter(|other| **other != except);
+        self.nodes[node].broker.rank(others.map(|other| &self.nodes[*other].broker)).1
+    }
+
+    /// Returns whether a replica can move without crowding a rack.
+    fn may_move(&self, index: usize, from: usize, to: usize) -> bool {
+        let replicas = &self.partitions[index].replicas;
+        replicas.contains(&from)
+            && !replicas.contains(&to)
+            && self.fits(index, to)
+            && self.is_movable(index)
+            && self.in_rack(index, to, from) <= self.in_rack(index, from, from)
+    }
+
+    /// Moves replicas out of racks that have several replicas of a partition. Returns whether it has moved any.
+    fn spread_over_racks(&mut self) -> bool {
+        // While racks are being introduced, the first broker with a rack would get a replica of every partition.
+        let mut brokers = self.nodes.iter().map(|node| &node.broker);
+        if brokers.any(|broker| broker.state != State::Down && broker.rack.is_none()) {
+            return false;
+        }
+        let mut has_changed = false;
+        for index in 0..self.partitions.len() {
+            let Planned { replicas, topic, .. } = &self.partitions[index];
+            let crowded = replicas.iter().copied().max_by_key(|at| {
+                let node = &self.nodes[*at];
+                (self.in_rack(index, *at, *at), node.topics[*topic].replicas, node.weight)
+            });
+            let Some(from) = crowded.filter(|_| self.is_movable(index)) else { continue };
+            let others: Vec<usize> = replicas.iter().copied().filter(|at| *at != from).collect();
+            if let Ok(to) = self.best_broker(index, &others)
+                && self.in_rack(index, to, from) < self.in_rack(index, from, from)
+            {
+                self.replace(index, from, to);
+                has_changed = true;
+            }
+        }
+        has_changed
+    }
+
+    /// Returns the range in which a quantity counts as balanced.
+    fn band(&self, goal: Goal, partition: &Planned) -> RangeInclusive<u64> {
+        let running = self.nodes.iter().filter(|node| node.broker.state != State::Down);
+        let total: u64 = running.clone().map(|node| goal.measure(node, partition).0).sum();
+        let count = running.count().max(1) as u64;
+        let tolerance = match goal {
+            Goal::Bytes => (total / count / 100 * TOLERANCE_PERCENT).max(TOLERANCE_BYTES_MIN),
+            Goal::TopicReplicas | Goal::Replicas => 0,
+        };
+        (total / count).saturating_sub(tolerance)..=total.div_ceil(count) + tolerance
+    }
+
+    /// Moves at most one replica of each partition. Bytes are leveled with the largest partitions, and counts with the smallest.
+    fn level(&mut self, goal: Goal, pass: Pass) -> bool {
+        let (count, mut has_changed) = (self.partitions.len(), false);
+        for number in 0..count {
+            let index = if goal == Goal::Bytes { number } else { count - 1 - number };
+            if let Some((from, to)) = self.best_move(index, goal, pass) {
+                self.replace(index, from, to);
+                has_changed = true;
+            }
+        }
+        has_changed
+    }
+
+    fn best_move(&self, index: usize, goal: Goal, pass: Pass) -> Option<(usize, usize)> {
+        let partition = &self.partitions[index];
+        let (band, bytes_band) = (self.band(goal, partition), self.band(Goal::Bytes, partition));
+        let helps = |from: &Node, to: &Node| {
+            let ((high, amount), (low, _)) =
+                (goal.measure(from, partition), goal.measure(to, partition));
+            let is_direct = high - amount >= *band.start() && low + amount <= *band.end();
+            let keeps_spread =
+                from.topics[partition.topic].replicas > to.topics[partition.topic].replicas;
+            let narrows = match goal {
+                Goal::TopicReplicas => high > low + 1,
+                // A replica that is almost as large as the gap would only reverse it.
+                Goal::Bytes => {
+                    let is_needed = is_uneven(high, low, &band);
+                    keeps_spread
+                        && is_needed
+                        && amount > 0
+                        && low + amount + amount.div_ceil(4) <= high
+                }
+                Goal::Replicas => {
+                    let after = [from.weight - partition.weight, to.weight + partition.weight];
+                    let keeps_bytes = after.iter().all(|weight| bytes_band.contains(weight));
+                    high > low + 1 && keeps_spread && (keeps_bytes || partition.weight == 0)
+                }
+            };
+            narrows && (is_direct || pass == Pass::Any)
+        };
+        let pairs =
+            partition.replicas.iter().flat_map(|from| (0..self.nodes.len()).map(|to| (*from, to)));
+        let useful = pairs.filter(|(from, to)| {
+            helps(&self.nodes[*from], &self.nodes[*to]) && self.may_move(index, *from, *to)
+        });
+        useful.max_by_key(|(from, to)| {
+            let [from, to] = [from, to].map(|at| &self.nodes[*at]);
+            let gap = |goal: Goal| {
+                i128::from(goal.measure(from, partition).0)
+                    - i128::from(goal.measure(to, partition).0)
+            };
+            (gap(goal), gap(Goal::Bytes), gap(Goal::Replicas))
+        })
+    }
+
+    /// Exchanges large replicas for smaller ones of the same topic. This levels bytes when every single move would unbalance a topic.
+    fn swap_for_bytes(&mut self) -> bool {
+        let Some(any) = self.partitions.first() else { return false };
+        let band = self.band(Goal::Bytes, any);
+        let mut by_weight: Vec<usize> = (0..self.nodes.len()).collect();
+        by_weight.sort_by_key(|node| self.nodes[*node].weight);
+        let pairs = by_weight.iter().rev().flat_map(|from| by_weight.iter().map(|to| (*from, *to)));
+        pairs.into_iter().any(|(from, to)| self.swap_between(from, to, &band))
+    }
+
+    fn swap_between(&mut self, from: usize, to: usize, band: &RangeInclusive<u64>) -> bool {
+        let gap = |planner: &Self| {
+            let (high, low) = (planner.nodes[from].weight, planner.nodes[to].weight);
+            is_uneven(high, low, band).then(|| high - low)
+        };
+        if gap(self).is_none() {
+            return false;
+        }
+        let offered =
+            self.partitions.iter().enumerate().filter(|(at, _)| self.may_move(*at, to, from));
+        let mut offered: BTreeSet<_> =
+            offered.map(|(at, one)| (one.topic, one.weight, at)).collect();
+        let mut has_changed = false;
+        for index in 0..self.partitions.len() {
+            let (Some(gap), Planned { topic, weight, .. }) = (gap(self), &self.partitions[index])
+            else {
+                break;
+            };
+            // Both replicas are copied, which is only worthwhile if their sizes differ by at least a fifth.
+            let (least, most) = (weight.saturating_sub(gap / 2), weight - weight.div_ceil(5));
+            if *weight == 0 || least > most || !self.may_move(index, from, to) {
+                continue;
+            }
+            let smallest = offered.range((*topic, least, 0)..=(*topic, most, usize::MAX)).next();
+            if let Some(smaller) = smallest.copied().filter(|(.., at)| self.may_move(*at, to, from))
+            {
+                offered.remove(&smaller);
+                self.replace(index, from, to);
+                self.replace(smaller.2, to, from);
+                has_changed = true;
+            }
+        }
+        has_changed
+    }
+
+    fn spread_leaders(&mut self) -> bool {
+        let mut has_changed = false;
+        for index in 0..self.partitions.len() {
+            let Planned { replicas, topic, .. } = &self.partitions[index];
+            let leads = |position: usize| {
+                let node = &self.nodes[replicas[position]];
+                (node.topics[*topic].leaders, node.load.leaders)
+            };
+            let is_open =
+                |position: &usize| self.nodes[replicas[*position]].broker.state == State::Open;
+            let Some(best) = (1..replicas.len()).filter(is_open).min_by_key(|at| leads(*at)) else {
+                continue;
+            };
+            let (in_topic, in_total) = leads(best);
+            if (in_topic + 1, in_total + 1) < leads(0) && self.is_movable(index) {
+                let mut replicas = replicas.clone();
+                replicas.swap(0, best);
+                self.assign(index, replicas);
+                has_changed = true;
+            }
+        }
+        has_changed
+    }
+}
+
+/// Returns whether the bytes of two brokers should be leveled. Racks can keep both outside the band, so a small gap is tolerated too.
+fn is_uneven(high: u64, low: u64, band: &RangeInclusive<u64>) -> bool {
+    (high > *band.end() || low < *band.start()) && high > low + (band.end() - band.start()) / 2
+}

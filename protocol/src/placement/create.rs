@@ -1,0 +1,57 @@
+//! Places new partitions. They are empty, so the brokers simply take turns.
+//!
+//! Brokers are arranged in a row in which racks alternate. Each partition's leader is one position after the previous partition's, so
+//! leaders spread evenly. Followers are taken from the positions after the leader. After each pass over the row, they start one position
+//! later, so that the same brokers are not always paired.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use super::{Broker, State};
+use crate::ids::NodeId;
+
+/// Returns the replicas of consecutive partitions, the preferred leader first. The first partition starts at position `start` of the row.
+///
+/// # Panics
+/// If there are fewer brokers than `replication_factor`.
+pub fn place(
+    brokers: &[Broker],
+    start: usize,
+    partitions: usize,
+    replication_factor: usize,
+) -> Vec<Vec<NodeId>> {
+    let rows = [State::Open, State::Full, State::Down].map(|state| row(brokers, state));
+    let replicas = |position: usize| {
+        let mut waiting: Vec<&Broker> = rows.iter().flat_map(|row| turns(row, position)).collect();
+        let mut chosen: Vec<&Broker> = Vec::with_capacity(replication_factor);
+        while chosen.len() < replication_factor {
+            let best =
+                (0..waiting.len()).min_by_key(|at| waiting[*at].rank(chosen.iter().copied()));
+            chosen.push(waiting.remove(best.expect("there is a broker for each replica")));
+        }
+        chosen.into_iter().map(|broker| broker.id).collect()
+    };
+    (0..partitions).map(|number| replicas(start.wrapping_add(number))).collect()
+}
+
+/// Returns the brokers in one state, in an order in which racks alternate.
+fn row(brokers: &[Broker], state: State) -> Vec<&Broker> {
+    let mut racks: BTreeMap<_, VecDeque<&Broker>> = BTreeMap::new();
+    for broker in brokers.iter().filter(|broker| broker.state == state) {
+        racks.entry(&broker.rack).or_default().push_back(broker);
+    }
+    let mut row = Vec::new();
+    while racks.values().any(|rack| !rack.is_empty()) {
+        row.extend(racks.values_mut().filter_map(VecDeque::pop_front));
+    }
+    row
+}
+
+/// Returns the order in which the brokers of a row are considered for the partition at `position`.
+fn turns<'a>(row: &[&'a Broker], position: usize) -> Vec<&'a Broker> {
+    let mut order = row.to_vec();
+    if row.len() > 1 {
+        order.rotate_left(position % row.len());
+        order[1..].rotate_left(position / row.len() % (row.len() - 1));
+    }
+    order
+}

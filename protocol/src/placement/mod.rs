@@ -1,0 +1,49 @@
+//! Replica placement: chooses the brokers of partitions, for the controller and for the command line.
+//!
+//! Brokers are ranked first by their [`State`], and then by how many replicas of the partition their rack already has (KIP-36).
+//! [`place`] lets equally ranked brokers take turns with new partitions. A [`Planner`] changes existing partitions: it uses only open
+//! brokers, and prefers those with less load. Both are pure functions of their input.
+
+mod balance;
+mod create;
+mod planner;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+
+use crate::ids::NodeId;
+
+pub use create::place;
+pub use planner::{Load, Move, Partition, Planner};
+
+/// A broker's readiness for new replicas, best first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum State {
+    /// It is running and accepts records.
+    Open,
+    /// It is running, but its disks are full or do not respond.
+    Full,
+    /// It is not running, or is about to stop.
+    Down,
+}
+
+/// A broker that may get replicas.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Broker {
+    /// Its id.
+    pub id: NodeId,
+    /// Its rack. Brokers without a rack count as one rack.
+    pub rack: Option<Arc<str>>,
+    /// Its state.
+    pub state: State,
+    /// The number of bytes that it can still store, if known.
+    pub room: Option<u64>,
+}
+
+impl Broker {
+    /// Ranks this broker for a replica of a partition whose other replicas are on `others`. Lower is better.
+    fn rank<'a>(&self, others: impl Iterator<Item = &'a Self>) -> (State, usize) {
+        (self.state, others.filter(|other| other.rack == self.rack).count())
+    }
+}
