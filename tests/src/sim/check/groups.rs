@@ -32,7 +32,8 @@ struct Commit<'a> {
     asked: Duration,
     /// The latest time at which it could have taken effect.
     settled: Duration,
-    /// The latest time at which a stalled request could arrive after its retry. As in Kafka, the same generation still accepts it.
+    /// The latest time at which a stalled request could arrive after its retry. As in Kafka, the coordinator still accepts the request if
+    /// the generation has not changed.
     repeated: Duration,
     is_accepted: bool,
     generation: i32,
@@ -86,9 +87,15 @@ fn recreated(evidence: &Evidence<'_>, group: &Group) -> Duration {
                     at = timed.at;
                 }
             }
-            Event::Owns { member, generation, .. } if group.members.contains(member) => {
-                let before = generations.insert(member, generation);
-                if before > Some(generation) {
+            Event::Owns { member, generation, partitions } if group.members.contains(member) => {
+                let Some((before, owned)) = generations.insert(member, (generation, partitions))
+                else {
+                    continue;
+                };
+                // The new group may reach the same generation. Within one generation, a classic member never gains a partition.
+                let has_gained =
+                    group.is_classic && partitions.iter().any(|one| !owned.contains(one));
+                if before > generation || before == generation && has_gained {
                     at = timed.at;
                 }
             }
@@ -182,8 +189,8 @@ fn commits_for_others(
     violations
 }
 
-/// Finds fetched offsets that are older than the last commit known to have taken effect. In a cluster, a replaced coordinator that is
-/// cut off returns stale offsets until it learns of its successor, as in Kafka. It cannot commit anything.
+/// Finds fetched offsets that are older than the last commit known to have taken effect. In a cluster, a former coordinator that is cut off
+/// from the other nodes returns stale offsets until it learns of its successor, as in Kafka. It cannot commit anything.
 fn commits_that_went_back(
     evidence: &Evidence<'_>,
     group: &Group,

@@ -1,6 +1,6 @@
 //! The check: compares the final logs with the history of the run, to verify the guarantees (promises) given to clients.
 //!
-//! It is a pure function, so `tests.rs` can check it with made-up histories that have one fault each.
+//! It is a pure function, so `tests.rs` can test it with made-up histories that have one fault each.
 
 mod copies;
 mod groups;
@@ -53,7 +53,7 @@ pub(super) struct Group {
 /// The input of the check.
 #[derive(Debug)]
 pub(super) struct Evidence<'a> {
-    /// The promise to each writer.
+    /// The delivery guarantee of each writer.
     pub(super) promises: BTreeMap<u32, Promise>,
     pub(super) events: &'a [Timed],
     pub(super) logs: BTreeMap<TopicPartition, Content>,

@@ -1,4 +1,5 @@
-//! Tests of the check itself: a correct history, and one for each fault. Correct histories that resemble a fault must pass.
+//! Tests of the check itself: one correct history, and one faulty history for each kind of fault. Correct histories that resemble a fault
+//! must pass.
 
 use std::time::Duration;
 
@@ -248,6 +249,17 @@ fn a_committed_offset_may_go_back_only_if_the_last_commit_is_in_doubt() {
         let doubtful = twice.clone().committed(one, true).told(Some(told));
         assert_eq!(doubtful.broken(), [""; 0], "the second commit may have taken effect");
     }
+}
+
+#[test]
+fn a_recreated_group_may_repeat_a_generation() {
+    let [one, other] = MEMBERS;
+    let idle = |member| Event::Owns { member, generation: 2, partitions: Vec::new() };
+    let first = good().all_read().owns(one, 2).then(idle(other));
+    assert_eq!(first.clone().owns(other, 2).broken(), [""; 0]);
+    // A group with a committed offset is not deleted.
+    let kept = first.commits(one, 2, 1).committed(one, false);
+    assert_eq!(kept.owns(other, 2).broken(), ["a partition has one owner"]);
 }
 
 #[test]
