@@ -26,7 +26,7 @@ use std::time::Duration;
 /// The number of kills, and of clean shutdowns.
 const KILLS: u32 = 20;
 const STOPS: u32 = 9;
-/// Half the client's socket timeout: a response that never comes must fail the test, not count as a pause.
+/// Half the client's socket timeout, so that a missing response fails the test instead of looking like a short stall.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[test]
@@ -181,7 +181,7 @@ fn a_broker_can_be_drained_forgotten_and_added_again() {
     does(&cluster, "bench produce -t kept --no-create --verify -n 3000");
     let stuck = run_cli(&cluster, &["cluster", "forget", "3", "--yes"]);
     assert!(stuck.err.contains("it is running"), "{stuck:?}");
-    // A second run finds nothing more to plan, but must still wait for the moves of the first.
+    // The second command has nothing left to plan, but must still wait for the reassignments that the first one started.
     does(&cluster, "cluster drain 3 --yes");
     does(&cluster, "cluster drain 3 --yes --wait");
     cluster.brokers[2].stop().expect("a clean shutdown");
@@ -296,15 +296,25 @@ fn pipelined_produce_requests_time_out_together() {
 
 #[test]
 fn replication_is_throttled_to_the_configured_rate() {
+    assert_throttled("follower", "*");
+}
+
+/// Regression test: the leader looked for the follower in its list of throttled replicas, whereas Kafka's tools list the leader.
+#[test]
+fn a_listed_leader_throttles_its_followers() {
+    assert_throttled("leader", "0:1");
+}
+
+fn assert_throttled(side: &str, replicas: &str) {
     let cluster = Cluster::start(2).expect("two brokers");
     let does = |words: &str| {
         let output = run_cli(&cluster, &words.split(' ').collect::<Vec<_>>());
         assert_eq!(output.code, Some(0), "{words}: {output:?}");
     };
-    let held_back = "-c follower.replication.throttled.replicas=*";
+    let held_back = format!("-c {side}.replication.throttled.replicas={replicas}");
     does(&format!("topic create slow --replica-assignment 1 {held_back}"));
     does("bench produce -t slow --no-create --verify -s 1000 -n 12000");
-    does("cluster config set follower.replication.throttled.rate=2000000");
+    does(&format!("cluster config set {side}.replication.throttled.rate=2000000"));
     let began = wait::now();
     does("cluster drain 1 --yes --wait");
     // The move copies 12 MB at 2 MB per second, but the first 2 MB may be copied without delay.

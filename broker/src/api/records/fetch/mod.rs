@@ -1,9 +1,9 @@
 //! Fetch (key 1): reads record batches from partitions.
 //!
-//! The handler opens the fetch session and reads each partition once. If there is enough data for a response (`min_bytes`, or anything
-//! that the client should know at once) and all of it is in the page cache, the response is ready. Otherwise
-//! the rest runs alongside later requests: segments that are not cached are read on the blocking pool, and a fetch that
-//! found too little data waits on its partitions until the high watermark advances or `max_wait_ms` expires.
+//! The handler opens the fetch session and reads each partition once. It responds immediately if all of the data is in the page cache, and
+//! it has either `min_bytes` of data or something urgent to report, such as an error. Otherwise, the fetch continues concurrently with
+//! later requests. Segments that are not cached are read on the blocking pool, and a fetch that found too little data waits on its
+//! partitions until the high watermark advances or `max_wait_ms` expires.
 //!
 //! Records are sent as slices of the log's memory map, without a copy in user space.
 
@@ -56,8 +56,8 @@ impl Api for FetchRequest {
         }
     }
 
-    /// Checks only followers. A consumer's request may list only the changes to its session, so [`Readable`] authorizes its topics as they
-    /// are read.
+    /// Authorizes followers only. A consumer's incremental fetch lists just the changes to its session, so [`Readable`] authorizes a
+    /// consumer's topics as they are read.
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {
         match self.replica_id.0 < 0 && self.replica_state.replica_id.0 < 0 {
             true => Ok(()),
@@ -78,7 +78,7 @@ impl Api for FetchRequest {
         let wait = duration(request.max_wait_ms);
         let mut readable = Readable::new(&call.rights, reader);
         let mut session = session_request(request, version, reader, call.peer.principal());
-        // A session takes memory and a slot, so it only accepts valid topics that the client may read.
+        // A session uses memory and a cache slot, so it is kept only if all topics are valid and the client may read them.
         session.may_keep = session
             .wanted
             .iter()
@@ -140,7 +140,7 @@ struct FetchContext {
 /// The result of one pass over the partitions.
 struct Attempt {
     results: Vec<PartitionResult>,
-    /// The number of times that partitions had been added to the session at the time of the pass.
+    /// The session's count of partition additions when the pass ran. It reveals whether partitions have been added since.
     additions: u64,
     /// True if there is enough data for a response.
     is_enough: bool,
@@ -241,7 +241,7 @@ impl FetchContext {
         })
     }
 
-    /// Returns the fetching follower, if the replication of this partition to it is throttled.
+    /// Returns the follower's id if the fetch comes from a follower, and this broker's replica is throttled as a leader.
     fn throttled_follower(&self, topics: &Topics, hosted: &Hosted) -> Option<NodeId> {
         let Reader::Replica { id: follower, .. } = self.limits.reader else { return None };
         if self.broker.config().replication.leader_replication_throttled_rate == i64::MAX {
@@ -249,10 +249,10 @@ impl FetchContext {
         }
         let config = &topics.by_id(hosted.topic_id)?.config;
         let these = &config.leader_replication_throttled_replicas;
-        these.has(hosted.id.partition, follower).then_some(follower)
+        these.has(hosted.id.partition, self.broker.node_id).then_some(follower)
     }
 
-    /// Fetches for a throttled follower. It gets no records while it is above its rate.
+    /// Fetches for a throttled follower. The follower gets no records while the throttle rate is exceeded.
     fn fetch_throttled(
         &self,
         partition: &Partition,
