@@ -1,4 +1,4 @@
-//! Payloads: the values of a load's records, and their keys.
+//! Generators for record values (payloads) and record keys.
 
 use std::io;
 use std::path::Path;
@@ -35,7 +35,7 @@ impl Payloads {
         Self::of(Kind::Numbers)
     }
 
-    /// Returns payloads that are chosen at random from the pieces of a file between `delimiter`s.
+    /// Splits a file at each `delimiter`, and returns a generator that picks one of the pieces at random for each record.
     ///
     /// # Errors
     /// If the file cannot be read, or is empty.

@@ -1,7 +1,7 @@
 //! A throttle: limits the average rate since the start.
 //!
-//! It is based on deadlines, not on pauses: a loop that is late catches up, so that the rate is correct over the whole run, and no sleep is
-//! shorter than a timer can measure.
+//! The throttle uses deadlines rather than fixed pauses. A loop that falls behind catches up, so the rate is correct over the whole run.
+//! Pauses that are too short for the timer are skipped until they add up to a longer one.
 
 use std::time::{Duration, Instant};
 
@@ -23,7 +23,7 @@ impl Throttle {
         Self { started: clock::now(), per_second: (per_second >= 0.0).then_some(per_second) }
     }
 
-    /// Waits until `done` operations are due at the configured rate. At a rate of zero, waits forever.
+    /// Waits until enough time has passed for `done` operations at the configured rate. At a rate of zero, waits forever.
     pub async fn wait(&self, done: u64) {
         let Some(rate) = self.per_second else { return };
         match due(done, rate) {

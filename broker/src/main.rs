@@ -11,11 +11,11 @@ use clap::{CommandFactory, FromArgMatches, Parser};
 use clap_complete::CompleteEnv;
 use cli::terminal::{self, TerminalArgs};
 
-/// A broker constantly allocates and frees memory by the megabyte.
+/// Uses mimalloc, because a broker constantly allocates and frees megabytes of memory.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// The first steps for new users, who would not find them in the list of commands.
+/// Getting-started hints for new users. The list of commands alone does not show where to begin.
 const GETTING_STARTED: &str = "\
 Getting started:
   sapwood dev                              Start a broker on 127.0.0.1:9092, without configuration
@@ -104,10 +104,10 @@ fn main() -> ExitCode {
 
 /// Prevents the kernel from backing small allocations with huge pages of 2 MB.
 ///
-/// A broker's memory consists of small pieces in the heaps of many threads: when idle it uses 29 MB with huge pages
-/// and 18 MB without (bench/RESULTS.md, W11), with the same CPU time under load. The allocator is built not
-/// to ask for huge pages (`no_thp`), which suffices where the system leaves the choice to programs. This call is for
-/// systems that enable them for every process. It must run first, because it does not affect memory that is already in use.
+/// A broker's memory consists of small allocations in the heaps of many threads. An idle broker uses 29 MB with huge pages and 18 MB
+/// without (bench/RESULTS.md, W11), with the same CPU time under load. The allocator is built not to ask for huge pages (`no_thp`), which
+/// suffices where the system leaves the choice to programs. This call is for systems that enable them for every process. It must run first,
+/// because it does not affect memory that is already in use.
 fn use_small_pages() {
     #[cfg(target_os = "linux")]
     // If an old kernel does not support this, the broker still runs.

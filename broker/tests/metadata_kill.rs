@@ -1,4 +1,4 @@
-//! Kills a process that serves metadata with SIGKILL, again and again. Nothing that it acknowledged may be missing.
+//! Repeatedly sends SIGKILL to a process that serves metadata, and checks that nothing it acknowledged is lost.
 //!
 //! The test starts its own executable as the victim. The victim prints every acknowledged topic to its standard output. The test reads some
 //! lines, kills the victim while it works, and starts a new victim, which first prints the topics in its log.
@@ -79,7 +79,7 @@ impl Victim {
         self.process.wait().expect("the victim exits");
     }
 
-    /// Returns the topics that the victim acknowledged before it was killed, but that were still unread. An incomplete line does not count.
+    /// Returns the acknowledged topics in the output that was still unread when the victim was killed. An incomplete line does not count.
     fn last_words(mut self) -> Vec<String> {
         std::iter::from_fn(|| self.line()).filter_map(|line| acknowledged(&line)).collect()
     }

@@ -1,7 +1,7 @@
 //! Errors: what failed, why, and how to fix it.
 //!
-//! One enum for the whole client, with a variant for each way in which a caller may react: give up, retry, find another
-//! broker, or tell the user how the cluster is misconfigured. Causes are text, so that an error can be cloned to every
+//! The whole client uses one enum. It has a variant for each way in which a caller may react: give up, retry, find another
+//! broker, or tell the user how the cluster is misconfigured. Causes are stored as text, so that an error can be cloned for every
 //! record of a failed batch.
 
 use std::fmt;
@@ -56,7 +56,7 @@ pub enum Error {
         /// The API, and the versions that each side supports.
         what: String,
     },
-    /// The peer is a controller, not a broker: it only serves administrators (KIP-919).
+    /// The peer is a controller, not a broker: it only serves admin requests (KIP-919).
     Controller {
         /// The address of the controller.
         address: Address,
@@ -77,7 +77,7 @@ pub enum Error {
         /// The reason why its data is invalid.
         cause: String,
     },
-    /// The caller's request is impossible: a record over the size limit, a partition that does not exist.
+    /// The caller's request is invalid, for example because a record exceeds the size limit or a partition does not exist.
     Invalid(String),
     /// The producer, consumer or connection was closed before this was done.
     Closed,

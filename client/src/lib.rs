@@ -36,7 +36,7 @@
 //! - [`connection`]: one TCP stream with many requests in flight.
 //! - [`cluster`]: the connections to the brokers of a cluster, its metadata, and retries.
 //! - [`producer`], [`consumer`], [`admin`]: the clients for applications.
-//! - [`settings`]: their options by the names that Java's client and librdkafka use.
+//! - [`settings`]: configuration of these clients, with the property names of the Java client and librdkafka.
 //!
 //! This crate depends on tokio. Sockets, wall-clock time and randomness come from its [`platform`], so that a
 //! simulation can run it. Pure logic is kept separate and tested on its own: [`producer::batches`],

@@ -3,7 +3,7 @@
 /// The maximum number of suggestions.
 const SUGGESTIONS_MAX: usize = 3;
 
-/// The similarity, from 0 to 1, of two names when one contains the other.
+/// The minimum similarity score of two names if one contains the other. Scores range from 0 to 1.
 const SUBSTRING_SCORE: f64 = 0.7;
 
 /// Returns the names most similar to `typed`, best first. The result is empty if no name is similar enough.

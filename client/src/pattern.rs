@@ -20,12 +20,12 @@ const DEPTH_MAX: u32 = 50;
 /// The maximum number of classes such as `\pL`. Each is expanded to hundreds of ranges before the compiled size is known.
 const UNICODE_CLASSES_MAX: usize = 16;
 
-/// Compiles an expression that may match anywhere in a string, unless it exceeds a limit.
+/// Compiles an expression that may match anywhere in a string. Fails if the expression exceeds a limit.
 pub fn anywhere(pattern: &str) -> Result<Regex, Error> {
     limited(&checked(pattern)?)
 }
 
-/// Compiles an expression that must match the whole text, unless it exceeds a limit: `log` does not match `catalogue`.
+/// Compiles an expression that must match the whole text: `log` does not match `catalogue`. Fails if the expression exceeds a limit.
 pub fn whole(pattern: &str) -> Result<Regex, Error> {
     limited(&anchored(&checked(pattern)?))
 }
@@ -61,7 +61,7 @@ fn checked(pattern: &str) -> Result<String, Error> {
 #[derive(Default)]
 struct Classes {
     unicode: usize,
-    /// True if a class may contain very many characters. Folding its case visits each of them, up to a million.
+    /// True if a class may contain a very large number of characters. Case folding visits each of them, up to a million.
     has_wide: bool,
     ignores_case: bool,
 }

@@ -23,7 +23,7 @@ impl Default for Backoff {
 }
 
 impl Backoff {
-    /// Returns the delay after this number of consecutive failures, which is at least 1. `random` is in the range 0..1.
+    /// Returns the delay after `failures` consecutive failures. `failures` is at least 1, and `random` is in the range 0..1.
     pub fn wait(&self, failures: u32, random: f64) -> Duration {
         let doublings = failures.saturating_sub(1).min(20);
         let wait = self.initial.saturating_mul(1 << doublings).min(self.max);

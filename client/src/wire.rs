@@ -58,7 +58,7 @@ fn is_refusal<R: Call>(body: &[u8]) -> bool {
     <R as ApiBody>::KEY == ApiKey::ApiVersions && body.starts_with(&refusal)
 }
 
-/// Groups a request's entries for partitions by topic, in the order of the names. `topic` creates the entry for a topic.
+/// Groups a request's partition entries by topic, sorted by topic name. `topic` creates the entry for a topic.
 pub(crate) fn by_topic<'a, P, T>(
     partitions: impl Iterator<Item = (&'a TopicPartition, P)>,
     topic: impl Fn(messages::TopicName, Vec<P>) -> T,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::{Buf, Bytes};
 
-/// The skew of a broker whose clock differs from those of the other nodes. Such a broker does not delete records by age.
+/// The clock skew of a broker whose clock disagrees with the other nodes' clocks. Such a broker does not delete records by age.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClockSkew {
     /// The amount by which the clock is ahead of the other nodes' clocks; negative if it is behind.

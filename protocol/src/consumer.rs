@@ -4,7 +4,7 @@
 //! SyncGroup. The broker treats both as opaque bytes. Both start with a version. Newer versions only append fields, so
 //! decoding ignores unknown trailing fields (KIP-429 added the owned partitions, KIP-792 the generation, KIP-881 the rack).
 //!
-//! `kafka-protocol` has these messages too, but it reserves memory for any count that they declare.
+//! `kafka-protocol` has these messages too, but it allocates memory for as many elements as a message declares, without a check.
 
 use std::collections::BTreeMap;
 
@@ -114,7 +114,7 @@ impl Assignment {
     }
 }
 
-/// Decodes a subscription or an assignment, or its first fields. Returns them with their version.
+/// Decodes a subscription or an assignment, or only the leading fields of one. Returns the version and the decoded value.
 pub fn decode<T: Field>(bytes: Bytes) -> Result<(i16, T), InvalidBytes> {
     let mut input = Reader::versioned(bytes, None)?;
     if input.version() < 0 { Err(InvalidBytes) } else { Ok((input.version(), input.read()?)) }

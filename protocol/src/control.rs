@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Consumers do not return these records to applications, but use the markers to find out how transactions ended (KIP-98).
-//! Readers must accept newer versions, because fields are only ever appended, and skip unknown kinds.
+//! Readers must skip unknown kinds. They must also accept newer versions, because new versions only append fields.
 
 use bytes::Buf;
 

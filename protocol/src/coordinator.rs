@@ -1,6 +1,6 @@
 //! The record layouts of `__consumer_offsets` and `__transaction_state`. The coordinators and the tools that print records share them.
 //!
-//! A key begins with the number of the record's kind, and a value with its version. A null value is a tombstone.
+//! A key begins with the number of the record's kind. A value begins with its version. A null value is a tombstone.
 
 use bytes::Bytes;
 use uuid::Uuid;
@@ -108,7 +108,7 @@ layouts! {
         assignment: Bytes,
     }
 
-    /// The key of a record about a whole group of the consumer protocol (KIP-848).
+    /// The key of a group-level record, for a group that uses the consumer protocol (KIP-848).
     GroupKey { group_id: StrBytes, }
     /// The key of a record about one member of such a group.
     MemberKey { group_id: StrBytes, member_id: StrBytes, }

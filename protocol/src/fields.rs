@@ -70,7 +70,7 @@ impl Reader {
         T::read(self)
     }
 
-    /// Decodes an array of a message that the guard has checked. Reserves memory up front, since growing is three times as slow.
+    /// Decodes an array in a message that the guard has checked. Preallocates the vector, since growing it is three times as slow.
     pub(crate) fn nullable_array<T>(
         &mut self,
         element: impl Fn(&mut Self) -> Result<T, FieldError>,
@@ -105,7 +105,7 @@ impl Reader {
         self.bytes
     }
 
-    /// Decodes a length or a count; `None` stands for null. Fails if fewer bytes are left.
+    /// Decodes a length or a count; `None` stands for null. Fails if the value exceeds the number of remaining bytes.
     fn length(&mut self, width: Width) -> Result<Option<usize>, FieldError> {
         let length = match width {
             _ if self.is_flexible => i64::from(self.varint()?) - 1,
@@ -242,7 +242,7 @@ fixed! {
     Uuid: Self::from_bytes, Self::into_bytes, |id| Value::from(URL_SAFE_NO_PAD.encode(id));
 }
 
-/// Implements [`Field::read`] and [`Field::write`] for a type that begins with its length, which can also stand for null.
+/// Implements [`Field::read`] and [`Field::write`] for a length-prefixed type, where a special length encodes null.
 macro_rules! by_nullable {
     () => {
         fn read(input: &mut Reader) -> Result<Self, FieldError> {

@@ -1,8 +1,9 @@
-//! Splits a stream into frames. A frame begins with its length in four bytes.
+//! Splits a stream into frames. A frame begins with a four-byte length.
 //!
 //! The declared length is not trusted. It is checked against a limit first, and then memory is reserved according to the data that has
 //! arrived: a peer that declares a hundred megabytes and sends ten bytes costs sixteen kilobytes. Once an eighth of a frame has arrived,
-//! room for the rest is reserved at once. So a one-megabyte frame is moved only twice, and only a seventh of its bytes are copied.
+//! room for the rest is reserved at once. So the buffer for a one-megabyte frame is reallocated only twice, and only a seventh of the
+//! frame's bytes are copied.
 //!
 //! If all frames taken from a decoder have been dropped, the next frame reuses their memory. Then nothing is allocated or
 //! moved, and the pages are already mapped.

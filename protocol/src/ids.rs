@@ -78,7 +78,7 @@ impl Offset {
     /// The first offset of every partition.
     pub const ZERO: Self = Self(0);
 
-    /// Returns the offset `count` further on. Offsets never overflow: no log reaches 2^63 records.
+    /// Returns this offset plus `count`. Offsets never overflow: no log reaches 2^63 records.
     pub const fn plus(self, count: i64) -> Self {
         Self(self.0.checked_add(count).expect("offsets stay below 2^63"))
     }
@@ -108,7 +108,7 @@ impl Sequence {
     /// The value in batches without an idempotent producer.
     pub const NONE: Self = Self(-1);
 
-    /// Returns the sequence `count` records further on. Wraps from `i32::MAX` to 0, as in producers.
+    /// Returns this sequence number plus `count`. Wraps from `i32::MAX` to 0, as in producers.
     pub const fn plus(self, count: i32) -> Self {
         Self(((self.0 as i64 + count as i64) & (i32::MAX as i64)) as i32)
     }

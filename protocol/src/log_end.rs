@@ -14,7 +14,7 @@ pub struct LogEnd {
     pub epoch: LeaderEpoch,
     /// The offset after the log's last record.
     pub offset: Offset,
-    /// The offset before which all in-sync replicas had the records, as far as this replica knows.
+    /// The high watermark as this replica knows it: all in-sync replicas had the records before this offset.
     pub high_watermark: Offset,
 }
 

@@ -60,7 +60,7 @@ pub fn is_sync_awaited(partition: &PartitionData) -> bool {
     partition.unknown_tagged_fields.contains_key(&TAG)
 }
 
-/// Adds the offset up to which all electable replicas have synced, if it is below the high watermark.
+/// Adds the offset up to which all replicas that may be elected leader have synced, if it is below the high watermark.
 pub fn with_all_synced(partition: PartitionData, synced: Offset) -> PartitionData {
     match synced.get() < partition.high_watermark {
         true => partition.with_unknown_tagged_field(ALL_SYNCED_TAG, field(synced)),

@@ -4,9 +4,9 @@
 //! *flexible* version (KIP-482: compact lengths, tagged fields, newer headers). A broker serves a subset of these versions,
 //! which its own list of APIs defines.
 //!
-//! The `kafka-protocol` crate has a similar table, but it describes responses, and is wrong where requests differ. Rows marked
-//! `own` include versions that the crate's codec lacks: their bodies are in `message/own`. A test encodes and decodes every version of
-//! every row.
+//! The `kafka-protocol` crate has a similar table, but that table lists the versions of responses, so it is wrong where the versions of
+//! requests differ. Rows marked `own` include versions that the crate's codec lacks: their bodies are in `message/own`. A test encodes and
+//! decodes every version of every row.
 
 use std::ops::RangeInclusive;
 

@@ -1,11 +1,11 @@
-//! A map: a shared window into a file, with one writer and many readers.
+//! A shared memory map (a *window*) of a file, with one writer and many readers.
 //!
 //! Only this module accesses memory that belongs to a file. The unsafe code is sound for these reasons:
 //!
 //! - **nothing below `readable` is written through the map**, so slices never change; appends assert that they start at or after it, and
 //!   hold `appending` during the copy;
-//! - **nothing after `allocated` is accessed**: the file was allocated up to there before ([`DiskMap::allocated`]), so that neither a full
-//!   disk nor the end of the file can raise SIGBUS;
+//! - **nothing after `allocated` is accessed**: the file's space up to that position is already allocated ([`DiskMap::allocated`]), so that
+//!   neither a full disk nor the end of the file can raise SIGBUS;
 //! - the owner of the file never truncates it below the end of a slice (`Segment` ensures this).
 //!
 //! The file may still be changed from outside the process, or through another map after a truncation. Such bytes are only ever copied to a
@@ -186,8 +186,8 @@ impl<O: HoldsMap> AsRef<[u8]> for Slice<O> {
     #[expect(unsafe_code, reason = "lends memory of the window")]
     fn as_ref(&self) -> &[u8] {
         // SAFETY: the range was below `readable` when the slice was made (asserted in `slice_of`), `readable` only rises and is at most the
-        // window's length, nothing below it is written through this map, and `owner` keeps its map, which is always the same, and thus the
-        // window alive.
+        // window's length, nothing below it is written through this map, and `owner` always returns the same map and keeps it alive,
+        // including its window.
         unsafe {
             let from = self.owner.map().window.as_ptr().add(self.range.start);
             std::slice::from_raw_parts(from, self.range.len())

@@ -1,4 +1,4 @@
-//! Checks that the real and the simulated disk keep the `Disk` contract, and that the simulated disk loses unsynced data in a power cut.
+//! Checks that the real and the simulated disk obey the `Disk` contract, and that the simulated disk loses unsynced data in a power cut.
 
 use std::io::{Error, IoSlice};
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use storage::disk::{
     read_file,
 };
 
-/// Checks the contract that every disk must keep.
+/// Checks the contract that every disk must obey.
 fn keeps_the_contract<D: Disk>(disk: &D, root: &Path) {
     let (path, other) = (root.join("a"), root.join("b"));
     let file = disk.open(&path, OpenMode::CreateNew).expect("a new file");

@@ -90,7 +90,7 @@ impl Member {
         }
     }
 
-    /// Joins the group in `options`, and reads the topic until it is closed. Must be called on a runtime.
+    /// Joins the group in `options`, and reads the topic until the member is closed. Must be called within a Tokio runtime.
     pub fn join(client: &TestClient, topic: &TopicName, options: ConsumerOptions) -> Self {
         let events = EventLog::default();
         let mut consumer = Consumer::new(client.cluster(), options);

@@ -71,7 +71,7 @@ impl Samples {
     }
 }
 
-/// A broker with an HTTP port, on which every event that has a metric has occurred.
+/// A broker with an HTTP port. Every event that a metric reports has occurred on this broker.
 #[derive(Debug)]
 pub struct MetricsFixture {
     /// The broker.

@@ -10,7 +10,7 @@ use jsonwebtoken::jwk::{Jwk, JwkSet};
 use jsonwebtoken::{Algorithm, EncodingKey, Header, encode, get_current_timestamp};
 use serde_json::json;
 
-/// A provider, by its address.
+/// A running provider, identified by its address.
 #[derive(Debug)]
 pub struct Provider(SocketAddr);
 
@@ -53,7 +53,7 @@ impl Provider {
         format!("http://{}/keys", self.0)
     }
 
-    /// The URL of its tokens.
+    /// The URL of its token endpoint.
     pub fn tokens(&self) -> String {
         format!("http://{}/tokens", self.0)
     }

@@ -1,7 +1,7 @@
 //! A raw client: a single connection that sends each request exactly as given, in the given version.
 //!
-//! It negotiates no versions, never retries, and panics if the response does not have the format of the request's version: that is what its
-//! tests check.
+//! It does not negotiate versions and never retries. It panics if a response does not have the format of the request's version, because the
+//! tests that use it check exactly that.
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -142,7 +142,7 @@ pub fn one_record(topic: &'static str, timeout_ms: i32) -> ProduceRequest {
     ProduceRequest::default().with_acks(-1).with_timeout_ms(timeout_ms).with_topic_data(vec![data])
 }
 
-/// The APIs and versions that a broker advertises. A test takes each API that it covers, and finally checks that none is left.
+/// The APIs and versions that a broker advertises. A test removes each API that it covers, and checks at the end that none is left.
 #[derive(Debug)]
 pub struct Advertised(BTreeMap<i16, RangeInclusive<i16>>);
 

@@ -1,4 +1,4 @@
-//! A raw producer: it never retries, and each call names the producer id and epoch to use.
+//! A raw producer: it never retries, and the caller passes the producer id and epoch to each call.
 
 use std::net::SocketAddr;
 use std::time::Duration;

@@ -9,11 +9,11 @@
 //! ? 3
 //! ```
 //!
-//! A line with `$` is run by `sh`, with our binary in its path and `SAPWOOD_BROKERS` set. It is followed by standard output, standard error
-//! with the prefix `! `, and a nonzero exit code with the prefix `? `. A dot stands for an empty line of output. Text that differs between
-//! runs is replaced by placeholders: `{broker}`, `{dir}`, `{id}` (topic and cluster ids), `{member}`, `{ms}` (times). Column padding around
-//! a placeholder is reduced to two spaces, as it depends on the width of the original text. With `UPDATE_SCRIPTS=1`, the actual output is
-//! written to the file.
+//! A line that begins with `$` is run by `sh`, with our binary in `PATH` and `SAPWOOD_BROKERS` set. It is followed by standard output,
+//! standard error with the prefix `! `, and a nonzero exit code with the prefix `? `. A dot stands for an empty line of output. Text that
+//! differs between runs is replaced by placeholders: `{broker}`, `{dir}`, `{id}` (topic and cluster ids), `{member}`, `{ms}` (times).
+//! Column padding around a placeholder is reduced to two spaces, as it depends on the width of the original text. With `UPDATE_SCRIPTS=1`,
+//! the actual output is written to the file.
 
 use std::fmt::Write as _;
 use std::path::Path;

@@ -115,7 +115,7 @@ fn deleting_offsets_of_an_unknown_partition_is_an_error() {
     assert_eq!(told, expected.map(|(name, index, code)| (name.to_owned(), index, code)));
 }
 
-/// Previously, the response said that the operations had not been requested. Without an authorizer, all operations are allowed.
+/// Previously, responses always had the value that means "not requested". Without an authorizer, all operations are allowed.
 #[test]
 fn authorized_operations_are_returned_on_request() {
     const TOPICS: i32 = 0b1101_1111_1000;

@@ -155,7 +155,7 @@ fn two_in_a_transaction(
     (produce, input)
 }
 
-/// Previously, the error named only another producer as a possible cause.
+/// Previously, the only possible cause that the error mentioned was another producer.
 #[test]
 fn an_expired_transaction_is_reported_with_its_timeout() {
     let broker = Sapwood::start().expect("a broker");

@@ -158,7 +158,7 @@ async fn a_cooperative_member_keeps_the_partitions_that_are_not_revoked() {
     assert_eq!(read, given, "the second member reads the revoked partitions");
 }
 
-/// A consumer that the test polls itself, and that practically never commits on a timer.
+/// Creates a consumer that the test polls manually. Its auto-commit interval is so long that it never elapses.
 fn by_hand(
     client: &TestClient,
     topic: &TopicName,

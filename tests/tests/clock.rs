@@ -296,14 +296,14 @@ impl ThreeBrokers {
         until(&format!("sapwood_clock_wrong to be {expected}"), told).await;
     }
 
-    /// Waits long enough for retention and the coordinators' sweeps to delete everything that they consider too old.
+    /// Waits long enough for retention and the coordinators' periodic cleanup to delete everything that they consider too old.
     async fn some_rounds(&self) {
         tokio::time::sleep(Duration::from_secs(2)).await;
     }
 }
 
 /// Previously, one wrong clock made retention delete half of a 15-minute-old topic on all three replicas. After the clock was corrected, a
-/// clean restart deleted more. Only an INFO line reported it.
+/// clean restart deleted more. The only sign was a log line at INFO level.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_wrong_clock_among_three_deletes_nothing_and_is_reported() {
     let mut three = ThreeBrokers::begin().await;

@@ -14,9 +14,9 @@ use sapwood_tests::test_client::TestClient;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// Kafka's keys with their owners: the same list that the broker's key definitions are checked against.
+/// Kafka's config keys, each with its kind (such as `topic` or `broker`). The broker's key definitions are checked against the same list.
 const KAFKAS_KEYS: &str = include_str!("../../broker/src/config/testdata/kafka_keys.tsv");
-/// A key for Kafka's own tests, which Kafka does not return either.
+/// A key that exists only for Kafka's own tests. Neither Kafka nor our broker returns it.
 const HIDDEN: &str = "internal.segment.bytes";
 /// Keys that Kafka's list of broker keys omits, because only its authorizer and SASL clients read them.
 const READ_BY_OTHERS: [&str; 3] =
@@ -99,7 +99,7 @@ impl Asked {
     }
 }
 
-/// Checks that all of Kafka's keys are present, and that all other keys, and only those, are described as Sapwood-specific.
+/// Checks that all of Kafka's keys are present, and that a key is described as Sapwood-specific if and only if Kafka does not have it.
 fn are_kafkas_and_our_own(all: &BTreeMap<String, Entry>, whose: &str) {
     let (released, other) = (kafkas(whose), kafkas("other"));
     let missing: Vec<&&str> = released.iter().filter(|key| !all.contains_key(**key)).collect();

@@ -11,7 +11,7 @@ use sapwood_tests::peers::browser_script;
 use sapwood_tests::process::{CmdOutput, Sapwood, free_port, http, target_dir};
 use sapwood_tests::test_client::TestClient;
 
-/// A record that a page must escape.
+/// A record value with HTML markup, which the page must escape.
 const LIVE: &str = "<b>seen as it comes</b>";
 
 struct Shown {
@@ -112,8 +112,8 @@ async fn a_foreign_host_name_that_resolves_to_the_loopback_address_is_rejected()
     assert!(get("localhost", "/").contains(policy));
 }
 
-/// Health checks used to wait in the backlog until the silent connections timed out. If a silent connection is still open at the end, the
-/// check did not wait.
+/// Health checks used to wait in the backlog until the silent connections timed out. The test shows that the health check did not wait: a
+/// silent connection is still open after it.
 #[test]
 fn silent_connections_do_not_delay_health_checks() {
     let address = SocketAddr::from(([127, 0, 0, 1], free_port()));

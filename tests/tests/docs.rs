@@ -88,7 +88,7 @@ fn the_index_lists_every_page() {
     }
 }
 
-/// All our sources, with normalized whitespace, as long texts may be broken into several lines.
+/// All our source code. Whitespace is normalized, because a long message may be split across several lines.
 fn sources() -> String {
     fn gather(folder: &Path, text: &mut String) {
         for entry in fs::read_dir(folder).expect("a folder of sources") {

@@ -84,7 +84,7 @@ fn frame(key: i16, version: i16, flexible: bool, body: &[u8]) -> Vec<u8> {
     framed
 }
 
-/// Bodies whose counts and lengths promise more than the frame holds, at various positions.
+/// Request bodies with count and length fields, at various positions, that claim more data than the frame holds.
 fn oversized_claims() -> Vec<Vec<u8>> {
     let huge = [0x7f, 0xff, 0xff, 0xff];
     let huge_varint = [0xff, 0xff, 0xff, 0xff, 0x07];

@@ -79,7 +79,7 @@ fn lag_is_that_of_the_command_line(told: &MetricsFixture) {
     assert!(seen.is_some_and(|(_, lag)| lag > 0.0), "{seen:?}");
 }
 
-/// The group's lag added up over all partitions, and the sum that the page reports.
+/// Returns two values from the metrics page: the sum of the group's per-partition lags, and the total that the page itself reports.
 fn lag_on_the_page(told: &MetricsFixture) -> (f64, f64) {
     let samples = Samples::of(told.http).expect("the page");
     let value = |name: &str| samples.get(name).unwrap_or_else(|| panic!("{name}"));

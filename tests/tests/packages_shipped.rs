@@ -1,4 +1,5 @@
-//! The shipped packages with the static binary, run in a clean Debian root file system and in the container image's minimal one.
+//! The shipped packages with the static binary, run in a clean Debian root file system and in the minimal root file system of the container
+//! image.
 
 use sapwood_tests::packages::{CleanRoot, Packages, static_binary};
 use sapwood_tests::process::{

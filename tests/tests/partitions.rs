@@ -149,10 +149,11 @@ fn with_one_disk_for_partitions_alone(host: Host, properties: &mut Properties) {
         .set("http.listener", &format!("{}:{CONSOLES}", host.ip()));
 }
 
-/// Three brokers with a few idle topics. Broker 1 leads them, and broker 2 has a replica of each, in one of its two log directories.
+/// Three brokers with a few idle topics. Broker 1 leads all their partitions, and broker 2 has a replica of each, in one of its two log
+/// directories.
 struct Idle {
     lab: Lab,
-    /// A topic whose replica is on the disk of broker 2 that fails.
+    /// A topic that has a replica on broker 2's failing disk.
     topic: &'static str,
 }
 
@@ -265,7 +266,7 @@ fn a_hanging_disk_blocks_neither_new_leaders_nor_retention_on_the_other_disk() {
     idle.replicas_come_back();
 }
 
-/// Previously, such a leader blocked all clients.
+/// Previously, a leader with a hanging disk blocked all clients.
 #[test]
 fn a_leader_whose_disk_hangs_is_replaced() {
     let Some(mut trial) = Trial::begin("the hanging disk of the leader") else { return };

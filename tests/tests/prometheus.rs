@@ -88,7 +88,7 @@ const EXPORTER: &[&str] = &[
     "kafka_consumergroup_members{consumergroup=\"readers\"}",
 ];
 
-/// Complaints of promtool about names that we cannot choose.
+/// The expected promtool warnings. They concern names that we cannot change, because existing dashboards use them.
 const NOT_OURS: &[&str] = &[
     "kafka_consumergroup_current_offset_sum non-histogram and non-summary metrics should not have \"_sum\" suffix",
     "kafka_consumergroup_lag_sum non-histogram and non-summary metrics should not have \"_sum\" suffix",
@@ -116,7 +116,7 @@ fn expressions(dashboard: &Value) -> Vec<String> {
     targets.map(chosen).collect()
 }
 
-/// The variables of the dashboard: each `label_values(METRIC, LABEL)` as a query for the metric with that label.
+/// Returns a query for each dashboard variable: `label_values(METRIC, LABEL)` becomes `count by (LABEL) (METRIC)`.
 fn variables(dashboard: &Value) -> Vec<String> {
     let list = dashboard["templating"]["list"].as_array().expect("variables").iter();
     let queries = list.filter_map(|variable| variable["query"]["query"].as_str());

@@ -171,7 +171,8 @@ async fn a_topic_with_retention_bytes_of_zero_becomes_empty() {
     assert_eq!(kept.read().await, []);
 }
 
-/// Previously, a follower deleted records by its own settings and clock, and once it was leader, the other replicas deleted them too.
+/// Previously, a follower deleted records by its own settings and clock, and once it became the leader, the other replicas deleted them
+/// too.
 #[tokio::test]
 async fn followers_delete_only_what_their_leader_deletes() {
     const EAGER: usize = 2;

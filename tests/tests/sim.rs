@@ -16,7 +16,7 @@ const CLUSTER_SEEDS: std::ops::Range<u64> = 0..150;
 /// The seeds for the replicas of one partition.
 const REPLICA_SEEDS: std::ops::Range<u64> = 0..1_000;
 
-/// The number of failed runs to report, after which no more are started. `SAPWOOD_REPORTS` changes it.
+/// The number of failed runs to report. After that many failures, no more runs are started. `SAPWOOD_REPORTS` changes it.
 const REPORTS: u64 = 3;
 
 fn reports() -> u64 {
@@ -69,7 +69,7 @@ fn run_all(seeds: std::ops::Range<u64>, scale: Scale) -> Vec<Outcome> {
     })
 }
 
-/// The report of a failed run. It has all events if only this seed was run.
+/// Returns the report of a failed run. If this was the only seed that ran, the report lists all events.
 fn report(outcome: &Outcome, test: &str, is_alone: bool) -> String {
     let mut text = String::new();
     if is_alone {
@@ -106,7 +106,8 @@ fn replicas_keep_every_record_in_any_order_of_messages() {
     );
 }
 
-/// Checks that no seed breaks a promise. For the usual seeds, returns how often each fault struck: runs without faults prove nothing.
+/// Checks that no seed breaks a promise. For the default seeds, returns how often each kind of fault occurred, because runs without faults
+/// prove nothing.
 fn judge(
     test: &str,
     usual: &std::ops::Range<u64>,

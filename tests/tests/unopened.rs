@@ -1,5 +1,5 @@
-//! A log that cannot be opened at startup: nothing is created in its place, nothing is lost, and it is served once it can be opened. Also a
-//! log with missing records: the remaining records are served, and the loss is reported.
+//! A log that cannot be opened at startup: nothing is created in its place, nothing is lost, and it is served once it can be opened. If a
+//! log is missing records, the broker serves the remaining ones and reports the loss.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -26,7 +26,7 @@ struct Unopened {
     segment: Segment,
 }
 
-/// The only segment of the log, and the path to which it is moved while something else has its name.
+/// The only segment of the log, and the path that it is moved to while a directory takes its place.
 struct Segment {
     name: PathBuf,
     aside: PathBuf,
@@ -102,7 +102,7 @@ async fn a_repaired_log_is_served_without_a_restart() {
     assert_eq!(offline(), Some(0.0));
 }
 
-/// Previously, the log's checkpoints were lost when the broker wrote new ones without it, and deleted records came back.
+/// Previously, the log's checkpoints were lost when the broker wrote new checkpoint files without that log, and deleted records came back.
 #[tokio::test]
 async fn the_checkpoints_of_a_log_survive_a_broker_that_could_not_open_it() {
     let mut unopened = Unopened::begin().await;

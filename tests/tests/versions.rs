@@ -156,7 +156,7 @@ fn version_0_of_list_offsets_returns_the_start_of_each_segment() {
     assert_eq!(listed(1, 10), [2, 0], "all records are older");
 }
 
-/// Previously, the client retried forever and blamed a firewall.
+/// Previously, the client retried forever, and its error message blamed a firewall.
 #[test]
 fn a_login_to_a_listener_without_authentication_gets_an_error() {
     let broker = Sapwood::start().expect("a broker");

@@ -1,4 +1,4 @@
-//! The few protocol types that three old request versions need.
+//! The few protocol types needed for the old versions of the three supported requests.
 
 use anyhow::{Context, Result};
 
@@ -34,7 +34,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// A response that is written from start to end, with room for its size at the start.
+/// Builds a response field by field. The first four bytes are reserved for its size.
 #[derive(Debug)]
 pub(crate) struct Writer(Vec<u8>);
 

@@ -32,7 +32,7 @@ pub(super) struct Extent {
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Records")]
 pub(super) struct RecordArgs {
-    /// Size of values: 100, 1KiB, 100:2KiB for any size in between, zipf or zipf:MAX for many small and few large ones
+    /// Size of values: fixed (100, 1KiB), a range (100:2KiB), or many small and few large (zipf, zipf:MAX)
     #[arg(
         short,
         long,

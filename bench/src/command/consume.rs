@@ -33,7 +33,7 @@ pub struct Consume {
     /// Number of clients, each with its own connections
     #[arg(short, long, value_name = "N", default_value_t = 1)]
     clients: usize,
-    /// Position to start at; a group starts at its committed offsets
+    /// Position to start at, unless the group has committed offsets
     #[arg(long, value_enum, default_value_t)]
     from: From,
     /// Skip records of transactions that are not committed
@@ -128,7 +128,8 @@ impl Consume {
     }
 }
 
-/// Returns the options for consumers: the given settings, but with large polls. `only_committed` overrides the isolation level.
+/// Builds the consumer options from the user's settings, with a large default for `max.poll.records`. `only_committed` forces the
+/// isolation level to `read_committed`.
 pub(super) fn consumer_options(
     brokers: &BrokerArgs,
     reset: OffsetAt,

@@ -19,7 +19,7 @@ use crate::quantity::Rate;
 pub struct EndToEnd {
     #[command(flatten)]
     topic: TopicArgs,
-    /// Records per second of all producers together; max writes as fast as possible
+    /// Total records per second across all producers, or max for no limit
     #[arg(short, long, value_name = "RATE", default_value = "1000")]
     rate: Rate,
     /// Number of producers, each with its own connections

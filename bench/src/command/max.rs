@@ -1,7 +1,8 @@
 //! `sapwood bench max`: the highest rate that a cluster sustains.
 //!
-//! A rate is sustained if records are acknowledged as fast as they are due, none fails, and the 99th percentile of the latencies, counted
-//! from the due times, stays below the limit. Each rate is tried for a while, after a warm-up of a fifth of that time.
+//! A rate is sustained if acknowledgements keep up with it, no record fails, and the 99th percentile latency stays within the limit.
+//! Latency is measured from the time at which a record was scheduled to be sent. Each rate is tried for the `--probe` time, after a
+//! warm-up of a fifth of that time.
 
 use std::io::Write;
 use std::time::Duration;

@@ -17,8 +17,8 @@ use crate::quantity::Rate;
 pub struct Produce {
     #[command(flatten)]
     topic: TopicArgs,
-    /// Records per second of all clients together, such as 50k; max writes as fast as possible. With a rate, latencies count from the time
-    /// when each record was due
+    /// Total records per second across all clients, such as 50k, or max for no limit. With a fixed rate, latency is measured from each
+    /// record's scheduled send time
     #[arg(short, long, value_name = "RATE", default_value = "max")]
     rate: Rate,
     /// Number of clients, each with its own connections

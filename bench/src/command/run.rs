@@ -131,7 +131,8 @@ impl Run {
         run: u64,
         topics: &[NewTopic],
     ) -> Result<Plan, Failure> {
-        // End-to-end latency needs the due time, which is stored in a seal (verification mark). Values may be too short to hold one.
+        // End-to-end latency is measured from the scheduled send time, which is stored in the record's seal (verification mark).
+        // Values that are too short to hold a seal are sent without one.
         let is_sealed = workload.is_read() && workload.message_size >= SEAL_LEN;
         let group = |number| Subscription::Group(format!("sub-{number:03}-{run:016x}"));
         let phases = workload.phases();

@@ -39,7 +39,7 @@ impl Session {
         self.broker.as_ref()
     }
 
-    /// Returns the environment of a run on the plan's topics.
+    /// Collects the environment of a run: the machine, the cluster, and the topic and client settings.
     pub(super) async fn environment(&self, plan: &Plan) -> Result<Environment, Failure> {
         let here = Environment::of_this_machine();
         let mut all = here.with_cluster(&self.cluster, &plan.topics, self.broker()).await?;
@@ -63,7 +63,7 @@ impl Session {
         }
     }
 
-    /// Runs a plan, from the first record to the report.
+    /// Runs a plan, prints the summary, and writes the result files.
     pub(super) async fn run_plan(
         &mut self,
         plan: &Plan,

@@ -8,7 +8,7 @@ use client::cluster::Wanted;
 use protocol::ErrorCode;
 use protocol::ids::TopicName;
 
-/// The topic, and the properties that it gets if it is created.
+/// The topic, and the settings to use if it has to be created.
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Topic")]
 pub(super) struct TopicArgs {

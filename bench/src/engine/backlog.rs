@@ -5,7 +5,8 @@
 //!              (pause)                     (resume)                                           (halt writers)
 //! ```
 //!
-//! The run is abandoned if the backlog stops growing or shrinking as planned: the broker is down, or readers are slower than writers.
+//! The run is abandoned if the backlog does not grow or shrink as planned, which happens if the broker is down or readers are slower than
+//! writers.
 
 use std::time::Duration;
 

@@ -52,18 +52,18 @@ impl Start {
         self.at.elapsed()
     }
 
-    /// Returns the instant at this time after the start.
+    /// Converts a time since the start to an instant.
     pub(super) fn at(self, after: Duration) -> tokio::time::Instant {
         (self.at + after).into()
     }
 
-    /// Returns the wall-clock time at this time after the start, in milliseconds.
+    /// Converts a time since the start to a wall-clock time in milliseconds.
     pub(super) fn wall_ms(self, after: Duration) -> i64 {
         self.wall_ms.saturating_add(i64::try_from(after.as_millis()).unwrap_or(i64::MAX))
     }
 }
 
-/// A signal that is raised once, for threads that poll it and tasks that wait for it.
+/// A signal that is raised once. Threads can poll it, and tasks can await it.
 #[derive(Debug)]
 pub(super) struct StopSignal {
     is_raised: AtomicBool,

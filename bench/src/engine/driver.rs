@@ -44,7 +44,7 @@ pub(super) struct ProducerSlot {
 /// The next step of a driver.
 #[derive(Clone, Copy, Debug)]
 enum Step {
-    /// Write a record that was due at `due`. The time is `now`.
+    /// Write a record that was due at `due`. `now` is the current time.
     Write { due: Duration, now: Duration },
     /// End the transaction.
     EndTransaction,
@@ -226,7 +226,7 @@ impl ProducerSlot {
 
 /// Asks the kernel to end this thread's sleeps on time, instead of up to 50 µs later to save a wake-up.
 fn minimize_timer_slack() {
-    // Without this, the figures are less precise, but not wrong.
+    // If this call fails, the measurements are less precise but still valid.
     let _ = rustix::thread::set_current_timer_slack(NonZeroU64::new(1));
 }
 
@@ -265,7 +265,8 @@ mod tests {
         }
     }
 
-    /// Runs a halted driver for two of three producers, 1 ms into a run of one record per microsecond. Returns the failures.
+    /// Runs a driver that has already been told to stop, and returns its failures. The driver serves two of the three producers, and
+    /// starts 1 ms into a run that schedules one record per microsecond.
     async fn failures_after_halt(end: Option<Duration>) -> Vec<(String, u64)> {
         let (control, recorder) = (Arc::new(RunControl::default()), Arc::<Recorder>::default());
         control.go();

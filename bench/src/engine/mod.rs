@@ -1,17 +1,17 @@
 //! The engine: runs a plan.
 //!
 //! Producers and consumers are distributed over lanes, each with its own threads ([`writer`](self), [`reader`](self)). Once they are ready,
-//! all start at the same moment, from which everything is measured. They record their measurements in [`Stats`](crate::measure::Stats). The
-//! run's [`RunMonitor`] collects these four times a second on the calling thread, and reports them to its [`Observer`]. It also decides
-//! when a run is over:
+//! all lanes start together, and all times are relative to that moment. Each lane records measurements in [`Stats`](crate::measure::Stats).
+//! Four times a second, the run's [`RunMonitor`] collects the measurements on the calling thread and reports them to its [`Observer`]. The
+//! monitor also decides when a run is over:
 //!
 //! | a run that | is over when |
 //! |---|---|
 //! | writes | everything is written and acknowledged, or the duration has elapsed and all records due by then are acknowledged |
 //! | reads | the given number of records has been read, or the duration has elapsed, or nothing has arrived for a while |
-//! | does both | its writing is over, and everything written was read, or nothing has arrived for a while |
+//! | does both | writing has ended, and either all written records have been read or nothing has arrived for a while |
 //!
-//! An interrupt ends any run in the same orderly way, with the measurements so far. Work that is left undone when a limit ends a run
+//! An interrupt stops any run gracefully and keeps the measurements taken so far. Work that is left undone when a limit ends a run
 //! (records that were due but not sent, or that were available but not read) counts as an error.
 
 mod backlog;
@@ -78,7 +78,7 @@ pub enum End {
 pub struct Outcome {
     /// The reason why the run ended. The measurements up to that point are valid whatever the reason.
     pub end: End,
-    /// True if latencies count from due times that were fixed in advance.
+    /// True if the run is an open loop: records follow a fixed schedule, and latency is measured from their scheduled send times.
     pub is_open: bool,
     /// The intervals after the warm-up.
     pub rows: Vec<Row>,

@@ -44,7 +44,7 @@ pub(super) struct RunMonitor<'a> {
     /// The written records that belong to aborted transactions, and are never read.
     aborted: Tally,
     read: Tally,
-    /// The start of the current period in which readers were waiting but received nothing.
+    /// The time since which readers have been waiting without receiving any records.
     silent_since: Duration,
     is_interrupted: bool,
 }
@@ -79,7 +79,7 @@ impl<'a> RunMonitor<'a> {
         }
     }
 
-    /// Follows the run to its end. Each channel closes when the last of its lanes is done.
+    /// Monitors the run until it ends. The `writers` and `readers` channels each close when all lanes of that kind have finished.
     pub(super) async fn follow(
         &mut self,
         mut writers: mpsc::Receiver<()>,
@@ -133,7 +133,8 @@ impl<'a> RunMonitor<'a> {
         self.has_begun() && self.current.ended >= self.interval_end()
     }
 
-    /// Returns whether the interval has begun. In a read-only run, it begins only once records arrive, since the topic may be exhausted.
+    /// Returns whether the interval has begun. In a read-only run, it does not begin until records arrive, because there may be none
+    /// left to read.
     fn has_begun(&self) -> bool {
         !self.only_reads() || self.current.is_warmup || self.current.stats.reading.is_some()
     }
@@ -142,7 +143,7 @@ impl<'a> RunMonitor<'a> {
         self.plan.writing.is_none()
     }
 
-    /// Collects the lanes' measurements since the last call. The time is `now`.
+    /// Collects the lanes' measurements since the last call. `now` is the current time.
     fn collect(&mut self, now: Duration) {
         let recorders = (self.writers.iter().map(|lane| &lane.recorder))
             .chain(self.reader_pool.lanes.iter().map(|lane| &lane.recorder));
@@ -181,7 +182,7 @@ impl<'a> RunMonitor<'a> {
         }
     }
 
-    /// Returns how far all subscriptions together are behind the writers.
+    /// Returns how far the readers are behind the writers, summed over all subscriptions.
     fn lag(&self) -> Option<Lag> {
         let readers = self.plan.reading.as_ref()?.subscriptions.len() as u64;
         let left = |written: u64, aborted: u64, read: u64| {
@@ -247,7 +248,7 @@ impl<'a> RunMonitor<'a> {
         }
     }
 
-    /// Reports unread records as errors. An idle timeout means that the end of the topic was reached only if there is no lag.
+    /// Reports unread records as errors. If there is still lag when the idle timeout expires, the readers did not reach the end.
     fn report_unread(&mut self) {
         let left = self.left_to_read().unwrap_or(0);
         let errors = &mut self.total.stats;

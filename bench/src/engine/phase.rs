@@ -16,7 +16,7 @@ pub struct Phase {
 }
 
 impl Phase {
-    /// Returns the phase at this time after the warm-up, or `None` after the last one.
+    /// Returns the index of the phase that is active at `time`, measured from the end of the warm-up, or `None` if all phases are over.
     pub(super) fn at(phases: &[Self], time: Duration) -> Option<usize> {
         let mut ends = phases.iter().scan(Duration::ZERO, |end, phase| {
             *end += phase.stretch.lasts;
@@ -25,7 +25,7 @@ impl Phase {
         ends.position(|end| time < end)
     }
 
-    /// Returns the end of a phase, as a time after the warm-up.
+    /// Returns the time at which a phase ends, measured from the end of the warm-up.
     pub(super) fn end(phases: &[Self], at: usize) -> Duration {
         phases.iter().take(at + 1).map(|phase| phase.stretch.lasts).sum()
     }

@@ -28,7 +28,7 @@ pub struct Plan {
     pub reading: Option<Reading>,
     /// The time before the measurement starts.
     pub warmup: Duration,
-    /// The duration of the measurement. `None` if only a number of records ends it.
+    /// The duration of the measurement, or `None` if it has no time limit.
     pub duration: Option<Duration>,
     /// The time between two reports.
     pub interval: Duration,
@@ -41,7 +41,7 @@ pub struct Plan {
 /// A backlog that is built up and then drained.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Backlog {
-    /// The lag of all subscriptions together at which readers resume, in bytes.
+    /// Readers resume when the lag, summed over all subscriptions, reaches this many bytes.
     pub bytes: u64,
     /// The number of remaining records at which the backlog counts as drained.
     pub records_left: u64,
@@ -56,7 +56,7 @@ pub struct Writing {
     pub rate: Rate,
     /// The number of producers per topic, each with its own connections.
     pub producers: usize,
-    /// The total number of records, if that ends the run.
+    /// The total number of records to write, if the run is limited by a record count.
     pub count: Option<u64>,
     /// The options of producers.
     pub options: ProducerOptions,
@@ -73,7 +73,7 @@ pub struct Reading {
     pub subscriptions: Vec<Subscription>,
     /// The number of consumers per topic and subscription.
     pub consumers: usize,
-    /// The total number of records, if that ends the run.
+    /// The total number of records to read, if the run is limited by a record count.
     pub count: Option<u64>,
     /// The options of consumers. Each subscription has its own group.
     pub options: ConsumerOptions,
@@ -81,7 +81,7 @@ pub struct Reading {
     pub is_verified: bool,
     /// True if every partition is read from its start. Otherwise, it is impossible to tell what is missing.
     pub is_from_start: bool,
-    /// The time without records after which reading ends.
+    /// Reading ends if no records arrive for this long.
     pub idle_timeout: Duration,
 }
 
@@ -113,7 +113,7 @@ impl Plan {
         Pace::Scheduled(Schedule::new(&all))
     }
 
-    /// Returns the phase at this time after the start.
+    /// Returns the index of the phase that is active at `time`, measured from the start of the run.
     pub(super) fn phase_at(&self, time: Duration) -> Option<usize> {
         Phase::at(&self.phases, time.checked_sub(self.warmup)?)
     }
@@ -152,7 +152,7 @@ impl Plan {
         all
     }
 
-    /// Returns whether latencies count from due times that were fixed in advance.
+    /// Returns whether the run is an open loop: records follow a fixed schedule, and latency is measured from their scheduled send times.
     pub fn is_open(&self) -> bool {
         self.writing.as_ref().is_some_and(|writing| matches!(writing.rate, Rate::PerSecond(_)))
     }

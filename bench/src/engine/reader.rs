@@ -49,7 +49,7 @@ pub(super) struct ReadingLane {
     control: Arc<RunControl>,
     recorder: Arc<Recorder>,
     cluster: ClusterOptions,
-    /// True if records are counted only if they carry this run's seal (verification mark). The seal is also used to measure the latency.
+    /// If true, only records that carry this run's seal (verification mark) are counted. The seal is also used to measure the latency.
     only_this_run: bool,
     slots: Vec<ConsumerSlot>,
 }
@@ -222,7 +222,7 @@ impl ReadingLane {
     fn report_lag(&self, consumer: &Consumer, reported: u64) -> u64 {
         let left = |partition| match (consumer.end(partition), consumer.position(partition)) {
             (Some(end), Some(at)) => u64::try_from(end.get() - at.get()).unwrap_or(0),
-            // A partition counts as unread until there is a response for it.
+            // Until a fetch response arrives for a partition, assume that it has one unread record.
             _ => 1,
         };
         let now = consumer.assignment().iter().map(left).sum();

@@ -29,7 +29,7 @@ impl ReaderPool {
         self.lanes.iter().map(|lane| lane.recorder.lag.load(Ordering::Relaxed)).sum()
     }
 
-    /// Waits for the readers to end, which blocks the thread. Compares what they have read with the records known to be `written`, and
+    /// Blocks until the readers have finished. Then compares the records that they read with those in `written`, and
     /// returns the verdict and the missing numbers.
     pub(super) fn verify(
         self,

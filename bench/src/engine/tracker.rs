@@ -17,7 +17,7 @@ use crate::verify::NumberSet;
 pub(super) struct RecordContext {
     /// The time when the record was due.
     pub(super) due: Duration,
-    /// The delay until it was handed over, in whole microseconds.
+    /// The time from when it was due until it was handed to the producer, in whole microseconds.
     pub(super) delay: Duration,
     /// The size of its key and value.
     pub(super) bytes: u32,

@@ -67,7 +67,7 @@ impl Transactions {
         Some(if open.is_spoiled { open.began } else { open.began + self.length })
     }
 
-    /// Adds the next record, which is written `now`. Begins a transaction if none is open.
+    /// Adds the next record to the open transaction. If none is open, begins one at time `now`.
     pub(super) fn enter(&mut self, producer: &Producer, now: Duration) -> Result<(), Error> {
         if self.open.is_none() {
             producer.begin_transaction()?;
@@ -149,7 +149,7 @@ async fn end(producer: Arc<Producer>, commits: bool) -> Ended {
             Err(error) => Some(error),
         }
     } else {
-        // The records must be in the log, so that readers have to skip them.
+        // Flush before aborting, so that the records reach the log and readers have to skip them.
         producer.flush().await;
         None
     };

@@ -1,13 +1,13 @@
-//! A writing lane: some of the producers, and the two threads that work for them.
+//! A writing lane: a subset of the producers, and the two threads that run them.
 //!
 //! ```text
 //!  driver thread                          I/O thread (a runtime of its own)
 //!  wait until due ─► make ─► try_post ─►  queues ─► sockets ─► watch ─► recorder
 //! ```
 //!
-//! The driver is a thread rather than a task for two reasons: a runtime's timer is only accurate to a millisecond,
-//! unlike the kernel's, and a task switch costs more than writing a record. The producers' own tasks share a single
-//! thread, because a wake-up across cores takes longer than the broker's response.
+//! The driver is a thread rather than a task for two reasons. First, Tokio's timer is only accurate to a millisecond, while the kernel's
+//! is more precise. Second, a task switch costs more than writing a record. The producers' own tasks share a single thread, because
+//! waking a thread on another core takes longer than the broker takes to respond.
 
 use std::sync::Arc;
 use std::thread::{Builder, JoinHandle};

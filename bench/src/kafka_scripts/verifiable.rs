@@ -1,4 +1,4 @@
-//! The common part of the verifiable producer and the verifiable consumer: how they start.
+//! Startup code shared by the verifiable producer and the verifiable consumer.
 
 use cli::kafka_scripts::argparse::{Arg, Group, Parsed, Parser, Type};
 use cli::kafka_scripts::{Properties, Screen, Thrown, command_config};
@@ -33,7 +33,7 @@ pub(super) const fn max_messages(help: &'static str) -> Arg {
     Arg::value(&["--max-messages"], "MAX-MESSAGES", help).of(Type::Integer).defaults_to("-1")
 }
 
-/// Parses the command line, builds the client's settings with `properties`, and creates the tool's work with `job`. Returns the exit code
+/// Parses the command line, builds the client's settings with `properties`, and calls `job` to set up the tool. Returns the exit code
 /// instead if there are no arguments or a step fails.
 pub(super) fn begin<J>(
     words: &[String],

@@ -56,7 +56,7 @@ fn listeners(table: &str) -> impl Iterator<Item = (SocketAddr, u64)> + '_ {
     })
 }
 
-/// Parses an address such as `0100007F:2384`: words in the machine's byte order, and the port.
+/// Parses a hexadecimal address and port such as `0100007F:2384`. The address consists of 32-bit words in the machine's byte order.
 fn address(text: &str) -> Option<SocketAddr> {
     let (ip, port) = text.split_once(':')?;
     let port = u16::from_str_radix(port, 16).ok()?;

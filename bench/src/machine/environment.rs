@@ -39,7 +39,7 @@ pub struct Environment {
     pub cluster_id: Option<String>,
     /// The number of brokers in the cluster.
     pub brokers: usize,
-    /// The broker's process and program, if it runs on this machine.
+    /// The broker's program name and process ID, if it runs on this machine.
     pub broker_process: Option<String>,
     /// The file system of the broker's first log dir, if the broker runs on this machine.
     pub broker_file_system: Option<String>,

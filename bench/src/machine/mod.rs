@@ -1,6 +1,6 @@
 //! The machine on which a run takes place.
 //!
-//! Figures are worthless without their environment: [`Environment`] contains what a reader must know to trust or reproduce them.
+//! [`Environment`] records the conditions of a run, which a reader needs in order to trust or reproduce the results.
 //! [`BrokerProcess`] is the broker's process, if it runs on the same machine. Results include its resource usage as well as the clients'.
 
 mod broker_process;

@@ -9,8 +9,8 @@
 //!    └───────────── end to end ─────────────────────────────► read
 //! ```
 //!
-//! In a closed loop, a record is due when it is handed over. The delay is then zero and the service time equals the
-//! response time, so only the response time is stored.
+//! In a closed loop (a run without a target rate), a record is due as soon as it is handed to the client. The delay is then zero and the
+//! service time equals the response time, so only the response time is stored.
 
 mod digest;
 mod interval;

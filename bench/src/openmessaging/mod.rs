@@ -1,4 +1,4 @@
-//! The files of OpenMessaging's benchmark: workloads, and the parts of a driver that matter for a Kafka cluster.
+//! Reads the files of OpenMessaging's benchmark: workload files, and the parts of a driver file that apply to a Kafka cluster.
 //!
 //! The files are accepted unmodified. Unsupported keys are reported. `randomizedPayloadPoolSize` is accepted, but has no effect.
 

@@ -12,7 +12,7 @@ use crate::workload::Keys;
 /// The number of different keys, if records have keys.
 const KEYS: u64 = 10_000;
 
-/// A workload, with the field names of OpenMessaging's benchmark. Minutes may have fractions.
+/// A workload, with the field names of OpenMessaging's benchmark. Durations in minutes may be fractional.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct OmbWorkload {
@@ -43,7 +43,7 @@ pub struct OmbWorkload {
     pub producers_per_topic: usize,
     /// The number of records per second for all producers together; 0 for as fast as possible.
     pub producer_rate: f64,
-    /// The backlog that readers accumulate before they may catch up.
+    /// The size that the backlog must reach before the paused consumers resume.
     #[serde(rename = "consumerBacklogSizeGB")]
     pub consumer_backlog_size_gb: f64,
     /// The share of the backlog that must be read before it counts as drained.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A period in which the rate changes evenly from one value to another.
+/// A period in which the rate changes linearly from one value to another.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Stretch {
     /// The duration.
@@ -52,7 +52,7 @@ impl Schedule {
         let next = self.stretches.partition_point(|stretch| stretch.before <= number);
         let stretch = self.stretches[next.saturating_sub(1)];
         let more = number - stretch.before;
-        // The time `t` at which `from · t + growth · t² / 2` records are due, in a form that also works without growth.
+        // Solve `from · t + growth · t² / 2 = more` for `t`, using a form of the quadratic formula that also works if `growth` is 0.
         let square = stretch.from * stretch.from + 2.0 * stretch.growth * more;
         let after = 2.0 * more / (stretch.from + square.max(0.0).sqrt());
         Duration::from_secs_f64(stretch.begins + after)

@@ -99,7 +99,7 @@ impl Chart {
         Some(Self { title, unit, x_axis: "seconds", places, names: None, lines })
     }
 
-    /// Returns the curve of quantiles. Each step to the right adds a nine: 90 %, 99 %, 99.9 %.
+    /// Returns the chart of the latency distribution. Its horizontal axis is logarithmic, so 90 %, 99 % and 99.9 % are evenly spaced.
     fn of_curves(result: &StoredResult) -> Option<Self> {
         let curves = [
             ("produce (from schedule)", "aggregatedResponseLatencyQuantiles"),

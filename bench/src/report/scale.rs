@@ -40,7 +40,7 @@ impl Scale {
     }
 }
 
-/// Returns the next round number: 1, 2 or 5 times a power of ten.
+/// Rounds `about` up to 1, 2 or 5 times a power of ten.
 fn step(about: f64) -> f64 {
     if !about.is_finite() || about <= 0.0 {
         return 1.0;

@@ -1,4 +1,4 @@
-//! Draws a chart as SVG. Colors are classes of a style sheet, so that one drawing suits light and dark screens and paper.
+//! Draws a chart as SVG. Colors come from CSS classes, so that the same drawing works in light mode, in dark mode and in print.
 
 use std::fmt::Write;
 
@@ -13,7 +13,7 @@ const RIGHT: f64 = 12.0;
 const TOP: f64 = 26.0;
 const BOTTOM: f64 = 34.0;
 
-/// The styles of the classes, on a light and a dark background. Lines also differ in their dashes.
+/// The CSS for light and dark backgrounds. Lines differ in dash pattern as well as in color.
 pub(super) const STYLE: &str = "\
 .c-bg{fill:none}.c-grid{stroke:#8884;stroke-width:1}.c-text{fill:currentColor;font:11px system-ui,sans-serif;opacity:.8}\
 .c-line{fill:none;stroke-width:2;stroke-linejoin:round}.c-dot{stroke:none}\

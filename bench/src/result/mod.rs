@@ -1,10 +1,14 @@
 //! A result: the outcome of a run, as a JSON document.
 //!
-//! The field names are those of OpenMessaging's benchmark, so that its tools can read our results: arrays with a number for each
-//! interval (`publishRate`, `publishLatency99pct`), and `aggregated…` for the whole run. We add `responseLatency*` (counted from when a
-//! record was due, whereas `publishLatency*` counts from when it was handed to the client), `transactionLatency*` (from begin to commit),
-//! `90pct`, and the information that a reader needs to trust a run: `loop`, `errors`, `verified`, `client`, `broker` and `env`. Times are
-//! in milliseconds, except for `publishDelayLatency*`, which is in microseconds in both tools.
+//! The field names are those of OpenMessaging's benchmark, so that its tools can read our results. Fields such as `publishRate` and
+//! `publishLatency99pct` are arrays with one number per interval, and the `aggregated…` fields cover the whole run. We add these fields:
+//!
+//! - `responseLatency*`, measured from when a record was due (`publishLatency*` is measured from when it was handed to the client);
+//! - `transactionLatency*`, measured from the start of a transaction to its commit;
+//! - the 90th percentile (`90pct`);
+//! - `loop`, `errors`, `verified`, `client`, `broker` and `env`, which a reader needs in order to trust a run.
+//!
+//! Times are in milliseconds, except for `publishDelayLatency*`, which is in microseconds in both tools.
 
 mod row;
 mod stored;

@@ -43,7 +43,7 @@ pub struct Row {
 }
 
 impl Row {
-    /// Returns the figures of an interval, in a run with this warm-up.
+    /// Summarizes an interval. The duration of the `warmup` is subtracted from its end time.
     pub fn of(interval: &Interval, warmup: Duration) -> Self {
         let stats = &interval.stats;
         let megabytes = |bytes| interval.per_second(bytes) / MEGABYTE;

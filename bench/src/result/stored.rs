@@ -1,4 +1,4 @@
-//! A stored result, which was read from a file of this tool or of OpenMessaging's benchmark.
+//! A result loaded from a file written by this tool or by OpenMessaging's benchmark.
 
 use std::fs;
 use std::path::Path;
@@ -31,7 +31,7 @@ impl StoredResult {
         }
     }
 
-    /// Returns a string at the top level, which is empty if there is none.
+    /// Returns the top-level string field with this name, or an empty string if there is none.
     pub fn text(&self, name: &str) -> &str {
         self.all.get(name).and_then(Value::as_str).unwrap_or_default()
     }

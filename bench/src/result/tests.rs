@@ -6,7 +6,7 @@ use super::*;
 use crate::engine::End;
 use crate::measure::{Interval, Total};
 
-/// A run of two intervals, each with 1,000 records that took a millisecond, and one that took ten.
+/// A run of two intervals. In each, 1,000 records took 1 ms and one record took 10 ms.
 pub(crate) fn outcome() -> Outcome {
     let mut total = Total::default();
     let mut rows = Vec::new();

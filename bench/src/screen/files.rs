@@ -15,14 +15,14 @@ use crate::engine::Observer;
 use crate::latency::Latencies;
 use crate::measure::{Digest, Interval, Period, QUANTILES, Stats, Total};
 
-/// The files of a command, with one or more consecutive runs.
+/// The output files of a command. They may cover several consecutive runs.
 #[derive(Default)]
 pub(crate) struct Files {
     log: Option<BufWriter<File>>,
     csv: Option<csv::Writer<File>>,
     /// The start of the current run, counted from the start of the first.
     began: Duration,
-    /// The end of its last interval, counted in the same way.
+    /// The end of the latest interval, also counted from the start of the first run.
     ended: Duration,
 }
 
@@ -48,7 +48,7 @@ impl Files {
         self.began = self.ended;
     }
 
-    /// Writes the histograms. The warm-up is omitted, since readers of the log add up everything in it.
+    /// Writes the histograms. The warm-up is omitted, because tools that read the log add up all of its entries.
     fn write_log(&mut self, interval: &Interval) -> Result<(), Failure> {
         let Some(log) = self.log.as_mut().filter(|_| !interval.is_warmup) else { return Ok(()) };
         let period = Period { began: self.ended - interval.took, ended: self.ended };

@@ -1,11 +1,11 @@
 //! Verification: checks that everything written is read once, intact and in order.
 //!
 //! Each record has a [`Seal`] with the run, the producer, the record's number, and a checksum. A [`Verifier`] keeps track of the records of
-//! each producer. It must get the records of each partition in order, but expects no order between partitions.
+//! each producer. The records of each partition must be passed to it in order, but partitions may be interleaved in any way.
 //!
 //! | term | meaning |
 //! |---|---|
-//! | lost | a number was never seen, although it was acknowledged or, if acknowledgements are not tracked, a higher one was seen |
+//! | lost | a number was acknowledged but never seen; if acknowledgements are not tracked, any gap below the highest number seen counts |
 //! | duplicated | a number was seen again |
 //! | reordered | within a partition, a number came after a higher one of the same producer |
 //! | corrupt | the checksum is wrong |
@@ -48,7 +48,7 @@ struct ProducerHistory {
     seen: NumberSet,
     /// The acknowledged records, if they were tracked.
     written: Option<NumberSet>,
-    /// The number after the highest one seen, in each partition.
+    /// For each partition, the highest record number seen plus one.
     ends: HashMap<TopicPartition, u64>,
     duplicated: u64,
     reordered: u64,

@@ -30,7 +30,7 @@ pub enum Content {
 /// The data from which values are taken. Clones share the bytes, so more producers need no more memory.
 #[derive(Clone, Debug)]
 pub enum Pool {
-    /// Consecutive slices of these bytes. After reaching the end, slicing restarts at a different position.
+    /// Values are consecutive slices of these bytes. When the bytes run out, the next slice starts at a random position near the beginning.
     Generated {
         /// The bytes.
         all: Bytes,

@@ -64,7 +64,7 @@ pub(super) struct Gate<'a, A: RequestBody> {
 /// The changes that authorization makes to the response of the handler.
 pub(super) struct Amendments<A: RequestBody> {
     pub(super) redaction: Option<Redaction<A::Response>>,
-    /// The denied items, as one request for each reason.
+    /// The denied items, grouped by the reason for the denial. Each group is stored as a request that contains only those items.
     pub(super) denied: Vec<(Denial, A)>,
 }
 

@@ -9,8 +9,8 @@ use super::{Dispatcher, Peer, RawResponse};
 use crate::node::Broker;
 use crate::node::audit::Interface;
 
-/// The broker that serves admin requests. It exists once its node has joined a cluster, and is dropped with
-/// the node. Raft messages must not depend on it, or the cluster could never form. Clones share the broker.
+/// A handle to the broker that serves admin requests. The broker exists only after its node has joined a cluster, and is dropped with the
+/// node. Raft messages must not depend on the broker, or the cluster could never form. All clones of a handle refer to the same broker.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct BrokerHandle(Arc<OnceLock<Weak<Broker>>>);
 

@@ -14,10 +14,10 @@ use super::shape::Rejection;
 use crate::node::Broker;
 use crate::node::rights::{Denial, Rights};
 
-/// An API, implemented for its request.
+/// A Kafka API. The trait is implemented on the API's request type.
 ///
 /// Most APIs get their message-related methods from [`shape!`](super::shape::shape), and their authorization from
-/// [`needs!`](super::access::needs). Irregular ones write those methods by hand.
+/// [`needs!`](super::access::needs). APIs that do not fit these macros implement the methods by hand.
 pub(super) trait Api:
     RequestBody<Response: Default + Send> + Default + Send + 'static
 {
@@ -43,7 +43,7 @@ pub(super) trait Api:
         Stage::Ready(response)
     }
 
-    /// Adds a result with the error to the response, for each item of the request.
+    /// Adds an error result to the response for each item in the request.
     fn refuse_items(self, _rejection: &Rejection, _response: &mut Self::Response) {
         unreachable!("{:?} has no result for each item", Self::KEY)
     }

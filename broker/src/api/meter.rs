@@ -67,8 +67,8 @@ impl Meter {
         self.pause.at_least(self.broker.access.quotas.charge(key, quota, used, now));
     }
 
-    /// Charges the creation or deletion of partitions. Above the quota this is refused, but clients
-    /// that do not support the error are throttled instead (KIP-599).
+    /// Charges the creation or deletion of partitions to the client's quota. A client that is over its quota gets
+    /// `THROTTLING_QUOTA_EXCEEDED`, or is only throttled if it does not support that error (KIP-599).
     pub(super) fn admit_mutations(
         meter: Option<&Self>,
         partitions: usize,

@@ -15,7 +15,7 @@ const DESCRIBE_CONFIGS: i32 = 1 << 10;
 const ALTER_CONFIGS: i32 = 1 << 11;
 const IDEMPOTENT_WRITE: i32 = 1 << 12;
 
-/// The operations on a topic, all of which are allowed without an authorizer.
+/// The operations on a topic. If no authorizer is configured, all of them are allowed.
 pub(super) const TOPIC: Operations = Operations(
     READ | WRITE | CREATE | DELETE | ALTER | DESCRIBE | DESCRIBE_CONFIGS | ALTER_CONFIGS,
 );

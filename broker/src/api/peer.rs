@@ -69,7 +69,7 @@ pub(crate) struct Peer {
     pub(crate) listener: Arc<str>,
     /// The type of node behind that listener.
     pub(crate) endpoint_type: EndpointType,
-    /// Counts the connection in the metrics of its client library, if the client has named one in ApiVersions (KIP-511).
+    /// Counts this connection in the metrics for its client software, if the client named its software in ApiVersions (KIP-511).
     pub(crate) software: Option<SoftwareGuard>,
     /// The state of its login.
     pub(crate) login: Login,
@@ -116,7 +116,7 @@ impl Peer {
         Client::new(self.principal(), self.address.ip(), id, interface)
     }
 
-    /// Returns its identity for the fair scheduler. It is updated when the client authenticates.
+    /// Returns the client's identity for the fair scheduler. The returned value is updated when the client authenticates.
     pub(crate) fn origin(&self) -> Origin {
         let (user, tls_principal) = (Arc::clone(&self.user), Arc::clone(&self.tls_principal));
         Origin { address: self.address.ip(), user, tls_principal }

@@ -234,8 +234,8 @@ impl Stopwatch {
     }
 }
 
-/// Answers a version that we do not serve. ApiVersions is answered in its oldest format, with our real range (KIP-511),
-/// so that the client can retry. A version that Kafka once had is answered with an error in its own format. For any
+/// Handles a request with an unsupported version. ApiVersions gets a version 0 response with the supported version range (KIP-511),
+/// so that the client can retry. A version that Kafka has since removed gets an error response in that version's format. For any
 /// other version there is no format that the client is sure to understand, so the connection is closed.
 fn unsupported(row: &Row, head: &RequestHead, body: &[u8]) -> RawResponse {
     if row.key == ApiKey::ApiVersions {

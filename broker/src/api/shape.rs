@@ -25,7 +25,8 @@ impl Rejection {
         Self { version, code, message, items_max: usize::MAX }
     }
 
-    /// Reports the error for the first item only. That makes the client fail, and keeps the response to a huge request small.
+    /// Reports the error for the first item only. One error is enough for the client to see the failure, and the response to a huge
+    /// request stays small.
     pub(super) fn for_first_item(self) -> Self {
         Self { items_max: 1, ..self }
     }
@@ -45,8 +46,12 @@ impl Rejection {
 /// | `topics(name) => results` | The request lists items. Each result repeats the item's fields that are named in parentheses. |
 /// | `topics(name).partitions(index) => topics.partitions(index)` | The same for topics, with a result for each partition. |
 ///
-/// `, error_message` after the first three forms says that the error has a message. `{ offset: -1 }` after the last one sets more fields
-/// of a failed result. `; also a.b` names further error codes in the response. `unique` before a list drops repeated items.
+/// The forms take these modifiers:
+///
+/// - `, error_message` after any of the first three forms means that the error has a message.
+/// - `{ offset: -1 }` after the last form sets additional fields of a failed result.
+/// - `; also a.b` names additional error codes in the response.
+/// - `unique` before a list drops repeated items.
 macro_rules! shape {
     (error_code $(, $message:ident)? $(; also $($also:tt)+)?) => {
         errors!(error_code $(, $($also)+)?);

@@ -2,7 +2,7 @@
 //!
 //! 1. Super users may do everything.
 //! 2. A matching deny entry overrides every allow entry.
-//! 3. An allow entry permits its operation. Read, write, delete and alter imply describe, and alter configs implies describe configs.
+//! 3. An allow entry permits its operation. Read, Write, Delete and Alter imply Describe, and AlterConfigs implies DescribeConfigs.
 //! 4. A resource without any entry is open to everyone if `allow.everyone.if.no.acl.found` is set.
 
 use core::net::IpAddr;

@@ -23,7 +23,7 @@ pub(crate) struct TokenIndex {
 }
 
 impl TokenIndex {
-    /// Finds the token with this secret. First indexes the tokens that have changed since the last call. `key` must never change.
+    /// Finds the token with this secret. Updates the index first if tokens have changed since the last call. `key` must never change.
     pub(crate) fn find(
         &mut self,
         image: &Image,

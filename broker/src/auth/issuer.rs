@@ -58,7 +58,7 @@ impl Issuer {
         self.needs_refresh.swap(false, Ordering::Relaxed)
     }
 
-    /// Validates a token (RFC 7519). Returns its bearer, or why it is rejected.
+    /// Validates a token (RFC 7519). Returns its user and expiry time, or the reason for rejecting it.
     pub(super) fn check(&self, token: &str) -> Result<Bearer, String> {
         let header = decode_header(token).map_err(|error| error.to_string())?;
         if !ALGORITHMS.contains(&header.alg) {

@@ -5,7 +5,7 @@
 //! | [`Login::NotRequired`] | everything | the same: the listener requires no authentication |
 //! | [`Login::Pending`] | the name of a mechanism | the same, with the mechanism chosen |
 //! | [`Login::Pending`], chosen | a token | the same (after a challenge), [`Login::Authenticated`] or [`Login::Failed`] |
-//! | [`Login::Authenticated`] | everything else | the same; [`Login::Pending`] when a session that expires is renewed (KIP-368) |
+//! | [`Login::Authenticated`] | everything else | the same, or [`Login::Pending`] when the client reauthenticates (KIP-368) |
 //! | [`Login::Failed`] | nothing | the connection is closed |
 
 mod authorizer;
@@ -93,7 +93,7 @@ pub enum Exchange {
 }
 
 impl Login {
-    /// Creates the login of a new connection to a listener that requires authentication.
+    /// Creates the login state of a new connection to a listener that requires authentication.
     pub fn required(auth: Arc<ListenerAuth>) -> Self {
         Self::Pending { auth, chosen: None, before: None }
     }

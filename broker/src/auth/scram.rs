@@ -15,7 +15,7 @@ use super::session::Credential;
 use super::step::{LoginContext, Step};
 use crate::metadata::{ScramCredential, Users};
 
-/// The iterations reported for unknown users: the number that most clients use for new credentials.
+/// The iteration count reported for unknown users. Most clients use this count for new credentials.
 const ITERATIONS: u32 = 4_096;
 
 /// An exchange in progress.
@@ -44,7 +44,7 @@ impl Exchange {
         Self { hash, challenged: None }
     }
 
-    /// Returns the user that the client's first message has named.
+    /// Returns the user named in the client's first message.
     pub(super) fn user(&self) -> Option<&str> {
         self.challenged.as_ref().map(|challenged| &*challenged.user)
     }

@@ -26,11 +26,11 @@ pub struct Session {
 pub(super) enum Credential {
     /// A password in the configuration, which stays valid until the broker restarts.
     Configuration,
-    /// A user of the cluster.
+    /// The SCRAM credential of this user, which is stored in the cluster's metadata.
     User(Arc<str>),
     /// An OAuth token that expires at this time.
     Token(TimestampMs),
-    /// A delegation token of the cluster that expires at this time.
+    /// A delegation token, with its id and its expiry time.
     Delegation(Arc<str>, TimestampMs),
 }
 

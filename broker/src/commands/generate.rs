@@ -21,7 +21,7 @@ const TARGET: &str = "127.0.0.1:9644";
 pub enum Generate {
     /// Write a dashboard for Grafana, to import at Dashboards > New > Import
     GrafanaDashboard(OutputFile),
-    /// Write alert rules for Prometheus, to name under `rule_files`
+    /// Write alert rules for Prometheus, to list under `rule_files` in its configuration
     Alerts(OutputFile),
     /// Write a Prometheus configuration that scrapes brokers and uses the alert rules
     PrometheusConfig(PrometheusConfig),

@@ -1,4 +1,4 @@
-//! `sapwood install-shims`: creates links through which this binary can be called as Kafka's scripts.
+//! `sapwood install-shims`: creates links that let this binary run under the names of Kafka's scripts.
 
 use std::fs;
 use std::io::{self, Write};
@@ -14,8 +14,9 @@ use super::kafka_scripts;
 /// Create Kafka's scripts (kafka-topics.sh and the others) in a directory, as links to this binary
 ///
 /// Put the directory first in PATH, or use it where a program asks for Kafka's bin directory. Some
-/// programs ask for its parent (KAFKA_PATH of librdkafka's test suite, KAFKA_HOME): for these,
-/// create the links in X/bin, and use X. Existing files are kept, unless --force is given.
+/// programs ask for the parent of that directory (KAFKA_HOME, or KAFKA_PATH in librdkafka's test
+/// suite). For these, create the links in X/bin and give the program X. Existing files are kept,
+/// unless --force is given.
 #[derive(Debug, Args)]
 pub struct InstallShims {
     /// The directory, which is created if it does not exist

@@ -15,7 +15,7 @@ pub struct Manual {
 }
 
 impl Manual {
-    /// Runs `sapwood man` for this command line.
+    /// Runs `sapwood man`, generating the pages from `command`.
     pub fn run(&self, command: clap::Command) -> ExitCode {
         super::run_with_output(|out| match &self.dir {
             None => Ok(Man::new(command).render(&mut *out)?),

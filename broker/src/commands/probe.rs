@@ -14,7 +14,7 @@ use crate::config::{HostPort, load};
 /// The time within which a broker must respond. It is less than the timeout of the container's health check.
 const TIMEOUT: Duration = Duration::from_secs(4);
 
-/// Check that the brokers of this user on this machine respond, without credentials
+/// Check that the current user's brokers on this machine respond; needs no credentials
 ///
 /// The command finds the broker processes, and reads their addresses from the configuration file, environment and flags that they were
 /// started with. The state of the cluster does not affect the result; `sapwood cluster health` checks that.
@@ -47,7 +47,7 @@ fn probe(broker: &Process) -> Result<(), Failure> {
         .map_err(|error| Failure::other(&format!("get a response from {address}"), &error))
 }
 
-/// Requests `/healthz` from a plain HTTP port. On any other port, it closes its side of the connection and waits for the broker to do
+/// Requests `/healthz` from a plain HTTP port. On any other port, closes this side of the connection and waits for the broker to do
 /// the same. Connecting alone would prove nothing, because the kernel accepts connections for a process that hangs.
 fn check_response(address: &HostPort, is_plain_http: bool) -> io::Result<()> {
     let host = if address.host.is_empty() { "127.0.0.1" } else { &address.host };

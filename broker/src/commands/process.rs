@@ -1,4 +1,4 @@
-//! A process of this user that runs this binary as a broker, and the settings that it was started with.
+//! Finds the current user's processes that run this binary as a broker, and the settings that they were started with.
 
 use std::path::{Path, PathBuf};
 
@@ -21,7 +21,7 @@ pub(super) struct Process {
     working_dir: PathBuf,
 }
 
-/// Returns the brokers of this user, sorted by process id.
+/// Returns the brokers that run as the current user, sorted by process id.
 pub(super) fn brokers() -> impl Iterator<Item = (Pid, Process)> {
     let ours = std::env::current_exe().and_then(std::fs::canonicalize).ok();
     let processes = std::fs::read_dir("/proc").into_iter().flatten().flatten();

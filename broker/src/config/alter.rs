@@ -57,7 +57,7 @@ impl AlterError {
     }
 }
 
-/// Returns the row of a key of `target`.
+/// Returns the definition ([`Row`]) of `key` for `target`.
 pub fn row(target: Target, key: &str) -> Result<&'static Row, AlterError> {
     let row = match target {
         Target::Topic => TopicConfig::row(key).map(|topic| &topic.row),
@@ -109,7 +109,7 @@ pub fn is_removed_key(target: Target, key: &str) -> bool {
     target == Target::Topic && REMOVED_TOPIC_KEYS.contains(&key)
 }
 
-/// Checks that the overrides of a topic, each of them valid, do not contradict each other.
+/// Checks that the overrides of a topic do not contradict each other. Each override must already be valid on its own.
 pub fn check_together(overrides: &impl Overrides) -> Result<(), AlterError> {
     let number = |key: &str, default: i64| {
         overrides.value(key).and_then(|text| text.trim().parse().ok()).unwrap_or(default)
@@ -124,7 +124,7 @@ pub fn check_together(overrides: &impl Overrides) -> Result<(), AlterError> {
     Ok(())
 }
 
-/// Checks the overrides of a consumer protocol group for contradictions. Keys without an override take their value from `all`.
+/// Checks the overrides of a consumer group (KIP-848) for contradictions. Keys without an override take their value from `all`.
 pub fn check_group_together(overrides: &impl Overrides, all: &Groups) -> Result<(), AlterError> {
     let time = |key: &str, of_all: Duration| {
         let own = overrides.value(key).and_then(|text| text.trim().parse().ok());

@@ -120,12 +120,12 @@ impl BrokerConfig {
         }
     }
 
-    /// Rejects a loopback address that nodes on other machines would have to connect to. Listeners that only clients use may have one,
-    /// as with the published port of a container.
+    /// Rejects a loopback address that nodes on other machines would have to connect to. A listener that only clients use may
+    /// advertise one, for example when clients connect through a container's published port.
     fn check_loopback(&self, reader: &mut Reader<'_>) {
         let cluster = &self.cluster;
         let hosts: BTreeSet<&str> = cluster.controllers().map(|at| at.host.as_str()).collect();
-        // A controller whose quorum names only one host may be that host itself, so the cluster need not span machines.
+        // If the quorum has only one host and this node is a controller, it may run on that host, so the cluster need not span machines.
         let is_spread = hosts.len() > 1 || !self.node.process_roles.controller;
         if !is_spread || hosts.iter().all(|host| is_loopback(host)) {
             return;

@@ -1,4 +1,4 @@
-//! The catalogue: all keys of all resources, with their rows.
+//! The catalogue: all keys of all resources, each with its definition (a [`Row`]).
 //!
 //! A key can occur twice: `compression.type` is both a broker key and a topic key that overrides it. Removed keys have no
 //! row; [`RemovedKey`] says what to write instead.
@@ -41,7 +41,7 @@ pub struct Page {
     pub counterpart: Option<&'static str>,
 }
 
-/// Returns all keys with a row: those of brokers first, then of topics, groups and client metrics.
+/// Returns a page for every key that has a row: broker keys first, then topic, group and client metrics keys.
 pub fn pages() -> impl Iterator<Item = Page> {
     let broker = SECTIONS.iter().flat_map(|section| {
         section.rows.iter().map(|row| Page {

@@ -160,7 +160,7 @@ fn listeners(reader: &mut Reader<'_>, network: &Network, controller: &Controller
     listeners
 }
 
-/// Checks that each listener has its own port, as in Kafka. An IPv4 and an IPv6 address may share one (KIP-797).
+/// Checks that each listener has its own port, as in Kafka. An IPv4 listener and an IPv6 listener may share a port (KIP-797).
 fn check_ports(reader: &mut Reader<'_>, network: &Network) {
     let family = |endpoint: &Endpoint| endpoint.address.host.parse().map(|ip: IpAddr| ip.is_ipv4());
     let endpoints = &network.listeners.0;

@@ -93,7 +93,7 @@ pub fn every_broker(default: &impl Overrides) -> Vec<Described> {
     SECTIONS.iter().flat_map(|section| section.rows).filter_map(set).collect()
 }
 
-/// Returns the value of a key that `target` does not override.
+/// Returns the value that `target` inherits for a key if it has no override.
 pub fn inherited_text(layers: &Layers, target: Target, key: &'static str) -> Option<String> {
     let (row, broker_key) = match target {
         Target::Topic => TopicConfig::row(key).map(|topic| (&topic.row, topic.broker_key))?,

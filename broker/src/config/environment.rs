@@ -3,15 +3,15 @@
 //! The rules are those of Kafka's container images: `KAFKA_LOG_DIRS` is `log.dirs`; `__` stands for `_`, and `___` for `-`.
 //! `SAPWOOD_LOG_DIRS` is the same key and takes precedence, so that a file written for Kafka's image can be reused and amended.
 //!
-//! Kubernetes sets variables in every container that describe the services around it. Their names begin with the service's
-//! name, so those of a service called `kafka` or `sapwood-headless` look like keys. They are ignored ([`describes_service`]).
+//! In every container, Kubernetes sets variables that describe the services in its namespace. Their names begin with the service's
+//! name, so the variables for a service called `kafka` or `sapwood-headless` look like keys. They are ignored ([`describes_service`]).
 
 /// The prefix of the variables of Kafka's images.
 pub(super) const KAFKA_PREFIX: &str = "KAFKA_";
 /// The prefix of Sapwood's own variables.
 pub(super) const SAPWOOD_PREFIX: &str = "SAPWOOD_";
 
-/// Variables with one of the prefixes that are not keys, but are used by Kafka's scripts and images or by Sapwood's tools.
+/// Variables that have one of the prefixes but are not keys. Kafka's scripts and images, or Sapwood's tools, use them.
 const NOT_KEYS: &[&str] = &[
     "KAFKA_BOOTSTRAP_SERVERS",
     "KAFKA_CLUSTER_ID",

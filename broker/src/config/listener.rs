@@ -16,7 +16,7 @@ pub struct Listener {
     /// The address given to clients or other controllers; `None` if the listener is not advertised. An empty host stands for
     /// this machine's name, and port 0 for the port that was bound.
     pub advertised: Option<HostPort>,
-    /// True if the listener is only for controllers and brokers.
+    /// True if this is a controller listener, which is meant only for connections from controllers and brokers.
     pub for_controllers: bool,
     /// The certificates, if the listener uses TLS.
     pub tls: Option<Tls>,

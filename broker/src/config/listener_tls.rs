@@ -1,4 +1,4 @@
-//! The TLS settings of listeners. Keys for a single listener take precedence over those for all.
+//! The TLS settings of listeners. Keys for a single listener take precedence over the keys for all listeners.
 
 use client::platform::is_loopback;
 
@@ -41,7 +41,7 @@ pub(super) fn check(
 }
 
 /// Rejects controller listeners that other machines can use without a certificate. With an authorizer, all their peers
-/// would be `User:ANONYMOUS`, so everyone would get the permission that the nodes need.
+/// would be `User:ANONYMOUS`, so granting the nodes the permission that they need would grant it to everyone.
 pub(super) fn check_controllers(reader: &mut Reader<'_>, listeners: &[Listener]) {
     for Listener { name, bind, tls, .. } in listeners.iter().filter(|one| one.for_controllers) {
         let is_open = tls.as_ref().is_none_or(|tls| tls.ssl_client_auth != ClientAuth::Required);

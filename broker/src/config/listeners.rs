@@ -89,7 +89,7 @@ pub struct HttpListener {
 }
 
 impl HttpListener {
-    /// The port that Redpanda and other newer brokers use for this purpose.
+    /// The default address. Redpanda and other newer brokers use the same port for their HTTP endpoints.
     pub const DEFAULT: &str = "127.0.0.1:9644";
 
     /// Returns whether this is the default address.

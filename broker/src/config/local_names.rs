@@ -95,7 +95,7 @@ impl Rule {
         })
     }
 
-    /// Applies the rule to a realm, followed by the parts of the name.
+    /// Applies the rule to `principal`, which holds the realm followed by the parts of the name.
     fn apply(&self, principal: &[&str], own_realm: &str) -> Option<String> {
         let (realm, name) = principal.split_first()?;
         let Self::Mapping { parts, text, fits, replace, case } = self else {

@@ -1,4 +1,4 @@
-//! The SASL settings of a listener, and the credentials of this broker for other brokers' listeners.
+//! The SASL settings of a listener, and the credentials that this broker uses to log in to other brokers.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -32,7 +32,7 @@ pub struct Logins {
     pub kerberos: Kerberos,
 }
 
-/// This broker as a service in a Kerberos realm.
+/// The settings of this broker as a service in a Kerberos realm.
 #[cfg(feature = "gssapi")]
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Kerberos {

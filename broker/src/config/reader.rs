@@ -51,7 +51,7 @@ impl<'a> Reader<'a> {
         found
     }
 
-    /// Returns the text that is set for a key, which need not have a row.
+    /// Returns the unparsed value of a key, if it is set. The key does not need to have a row.
     pub(super) fn written(&self, key: &str) -> Option<&'a str> {
         let by_mechanism = self.mechanism.iter().map(|name| format!("{name}.{key}"));
         let keys: Vec<String> = by_mechanism.chain([key.to_owned()]).collect();
@@ -118,7 +118,7 @@ fn place(layers: &Layers, key: &str) -> String {
     }
 }
 
-/// Reads a value of this row.
+/// Validates and parses a value for the key that `row` defines.
 fn read<T: Value>(row: &Row, text: &str) -> Result<T::Read, String> {
     row.accepts(text)?;
     T::parse(text)

@@ -1,7 +1,7 @@
 //! Keys that Kafka has removed.
 //!
-//! Files and templates outlive releases. A removed key is accepted with a warning if users would not notice that it is ignored. If it
-//! used to protect something, or named something that must now be set elsewhere, it is refused with instructions.
+//! Old configuration files and templates still contain them. A removed key is accepted with a warning if ignoring it makes no visible
+//! difference. It is refused, with instructions, if it used to protect something or if its value must now be set with another key.
 
 use super::problem::Severity;
 

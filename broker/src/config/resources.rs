@@ -312,8 +312,8 @@ pub(super) const CLIENT_METRICS_ROWS: &[Row] = &[
     ),
 ];
 
-/// The keys of client quotas, which have their own requests and are not broker configuration; and `mechanismName`, a key for
-/// credentials that Kafka's tools set in the same way.
+/// The keys of client quotas, which are set through their own APIs and are not broker configuration. The list also has `mechanismName`,
+/// a credential key that Kafka's tools set in the same way.
 pub(super) const QUOTA_KEYS: &[&str] = &[
     "producer_byte_rate",
     "consumer_byte_rate",

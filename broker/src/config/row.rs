@@ -2,7 +2,7 @@
 //!
 //! [`section!`] turns a table of rows into a struct with a typed field for each supported key, and into the list of [`Row`]s
 //! that the loader, DescribeConfigs, `check-config` and `docs/configuration.md` use. The doc comment of a row is also the
-//! paragraph in the document and the text that DescribeConfigs sends.
+//! key's paragraph in `docs/configuration.md` and the text that DescribeConfigs sends.
 
 use super::check::Check;
 use super::value::Kind;
@@ -64,7 +64,7 @@ pub enum Update {
 pub(super) const READ_ONLY: Update = Update::ReadOnly;
 /// The key may be altered for a single broker.
 pub(super) const PER_BROKER: Update = Update::PerBroker;
-/// The key may be altered for a single broker and for all.
+/// The key may be altered for a single broker or for all brokers.
 pub(super) const CLUSTER_WIDE: Update = Update::ClusterWide;
 
 /// A chapter of the configuration: one struct, and one chapter of `docs/configuration.md`.
@@ -90,7 +90,7 @@ impl Row {
     }
 }
 
-/// Converts the default of a row: a text, or `null`.
+/// Converts the default of a row, which is a string literal or `null`, to an `Option`.
 macro_rules! default_text {
     (null) => {
         None

@@ -37,7 +37,7 @@ pub(super) fn of(key: &'static str) -> Vec<Synonym> {
 }
 
 impl Synonym {
-    /// Converts a value to the unit of the replaced key. Text that is not a number stays as it is. Negative numbers mean
+    /// Converts a value to the unit of the primary key. Text that is not a number stays as it is. Negative numbers mean
     /// "forever" in every unit.
     pub(super) fn converted(self, text: &str) -> String {
         match text.trim().parse::<i64>() {

@@ -59,8 +59,8 @@ macro_rules! topic_keys {
         pub struct TopicConfig { $( $(#[doc = $doc])+ pub $field: <$type as Value>::Read, )* }
 
         impl TopicConfig {
-            /// Applies the overrides to the broker's values. Never fails, because the overrides have already been accepted:
-            /// one that this release cannot parse is ignored.
+            /// Applies the overrides to the broker's values. Never fails, because the overrides have already been accepted.
+            /// An override that this release cannot parse is ignored.
             pub fn resolve(broker: &BrokerConfig, overrides: &impl Overrides) -> Self {
                 Self {$(
                     $field: overrides
@@ -71,7 +71,7 @@ macro_rules! topic_keys {
             }
         }
 
-        /// All topic keys, in the order of the document.
+        /// All topic keys, in the order of `docs/configuration.md`.
         pub const TOPIC_ROWS: &[InheritedRow] = &[
             $(InheritedRow {
                 row: Row {
@@ -120,7 +120,7 @@ topic_keys! {
     /// The cleanup policy for old records. `delete` deletes segments that exceed the retention time or size; `compact` keeps the latest
     /// record of each key. Both can be combined. If the list is empty, all records are kept.
     cleanup_policy: CleanupPolicy = "cleanup.policy", Check::Among(CleanupPolicy::TEXTS), from("log.cleanup.policy", |broker| broker.log.cleanup_policy);
-    /// The time that records are kept, in milliseconds; −1 for no limit. A segment is deleted once its newest record is older.
+    /// The time that records are kept, in milliseconds; −1 for no limit. A segment is deleted once its newest record is older than this.
     retention_ms: i64 = "retention.ms", at_least(-1), from("log.retention.ms", |broker| broker.log.retention_ms());
     /// The maximum size of a partition before its oldest segments are deleted, in bytes; −1 for no limit. The limit applies to each
     /// partition, not to the whole topic.
@@ -168,11 +168,11 @@ topic_keys! {
     /// have them, as in Kafka: a power failure that hits all of these replicas at once can lose up to a minute of acknowledged records, or
     /// half a second if `flush.ms` or `flush.messages` is set. Sapwood-specific.
     write_caching: bool = "write.caching", Check::Any, from("log.write.caching", |broker| broker.log.write_caching);
-    /// The number of records after which Kafka flushes a partition. Sapwood flushes every half second instead; with `write.caching`, it
-    /// does so only if this key or `flush.ms` is set.
+    /// The number of records after which Kafka flushes a partition. Sapwood ignores the number and flushes every half second. If
+    /// `write.caching` is true, these flushes happen only if this key or `flush.ms` is set.
     flush_messages: i64 = "flush.messages", at_least(1), from("log.flush.interval.messages", |broker| broker.log.flush_interval_messages);
-    /// The time after which Kafka flushes a partition, in milliseconds. Sapwood flushes every half second instead; with `write.caching`, it
-    /// does so only if this key or `flush.messages` is set.
+    /// The time after which Kafka flushes a partition, in milliseconds. Sapwood ignores the time and flushes every half second. If
+    /// `write.caching` is true, these flushes happen only if this key or `flush.messages` is set.
     flush_ms: i64 = "flush.ms", at_least(0), from("log.flush.interval.ms", |broker| broker.log.flush_ms());
     /// The time that the files of a deleted segment are kept for current readers, in milliseconds.
     file_delete_delay_ms: i64 = "file.delete.delay.ms", at_least(0), from("log.segment.delete.delay.ms", |broker| broker.log.segment_delete_delay_ms);
@@ -183,10 +183,10 @@ topic_keys! {
     min_compaction_lag_ms: i64 = "min.compaction.lag.ms", at_least(0), from("log.cleaner.min.compaction.lag.ms", |broker| broker.log.cleaner_min_compaction_lag_ms);
     /// The maximum time that a record remains uncompacted, in milliseconds. The active segment is rolled early enough to meet this limit.
     max_compaction_lag_ms: i64 = "max.compaction.lag.ms", at_least(1), from("log.cleaner.max.compaction.lag.ms", |broker| broker.log.cleaner_max_compaction_lag_ms);
-    /// The minimum ratio of uncompacted data to the size of a log before it is compacted again.
+    /// The minimum fraction of a log that must be uncompacted before the log is compacted again.
     min_cleanable_dirty_ratio: f64 = "min.cleanable.dirty.ratio", Check::Fraction(0.0, 1.0), from("log.cleaner.min.cleanable.ratio", |broker| broker.log.cleaner_min_cleanable_ratio);
-    /// The replicas that `leader.replication.throttled.rate` applies to while they are not in sync: `partition:broker` pairs, or `*` for
-    /// all.
+    /// The replicas that `leader.replication.throttled.rate` limits when they send records to a follower that is not in sync:
+    /// `partition:broker` pairs, or `*` for all.
     leader_replication_throttled_replicas: ThrottledReplicas = "leader.replication.throttled.replicas", Check::Replicas, fixed("");
     /// The replicas that `follower.replication.throttled.rate` applies to while they are not in sync: `partition:broker` pairs, or `*` for
     /// all.

@@ -124,7 +124,7 @@ whole_number!(i64, Long);
 /// The duration that stands for "forever": longer than any uptime, but short enough to be added to any time without overflow.
 pub(super) const FOREVER: Duration = Duration::from_secs(u32::MAX as u64);
 
-/// Defines a duration in a unit.
+/// Defines a type that parses a number in a given unit into a `Duration`.
 macro_rules! time {
     ($(#[$doc:meta])* $name:ident, $ms:literal) => {
         $(#[$doc])*

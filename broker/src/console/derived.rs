@@ -1,7 +1,7 @@
 //! Derived metrics: quantiles, ratios and rates over the last few minutes, for dashboards made for Kafka.
 //!
-//! Native metrics are histograms and counters, from which the monitoring system derives such values. Kafka derives them itself, over a
-//! window of its own. Sapwood does the same, but only if Kafka's metric names are enabled.
+//! Sapwood's own metrics are histograms and counters, from which the monitoring system derives such values. Kafka computes them in the
+//! broker, over a time window. Sapwood does the same, but only if Kafka's metric names are enabled.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -17,7 +17,7 @@ use super::port::spawn_until_stopped;
 use super::state::Console;
 use crate::config::HostPort;
 
-/// The time limit for connecting, and for writing a round.
+/// The time limit for connecting, and for writing one round of samples.
 const IO_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The address to push to, the interval, and the prefix of all names.
@@ -56,7 +56,7 @@ struct Connection {
 }
 
 impl Connection {
-    /// Sends a round. Logs when rounds begin to fail and when they work again, but not every failure.
+    /// Sends one round of samples. Logs the first failure and the recovery, but not every failure.
     async fn send(&mut self, address: &HostPort, round: &[u8]) {
         match self.try_send(address, round).await {
             Ok(()) if self.is_down => {

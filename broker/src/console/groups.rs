@@ -17,8 +17,8 @@ use crate::group::{
 use crate::node::Broker;
 use crate::node::groups::in_turn;
 
-/// The maximum time to wait for a coordinator. It responds after its last write has been synced to disk, and a hung disk
-/// must not block the very page that reports it.
+/// The maximum time to wait for a coordinator. A coordinator responds only after its last write has been synced, and a hung disk
+/// must not block the page that would report the problem.
 pub(super) const COORDINATOR_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The current state of a group.

@@ -22,7 +22,8 @@ use crate::node::audit::{ANONYMOUS, Client, Interface};
 use crate::node::rights::Rights;
 
 /// Prevents DNS rebinding. A loopback port is meant for local clients, but a malicious site could resolve its host name to that address,
-/// and the browser would allow access. Browsers always send that name in the `Host` header; simple probes may omit the header.
+/// and the browser would allow access. Browsers always send the site's name in the `Host` header, so this rejects requests that name
+/// another host. Requests without the header are accepted, because simple probes may omit it.
 pub(super) async fn require_local_host(
     State(console): State<Console>,
     request: Request,
@@ -86,7 +87,7 @@ fn may_see(broker: &Broker, from: SocketAddr, user: &str, password: &str, path: 
     }
     let rights = Rights::new(broker, || client(&format!("User:{user}")));
     let may = |operation, resource, name: &str| rights.require(operation, resource, name).is_ok();
-    // Topic names need no escapes in a path. Reject escapes, because the page would decode them and show another topic.
+    // Topic names never need percent-encoding. Reject it, because the page would decode the name and show a topic that was not checked.
     let topic = path.strip_prefix("/topics/").and_then(|rest| rest.split('/').next());
     let may_read =
         |topic: &str| !topic.contains('%') && may(Operation::Read, ResourceType::Topic, topic);

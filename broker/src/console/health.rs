@@ -1,8 +1,8 @@
 //! Health checks for Kubernetes and load balancers. The status is 200 or 503, with a short reason.
 //!
 //! - `/startupz`: the log directories are open, and the broker has begun to serve clients.
-//! - `/readyz`: the broker serves clients, has a working log directory, and all its replicas have caught up once since the
-//!   start. Wait for this between the steps of a rolling restart.
+//! - `/readyz`: the broker serves clients, has a working log directory, and all its replicas have caught up at least once since
+//!   startup. Wait for this between the steps of a rolling restart.
 //! - `/healthz`: the process is alive. It does not report problems that a restart cannot fix, such as a failed disk or a long
 //!   recovery. A broker whose metadata log has failed exits on its own.
 //!
@@ -118,7 +118,7 @@ fn replicas(broker: &Broker) -> Check {
     Check::new("replicas", behind == 0, detail)
 }
 
-/// Passes as long as one log directory works, because its partitions are served. The detail lists the failed ones.
+/// Passes as long as one log directory works, because its partitions are still served. The detail lists the failed directories.
 fn log_dirs(broker: &Broker) -> Check {
     let failed = broker.partitions.logs.dirs().filter(|dir| dir.health().failure().is_some());
     let failed: Vec<String> = failed.map(|dir| dir.path().display().to_string()).collect();

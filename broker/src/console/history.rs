@@ -29,7 +29,7 @@ pub(super) struct Counts {
     pub(super) requests: u64,
 }
 
-/// The same counters as rates per second.
+/// The counters of [`Counts`], converted to rates per second.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) struct Rates {
     pub(super) records_in: f32,

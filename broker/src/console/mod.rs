@@ -1,8 +1,8 @@
 //! The HTTP port: metrics, health checks, and the web console.
 //!
 //! The port is bound before the log directories are opened, so that a supervisor can follow a long recovery. The broker does not depend on
-//! it: the console only reads the broker's state, holds locks briefly, and serves a limited number of connections. It only requires
-//! authentication if access control lists are enabled ([`guard`]), so it listens on the loopback address by default.
+//! it: the console only reads the broker's state, holds locks briefly, and serves a limited number of connections. It listens on the
+//! loopback address by default, because it requires no authentication unless access control lists are enabled ([`guard`]).
 
 mod derived;
 mod graphite;

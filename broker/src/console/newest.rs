@@ -137,8 +137,8 @@ fn newest_of(hosted: &Hosted, end: Offset, count: usize) -> io::Result<Vec<Displ
     }
 }
 
-/// Reads up to twice, starting at `from`, and returns the records and the offset after them. One read is not enough: it stops at the end of
-/// a segment, and the newest records may be in the next one.
+/// Makes at most two reads, starting at `from`, and returns the records and the offset after them. One read is not enough: it stops at the
+/// end of a segment, and the newest records may be in the next one.
 fn read(hosted: &Hosted, from: Offset, end: Offset) -> io::Result<(Vec<DisplayRecord>, Offset)> {
     let (mut records, next) = read_once(hosted, from, end)?;
     if next >= end {

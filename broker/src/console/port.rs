@@ -81,7 +81,8 @@ impl Bound {
     }
 }
 
-/// Spawns a task that is dropped once the broker has stopped. It keeps running during the shutdown, so that a supervisor sees that state.
+/// Spawns a task that is dropped once the broker has stopped. It keeps running during the shutdown, so that a supervisor can
+/// see that the broker is stopping.
 pub(super) fn spawn_until_stopped(
     mut stopping: watch::Receiver<bool>,
     task: impl Future<Output = ()> + Send + 'static,

@@ -39,7 +39,7 @@ pub(crate) struct Console {
     pub(super) tails: Arc<Semaphore>,
 }
 
-/// The state of the broker, with the numbers of Kafka's `BrokerState`.
+/// The state of the broker. The numeric values match Kafka's `BrokerState`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum State {
     /// Log directories are being opened and logs recovered, or the broker waits for the controller.

@@ -18,7 +18,7 @@ use crate::txn::{
     DescribeTransaction, Described, ListTransactions, State, Transaction, TransactionalId,
 };
 
-/// An open transaction counts as hanging this long after the maximum transaction timeout, as in Kafka.
+/// An open transaction counts as hanging once it has been idle for the maximum transaction timeout plus this time, as in Kafka.
 const GRACE: Duration = Duration::from_secs(5 * 60);
 
 /// The maximum number of transactions that are described individually.

@@ -68,7 +68,8 @@ fn create_one(pattern: ResourcePattern, entry: AclEntry, draft: &mut Draft) -> R
     Ok(())
 }
 
-/// Checks an entry. As in Kafka, a host name or an operation that does not apply to the resource is accepted, but never matches.
+/// Checks an entry. As in Kafka, an entry may have a host name instead of an IP address, or an operation that does not apply to the
+/// resource. Such an entry never matches.
 fn check(pattern: &ResourcePattern, entry: &AclEntry) -> Result<(), String> {
     let ResourcePattern { resource, name, .. } = pattern;
     let AclEntry { principal, host, .. } = entry;

@@ -1,6 +1,6 @@
 //! Encodes the types that the controller's requests and replies share, for transport between nodes.
 //!
-//! Each request declares the order of its own fields beside its struct, with the codec of the metadata records. The enclosing
+//! Requests use the same codec as the metadata records. The field order of each request is declared next to its struct. The enclosing
 //! message carries the version number.
 
 use protocol::{ConfigOperation, ErrorCode};

@@ -27,7 +27,8 @@ pub(super) fn finish(topic: TopicId, index: PartitionIndex, draft: &mut Draft) {
     let Reassignment { adding, removing } = &partition.reassignment;
     let isr = without(&partition.isr, removing);
     let replicas = without(&partition.replicas, removing);
-    // A dead replica may stay in the ISR until its leader removes it. The old replicas may hold the only other copies of the data.
+    // Count only live replicas: a dead one stays in the ISR until the leader removes it, and the old replicas may hold
+    // the only other copies of the data.
     let alive = |id: &&NodeId| image.brokers().may_lead(**id);
     let confirmed: Vec<&NodeId> = isr.iter().filter(alive).collect();
     let required = draft.topic_rules(&topic.name).min_insync_replicas;

@@ -133,7 +133,7 @@ impl Controller {
     }
 }
 
-/// The maximum length of a value, limited by the strings that Kafka clients can decode.
+/// The maximum length of a value: the longest string that Kafka clients can decode.
 const VALUE_BYTES_MAX: usize = i16::MAX as usize;
 
 fn check_length(key: &str, value: &str) -> Result<(), Refusal> {

@@ -19,7 +19,8 @@ pub struct ReplicasFailed {
 }
 
 /// A report from a starting broker that some of its replicas lack records: a disk was replaced or restored from a backup, or
-/// directories are missing. It is sent before the broker is unfenced, so that these replicas never count as complete.
+/// directories are missing. It is sent before the broker is unfenced, so that the controller never assumes that these replicas
+/// have every acknowledged record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplicasLost {
     /// The broker.

@@ -17,8 +17,8 @@ use crate::metadata::{
 pub struct Bootstrap {
     /// The expected cluster id; `None` accepts any.
     pub cluster_id: Option<Arc<str>>,
-    /// A random id for a new cluster if none is given. The caller generates it because the controller is deterministic.
-    /// This is the only place where a cluster id is created.
+    /// A random id that a new cluster gets if `cluster_id` is `None`. The caller generates it because the controller is deterministic. This
+    /// is the only place where a cluster id is created.
     pub fresh_cluster_id: Arc<str>,
 }
 

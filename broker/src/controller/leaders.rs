@@ -1,7 +1,7 @@
 //! Leaders: which replica leads a partition when the status of brokers changes.
 //!
-//! The controller chooses leaders, but it does not take a broker out of the ISR just for being silent. Only a live leader can
-//! acknowledge records without a replica, so only a live leader proposes its removal ([`super::partitions`]). If all replicas fail
+//! The controller chooses leaders, but it does not take a broker out of the ISR just for being silent. A replica can miss acknowledged
+//! records only while the leader is alive, so it is up to the leader to propose removing it ([`super::partitions`]). If all replicas fail
 //! at once, the ISR still names every one of them, and the first to return may lead.
 //!
 //! After any change to the brokers, a partition
@@ -11,7 +11,8 @@
 //!    [eligible](super::eligible) one. Brokers whose disks are not writable
 //!    ([`Broker::takes_records`](crate::metadata::Broker::takes_records)) come last;
 //! 3. bumps its leader epoch if the leader has changed, or is the same broker in a new process. A killed process may have
-//!    lost records that were read but not yet on disk; the new epoch lets consumers and followers detect the loss (KIP-101, KIP-320).
+//!    lost records that had already been fetched but were not on disk yet. The new epoch lets consumers and followers detect
+//!    the loss (KIP-101, KIP-320).
 
 use std::sync::Arc;
 

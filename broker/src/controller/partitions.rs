@@ -181,7 +181,7 @@ fn check_added(
     assignment::check(assignments, topic.replication_factor(), draft.image().brokers())
 }
 
-/// Compare and swap: a proposal is only accepted for the controller's current state (KIP-497).
+/// Compare and swap: accepts a proposal only if it is based on the partition's current state (KIP-497).
 fn alter_one(
     broker: NodeId,
     change: &IsrChange,

@@ -23,7 +23,7 @@ const GRACE: Duration = Duration::from_secs(5);
 pub struct BrokersUnreachable {
     /// The broker that reports.
     pub id: NodeId,
-    /// The unreachable brokers, with their epochs. A new process may have a new address.
+    /// The unreachable brokers, with their broker epochs. The epoch matters because a restarted broker may have a new address.
     pub brokers: Vec<(NodeId, i64)>,
 }
 

@@ -33,7 +33,7 @@ impl Sessions {
 
     /// Starts the sessions under a new controller. Does nothing after the first call. Returns whether this was the first call.
     /// Every broker that is not fenced gets a full session, because its last heartbeats went to the previous controller. If
-    /// the previous controller's node is also a broker, that broker's session starts at its last message, but lasts at least
+    /// the previous controller's node is also a broker, that broker's session is measured from its last message, but expires no sooner than
     /// half a session timeout from now.
     pub fn begin(&mut self, now: Instant, brokers: &Brokers) -> bool {
         let begins = !std::mem::replace(&mut self.begun, true);

@@ -68,7 +68,7 @@ impl<M: PartitionMachine> Host<M> {
                     let batch = marker.batch(id, epoch, now.wall, LeaderEpoch(0), Offset::ZERO);
                     (vec![batch], Origin::Markers { transaction_version: 0 })
                 }
-                // Offsets are staged only in a transaction that its coordinator has confirmed.
+                // Transactional offsets are written only after the transaction coordinator has verified the transaction.
                 BatchKind::Transaction(_) | BatchKind::Plain => {
                     let encoded = records.iter().map(M::encode);
                     let verified = batch_kind != BatchKind::Plain;

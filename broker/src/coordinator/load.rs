@@ -137,7 +137,7 @@ impl<M: PartitionMachine> Loader<M> {
         self.machine.topics().into_iter()
     }
 
-    /// Returns the machine, and the offset that must be acknowledged before the machine may answer requests from the loaded records.
+    /// Returns the machine, and the offset that must be acknowledged before the machine may use the loaded records to answer requests.
     pub(super) fn into_parts(self) -> (M, Offset) {
         assert!(self.from >= self.end, "the partition has been read to its end");
         (self.machine, self.end)

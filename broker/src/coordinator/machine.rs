@@ -228,7 +228,7 @@ impl PartitionMachine for txn::Coordinator {
         }
     }
 
-    /// Markers are not written if their decision was not stored. The machine requests them again.
+    /// Transaction markers are dropped if the decision to commit or abort was not stored. The machine requests them again.
     fn refused(output: txn::Output, error: ErrorCode) -> Option<txn::Output> {
         match output {
             txn::Output::Reply(ticket, reply) => {

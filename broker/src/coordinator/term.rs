@@ -62,7 +62,7 @@ enum Stage<M: PartitionMachine> {
 #[derive(Debug)]
 struct Active<M: PartitionMachine> {
     host: Host<M>,
-    /// The end offset of the loaded records, until it is acknowledged. No request is answered before that.
+    /// The end offset of the loaded records, or `None` once they are acknowledged. Until then, requests are refused.
     loaded_end: Option<Offset>,
 }
 

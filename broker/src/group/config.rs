@@ -13,7 +13,8 @@ pub struct GroupConfig {
     pub size_max: usize,
     /// `group.initial.rebalance.delay.ms`: how long an empty group waits for more members after the first.
     pub initial_rebalance_delay: Duration,
-    /// `group.consumer.session.timeout.ms`: the session timeout of a member until its first heartbeat to this coordinator.
+    /// `group.consumer.session.timeout.ms`: the session timeout that applies to a member until this
+    /// coordinator receives its first heartbeat.
     pub consumer_session_timeout: Duration,
     /// `group.consumer.max.size`: the maximum number of members of a group of the consumer protocol.
     pub consumer_size_max: usize,

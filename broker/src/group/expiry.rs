@@ -9,7 +9,7 @@
 //! | used the consumer protocol, and is empty | all | the first sweep that found it empty, or the commit if that was later |
 //! | any other | none | |
 //!
-//! A commit before OffsetCommit version 5 may set its own expiry time. That time replaces the retention period, wherever the table
+//! An OffsetCommit request older than version 5 may set its own expiry time. That time replaces the retention period, wherever the table
 //! allows the offset to expire at all. An empty group is deleted with its last offset.
 
 use std::collections::BTreeSet;
@@ -28,8 +28,8 @@ use super::timers::Timer;
 use crate::machine::{Now, Out};
 
 impl Coordinator {
-    /// Deletes offsets in deleted topics, and those that have expired at `date`. If `date` is `None`, no offset expires.
-    /// Tombstones that do not fit into one batch are left to another sweep, which follows at once.
+    /// Deletes offsets in deleted topics, and those that have expired as of `date`. If `date` is `None`, no offset expires. Tombstones that
+    /// do not fit into one batch are left to another sweep, which follows at once.
     pub(super) fn sweep(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
         if let Some(date) = date {
             self.track_empty_groups(date);

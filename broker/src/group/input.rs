@@ -52,7 +52,7 @@ requests! {
     SyncGroup => SyncGroupReply;
     /// Keeps a member alive. REBALANCE_IN_PROGRESS asks it to rejoin.
     Heartbeat => ErrorCode;
-    /// Removes members, which leave or are removed by an administrator.
+    /// Removes members, at their own request or at an administrator's.
     LeaveGroup => LeaveGroupReply;
     /// Joins a group of the consumer protocol, stays in it, or leaves it.
     ConsumerHeartbeat => Result<ConsumerHeartbeatReply, Refused>;

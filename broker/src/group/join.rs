@@ -31,8 +31,8 @@ impl ClassicGroup {
         }
     }
 
-    /// Returns whether the group has room. During a rebalance only parked joins count, so that a group above its limit loses
-    /// the members that join last.
+    /// Returns whether the group has room. During a rebalance, only members that have already joined are counted, so an oversized group
+    /// drops the members that rejoin last.
     fn has_room_for(&self, id: &MemberId, size_max: usize) -> bool {
         let member = self.members.get(id);
         match self.state {
@@ -169,7 +169,8 @@ impl ClassicGroup {
             GroupState::Stable if self.members.elect_protocol() == self.protocol => {
                 self.keep_assignment(context, ticket, new, leader_before, skips);
             }
-            // In CompletingRebalance the leader may already know the old id, and would assign to a member that is gone (KAFKA-9801).
+            // In CompletingRebalance the leader may already know the old id, and would assign partitions to a
+            // member that is gone (KAFKA-9801).
             GroupState::Stable | GroupState::CompletingRebalance => {
                 // Park the join first, so that the rebalance counts this member.
                 self.members.park_join(new, ticket);

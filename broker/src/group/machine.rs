@@ -258,7 +258,8 @@ impl Coordinator {
         self.with_group(now, &id, out, |group, context| group.join(context, ticket, request));
     }
 
-    /// Returns whether an id is too long for a new group. A group that Kafka or an earlier release has stored keeps working.
+    /// Returns whether an id is too long for a new group. The limit does not apply to existing groups, which Kafka or an
+    /// earlier release may have created.
     pub(super) fn is_refused_id(&self, id: &GroupId) -> bool {
         id.len() > GroupId::LENGTH_MAX && self.stored.group(id).is_none()
     }

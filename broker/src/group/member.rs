@@ -19,7 +19,7 @@ pub(super) struct Member {
     pub(super) client_host: Arc<str>,
     pub(super) session_timeout: Duration,
     pub(super) rebalance_timeout: Duration,
-    /// Never empty: a join without protocols is refused. A member from a record has only the selected one.
+    /// Never empty: a join without protocols is refused. A member loaded from a record has only the selected protocol.
     pub(super) protocols: Vec<Protocol>,
     /// Its assignment from the last generation that had one.
     pub(super) assignment: Bytes,

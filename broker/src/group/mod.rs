@@ -38,12 +38,12 @@
 //! Only [`apply`](crate::machine::Machine::apply) changes it. Everything else is soft: the live (in-memory) groups, the parked requests and
 //! the timers. A live group starts from its record and can be ahead of it:
 //!
-//! - **A generation starts before it is recorded.** The responses to the joins contain generation n + 1 while the
-//!   record has n; n + 1 is recorded with the leader's assignment. If the coordinator fails in between, the next one
-//!   finds the group Stable in n: it fences the syncs and heartbeats for n + 1 with ILLEGAL_GENERATION, the members
-//!   rejoin, and n + 1 starts a second time. That is safe because no member owns partitions in n + 1 until it is recorded:
-//!   commits are refused (REBALANCE_IN_PROGRESS), and assignments are sent only once it is committed. Kafka does the same;
-//!   recording the joins as well would cost a flush per rebalance and gain nothing.
+//! - **A generation starts before it is recorded.** The JoinGroup responses contain generation n + 1 while the stored record still has
+//!   n. Generation n + 1 is recorded with the leader's assignment. If the coordinator fails in between, the next one finds the group
+//!   Stable in n: it fences the syncs and heartbeats for n + 1 with ILLEGAL_GENERATION, the members rejoin, and n + 1 starts a second
+//!   time. That is safe because no member owns partitions in n + 1 until it is recorded: commits are refused (REBALANCE_IN_PROGRESS),
+//!   and assignments are sent only once the record is committed. Kafka does the same; recording the joins as well would cost a flush
+//!   per rebalance and gain nothing.
 //! - **The group becomes Stable at once**, when the generation's record is created; the assignments are sent when it is committed.
 //! - **The departure of the last member is recorded at once**, as an empty generation: it starts the offset retention.
 //! - **A static member's new id is recorded at once** (KAFKA-10284).
@@ -60,7 +60,8 @@
 //!
 //! # Omissions
 //!
-//! Share and streams groups: their records are ignored. Authorization: the host filters requests and responses.
+//! This module ignores the records of share groups and streams groups. Authorization is left to the host, which
+//! filters requests and responses.
 
 mod classic;
 mod commit;

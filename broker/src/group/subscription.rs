@@ -1,7 +1,7 @@
 //! Subscriptions of the protocol type `consumer`: the lists of topics that members send to the group leader.
 //!
-//! Subscriptions are opaque to the broker, with one exception: a stable group's offsets expire in topics that it no longer
-//! subscribes to (KIP-211), and its offsets in subscribed topics must not be deleted (KIP-496). So we read the list of
+//! Subscriptions are opaque to the broker, with one exception: the broker must know the subscribed topics. A stable group's offsets expire
+//! for topics that it no longer subscribes to (KIP-211), and must not be deleted for topics that it does (KIP-496). So we read the list of
 //! topics, which comes first in every version of the format, and nothing else.
 
 use std::collections::BTreeSet;

@@ -147,7 +147,7 @@ fn a_group_record_of_a_megabyte_is_written_and_loaded() {
     assert_eq!(group.members.first().map(|member| member.assignment.len()), Some(assignment.len()));
 }
 
-/// Compact strings of newer versions can be longer than the strings of a record.
+/// Newer request versions use compact strings, which can be longer than a string in a record may be.
 #[test]
 fn strings_that_are_too_long_for_a_record_are_rejected() {
     let long = "x".repeat(32_767);

@@ -2,10 +2,9 @@
 //!
 //! A partition with unsynced records is queued only once. A flusher takes it, gets the sync task under the partition's lock, syncs
 //! without the lock, and reports what the sync covered: everything that was appended before it began (group commit).
-//! Appends during a sync put the partition back into the queue when that sync is done, so the next sync starts when the
-//! previous one returns: there is no timer, and an acknowledgement takes two syncs at most. The threads sync several
-//! partitions in parallel, and the file system's journal commits them together. Each log dir has its own threads: a
-//! hung disk blocks all threads that write to it.
+//! If records are appended during a sync, the partition is queued again as soon as that sync is done. There is no timer, and an
+//! acknowledgement takes two syncs at most. The threads sync several partitions in parallel, and the file system's journal commits them
+//! together. Each log dir has its own threads: a hung disk blocks all threads that write to it.
 
 use std::io;
 use std::sync::Arc;

@@ -3,8 +3,8 @@
 //! [`flush`] syncs records, [`cleaner`] compacts logs, and [`mover`] moves them between log dirs. [`scrubber`] looks for damage,
 //! [`disk_probe`] for hung disks, and [`clock`] for a wrong clock. This file runs the remaining tasks, each at its own interval. It
 //! deletes old segments, writes the checkpoints for the next start, and monitors free space. It also syncs records that no
-//! producer waits for, so that a power failure loses only seconds of them (a minute with `write.caching`). The kernel alone
-//! may leave them unsynced for half a minute.
+//! producer waits for, so that a power failure loses only seconds of them (a minute with `write.caching`). Left to itself, the kernel may
+//! take half a minute to write them to disk.
 //!
 //! Each log dir has its own loop, so that a hung disk does not delay the others.
 

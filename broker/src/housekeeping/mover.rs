@@ -158,14 +158,14 @@ impl Job {
         match relocated {
             Ok(original) => {
                 guard.end();
-                // If this write fails, the next one removes the entries, which are harmless until then.
+                // If this checkpoint write fails, the next one removes the partition's entries. They are harmless until then.
                 drop(partitions.logs.forget(&source, id));
                 // A request to checkpoint a new log start offset may have gone to the old dir.
                 partitions.logs.want_checkpoints(pending.target);
                 Ok(original)
             }
             Err(RelocateError::Copy(error)) => Err(error),
-            // The next start finds out whether the move was committed, so both dirs must keep their files and offsets.
+            // The broker finds out at its next start whether the move was committed, so both dirs must keep their files and offsets.
             Err(RelocateError::Rename(error)) => {
                 guard.end();
                 partitions.logs.mark_unopened(id, pending.target);

@@ -14,7 +14,7 @@ pub struct AclFilter {
     pub resource: Option<ResourceType>,
     /// The resource name.
     pub name: Option<Arc<str>>,
-    /// The patterns that the name selects.
+    /// The way in which `name` is matched against resource patterns.
     pub pattern: PatternFilter,
     /// The principal.
     pub principal: Option<Arc<str>>,
@@ -26,7 +26,7 @@ pub struct AclFilter {
     pub permission: Option<Permission>,
 }
 
-/// The patterns that a name selects (KIP-290).
+/// Determines which resource patterns match the name in a filter (KIP-290).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PatternFilter {
     /// Patterns with exactly this name, literal or prefixed.
@@ -53,7 +53,7 @@ enums! {
 }
 
 impl PatternFilter {
-    /// Returns the variant with Kafka's number.
+    /// Returns the variant for a code in Kafka's protocol.
     pub const fn from_code(code: i8) -> Option<Self> {
         match code {
             1 => Some(Self::Any),

@@ -9,9 +9,10 @@
 //! body                       the fields in the order of their declaration
 //! ```
 //!
-//! Numbers are big-endian and have a fixed width. Strings and lists start with an unsigned varint count, and an option
-//! with a byte 0 or 1. Records of an unknown kind, or of a version that is newer than ours, are rejected: skipping a
-//! record would lead to a wrong image. A broker writes a newer version only once the cluster's feature level allows it.
+//! Numbers are big-endian and have a fixed width. Strings and lists start with an unsigned varint count, and an optional value
+//! starts with a byte that is 0 if it is absent and 1 if it is present. Records of an unknown kind, or of a version that is newer
+//! than ours, are rejected: skipping a record would lead to a wrong image. A broker writes a newer version only once the
+//! cluster's feature level allows it.
 //!
 //! The input is not trusted: every count is checked against the bytes that are left before memory is reserved for it.
 

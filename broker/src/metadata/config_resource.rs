@@ -79,7 +79,7 @@ impl ResourceKind {
         }
     }
 
-    /// Returns the number in the protocol, and in the log.
+    /// Returns the code of this kind, which is the same in Kafka's protocol and in the metadata log.
     pub const fn code(self) -> i8 {
         let kind = match self {
             Self::Topic => ConfigResourceKind::Topic,

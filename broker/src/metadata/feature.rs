@@ -25,7 +25,7 @@ const GROUP_VERSION: &str = "group.version";
 /// A feature that a release supports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KnownFeature {
-    /// The name. It is Kafka's, if Kafka has the feature.
+    /// The name of the feature. It is the same as in Kafka, if Kafka has the feature.
     pub name: Cow<'static, str>,
     /// The supported levels.
     pub levels: RangeInclusive<i16>,

@@ -5,7 +5,7 @@
 //! be applied without further rules, and an old release can apply the decisions of a newer one.
 //!
 //! To add a field, append the first `metadata.version` with the new layout to the `since` list of the row, and read the old layout as
-//! well. The number of a kind that is no longer written is never reused.
+//! well. A record's number is never reused, even if that kind of record is no longer written.
 
 use std::sync::Arc;
 
@@ -128,16 +128,16 @@ records! {
         partition: PartitionIndex,
         /// The brokers with a replica, the preferred leader first. Never empty, and without duplicates.
         replicas: Arc<[NodeId]>,
-        /// The in-sync replicas. Empty only if no replica is known to be complete.
+        /// The in-sync replicas. Empty only if the last in-sync replica has lost records.
         isr: Arc<[NodeId]>,
         /// The leader; `None` while no in-sync replica is alive.
         leader: Option<NodeId>,
         /// Increases by one with each change of the leadership.
         leader_epoch: LeaderEpoch,
-        /// Increases by one with each change of the partition. AlterPartition compares it before a change (KIP-497).
+        /// Increases by one with each change of the partition. An AlterPartition request must carry the current value (KIP-497).
         partition_epoch: i32,
         /// The replicas that are not in sync, but still have everything that was acknowledged or visible (KIP-966).
-        /// They may lead if no in-sync replica is alive. While there are any, no more records become visible.
+        /// They may lead if no in-sync replica is alive. While there are any, the high watermark does not advance.
         eligible: Arc<[NodeId]>,
         /// The replicas that are being added or removed.
         reassignment: Reassignment,

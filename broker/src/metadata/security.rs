@@ -27,7 +27,8 @@ impl fmt::Debug for ScramCredential {
     }
 }
 
-/// A delegation token (KIP-48), which authenticates as its owner for a while. Its secret is not stored, but derived from its id and a key.
+/// A delegation token (KIP-48), which lets a client authenticate as the token's owner for a limited time. Its secret is not stored,
+/// but derived from its id and a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DelegationToken {
     /// The principal that the token authenticates, such as `User:ada`.

@@ -2,15 +2,15 @@
 //!
 //! One task drives one connection. It is a loop of three steps: move finished responses to the outbox,
 //! write what the socket accepts, read and dispatch new requests. The *ordered* part of a request (decode,
-//! authorize, append) runs inside the loop, in order of arrival and on the same thread. What it then waits
-//! for (a sync, replicas, a long poll) overlaps with later requests. The responses still leave in order.
+//! authorize, append) runs inside the loop, in order of arrival and on the same thread. While a request then waits (for a sync, for
+//! replicas, or in a long poll), later requests are processed. The responses still leave in order.
 //!
 //! # Limits
 //!
 //! - A request larger than `socket.request.max.bytes` closes the connection before memory is reserved for it.
 //! - Receive buffers are charged to the broker's [`MemoryBudget`] as bytes arrive. When it is used up, reading pauses.
 //! - Reading also pauses at [`IN_FLIGHT_MAX`] unanswered requests or [`OUTBOX_MAX`] unsent bytes,
-//!   so a client that never reads costs one bounded outbox.
+//!   so a client that never reads its responses can use only a bounded amount of memory.
 //! - An idle connection is closed after `connections.max.idle.ms`, as in Kafka. A connection without a first request, or
 //!   with a half-sent one, has a shorter deadline only while connection slots or memory for requests are scarce.
 
@@ -42,7 +42,7 @@ pub(crate) const IN_FLIGHT_MAX: usize = 256;
 /// The number of unsent response bytes at which a connection stops reading requests.
 const OUTBOX_MAX: usize = 1 << 20;
 
-/// The minimum transfer rate of a request. A slower request misses its deadline, regardless of its size.
+/// The minimum transfer rate of a request. Its deadline is extended at this rate as bytes arrive, so large requests get more time.
 const BYTES_PER_SECOND_MIN: f64 = 16.0 * 1024.0;
 
 /// The size of a receive buffer that is not charged to the budget.

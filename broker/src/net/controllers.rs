@@ -2,7 +2,7 @@
 //! administrators (KIP-919). Clients that produce and consume are told to use a broker listener.
 //!
 //! Admin requests are authorized like those on any other listener. Inter-node messages need `CLUSTER_ACTION`, like Kafka's
-//! Vote, Fetch and Envelope: with them, a peer can write to the metadata log.
+//! Vote, Fetch and Envelope, because these messages let a peer write to the metadata log.
 
 use std::sync::Arc;
 

@@ -42,7 +42,7 @@ fn unix_time() -> Duration {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }
 
-/// Returns the warning for a certificate, or `None` while there is time.
+/// Returns the warning for a certificate, or `None` if it does not expire soon.
 fn warning(not_after: Duration, now: Duration) -> Option<String> {
     match not_after.checked_sub(now) {
         None => Some("the certificate has expired, and clients reject it".into()),

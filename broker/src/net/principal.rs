@@ -106,8 +106,8 @@ impl Rule {
     }
 }
 
-/// Translates a replacement from Java's syntax, in which a backslash escapes the next character, and `$` takes the longest
-/// run of digits that still refers to one of the `groups`. Kafka treats a reference to a missing group as literal text.
+/// Translates a replacement from Java's syntax, in which a backslash escapes the next character, and `$` is followed by a group number: the
+/// longest run of digits that is a valid index below `groups`. Kafka treats a reference to a missing group as literal text.
 fn replacement(java: &str, groups: usize) -> String {
     let special = Regex::new(r"\\(.)|\$([0-9]+)").expect("a valid pattern");
     let translate = |found: &Captures<'_>| {

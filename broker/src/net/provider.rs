@@ -14,7 +14,7 @@ use crate::config::Oauth;
 /// The interval at which the task checks whether a key is missing.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The minimum time between two reads: a client that makes up key ids must not overload the provider.
+/// The minimum time between two fetches of the keys, so that a client that sends made-up key ids cannot overload the provider.
 const REFRESH_INTERVAL_MIN: Duration = Duration::from_secs(10);
 
 /// A failure to read the keys of a provider.

@@ -216,7 +216,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> ServerStream<S> {
             let stream = stream?;
             let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
             if let Some(certificate) = certificate {
-                // The client must not become anonymous, or the rules that deny it access would not apply.
+                // Reject an unreadable certificate: if the client became anonymous, the ACLs that deny it access would not apply.
                 let principal = self.rules.principal(certificate).ok_or_else(|| {
                     let error = rustls::Error::from(rustls::CertificateError::BadEncoding);
                     io::Error::new(io::ErrorKind::InvalidData, error)

@@ -32,7 +32,7 @@ pub(crate) struct Access {
     pub(crate) authorizer: Option<Authorizer>,
     /// `None` if the audit log is disabled.
     pub(crate) audit: Option<Audit>,
-    /// The usage of clients in excess of their quotas.
+    /// Tracks how far clients have exceeded their quotas.
     pub(crate) quotas: ClientQuotas,
     /// The delegation tokens, by their secrets.
     pub(crate) tokens: Mutex<TokenIndex>,

@@ -2,7 +2,7 @@
 //!
 //! A client that exceeds a quota is throttled until its average rate is back within the quota. It gets its response first
 //! and waits afterwards, so that it does not mistake the delay for an unresponsive broker (KIP-219).
-//! Partition changes and new connections cannot be undone, so they are refused if the excess is too large.
+//! Creating or deleting partitions and opening connections cannot be undone, so these are refused if the client is too far over its quota.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -19,7 +19,7 @@ use crate::metadata::{Image, Quota, QuotaEntity, QuotaKey};
 /// The maximum throttle time per response, as in Kafka. Any remaining excess counts toward the next response.
 const PAUSE_MAX: Duration = Duration::from_secs(11);
 
-/// The maximum throttle time for the quota on request time: clients must be able to send heartbeats.
+/// The maximum throttle time for the `request_percentage` quota. It is short so that throttled clients can still send heartbeats.
 const PAUSE_FOR_TIME_MAX: Duration = Duration::from_secs(1);
 
 /// The allowed burst of partition changes, in seconds' worth of quota, as in Kafka. `Throttle` allows one more second on top of this.

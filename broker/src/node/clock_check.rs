@@ -1,16 +1,17 @@
 //! The clock check: decides whether this node's wall clock can be trusted to tell how old something is.
 //!
 //! Records, committed offsets, transactional ids and producer ids expire by age. If the clock is ahead, they expire too early. So
-//! nothing expires while this node's clock differs by more than [`SKEW_MAX`] from that of the majority of nodes, its own clock included.
+//! nothing expires while this node's clock differs by more than [`SKEW_MAX`] from that of the majority of nodes (counting this one).
 //!
 //! - One wrong clock among three or five is detected, even if it is the active controller's.
 //! - Two nodes that disagree have no majority, and neither trusts its clock.
 //! - A single node has nothing to compare with, and trusts its own clock.
 //!
-//! The time of the majority advances with the monotonic clock, so a wall clock that jumps is no longer trusted from that moment on.
+//! Between comparisons, the majority's time is extrapolated with the monotonic clock, so a jump of the wall clock is detected at once.
 //!
-//! The readings in a comparison are a few seconds apart. If one clock jumps just after the same error was corrected on another node,
-//! the two seem to agree, although they never did. So a new majority counts only if it is unanimous or has lasted for [`SETTLING`].
+//! The readings in a comparison are a few seconds apart. Suppose that a wrong clock is corrected on one node, and just afterwards another
+//! node's clock jumps to the same wrong time. The two then seem to agree, although they never did. So a new majority counts only if it is
+//! unanimous or has lasted for [`SETTLING`].
 //!
 //! While its own clock is wrong, a node also timestamps new records and commits with the majority's time
 //! ([`ClockCheck::correct`]): with a timestamp in the past, they would expire at once on a node whose clock is right.
@@ -154,7 +155,7 @@ impl ClockCheck {
     }
 
     /// Returns the time, with the majority's wall clock if our clock is wrong. A clock that seems to be ahead
-    /// is only corrected after a comparison: the monotonic clock stands still while a machine is suspended.
+    /// is corrected only once a comparison confirms this. The machine may merely have been suspended, which stops the monotonic clock.
     pub(crate) fn correct(&self, now: Now) -> Now {
         let began_ms = self.majority_began_ms.load(Ordering::Relaxed);
         if began_ms == NO_MAJORITY {

@@ -333,7 +333,7 @@ impl<M: PartitionMachine + 'static> RunningCoordinator<M> {
         let mut partition = self.hosted.lock().ok();
         let result = act(&mut state.term, partition.as_deref_mut(), &mut outputs);
         if let (Some(end), Some(partition)) = (state.term.waits_for(), &mut partition) {
-            // Park again if the task was woken for another reason: too few replicas may be in sync now, but more may join later.
+            // Register the waker again if it fired early, for example because too few replicas were in sync. More may join later.
             let is_watched =
                 |(up_to, parked): (Offset, _)| up_to >= end && partition.has_parked(parked);
             if !state.watched.is_some_and(is_watched) {

@@ -18,7 +18,7 @@ use crate::txn::{self, TransactionConfig};
 pub(crate) struct Coordinators {
     pub(crate) groups: Arc<Groups>,
     pub(crate) transactions: Arc<Transactions>,
-    /// The messages from transaction coordinators to partitions, until a task takes over their delivery.
+    /// Receives the transaction markers that the coordinators send to partitions. The task that delivers them takes this receiver.
     pub(crate) markers: Mutex<Option<Outbox<txn::Output>>>,
     pub(crate) producer_ids: ProducerIds,
 }

@@ -72,7 +72,7 @@ impl Session {
         ordered.map(|(key, (wanted, _))| (key.clone(), *wanted)).collect()
     }
 
-    /// Records the state of a partition that the client gets. Returns whether an incremental response must include it.
+    /// Records the partition state that is sent to the client. Returns whether an incremental response must include it.
     pub(crate) fn record_sent(
         &mut self,
         key: &Key,
@@ -82,8 +82,8 @@ impl Session {
         let Some((index, _, (wanted, last))) = self.partitions.get_full_mut(key) else {
             return true;
         };
-        // A follower that asks for deleted records has missed the new log start offset, and would ask forever. A follower
-        // whose log starts earlier has missed it too, and a DeleteRecords request may be waiting for that follower.
+        // Resend the log start offset to a follower that has missed it. Such a follower either asks for deleted records, and would do so
+        // forever, or its log still starts earlier, which may hold up a DeleteRecords request.
         let first = wanted.start.map_or(wanted.from, |start| start.min(wanted.from));
         let is_behind = first.get() < sent_state.log_start_offset;
         let must_send =
@@ -119,7 +119,7 @@ impl Session {
             self.partitions
                 .entry(key)
                 .and_modify(|(known, sent_state)| {
-                    // A follower ignores responses to a fetch with an earlier leader epoch.
+                    // Resend the state in a new leader epoch: a follower ignores responses to fetches from an earlier one.
                     *sent_state =
                         sent_state.take().filter(|_| known.leader_epoch == wanted.leader_epoch);
                     *known = wanted;
@@ -387,7 +387,7 @@ mod tests {
         );
     }
 
-    /// A follower ignores the response to a fetch with an earlier leader epoch. It would keep a stale high watermark.
+    /// A follower ignores the response to a fetch with an earlier leader epoch. Without a resend, its high watermark would stay stale.
     #[test]
     fn a_partition_is_repeated_in_a_new_leader_epoch() {
         let sent_state =

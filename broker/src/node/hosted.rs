@@ -18,7 +18,7 @@ use crate::telemetry::TopicMetrics;
 /// The pause between two attempts to take a lock.
 const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(1);
 
-/// A partition on the platform's disk, on which requests wait by parking the waker of their task.
+/// A partition that is stored on the platform's disk. A request waits on it by registering the waker of its task.
 pub(crate) type Partition = partition::Partition<AnyDisk, Waker>;
 
 /// One partition of this broker, as shared by all tasks.
@@ -89,7 +89,7 @@ impl Hosted {
 
     /// Locks the partition. The lock is normally held only for a memory copy or an index lookup, and never across an await.
     ///
-    /// Fails if a thread has panicked under the lock, since that may have left the partition half changed.
+    /// Fails if the partition is retired, or if a thread has panicked under the lock and may have left it half changed.
     pub(crate) fn lock(&self) -> Result<MutexGuard<'_, Partition>, ErrorCode> {
         self.in_service(self.partition.lock().map_err(|_| ErrorCode::KafkaStorageError)?)
     }

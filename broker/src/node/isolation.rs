@@ -1,12 +1,13 @@
 //! Tracks when other nodes were last heard from, to detect that this broker is cut off from all of them.
 //!
 //! The controllers fence a broker after a session timeout of silence, and elect other leaders for its partitions. A broker that the
-//! network has cut off is not notified. It notices that no controller answers its heartbeats, and that no replica fetches from it. Records
-//! that it appends then reach no replica, and a client that is connected to no other broker would never learn of the new leaders.
+//! network has cut off is not told about this. It notices only that no controller answers its heartbeats, and that no
+//! replica fetches from it. Records that it appends then reach no replica, and a client that is connected to no other broker
+//! would never learn of the new leaders.
 //!
 //! But if the silent nodes are dead, clients can read only from this broker. So it alternates: for one session timeout it redirects its
-//! clients to the other brokers, and for the next three it serves the clients that come back. The redirect names no new leader: even with
-//! the right leader, a client would not know the new leader epoch, and the old epoch could lead it back here.
+//! clients to the other brokers, and for the next three it serves the clients that come back. The redirect does not name a new leader. Even
+//! if it named the right one, the client would not know the new leader epoch, and the old epoch could lead it back to this broker.
 //!
 //! A process that has ended is easier to detect: its port refuses connections. While all other brokers refuse connections, none of them can
 //! be a leader, so this broker counts as the only one left rather than as cut off.

@@ -117,7 +117,7 @@ impl Broker {
         self.epoch.load(Ordering::Acquire)
     }
 
-    /// Returns the in-sync replicas whose log dir does not accept their records, unless they are alone in the ISR.
+    /// Returns this broker's in-sync replicas that cannot append to their log dir. A replica that is alone in its ISR is left out.
     pub(crate) fn unserved_replicas(&self) -> Vec<(TopicId, PartitionIndex)> {
         let write_modes = self.partitions.write_modes();
         if write_modes.iter().all(|mode| *mode == WriteMode::All) {

@@ -18,7 +18,8 @@ use super::partitions::Partitions;
 impl Partitions {
     /// Starts to move a replica to the log dir at `path`, and cancels a move to any other dir. `unique` must be random. Blocks.
     ///
-    /// Fails with REPLICA_NOT_AVAILABLE if this broker has no such replica. If it gets one later, it creates it in that dir.
+    /// Fails with REPLICA_NOT_AVAILABLE if this broker has no such replica. If the broker is assigned the replica
+    /// later, it creates the replica in that dir.
     pub(crate) fn move_replica(
         &self,
         id: &TopicPartition,
@@ -79,7 +80,7 @@ impl Partitions {
         Ok(())
     }
 
-    /// Queues a move that the last process did not finish. If the original is missing or cannot be opened, sets the copy
+    /// Queues a move that was left unfinished before the restart. If the original is missing or cannot be opened, sets the copy
     /// aside: it may hold the only remaining records.
     pub(crate) fn resume_move(&self, folders: Move, target: usize) -> io::Result<()> {
         let (id, dir) = (folders.partition(), self.logs.dir(target));

@@ -11,7 +11,7 @@ use tokio::sync::Notify;
 
 use super::hosted::Hosted;
 
-/// The maximum number of log dirs that are remembered for replicas that do not exist yet.
+/// The maximum number of replicas that do not exist yet for which a requested log dir is remembered.
 const PREFERENCES_MAX: usize = 100_000;
 
 /// See the module documentation.
@@ -68,7 +68,7 @@ impl Moves {
         }
     }
 
-    /// Returns whether a move has not ended and was not cancelled.
+    /// Returns whether a move is still pending: neither finished nor cancelled.
     pub(crate) fn is_pending(&self, pending: &PendingMove) -> bool {
         self.pending.lock().get(&pending.hosted.id).is_some_and(|one| std::ptr::eq(&**one, pending))
     }

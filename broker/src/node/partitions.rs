@@ -29,8 +29,8 @@ pub(crate) struct Partitions {
     pub(crate) registry: Registry,
     /// Incremented with every change of the registry, so that tasks can wait for a topic.
     pub(crate) registry_changed: watch::Sender<u64>,
-    /// True while partitions may still be opened, created and removed. Locked during such a change, so that a shutdown never
-    /// overlaps with it.
+    /// True while partitions may still be opened, created and removed. Locked during such a change, so that a shutdown
+    /// cannot run at the same time.
     pub(crate) may_change: Mutex<bool>,
     pub(crate) logs: Logs,
     pub(crate) disk_space: DiskSpace,
@@ -137,7 +137,8 @@ impl Partitions {
         }
     }
 
-    /// Returns whether a follower may append to this replica. The last free space is reserved for offsets, metadata and deletions.
+    /// Returns whether a follower may append to this replica. On a nearly full disk, the remaining space is reserved
+    /// for offsets, metadata and deletions.
     pub(crate) fn may_copy(&self, hosted: &Hosted) -> bool {
         self.disk_space.has_space(hosted.log_dir()) || hosted.id.topic.is_internal()
     }

@@ -29,7 +29,7 @@ const CONNECT_WAIT_MAX: Duration = Duration::from_secs(2);
 /// The maximum time that a port may take to refuse a connection.
 const REFUSAL_WAIT_MAX: Duration = Duration::from_millis(500);
 
-/// The grace period for a replica or a controller, in addition to the time until its next message.
+/// The extra time that a replica or a controller gets after its next message is due, before it counts as silent.
 const SILENCE_MIN: Duration = Duration::from_secs(1);
 
 /// See the module documentation.
@@ -83,7 +83,7 @@ impl Peers {
         self.isolation.is_unanswered(self.clock.instant(), self.session())
     }
 
-    /// Returns the nodes that cannot help to acknowledge records now.
+    /// Returns the nodes that are currently silent. Records that depend on them cannot be acknowledged soon.
     pub(crate) fn silence(&self) -> Silence {
         let config = self.config();
         let session = config.node.broker_session_timeout;
@@ -192,7 +192,7 @@ impl Peers {
         Arc::clone(self.settings.load().broker())
     }
 
-    /// Returns how long a broker may be silent.
+    /// Returns the broker session timeout.
     fn session(&self) -> Duration {
         self.config().node.broker_session_timeout
     }

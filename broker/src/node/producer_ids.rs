@@ -38,7 +38,7 @@ impl ProducerIds {
         let ask = AllocateProducerIds { broker: self.node_id, broker_epoch };
         match self.controller.submit(ask).await {
             Ok(Ok(block)) => Ok(block),
-            // The client retries. The controller refuses a broker that an operator has removed, until it has registered again.
+            // The client retries. If an operator has removed this broker, the controller rejects its requests until it registers again.
             Ok(Err(_)) | Err(_) => Err(ErrorCode::CoordinatorLoadInProgress),
         }
     }

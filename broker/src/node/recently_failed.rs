@@ -2,10 +2,10 @@
 //!
 //! A client whose leader dies asks another broker for the new leader within a millisecond, but the controllers need about ten
 //! milliseconds to elect one. If the response names the dead leader again, the client does not retry until its own timer expires,
-//! which takes up to a second in librdkafka. So a response that would name such a broker waits until there is a successor.
+//! which takes up to a second in librdkafka. So a response that would name such a broker is delayed until a new leader is elected.
 //!
-//! A dead broker also stays in the list of brokers for a while, fenced or not. If it is missing there, librdkafka removes
-//! it while it moves partitions to the new leader, loses track of them, and needs another second to find them again.
+//! A dead broker also stays in the list of brokers for a while, fenced or not. Otherwise librdkafka would remove the broker while
+//! still moving its partitions to the new leader, lose track of those partitions, and need another second to find them again.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,8 +16,8 @@ use protocol::ids::NodeId;
 use crate::machine::Instant;
 use crate::metadata::Image;
 
-/// The time for which a broker is suspected. If its process has exited, the controllers find out sooner. If
-/// only a connection was lost, this bounds the delay of responses.
+/// The time for which a broker is suspected. If its process has exited, the controllers detect that within this time.
+/// If only a connection was lost, responses are delayed by at most this time.
 pub(crate) const SUSPICION: Duration = Duration::from_secs(1);
 
 /// The time for which a dead broker is still listed. Clients have moved on by then.

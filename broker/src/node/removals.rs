@@ -1,5 +1,5 @@
-//! Pending removals: files of deleted and rewritten segments that the log no longer refers to, but
-//! readers may still use. Each log dir has its own list, so that a hung disk does not delay the others.
+//! Pending removals: files of deleted and rewritten segments. The log no longer refers to them, but readers may still
+//! use them. Each log dir has its own list, so that a hung disk does not delay the others.
 
 use parking_lot::Mutex;
 use storage::disk::AnyDisk;

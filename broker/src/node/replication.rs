@@ -24,8 +24,8 @@ pub(crate) struct Replication {
 }
 
 impl Replication {
-    /// Returns how many replicas on this broker have yet to catch up since it started. Stays 0 once all of them
-    /// have. A rolling restart must wait for that, or two replicas of a partition are offline at once.
+    /// Returns how many replicas on this broker have yet to catch up since it started. Once the count reaches 0, it
+    /// stays 0. A rolling restart must wait until then; otherwise two replicas of a partition would be offline at once.
     pub(crate) fn copies_behind(&self, image: &Image, me: NodeId) -> usize {
         if self.caught_up.load(Ordering::Relaxed) {
             return 0;

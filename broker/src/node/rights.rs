@@ -32,7 +32,7 @@ pub(crate) enum Denial {
     Unauthorized(Operation, ResourceType),
     /// This broker cannot resolve the topic id to a name, so it cannot authorize the request.
     UnknownTopicId,
-    /// Another item of the request is denied, and they succeed or fail together.
+    /// Another item of the request is denied, and all items succeed or fail together.
     NotAttempted,
 }
 
@@ -142,7 +142,7 @@ impl Rights {
         if name.is_empty() { Ok(()) } else { check(name) }
     }
 
-    /// Reduces the "authorized operations" of a response, one bit each, to those that the client may perform (KIP-430).
+    /// Clears the bits in a response's "authorized operations" field for the operations that the client may not perform (KIP-430).
     pub(crate) fn narrow(&self, operations: &mut i32, resource: ResourceType, name: &str) {
         for operation in Operation::ALL {
             let bit = 1 << operation.code();

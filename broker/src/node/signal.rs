@@ -9,7 +9,7 @@ use futures::task::AtomicWaker;
 
 use crate::partition::Waiter;
 
-/// In a running broker, a request waits for a partition by parking the waker of its task there.
+/// In a running broker, a request waits for a partition by registering its task's waker with the partition.
 impl Waiter for Waker {
     fn wake(&self) {
         self.wake_by_ref();
@@ -29,7 +29,7 @@ impl Signal {
         Arc::new(Self { left: AtomicUsize::new(wakes), waker: AtomicWaker::new() })
     }
 
-    /// Returns a waker that can be parked at a partition.
+    /// Returns a waker that can be registered with a partition.
     pub(crate) fn waker(self: &Arc<Self>) -> Waker {
         Waker::from(Arc::clone(self))
     }

@@ -1,4 +1,4 @@
-//! Converts a topic's configuration for the code that applies it.
+//! Converts a topic's configuration into validation rules for produced records and settings for its logs.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -94,7 +94,7 @@ mod tests {
 
     use super::*;
 
-    /// A jitter longer than `segment.ms` led to a segment for each record.
+    /// Regression: with a jitter longer than `segment.ms`, every record started a new segment.
     #[test]
     fn jitter_never_exceeds_the_segment_roll_time() {
         let mut topic =

@@ -1,4 +1,4 @@
-//! Asks a transaction's coordinator, on any broker, to add partitions to the transaction or verify that it has them (KIP-890).
+//! Asks a transaction's coordinator, on any broker, to add partitions to the transaction or to verify that they are part of it (KIP-890).
 
 use std::collections::BTreeSet;
 
@@ -21,7 +21,7 @@ const BROKER_VERSION: i16 = 4;
 
 impl Broker {
     /// Makes sure that the transaction's coordinator has registered these partitions, so that it writes markers to them when the
-    /// transaction ends. `adds` is true if the producer leaves it to the brokers to add them (`transaction.version` 2).
+    /// transaction ends. `adds` is true if the producer relies on the brokers to add the partitions (`transaction.version` 2).
     pub(crate) async fn add_or_verify_transaction(
         &self,
         asked: VerifyPartitions,

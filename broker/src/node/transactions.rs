@@ -13,8 +13,8 @@ use crate::txn::{self, Ask, Input, ListTransactions, Listed, Markers, Output, Re
 pub(crate) type Transactions = CoordinatorMap<txn::Coordinator>;
 
 impl Transactions {
-    /// Sends a request to the coordinator of its transactional id. The reply comes once it is safe to
-    /// send. There is always a reply: if there is no coordinator, it is an error.
+    /// Sends a request to the coordinator of its transactional id. The future resolves once the reply is safe to send.
+    /// It always resolves: if there is no coordinator, the reply is an error.
     pub(crate) fn ask<A: Ask>(&self, request: A) -> impl Future<Output = A::Reply> + Send + use<A> {
         let request: Request = request.into();
         let id = request.id().expect("the request is about one id");

@@ -1,13 +1,13 @@
-//! Deferred batches: those that an idempotent producer must send again although they are valid.
+//! Deferred batches: valid batches that an idempotent producer must nevertheless send again.
 //!
 //! Such a producer has several batches in flight. If one is rejected with a retriable error, those after it must be
-//! rejected with a retriable error too, until the producer has sent the first one again:
+//! rejected with a retriable error too, until the producer has resent the rejected batch. There are three cases:
 //!
-//! - *It was not appended.* The batches after it are out of order. librdkafka reacts to OUT_OF_ORDER_SEQUENCE_NUMBER
-//!   with a new epoch, in which it resends batches that may be stored already, which would duplicate them.
-//! - *It is in the log, but its producer got an error*: replicas were late, the broker seemed to be cut off, or a
-//!   resent batch could not be answered. If a batch after it were acknowledged, librdkafka would conclude that the failed batch
-//!   is stored, and report it as delivered without an offset.
+//! - *The rejected batch was not appended.* The batches after it are out of order. librdkafka reacts to OUT_OF_ORDER_SEQUENCE_NUMBER
+//!   by starting a new epoch and resending its batches. That would duplicate any batches that are already stored.
+//! - *The batch is in the log, but its producer got an error*: the replicas were too slow, the broker seemed to be cut
+//!   off, or a retry of the batch was rejected. If a batch after it were acknowledged, librdkafka would conclude that
+//!   the failed batch is stored, and report it as delivered without an offset.
 //! - *The log has no records of its producer.* Then the producer may start with any sequence (KIP-360), and a later
 //!   batch would be appended before the rejected batch.
 //!
@@ -30,7 +30,8 @@ const PRODUCERS_MAX: usize = 10_000;
 /// given up. The limit is needed because such a producer may also be an old one whose state has expired.
 const UNKNOWN_MAX_MS: i64 = 5 * 60 * 1000;
 
-/// The time for which clients wait for a response from a leader that is gone.
+/// The time after a takeover during which out-of-order batches get a retriable error. Clients wait this long for a
+/// response from a leader that is gone.
 const TAKEN_OVER_MAX_MS: i64 = 60 * 1000;
 
 /// The time for which batches after a failed one are rejected. Clients retry within a second or two; after this time they have given up.
@@ -52,7 +53,7 @@ type Producer = (ProducerId, ProducerEpoch);
 /// The state of a takeover from another leader.
 #[derive(Clone, Copy, Debug, Default)]
 enum Takeover {
-    /// There was none, or it was long ago.
+    /// There has been no recent takeover.
     #[default]
     Settled,
     /// This broker has taken over, and no records have arrived yet.
@@ -146,7 +147,7 @@ impl DeferredBatches {
         }
     }
 
-    /// Returns whether the client may still resend the missing batch here, after it has failed on the previous leader.
+    /// Returns whether the missing batch may have failed on the previous leader, so that the client may still resend it to this broker.
     pub(super) fn may_still_arrive(&self, rejected: &Rejected, now: TimestampMs) -> bool {
         let Takeover::Since(since) = self.takeover else { return false };
         let is_recent = now.get().saturating_sub(since.get()) < TAKEN_OVER_MAX_MS;
@@ -222,7 +223,7 @@ impl Failed {
     }
 }
 
-/// Returns the last sequence in the log of a producer in this epoch.
+/// Returns the last sequence number that the log has for this producer id and epoch.
 fn last_sequence(producer: Producer, known: &Producers) -> Sequence {
     let state = known.get(producer.0).filter(|state| state.epoch == producer.1);
     state.map_or(Sequence::NONE, ProducerState::last_sequence)

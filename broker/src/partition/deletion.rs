@@ -1,9 +1,9 @@
-//! Deletion of records by offset (KIP-107). It is complete once no replica that could become the leader can bring the records back.
+//! Deletion of records by offset (KIP-107). A deletion is complete once no possible leader can bring the records back.
 //!
 //! The leader advances its log start at once. Its followers learn it from their next fetch response, after `replica.fetch.wait.max.ms` at
-//! the latest, write it to their checkpoint, and report it with a later fetch. The *low watermark* is the lowest start that the in-sync
-//! and eligible replicas have on disk. Once it reaches the new start, the deletion survives any crash or election: no replica with a lower
-//! start can join the ISR.
+//! the latest, write it to their checkpoint, and report it with a later fetch. The *low watermark* is the lowest log
+//! start offset that the in-sync and eligible replicas have on disk. Once it reaches the new start, the deletion
+//! survives any crash or election: no replica with a lower start can join the ISR.
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset};

@@ -2,7 +2,7 @@
 //!
 //! A fetch names many partitions, and the minimum size of a response. Each pass ([`FetchPass`]) visits them in the reader's
 //! order and divides the allowed bytes among them; [`Partition::fetch`] plans the read of one partition. If a pass finds too
-//! little, the reader is parked at its partitions ([`Partition::park_reader`]) and retries when one of them
+//! little, the reader waits on its partitions ([`Partition::park_reader`]) and retries when one of them
 //! advances. It is answered at once if waiting would not help:
 //!
 //! | the pass found | the reader does not wait because |
@@ -93,7 +93,7 @@ pub struct Fetched<D: Disk> {
     pub plan: Option<ReadPlan<D>>,
     /// The partition's offsets at the time of the fetch.
     pub offsets: Offsets,
-    /// The point where the logs diverge: the largest epoch that both have, and its end offset here.
+    /// The point where the logs diverge: the largest epoch that both logs have, and its end offset in this broker's log.
     pub diverging: Option<(LeaderEpoch, Offset)>,
     /// True if requests wait for followers to sync the records.
     pub is_sync_awaited: bool,
@@ -116,12 +116,12 @@ pub struct FetchPass {
 }
 
 impl FetchPass {
-    /// Creates a pass that has visited no partition yet.
+    /// Creates a pass that has not visited any partition yet.
     pub fn new(limits: FetchLimits) -> Self {
         Self { limits, bytes: 0, may_wait: false, is_urgent: false }
     }
 
-    /// Visits the next partition, which `fetch` reads from.
+    /// Visits the next partition, and calls `fetch` to plan the read.
     pub fn visit<D: Disk>(
         &mut self,
         wanted: &PartitionRequest,
@@ -218,8 +218,8 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         !self.log.config().write_caching && self.waiters.is_watched(Watch::Acknowledged)
     }
 
-    /// Returns the largest epoch that both logs have and its end offset here, if the reader's log diverges from ours
-    /// before `wanted.from` (KIP-320, KIP-595).
+    /// If the reader's log diverges from ours before `wanted.from`, returns the largest epoch that both logs have, and
+    /// its end offset in our log (KIP-320, KIP-595).
     pub(super) fn divergence(&self, wanted: &PartitionRequest) -> Option<(LeaderEpoch, Offset)> {
         if wanted.last_fetched_epoch == LeaderEpoch::NONE {
             return None;

@@ -102,7 +102,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
                 .advance_start(start)
                 .map_err(|_| AppendError::Log(storage::log::AppendError::Fenced))?;
         }
-        // Responses may overtake each other, but the high watermark never decreases.
+        // Responses may arrive out of order, but the high watermark never decreases.
         let high_watermark = leader.high_watermark.min(end).max(self.high_watermark);
         self.high_watermark = high_watermark.max(self.log.start_offset());
         self.synced_by_all = leader.synced.min(end);
@@ -118,7 +118,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         offsets.last_stable.min(synced)
     }
 
-    /// Truncates what the leader of this epoch does not have. Returns the new log end offset. Blocks. For
+    /// Truncates the records that the leader of this epoch does not have. Returns the new log end offset. Blocks. For
     /// `lower_checkpoints` see [`Partition::truncate`].
     pub fn truncate_to_leader(
         &mut self,

@@ -1,8 +1,8 @@
 //! The in-sync replicas: what a leader learns from its followers, and which changes it proposes to the controller (KIP-497).
 //!
-//! A proposal that gets no response is retried. A rejection of the retry does not reveal the fate of the first attempt, which may be
-//! committed or still in flight. So the joining replicas still count as in sync, and the leader proposes the same change
-//! without them. That bumps the partition epoch, which fences the first proposal.
+//! A proposal that gets no response is retried. A rejection of the retry says nothing about the first attempt, which
+//! may be committed or still in flight. So the replicas that the proposal adds still count as in sync, and the leader
+//! repeats the proposal without them. That bumps the partition epoch, which fences the first proposal.
 
 use std::time::Duration;
 
@@ -31,7 +31,7 @@ pub struct IsrProposal {
 /// The status of a proposal that the controller has rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProposalStatus {
-    /// It has no effect and will have none. The leader may propose again.
+    /// The proposal has not taken effect and never will. The leader may propose again.
     Void,
     /// The partition has changed since, perhaps as a result of this proposal. The leader waits for the metadata.
     Overtaken,
@@ -40,12 +40,12 @@ pub enum ProposalStatus {
 }
 
 impl<D: Disk, W: Waiter> Partition<D, W> {
-    /// Returns whether this broker leads and this replica is in sync.
+    /// Returns whether this broker is the leader and `replica` is in sync.
     pub fn has_in_sync(&self, replica: NodeId) -> bool {
         self.leader().is_ok_and(|leader| leader.replicas().in_sync().contains(&replica))
     }
 
-    /// Returns whether this broker leads and other replicas are in sync too.
+    /// Returns whether this broker is the leader and at least one other replica is in sync.
     pub fn has_others_in_sync(&self) -> bool {
         self.leader().is_ok_and(|leader| leader.replicas().in_sync().len() > 1)
     }
@@ -60,7 +60,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         now: Instant,
     ) -> Result<bool, ErrorCode> {
         self.leader()?.check_epoch(wanted.leader_epoch)?;
-        // Records after the point of divergence are not progress.
+        // Records after the point of divergence do not count as progress.
         if self.divergence(wanted).is_some() {
             return Ok(false);
         }

@@ -19,7 +19,7 @@ pub struct Leadership {
     pub partition_epoch: i32,
     /// The assigned replicas.
     pub assigned: Vec<NodeId>,
-    /// The number of assigned replicas without those that a reassignment adds. Caps `min.insync.replicas`.
+    /// The number of assigned replicas, excluding those that a reassignment is adding. Caps `min.insync.replicas`.
     pub settled: usize,
     /// The in-sync replicas, including this broker.
     pub in_sync: Vec<NodeId>,
@@ -54,7 +54,7 @@ pub struct Leader {
     epoch_start: Offset,
     settled: usize,
     has_eligible: bool,
-    /// The offset up to which the eligible replicas are known to have synced their logs, if there are any.
+    /// The offset up to which the eligible replicas, if any, are known to have synced their logs.
     eligible_synced: Offset,
     /// The log start that the eligible replicas are known to have on disk.
     eligible_start: Offset,
@@ -84,7 +84,7 @@ impl Leader {
         }
     }
 
-    /// Returns the next leadership of the same broker, without another leader in between. The progress of the followers is reset.
+    /// Returns the state for a new epoch in which this broker remains the leader. The progress of the followers is reset.
     pub(super) fn renewed(&self, leadership: Leadership, end: Offset, now: Instant) -> Self {
         Self { first_epoch: self.first_epoch, ..Self::new(leadership, end, now) }
     }
@@ -128,7 +128,7 @@ impl Leader {
         self.replicas.in_sync().len() >= required && !self.has_eligible
     }
 
-    /// Returns whether records appended now can be acknowledged to `acks=all` without the silent replicas.
+    /// Returns whether records appended now with `acks=all` can be acknowledged without the silent replicas.
     pub fn can_acknowledge(&self, min_insync_replicas: i32, silence: &Silence) -> bool {
         let responsive_in_sync = self.replicas.responsive_in_sync(silence);
         // Without a controller the silent replicas stay in the ISR, and every member of the ISR must have the records.
@@ -237,7 +237,8 @@ mod tests {
         assert!(!leader.has_enough_in_sync(1));
     }
 
-    /// Found in simulation: a coordinator confirmed a commit as soon as the replica that had not synced it left the ISR.
+    /// Found in simulation: a replica had not synced a commit, but the coordinator confirmed the commit as soon as that
+    /// replica left the ISR.
     #[test]
     fn a_replica_that_becomes_eligible_still_limits_what_is_confirmed() {
         let (mut leader, now) = (leader(0, 2, 2), Instant::default());

@@ -6,7 +6,7 @@
 //! # The offsets
 //!
 //! [`Offsets`] defines their order. With a single replica the high watermark is the log end: a record is visible as
-//! soon as it is appended, as in Kafka. It is *acknowledged* to `acks=all` once it is synced, unless the topic sets
+//! soon as it is appended, as in Kafka. With `acks=all`, it is *acknowledged* once it is synced, unless the topic sets
 //! `write.caching=true`. A power failure may lose records that consumers have read but that were never acknowledged;
 //! the leader epoch, bumped at every start, lets clients notice (KIP-320).
 
@@ -175,7 +175,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         }
     }
 
-    /// Returns the exclusive upper bound of the records acknowledged to `acks=all`.
+    /// Returns the exclusive upper bound of the records that count as acknowledged for `acks=all`.
     pub fn acknowledged(&self) -> Offset {
         self.offsets().acknowledged(self.log.config().write_caching)
     }
@@ -259,7 +259,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         Ok(self.recent_markers.cursor(self.leader()?.epoch()))
     }
 
-    /// Returns whether a transaction that this producer had open at `since` may have ended.
+    /// Returns whether this producer's transaction may have ended after the cursor `since` was taken.
     pub fn may_have_ended_since(&self, since: MarkerCursor, producer: ProducerId) -> bool {
         let same_leader = self.leader().is_ok_and(|leader| leader.epoch() == since.epoch);
         !same_leader || self.recent_markers.may_have_ended_since(since, producer)
@@ -351,8 +351,8 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         self.log.unflushed()
     }
 
-    /// Notes a completed sync. Returns the waiters to wake after the partition's lock is released: they lock the
-    /// partition as soon as they run.
+    /// Notes a completed sync. Returns the waiters to wake. Release the partition's lock before waking them, because
+    /// they lock the partition as soon as they run.
     #[must_use = "the waiters must be woken"]
     pub fn flushed(&mut self, flushed: Flushed) -> Vec<W> {
         self.log.flushed(flushed);

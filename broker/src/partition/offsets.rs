@@ -9,7 +9,7 @@ use protocol::ids::Offset;
 /// - `flushed ≤ end`
 ///
 /// `flushed` is independent of the high watermark: a record is *visible* once every in-sync replica has it, and
-/// *acknowledged* to `acks=all` once it is on their disks too (see [`Offsets::acknowledged`]).
+/// *acknowledged* (for `acks=all`) once it is on their disks too (see [`Offsets::acknowledged`]).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct Offsets {
     /// The log start offset. Retention and DeleteRecords advance it.
@@ -46,7 +46,7 @@ impl Offsets {
         }
     }
 
-    /// Returns the exclusive upper bound of the records acknowledged to `acks=all`. With `write_caching` they need to
+    /// Returns the exclusive upper bound of the records that count as acknowledged for `acks=all`. With `write_caching` they need to
     /// be in the page caches of the in-sync replicas, otherwise on their disks.
     pub fn acknowledged(&self, write_caching: bool) -> Offset {
         if write_caching { self.high_watermark } else { self.high_watermark.min(self.synced) }

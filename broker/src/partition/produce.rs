@@ -1,20 +1,20 @@
 //! Producing: decides when a client's records count as written.
 //!
-//! `acks=all` takes more than an append. Beforehand, enough replicas must be in sync and likely to stay so. Afterwards, the
-//! records must reach all of them and, unless the topic sets `write.caching`, their disks. [`Partition::produce`] checks
-//! the first condition and parks the request until the second holds, under one lock; [`Partition::outcome`] returns the result.
+//! `acks=all` has two conditions. Before the append, enough replicas must be in sync and likely to remain in sync. After the append,
+//! all in-sync replicas must have the records, on disk unless the topic sets `write.caching`. [`Partition::produce`] checks the first
+//! condition and parks the request until the second holds, under one lock; [`Partition::outcome`] returns the result.
 //!
 //! After an error the client sends its records again, and duplicates them if it is not idempotent. So records that
 //! cannot be acknowledged soon are rejected *before* they are appended. After the append, the response waits as long as
 //! the request allows: replicas may come back and acknowledge the records.
 //!
 //! An idempotent producer relies on the order of responses. It treats an acknowledged batch as proof that all earlier
-//! batches are stored, and reports those that failed as delivered without an offset. So [`Partition::conclude`] acknowledges no batch that
-//! follows a failed one, but still acknowledges batches that were on all replicas when a leadership ended.
+//! batches are stored, and reports even the failed ones as delivered, without an offset. So [`Partition::conclude`] never
+//! acknowledges a batch that follows a failed one. It does acknowledge batches that were on all replicas when a leadership ended.
 //!
 //! | response | when |
 //! |---|---|
-//! | NOT_ENOUGH_REPLICAS | nothing was appended: too few replicas are in sync, or will be once the silent ones have left the ISR. Later batches of the same producer get this error too |
+//! | NOT_ENOUGH_REPLICAS | nothing was appended: too few replicas are in sync, or too few will remain once the silent ones have left the ISR. Later batches of the same producer get this error too |
 //! | NOT_ENOUGH_REPLICAS_AFTER_APPEND | all in-sync replicas have the records, but there are too few of them now |
 //! | NOT_LEADER_OR_FOLLOWER | the leadership has ended since the append, and the log may have changed, even if this broker leads again. Also returned, without an append, if replicas and controllers are silent, so that the leadership may have ended |
 //! | REQUEST_TIMED_OUT | the replicas did not copy or sync the records in time. If only this broker's own disk is slow, the response waits: the records are in the log, and a retry would duplicate them |
@@ -148,7 +148,8 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         }
     }
 
-    /// Returns the result of a produce, or `None` if it is pending. `late` is the error if replicas still lack the records at the timeout.
+    /// Returns the result of a produce, or `None` if it is pending. Once the request has timed out, `late` is the error
+    /// to return if replicas still lack the records.
     pub fn conclude(
         &mut self,
         awaited: &Awaited,
@@ -201,7 +202,7 @@ impl Awaited {
         write_caching: bool,
     ) -> Option<Result<(), ErrorCode>> {
         if offsets.high_watermark < self.end {
-            // This includes a high watermark that is stalled until other replicas are in sync, which may be soon.
+            // Keep waiting even if the high watermark is stalled: the missing replicas may soon be in sync again.
             return None;
         }
         if !leader.has_enough_in_sync(self.min_insync_replicas) {
@@ -252,7 +253,7 @@ mod tests {
         assert_eq!(outcome, Some(Err(ErrorCode::NotEnoughReplicasAfterAppend)));
     }
 
-    /// Regression: the produce failed at once, and a client that was not idempotent duplicated the records by its retry.
+    /// Regression: the produce failed at once, and a client that was not idempotent duplicated the records when it retried.
     #[test]
     fn appended_records_wait_for_replicas_that_may_return() {
         let alone = Leadership::alone(NodeId(1), LeaderEpoch(4));

@@ -1,7 +1,7 @@
 //! The producers whose transactions have ended here most recently.
 //!
-//! Before an append, the broker asks the coordinator whether the transaction is ongoing. If the marker were written first,
-//! the records would open a hanging transaction (KIP-890). So the append checks again, under its lock.
+//! Before an append, the broker asks the coordinator whether the transaction is ongoing. If the transaction's marker were written between
+//! that check and the append, the records would open a hanging transaction (KIP-890). So the append checks again, under its lock.
 
 use std::collections::VecDeque;
 

@@ -1,11 +1,11 @@
 //! The replicas of a partition as seen by its leader: their progress, and which are in sync.
 //!
-//! With each fetch a follower reports its log end offset and how much of its log is on disk. It is *in sync* if both
-//! have reached a log end offset that the leader had within the last `replica.lag.time.max.ms`. A record is visible once
-//! every in-sync replica has it, and acknowledged to `acks=all` once they all have it on disk.
+//! With each fetch a follower reports its log end offset and the offset up to which its log is on disk. It is *in sync* if
+//! both offsets have caught up with the leader's log end offset as of some time in the last `replica.lag.time.max.ms`. A
+//! record is visible once every in-sync replica has it, and acknowledged (for `acks=all`) once they all have it on disk.
 //!
-//! The controller decides on the ISR. The leader proposes a change, and until it knows the result both sets count
-//! (KIP-497): a joining replica holds back the high watermark as soon as it is proposed, and a leaving one until the controller responds.
+//! The controller decides on the ISR. While a proposed change is pending, both the current and the proposed ISR count (KIP-497): a
+//! joining replica holds back the high watermark as soon as it is proposed, and a leaving one does so until the controller responds.
 //!
 //! A replica that has lost its disk returns under the same id, and the progress that its previous process reported no
 //! longer holds. So progress and proposals carry the broker epoch of the process (KIP-903).
@@ -114,8 +114,8 @@ impl Replicas {
         &self.in_sync
     }
 
-    /// Returns the number of replicas that will soon be in sync: those in the current or the proposed ISR, whichever is
-    /// smaller, without the silent ones.
+    /// Returns the number of replicas that are expected to stay in sync. Counts the replicas that are not silent in the current
+    /// ISR and in the proposed ISR, and returns the smaller count.
     pub fn responsive_in_sync(&self, silence: &Silence) -> usize {
         let stays = |id: &&NodeId| !self.is_silent(**id, silence);
         let count = |set: &Vec<NodeId>| set.iter().filter(stays).count();
@@ -208,8 +208,8 @@ impl Replicas {
     /// Returns the ISR to propose, or `None` if it would not change or a proposal is pending. Must be called at least
     /// twice per `lag_max`, because only this call notices that a follower is still caught up.
     ///
-    /// `serves` returns whether the metadata lets a broker be in sync, given the broker epoch of its last fetch, if any. A replica
-    /// whose broker is gone leaves at once. Proposing a broker that may not join would make the controller reject the whole proposal.
+    /// `serves` returns whether the metadata allows a broker in the ISR, given the broker epoch of its last fetch, if any. A replica
+    /// whose broker is gone leaves at once. The controller would reject the whole proposal if it added an ineligible broker.
     pub fn proposal(
         &mut self,
         now: Instant,

@@ -236,8 +236,8 @@ fn a_missing_batch_may_still_arrive_after_a_change_of_leader() {
     assert_eq!(late, Err(ErrorCode::OutOfOrderSequenceNumber), "3 will not arrive any more");
 }
 
-/// Regression: a leader that had been frozen rejected a batch because its replicas seemed silent, then acknowledged the
-/// next one; or it lost the leadership between the two. librdkafka reported the first as delivered without an offset.
+/// Regression: a batch failed, but the next one was acknowledged, so librdkafka reported the first as delivered without an offset.
+/// This happened when a leader had been frozen and its replicas seemed silent, or when it lost the leadership between the two batches.
 #[test]
 fn after_a_failed_batch_an_idempotent_producer_gets_no_acknowledgement() {
     let mut partition = led(0);
@@ -302,7 +302,7 @@ fn nothing_is_acknowledged_after_a_rejected_duplicate_until_it_is_resent() {
     assert_eq!(produce(&mut partition, 2, 10_004), Ok(Offset(2)), "its producer has timed out");
 }
 
-/// Regression: the response came when only this broker had deleted the records, and the next leader brought them back.
+/// Regression: the response was sent before the other replicas had deleted the records, and the next leader brought them back.
 #[test]
 fn a_deletion_is_complete_once_all_in_sync_replicas_have_stored_the_new_log_start() {
     let mut partition = led(4);

@@ -2,8 +2,8 @@
 //!
 //! It provides clocks, randomness, a disk, workers for blocking operations, and connections to other nodes. The broker
 //! always uses these instead of the system's, so the same broker runs on a real machine and in a simulation. A simulation
-//! has one thread, a clock that jumps from event to event (tokio's paused clock), seeded randomness, and a disk whose delays
-//! are virtual time. So the simulator tests the code that ships, and the seed of a failure reproduces it.
+//! has one thread, a clock that jumps from event to event (tokio's paused clock), seeded randomness, and a disk whose
+//! delays pass in virtual time. So the simulator tests the code that ships, and a failure can be reproduced from its seed.
 
 mod clock;
 mod random;

@@ -1,7 +1,7 @@
 //! Workers: run operations that must not block the network threads.
 //!
-//! On a real machine they are threads, which a slow or hung disk may block. A simulation has one thread: an operation is a
-//! task that sleeps in virtual time before it takes effect and before it returns, for as long as the simulated disk takes.
+//! On a real machine they are threads, which a slow or hung disk may block. A simulation has one thread: each operation is a
+//! task that simulates disk latency by sleeping in virtual time, once before it takes effect and once before it returns.
 
 use std::fmt;
 use std::future::Future;
@@ -67,7 +67,7 @@ impl Workers {
         }
     }
 
-    /// Runs a long-lived task on its own thread with a small runtime. Calls `ended` after all its tasks have ended.
+    /// Runs a long-lived task on its own thread with a small runtime. Calls `ended` after all tasks of that runtime have ended.
     pub fn spawn_dedicated<T, F>(
         &self,
         name: &str,

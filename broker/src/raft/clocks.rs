@@ -62,7 +62,8 @@ impl Clocks {
         ClocksHeard { wall_ms: now.wall.get(), ahead_ms: self.ahead_of_us(now, node) }
     }
 
-    /// Returns how far the clock of each node except `asking` is ahead of ours, which may have jumped since the readings arrived.
+    /// Returns how far the clock of each node except `asking` is ahead of ours. Accounts for any jump of our clock
+    /// since the readings arrived.
     pub(super) fn ahead_of_us(&self, now: Now, asking: NodeId) -> Vec<i64> {
         let mut heard = self.0.lock();
         heard.retain(|_, (_, at)| now.instant.since(*at) <= FRESH);

@@ -72,9 +72,9 @@ fn is_known(named: &ConfiguredController, members: &QuorumInfo) -> bool {
     })
 }
 
-/// Returns the reason why a member must not serve: a controller in its configuration belongs to another cluster.
+/// Returns an error message if this member must not start because a controller in its configuration belongs to another cluster.
 ///
-/// If the log lists another voter with the same node id, a foreign node has taken over that voter's address. This must not stop
+/// If that controller has the same node id as another voter in the log, it has taken over that voter's address. This must not stop
 /// a healthy majority, so a voter only logs a warning. An observer fails only if it can reach no member of its own cluster.
 fn foreign_controller(
     me: &Introduction,

@@ -18,11 +18,11 @@ const HAND_OVER_MAX: Duration = Duration::from_millis(500);
 
 /// The result of a commit.
 pub(super) enum Outcome {
-    /// The proposal is committed and applied, and this node still leads.
+    /// The proposal is committed and applied, and this node is still the leader.
     Done,
     /// The log has no space. Nothing was written.
     NoSpace,
-    /// This node no longer leads.
+    /// This node is no longer the leader.
     NotLeader,
     /// Raft has stopped.
     Fatal(String),
@@ -50,7 +50,7 @@ pub(super) async fn commit<D: Disk>(
     Outcome::Done
 }
 
-/// Confirms with a quorum that this node leads, and waits until everything committed so far is applied. This costs nothing
+/// Confirms with a quorum that this node is the leader, and waits until everything committed so far is applied. This costs nothing
 /// if there is only one voter.
 pub(super) async fn confirm<D: Disk>(raft: Raft<D>) -> Outcome {
     match raft.ensure_linearizable(ReadPolicy::ReadIndex).await {

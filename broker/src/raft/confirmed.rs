@@ -2,8 +2,8 @@
 //!
 //! A voter whose disk was restored from a backup has forgotten votes and entries that others rely on. Under its old
 //! identity it could vote twice in one term, or help elect a leader that lacks committed entries. Its partitions lack
-//! acknowledged records too. So a starting member first asks the other voters what it has confirmed to them
-//! ([`super::stale_disk`]), and stops if its disk lacks any of that. Until the check ends, it neither votes nor accepts entries.
+//! acknowledged records too. So a starting member first asks the other voters which votes and entries it has confirmed to them
+//! ([`super::stale_disk`]), and stops if its disk lacks any of them. Until the check ends, it neither votes nor accepts entries.
 //!
 //! ```text
 //! __cluster_metadata-0/confirmed      one line per member: directory.id, term, leader's directory.id, entries

@@ -51,7 +51,7 @@ pub struct ControllerConnections {
 #[derive(Debug)]
 struct OpenConnection {
     connection: Connection,
-    /// The time of the first message since the last response that its sender stopped waiting for.
+    /// The time at which a sender first gave up waiting for a response. Reset whenever a response arrives.
     silent_since: Option<Instant>,
 }
 
@@ -91,7 +91,7 @@ impl ControllerConnections {
         let stream = stream.map_err(|_| refused(format!("connecting to {address} timed out")))?;
         let stream = stream.map_err(|error| refused(format!("{address}: {error}")))?;
         let connection = Connection::raw(stream, address.clone(), self.options.clone());
-        // A concurrent call may have connected first. Its connection is replaced here, and closes after its message.
+        // A concurrent call may have connected first. Its connection is replaced here, and closes when that call completes.
         let opened = OpenConnection { connection: connection.clone(), silent_since: None };
         self.open.lock().insert(key.clone(), opened);
         Ok(connection)

@@ -29,13 +29,13 @@ use crate::controller::{ActiveController, Controller, LogSpace, Request, Submiss
 use crate::metadata::SnapshotSchedule;
 use crate::platform::watch;
 
-/// The maximum number of waiting requests. Beyond it, submitting blocks.
+/// The maximum number of waiting requests. Further submissions block.
 const WAITING_MAX: usize = 4_096;
 
 /// The size of the entries that stay in the log after a snapshot, if another node may need them.
 const KEPT_BYTES: usize = 4 << 20;
 
-/// The delay after starting a leadership transfer before this node checks whether it still leads: the successor may be gone.
+/// The delay before this node checks again whether it is still the leader during a leadership transfer. The successor may be down.
 const HAND_OVER_CHECK_DELAY: Duration = Duration::from_millis(50);
 
 /// The maximum time that a shutdown waits for a hung disk.
@@ -314,7 +314,7 @@ impl<D: Disk> ControllerLoop<D> {
         self.committing = None;
         match (outcome, &mut self.role) {
             (Outcome::Fatal(error), _) => return Err(error),
-            // This node is transferring the leadership to a node that does not lead yet.
+            // A leadership transfer is in progress, and the successor has not taken over yet.
             (Outcome::NotLeader, Role::CatchingUp(_)) => {
                 let raft = self.parts.raft.clone();
                 self.committing = Some(Box::pin(async move {

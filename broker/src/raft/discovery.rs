@@ -6,7 +6,7 @@
 //! - If any of them has a log, the cluster exists, and the node asks to join it ([`super::membership`]). It must not create a cluster: a
 //!   node that has lost its disk would otherwise start another cluster under the same name.
 //! - If all have answered and none has a log, the one with the lowest id writes the first entry, which lists them all, and the
-//!   others copy it. If two nodes did this, they might list different directories, since a disk may be replaced in between.
+//!   others copy it. If two nodes each wrote a first entry, a disk replaced in between would make their entries differ.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -100,7 +100,7 @@ impl RaftHost {
         }
     }
 
-    /// Returns Raft's result. An error means that Raft has stopped, so it is replaced with the reason for the stop.
+    /// Returns Raft's result. An error means that Raft has stopped; in that case, returns the reason why it stopped.
     async fn unless_stopped<T>(&self, answer: Result<T, String>) -> Result<T, StartError> {
         match answer {
             Ok(answer) => Ok(answer),
@@ -278,7 +278,7 @@ impl RaftHost {
     }
 }
 
-/// Returns whether an address is certain to be this node's own. A name that it merely advertises may belong to another machine.
+/// Returns whether an address is certain to be this node's own. An advertised host name may belong to another machine.
 fn is_own(at: &Endpoint, own: &[Endpoint]) -> bool {
     is_loopback(&at.host) && own.iter().any(|own| own.port == at.port && own.host == at.host)
 }

@@ -1,4 +1,4 @@
-//! The failure detector: notices at once that a process has died.
+//! The failure detector: detects that a process has died, without waiting for a timeout.
 //!
 //! A process that ends closes its connections and ports. So whenever a connection from another node ends, this node checks whether
 //! that node's ports are still open. If they refuse connections, there is no need to wait for a timeout: a broker is fenced,

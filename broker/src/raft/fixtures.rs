@@ -1,8 +1,8 @@
 //! Tests the metadata files as written by the first release (`tests/fixtures/metadata-30`). Every later release must read them.
 //!
-//! When a format changes, these files stay as they are. Their tests only drop the comparison with newly written
-//! files. The new format gets its own directory, named after the `metadata.version` that introduced
-//! it. Missing files are written if `SAPWOOD_REGENERATE` is set.
+//! When a format changes, these files stay as they are. Their tests still read them, but no longer compare them with
+//! newly written files. The new format gets its own directory, named after the `metadata.version` that introduced it.
+//! Missing files are written if `SAPWOOD_REGENERATE` is set.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

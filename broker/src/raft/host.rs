@@ -51,7 +51,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 impl RaftHost {
     /// Submits a request to the active controller, on whichever node it is. The reply comes after the changes are durable
-    /// and applied to this node's image. Waits for half a minute at most. Dropping the future does not cancel the request.
+    /// and applied to this node's image. Times out after 30 seconds. Dropping the future does not cancel the request.
     pub async fn submit<R: Ask>(&self, request: R) -> Result<R::Reply, SubmitError> {
         self.submit_within(request, WAIT).await
     }
@@ -153,7 +153,7 @@ impl RaftHost {
         self.quorum.borrow().clone().reported_by(self.node)
     }
 
-    /// Returns the quorum as the leader sees it, or as this node does if the leader does not respond soon.
+    /// Returns the leader's view of the quorum, or this node's own view if the leader does not respond in time.
     pub async fn describe_quorum(&self) -> QuorumInfo {
         let here = self.quorum();
         let Some(leader) = here.leading().filter(|leader| leader.id != self.node) else {

@@ -18,7 +18,7 @@ pub(super) type ReplyTo = oneshot::Sender<Result<Reply, SubmitError>>;
 pub(super) struct ControllerInbox {
     pub(super) clock: Clock,
     pub(super) submissions: mpsc::Sender<Submission<ReplyTo>>,
-    /// Heartbeats have their own queue, so that they never wait behind requests that wait for the log.
+    /// Heartbeats have their own queue, so that they are never stuck behind requests that are waiting for the log.
     pub(super) heartbeats: mpsc::Sender<Submission<ReplyTo>>,
     /// The first entry that is not in this node's image yet.
     pub(super) applied: Arc<AtomicU64>,

@@ -24,7 +24,7 @@ use super::snapshot::Saved;
 use super::types::{Entry, LogId, Types, Vote};
 use super::writer::{Done, Writer};
 
-/// The timeout for making a vote durable. A disk that hangs for longer disables this voter, but not the quorum.
+/// The timeout for making a vote durable. If the disk hangs for longer, this voter stops, but the rest of the quorum continues.
 const VOTE_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// The maximum size of the entries in a message to another controller, unless a single entry is larger.

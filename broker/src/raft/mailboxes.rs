@@ -54,7 +54,7 @@ impl Mailboxes {
         answer.await.map_err(|_| io::Error::other("the message was discarded"))
     }
 
-    /// Fails the messages that a member has fetched but not answered, because it has restarted. Their senders then retry at once.
+    /// Handles a member's restart: fails the messages that it has fetched but not answered, so that their senders retry at once.
     pub(super) fn restarted(&self, member: DirectoryId) {
         if let Some(mailbox) = self.0.lock().get(&member) {
             mailbox.state.lock().fetched.clear();

@@ -201,7 +201,7 @@ pub(super) fn is_changing(metrics: &Metrics) -> bool {
     metrics.membership_config.membership().get_joint_config().len() > 1
 }
 
-/// Completes a change of voters whose client or active controller is gone.
+/// Completes a change of voters that was interrupted because the client or the active controller that started it is gone.
 pub(super) async fn complete_change<D: Disk>(raft: Raft<D>) {
     let is_due = || {
         let metrics = raft.metrics();

@@ -56,7 +56,7 @@ pub(super) enum Message {
     Describe,
     /// Asks for the state that the member with this directory has confirmed. Any node may answer.
     Recall(DirectoryId),
-    /// Reports the state of the leader's own disk. The state of a follower's disk follows from its answers.
+    /// Reports the state of the leader's own disk. The leader infers the state of a follower's disk from that follower's answers.
     Confirm(Confirmation),
     /// Compares the sender's clock with those of the other nodes. Older releases reject it.
     CompareClocks(ClockReading),
@@ -77,7 +77,7 @@ pub(super) struct Joining {
 pub enum QuorumRole {
     /// It copies the log, but does not vote.
     Observer,
-    /// It votes as soon as that makes the number of voters odd. Two voters tolerate no more failures than one, and fail twice as often.
+    /// It becomes a voter once the number of voters would be odd. Two voters tolerate no more failures than one, and fail twice as often.
     Voter,
     /// It votes at once.
     VoterNow,
@@ -96,7 +96,7 @@ pub(super) enum Leaving {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Fetch {
     pub(super) directory_id: DirectoryId,
-    /// The answer to the relayed message with this number.
+    /// The answer to the previously fetched message, with that message's number.
     pub(super) answered: Option<RelayedMessage>,
 }
 

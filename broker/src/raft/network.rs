@@ -31,7 +31,7 @@ use super::writer::Writer;
 use crate::metadata::Endpoint;
 use crate::platform::Workers;
 
-/// The lanes to a node. Messages in different lanes do not wait for each other.
+/// A class of messages to a node. Messages in different lanes do not wait for each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Lane {
     /// Votes and heartbeats.

@@ -38,7 +38,7 @@ pub struct RaftOptions {
     pub controllers: Vec<Arc<[Endpoint]>>,
     /// `metadata.log.max.record.bytes.between.snapshots`.
     pub snapshot_bytes: u64,
-    /// `metadata.log.segment.bytes`.
+    /// The size at which the journal starts a new file.
     pub segment_bytes: u64,
 }
 

@@ -31,7 +31,7 @@ pub(super) struct Parts<D: Disk> {
     pub(super) stale_disk: Arc<StaleDiskCheck>,
     /// The initial voters for an empty log; empty if this node waits to join a cluster.
     pub(super) founders: BTreeMap<DirectoryId, Member>,
-    /// The number of bytes that the journal keeps allocated ahead.
+    /// The number of bytes that the journal keeps preallocated.
     pub(super) headroom: u64,
 }
 

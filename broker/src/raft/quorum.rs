@@ -51,7 +51,7 @@ pub struct ReplicaInfo {
     pub log_end_offset: Offset,
     /// The time of its last response to the leader. Only known to the leader, and not for itself.
     last_heard: Option<Instant>,
-    /// The last time at which it had everything that the leader had. Only known to the leader.
+    /// The last time at which it was caught up with the leader. Only known to the leader.
     last_caught_up: Option<Instant>,
 }
 
@@ -75,7 +75,7 @@ impl ReplicaInfo {
 }
 
 impl QuorumInfo {
-    /// Returns the voter that leads.
+    /// Returns the voter that is the leader.
     pub(super) fn leading(&self) -> Option<&ReplicaInfo> {
         self.voters.iter().find(|voter| Some(voter.id) == self.leader)
     }

@@ -385,7 +385,7 @@ async fn an_interrupted_change_of_voters_is_completed() {
     }
 }
 
-/// Regression test: the node looked for itself in Raft's metrics, which lagged behind, and waited for another round of discovery.
+/// Regression: the node checked its membership in Raft's metrics, which lag behind, and so needed a second round of discovery.
 #[tokio::test(start_paused = true)]
 async fn the_only_controller_creates_its_cluster_in_one_round() {
     let mut quorum = Quorum::new(1);

@@ -36,7 +36,7 @@ use crate::platform::{Clock, watch};
 pub(super) trait LocalMember: Send + Sync {
     /// Answers an encoded message.
     fn receive(&self, message: Vec<u8>) -> BoxFuture<'_, Vec<u8>>;
-    /// Writes the first entry of the log, which makes these the voters of a new cluster.
+    /// Writes the first entry of the log, which makes `voters` the voters of a new cluster.
     fn initialize(
         &self,
         voters: BTreeMap<DirectoryId, Member>,
@@ -81,7 +81,7 @@ struct Receiver<D: Disk> {
     clocks: Clocks,
     heard: Heard,
     confirmations: Confirmations,
-    /// The cluster of this node's log dirs, if they already belong to a cluster.
+    /// The cluster id in this node's log dirs, if they already belong to a cluster.
     cluster_id: Option<Arc<str>>,
     introduced: Mutex<BTreeMap<DirectoryId, Introduction>>,
     /// True if this node votes and accepts entries. False until its disk has passed the stale disk check.
@@ -180,7 +180,7 @@ impl<D: Disk> LocalMember for Receiver<D> {
 
     fn membership_entry(&self) -> BoxFuture<'_, Result<Option<(Member, bool)>, String>> {
         async move {
-            // Raft's metrics would lag behind a change that has just been made.
+            // Read Raft's state directly, because its metrics may not reflect a recent change yet.
             let current =
                 self.raft.with_raft_state(|state| state.membership_state.effective().clone());
             let current = current.await.map_err(error_text)?;

@@ -88,7 +88,7 @@ fn check_consistent(
             format!("starts after entry {}, and no snapshot covers earlier ones", purged.index);
         return Err(missing_file(dir, &what));
     }
-    // A node with entries from a term has recorded a vote in that term, either by voting or by following its leader.
+    // A node that has entries from a term has also recorded a vote in that term, either by voting or by following the term's leader.
     let voted = contents.vote.map(|vote| vote.leader_id.term);
     if voted < applied.map(|last| last.leader_id.term) {
         return Err(missing_file(dir, "has a journal that is older than its snapshot"));

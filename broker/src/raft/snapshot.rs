@@ -1,4 +1,4 @@
-//! A snapshot on disk: the shortest list of records that produces an image, and its position in the log.
+//! A snapshot on disk: the minimal list of records that rebuilds an image, and the image's position in the log.
 //!
 //! ```text
 //! __cluster_metadata-0/00000000000000004711-0000000012.checkpoint      <last index>-<its term>
@@ -10,9 +10,9 @@
 //! records   to the end
 //! ```
 //!
-//! A snapshot is written under a temporary name, synced and renamed, and the directory is synced, before the old one is
-//! removed. So a complete snapshot exists whenever one is needed. An unreadable snapshot is never skipped silently,
-//! since the entries that it replaced may be gone.
+//! A snapshot is written under a temporary name, synced and renamed. The old snapshot is removed only after the
+//! directory has been synced too. So a complete snapshot exists whenever one is needed. An unreadable snapshot is never
+//! skipped silently, since the entries that it replaced may be gone.
 //!
 //! All of this blocks on the disk, and a large image takes a while to write or read. It must run on
 //! [`crate::platform::Workers`].
@@ -240,7 +240,7 @@ impl<D: Disk> Snapshots<D> {
         Ok(())
     }
 
-    /// Waits for a running write, and prevents further writes.
+    /// Waits for any write in progress, and prevents further writes.
     pub(super) fn close(&self) {
         *self.open.lock() = false;
     }

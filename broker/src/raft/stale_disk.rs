@@ -67,7 +67,7 @@ impl StaleDiskCheck {
     /// Asks all controllers, and returns those that have not responded.
     ///
     /// # Errors
-    /// If the disk is older than what another controller remembers.
+    /// If the disk is older than the state that this node has confirmed to another controller.
     pub(super) async fn run(&self) -> Result<Silent, String> {
         self.ask_all(self.controllers.clone()).await
     }
@@ -84,7 +84,8 @@ impl StaleDiskCheck {
         Ok(())
     }
 
-    /// Returns the state of the disk, or `None` if this node has never voted. A leader's snapshot may be ahead of the entries.
+    /// Returns the state of the disk, or `None` if this node has never voted. A snapshot received from a leader may be
+    /// ahead of the journal, so its entries count too.
     fn on_disk(&self) -> Option<Confirmed> {
         let next = self.next.load(Ordering::Acquire);
         let synced = self.writer.synced();

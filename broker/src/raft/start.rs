@@ -57,7 +57,7 @@ impl RaftHost {
         }
     }
 
-    /// Runs the first half of startup: opens the log, and answers other controllers ([`RaftHost::receive`]).
+    /// Runs the first half of startup: opens the log, and starts answering other controllers ([`RaftHost::receive`]).
     pub async fn open<D: Disk>(
         disk: D,
         options: RaftOptions,
@@ -203,7 +203,7 @@ fn config() -> Config {
         enable_elect: false,
         // A node that was offline must not disrupt the leader when it returns.
         enable_pre_vote: Some(true),
-        // Each run has its own term. A leader that continued in its old term could reuse the ids of entries that a power
+        // A restarted leader must begin a new term. A leader that continued in its old term could reuse the ids of entries that a power
         // failure had removed from its log.
         enable_leader_restore: Some(false),
         // Snapshots and purges are triggered by size in bytes, which openraft does not track.

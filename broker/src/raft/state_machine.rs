@@ -135,7 +135,8 @@ impl<D: Disk> RaftStateMachine<Types> for StateMachine<D> {
         self.clone()
     }
 
-    /// Installs a snapshot once the truncation of conflicting entries is durable. Otherwise they would contradict it after a restart.
+    /// Installs a snapshot once the truncation of conflicting entries is durable. Otherwise those entries could
+    /// reappear after a restart and contradict the snapshot.
     async fn install_snapshot(
         &mut self,
         _: &SnapshotMeta,
@@ -165,7 +166,7 @@ impl<D: Disk> RaftStateMachine<Types> for StateMachine<D> {
 impl<D: Disk> RaftSnapshotBuilder<Types> for StateMachine<D> {
     type SnapshotData = SnapshotBytes;
 
-    /// Failing to write a snapshot, for example on a full disk, is no reason to stop: the log is only purged up to an
+    /// A failure to write a snapshot, for example on a full disk, is not fatal: the log is only purged up to an
     /// existing snapshot. openraft then gets the previous snapshot, which changes nothing.
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
         let state = self.applied.lock().clone();

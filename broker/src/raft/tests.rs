@@ -1,4 +1,4 @@
-//! Tests of the host, with a real Raft on a disk that loses unsynced data.
+//! Tests of `RaftHost`. They run the real Raft implementation on an in-memory disk that loses unsynced data in a crash.
 
 use std::path::Path;
 use std::sync::Arc;

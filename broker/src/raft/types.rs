@@ -51,7 +51,7 @@ impl fmt::Display for Batch {
     }
 }
 
-/// A member's entry in the membership, besides its directory id.
+/// The details that the membership stores for a member, under its directory id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Member {
     /// `node.id`.
@@ -74,7 +74,7 @@ pub(super) fn error_text(error: impl ToString) -> String {
     error.to_string()
 }
 
-/// The state of a member's disk. Later states compare greater: votes never go back, and a log only shrinks when the member
+/// The state of a member's disk. Later states compare greater: votes only move forward, and a log only shrinks when the member
 /// follows a new leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Confirmed {

@@ -48,7 +48,7 @@ impl RaftHost {
 
     /// Removes a node that is permanently gone, unless it is a voter.
     ///
-    /// A node that has just stopped may still count as alive, so the request is retried until it no longer does.
+    /// A node that has just stopped may still count as alive, so the request is retried for a few seconds.
     pub async fn forget(&self, node: NodeId) -> Result<(), Refusal> {
         let until = Instant::now() + 2 * HEARD_WITHIN;
         loop {

@@ -55,7 +55,7 @@ pub(super) struct Writer {
 /// The state of the disk after the last sync.
 type Synced = Arc<Mutex<Option<Confirmed>>>;
 
-/// The task of the writer. Must be run for the handles to work.
+/// The task that performs the writes. It must be running for [`Writer`] handles to work.
 pub(super) struct WriterTask<D: Disk> {
     journal: Journal<D>,
     tasks: mpsc::UnboundedReceiver<Task>,
@@ -74,7 +74,7 @@ impl Writer {
         (writer, WriterTask { journal, tasks, room, synced, workers })
     }
 
-    /// Queues records. If the writer has ended, reports an error to their receiver.
+    /// Queues records. If the writer has ended, reports an error to `done`.
     pub(super) fn write(&self, records: Vec<JournalRecord>, done: Done) {
         if let Err(mpsc::error::SendError(Task::Write(_, done))) =
             self.tasks.send(Task::Write(records, done))

@@ -24,8 +24,8 @@ pub enum Action {
         /// The topic id. A topic that was recreated under the same name has a different id.
         topic_id: TopicId,
     },
-    /// Moves the partition's data out of the way, and keeps it for the operator: no image that this process has seen
-    /// assigns it to this broker.
+    /// Moves the partition's data out of the way, and keeps it for the operator. Used if no image since startup has
+    /// assigned the partition to this broker.
     SetAside {
         /// The partition.
         partition: TopicPartition,
@@ -53,7 +53,7 @@ pub enum Action {
         /// The topic's id, for `partition.metadata`.
         topic_id: TopicId,
     },
-    /// Suspends the partition, which has no leader: it accepts no records and fetches none.
+    /// Suspends the partition, which has no leader: it neither accepts nor fetches records.
     Suspend {
         /// The partition.
         partition: TopicPartition,

@@ -68,7 +68,7 @@ pub enum Role {
 /// The origin of a partition on this broker's disks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// It existed at startup, and no image has assigned it to this broker yet. Taking on a role makes it [`Origin::Assigned`].
+    /// It existed at startup, and no image has assigned it to this broker yet. It becomes [`Origin::Assigned`] when it is given a role.
     Found,
     /// An image has assigned it to this broker since startup. If a later image no longer does, the partition may be deleted.
     Assigned,

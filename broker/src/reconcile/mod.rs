@@ -1,6 +1,6 @@
 //! Reconciliation: plans what this broker has to do to match the metadata image.
 //!
-//! [`plan`] compares the current state of the broker ([`Local`]) with the image, and lists the missing actions. It is
+//! [`plan`] compares the current state of the broker ([`Local`]) with the image, and lists the actions needed to make them match. It is
 //! level-triggered: it compares states, not changes. So it does not matter how many images were skipped, or whether an
 //! action failed; the next plan contains that action again. Planning makes no decisions of its own, and changes nothing.
 //!
@@ -38,7 +38,7 @@ use crate::partition::Leadership;
 pub use action::{Action, CoordinatorKind};
 pub use local::{Local, LocalPartition, LocalTopic, Origin, Role};
 
-/// Returns all actions that are missing for broker `me` to match `image`, in the order in which they have to be done.
+/// Returns all actions that broker `me` must perform to match `image`, in order.
 pub fn plan(me: NodeId, local: &Local, image: &Image) -> Vec<Action> {
     let wanted = image.topics().iter().map(|topic| &topic.name);
     let names: BTreeSet<&TopicName> = local.topics.keys().chain(wanted).collect();

@@ -1,4 +1,4 @@
-//! Tests plans as tables: the state of a broker, an image, and the resulting actions.
+//! Tests of planning. Each case gives the state of a broker, an image, and the expected actions.
 
 use proptest::prelude::*;
 use protocol::ids::TopicId;

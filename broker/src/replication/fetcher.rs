@@ -1,6 +1,6 @@
 //! A fetcher: copies all partitions that this broker follows from one leader, over one connection.
 //!
-//! A long fetch is always in flight, which the leader answers when there are new records. A short fetch, which requests no
+//! A long fetch is always in flight; the leader answers it when there are new records. A short fetch, which requests no
 //! records and does not wait, tells the leader about a completed sync or a newly followed partition. Both share a session
 //! (KIP-227), so the long fetch uses the offsets that the short fetch reported, and an idle partition costs nothing.
 
@@ -30,7 +30,8 @@ const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The first delay before reconnecting to an unreachable leader. It doubles up to `replica.fetch.backoff.ms`.
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
 
-/// The maximum number of fetches in flight. Short fetches accumulate, because their responses follow that of the long fetch.
+/// The maximum number of fetches in flight. Short fetches accumulate, because their responses are queued behind the
+/// response to the long fetch.
 const IN_FLIGHT_MAX: usize = 100;
 
 /// See the module documentation.
@@ -76,7 +77,8 @@ impl Fetcher {
         }
     }
 
-    /// Returns whether any partition followed from this leader is writable. A leader creates no session for a fetch without partitions.
+    /// Returns whether any partition followed from this leader is writable. A leader does not create a session for a
+    /// fetch without partitions.
     fn has_room_for_any(&self) -> bool {
         let write_modes = self.broker.partitions.write_modes();
         self.source.any(|hosted| write_modes[hosted.log_dir()].accepts(&hosted.id.topic))
@@ -162,7 +164,7 @@ impl Fetcher {
         Ok(())
     }
 
-    /// Returns when to resume a partition that is throttled or out of disk space, after `bytes` more were copied.
+    /// Counts `bytes` against the throttle. If the partition is throttled or out of disk space, returns the time at which to resume it.
     fn held_back(&self, hosted: &Hosted, bytes: usize) -> Option<Instant> {
         let Broker { platform, node_id, replication, partitions, .. } = &*self.broker;
         let (clock, throttles, registry) =
@@ -188,7 +190,7 @@ impl Fetcher {
         (!wait.is_zero()).then(|| clock.deadline(now.after(wait.min(RECHECK_INTERVAL))))
     }
 
-    /// Handles the response for one partition. Returns when to continue, if the partition is held back.
+    /// Handles the response for one partition. If the partition must pause, returns the time at which to resume it.
     async fn copy(
         &self,
         hosted: &Arc<Hosted>,
@@ -248,7 +250,7 @@ impl Fetcher {
         Ok(resume_at)
     }
 
-    /// Removes the records that the leader does not have from the log.
+    /// Truncates the log to remove the records that the leader does not have.
     async fn truncate(
         &self,
         hosted: &Arc<Hosted>,

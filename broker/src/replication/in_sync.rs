@@ -22,11 +22,11 @@ use crate::partition::{IsrProposal, ProposalStatus};
 /// The timeout of a request to the controller.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The delay before a proposal without a response is repeated, or a rejected one is replaced.
+/// The delay before the leader repeats an unanswered proposal, or makes a new one after a rejection.
 const RETRY_BACKOFF: Duration = Duration::from_millis(500);
 
-/// The interval at which followers outside the ISR report their progress again. A leader ignores what they reported before
-/// it learned that they had left the ISR, and an idle partition has nothing new to report.
+/// The interval at which followers outside the ISR report their progress again. A leader needs a new report after a
+/// follower has left the ISR, and the follower of an idle partition would otherwise never send one.
 const REPORT_INTERVAL: Duration = Duration::from_secs(3);
 
 /// A proposal in flight.

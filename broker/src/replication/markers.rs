@@ -1,6 +1,6 @@
 //! Markers: tell the partitions of a transaction how it has ended.
 //!
-//! The coordinator sends the markers once its decision is on disk. This task repeats them until each partition's leader has written its
+//! The coordinator sends the markers once its decision is on disk. This task resends them until each partition's leader has written its
 //! marker to all replicas, even if leaders change, and then reports to the coordinator. If the coordinator moves to another broker, that
 //! broker starts over.
 //!
@@ -35,7 +35,7 @@ const BACKOFF_MAX: Duration = Duration::from_secs(1);
 
 const VERSION: i16 = 2;
 
-/// The level of `transaction.version` from which markers bump the producer epoch.
+/// The lowest level of `transaction.version` at which markers bump the producer epoch.
 const EPOCH_BUMP_VERSION: i8 = 2;
 
 /// The decision of a coordinator for one transactional id.
@@ -77,7 +77,7 @@ pub(crate) async fn run(broker: Arc<Broker>, mut outbox: Outbox<Output>) {
                 let (key, broker) = (free.key().clone(), Arc::clone(&broker));
                 free.insert(None);
                 drop(deliveries.spawn(async move {
-                    // After a panic, the coordinator asks again for what was not delivered.
+                    // After a panic, the coordinator requests the undelivered markers again.
                     let _ = AssertUnwindSafe(deliver(&broker, delivery)).catch_unwind().await;
                     key
                 }));

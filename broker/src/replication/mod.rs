@@ -11,7 +11,7 @@
 //! [`partition`](crate::partition) decides what a leader concludes from its followers' fetches, and what a follower
 //! does with a response. This module has the tasks that act on these decisions: one [`fetcher`] per leader that this broker
 //! follows, [`in_sync`], and [`markers`], which tells partitions how transactions have ended. [`unclean`] elects the
-//! best available leader when no in-sync or eligible replica is alive. [`repair()`] restores a segment that the disk has damaged.
+//! best available leader when no in-sync or eligible replica is alive. [`repair()`] restores a segment that is corrupt on disk.
 
 mod fetcher;
 mod in_sync;
@@ -63,8 +63,8 @@ pub(crate) async fn run(broker: Arc<Broker>) {
     }
 }
 
-/// Copies from one leader, and restarts after a panic, which is logged. Otherwise a record that makes the fetcher panic
-/// would crash every follower, or silently leave it behind.
+/// Runs the fetcher for one leader, and restarts it after a panic (which is logged). Otherwise a record that makes the
+/// fetcher panic would crash every follower, or make the followers silently fall behind.
 async fn supervise_fetcher(broker: Arc<Broker>, source: Arc<Source>) {
     loop {
         let fetcher = Fetcher::new(Arc::clone(&broker), Arc::clone(&source));

@@ -1,7 +1,7 @@
-//! Segment repair: rewrites a sealed segment that the disk has damaged, with the records of another replica.
+//! Segment repair: rewrites a sealed segment that is corrupt on disk, using the records of another replica.
 //!
-//! A follower asks its leader as a consumer would, so that its reported progress does not change. A leader asks an
-//! in-sync follower, which serves such fetches only to other replicas.
+//! A follower fetches from its leader as a consumer, so that its reported progress does not change. A leader fetches
+//! from an in-sync follower, which serves such fetches only to other replicas.
 
 use std::sync::Arc;
 
@@ -53,8 +53,8 @@ struct Source {
     epoch: LeaderEpoch,
 }
 
-/// Rewrites a segment and returns the replica that supplied the batches. `truncations` is the log's truncation count when
-/// the segment was taken from it.
+/// Rewrites a segment and returns the replica that supplied the batches. `truncations` is the log's truncation count at
+/// the time when the caller obtained `segment`.
 pub(crate) async fn repair(
     broker: &Arc<Broker>,
     hosted: &Arc<Hosted>,

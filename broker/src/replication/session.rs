@@ -97,7 +97,7 @@ impl Session {
         (number, kind, response)
     }
 
-    /// Ignores a partition in the responses to the fetches in flight, because they refer to its log before a truncation.
+    /// Ignores this partition in the responses to all fetches in flight, because those fetches were sent before its log was truncated.
     pub(super) fn ignore_pending(&mut self, key: Key) {
         self.fetched.entry(key).and_modify(|fetched| fetched.since = self.next);
     }
@@ -109,7 +109,7 @@ impl Session {
         self.postpone(key, until);
     }
 
-    /// Does not fetch a partition before the given time.
+    /// Postpones fetching a partition until the given time.
     pub(super) fn postpone(&mut self, key: Key, until: Instant) {
         if self.paused_keys.insert(key) {
             self.paused.insert((until, key));
@@ -128,7 +128,7 @@ impl Session {
         Some(key)
     }
 
-    /// Sends a fetch, whose response [`Self::next_response`] returns later.
+    /// Sends a fetch. [`Self::next_response`] returns its response later.
     pub(super) async fn enqueue(
         &mut self,
         broker: &Broker,

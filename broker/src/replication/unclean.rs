@@ -24,7 +24,7 @@ const RECHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// The delay after a metadata change before partitions are checked, since changes often come in groups.
 const DEBOUNCE: Duration = Duration::from_millis(50);
 
-/// Elects leaders where the topic allows it and no complete replica is alive. Runs until it is aborted.
+/// Elects leaders where the topic allows it and no in-sync or eligible replica is alive. Runs until it is aborted.
 pub(super) async fn run(broker: Arc<Broker>) {
     let mut images = broker.controller.subscribe();
     loop {

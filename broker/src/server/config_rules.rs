@@ -10,7 +10,7 @@ use crate::config::alter::{self, AlterError};
 use crate::controller::{ConfigChange, ConfigRules, Refusal, TopicRules};
 use crate::metadata::{ConfigResource, ConfigValues, ResourceKind};
 
-/// Validates changes against this release's configuration rows and this broker's settings.
+/// Validates changes against this release's key definitions and this broker's settings.
 #[derive(Debug)]
 pub(super) struct Rows(pub(super) Arc<ArcSwap<Settings>>);
 

@@ -91,7 +91,7 @@ fn record(topic: TopicName, number: u64) -> Record {
     Record::new(topic, value.to_string()).key(user)
 }
 
-/// Spreads consecutive numbers (the constant is 2^32 divided by the golden ratio).
+/// Scrambles a number so that consecutive inputs look random (the constant is 2^32 divided by the golden ratio).
 fn mixed(number: u64) -> u64 {
     (number.wrapping_mul(2_654_435_769) >> 8) & 0xff_ffff
 }

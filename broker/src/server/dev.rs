@@ -1,7 +1,7 @@
 //! `sapwood dev`: a broker for a laptop.
 //!
 //! It is the same broker as any other, with settings for development: it only listens on the loopback address, keeps
-//! its data in the user's data directory (or in a temporary directory with `--ephemeral`), and prints what to type next.
+//! its data in the user's data directory (or in a temporary directory with `--ephemeral`), and prints example commands.
 
 use std::io;
 use std::net::SocketAddr;

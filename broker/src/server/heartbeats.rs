@@ -1,6 +1,7 @@
 //! Heartbeats: tell the active controller that this broker is alive, in a cluster of several nodes.
 //!
-//! The broker registers as fenced, and is unfenced once it serves clients: from then on it may lead. A single broker sends no heartbeats.
+//! The broker registers as fenced, and is unfenced once it serves clients: from then on it may lead partitions. A
+//! single broker sends no heartbeats.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -76,7 +77,7 @@ async fn send_heartbeats(
             }
             Ok(_) | Err(_) => SOON,
         };
-        // A broker that starts to serve reports it at once.
+        // Send the next heartbeat at once when the broker starts serving clients.
         let _ = timeout(pause, serves.changed()).await;
     }
 }

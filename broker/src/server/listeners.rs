@@ -200,7 +200,7 @@ impl StreamListener {
         Self { shared, connections: Connections::none(), shutdown }
     }
 
-    /// Serves a client until it, or the listener, closes the stream.
+    /// Serves a client until the client or the listener closes the stream.
     pub fn accept(
         &self,
         stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,

@@ -1,7 +1,7 @@
 //! Lost replicas: a starting broker tells the controller which of its replicas lack records, before it is unfenced.
 //!
 //! Replicas in the ISR and eligible replicas (KIP-966) are assumed to have every acknowledged record, whether their brokers are up
-//! or not. A disk that was replaced or restored from an older copy, or a directory that was deleted, silently breaks that promise: the
+//! or not. A disk that was replaced or restored from an older copy, or a directory that was deleted, silently breaks that assumption: the
 //! broker would create an empty log and could be elected, and the good replicas would be truncated to match it. So the broker
 //! reports the loss while it is still fenced, and the replica cannot rejoin the ISR until it has copied the records again.
 
@@ -29,7 +29,7 @@ const NAMED_MAX: usize = 5;
 pub(super) type Replica = (TopicPartition, TopicId);
 
 impl Reconciler {
-    /// Returns the replicas that count as complete, but lack records on this broker. Must be called before missing logs are created.
+    /// Returns this broker's in-sync or eligible replicas that have lost records. Must be called before missing logs are created.
     pub(super) fn lost_replicas(&self) -> Vec<Replica> {
         let (broker, image) = (&self.broker, self.broker.image());
         let mut lost = Vec::new();

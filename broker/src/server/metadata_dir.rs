@@ -17,9 +17,9 @@ pub(super) struct MetadataDir {
     pub(super) path: PathBuf,
     /// True if the log already exists.
     pub(super) has_log: bool,
-    /// The first controllers, if the dir was formatted with them and has no log yet.
+    /// The initial controllers, if the dir was formatted with them and has no log yet.
     pub(super) initial: Option<InitialControllers>,
-    /// The first users and feature levels of the cluster, if this node bootstraps it.
+    /// The initial users and feature levels of the cluster, if this node bootstraps it.
     pub(super) bootstrap: BootstrapMetadata,
     /// The open directory; `None` if the metadata dir is also one of the log dirs.
     own: Option<LogDir<AnyDisk>>,
@@ -77,10 +77,10 @@ impl MetadataDir {
     }
 }
 
-/// The file in which `kafka-storage.sh format` stores the first controllers.
+/// The file in which `kafka-storage.sh format` stores the initial controllers.
 const INITIAL_CONTROLLERS: &str = "sapwood-initial-controllers";
 
-/// Stores the first controllers in a metadata dir that has no log yet.
+/// Stores the initial controllers in a metadata dir that has no log yet.
 pub(crate) fn set_initial_controllers(dir: &Path, first: &InitialControllers) -> io::Result<()> {
     let text = format!("{first}\n");
     write_file(&OsDisk, &dir.join(INITIAL_CONTROLLERS), text.as_bytes())?;

@@ -83,7 +83,7 @@ impl OpenedNode {
     }
 
     /// Bootstraps the cluster or rejoins it, registers as reachable at `endpoints`, and opens the
-    /// partitions. The node leads and follows partitions once it has [entered](Node::enter).
+    /// partitions. The node leads and follows partitions only after [`enter`](Node::enter) is called.
     pub async fn join(self, endpoints: Vec<Endpoint>) -> Result<Node, StartError> {
         let controller = Arc::clone(self.controller());
         let joined = self.join_cluster(endpoints).await;
@@ -150,7 +150,7 @@ pub struct Node {
 }
 
 impl Node {
-    /// Opens the existing logs, and carries out what the metadata requires, before any client is served.
+    /// Opens the existing logs, and applies the current metadata, before any client is served.
     async fn open(
         broker: &Arc<Broker>,
         metadata: MetadataDir,
@@ -188,7 +188,7 @@ impl Node {
         Ok(Self { broker, background, cleaner, flushers, vital, serves, _metadata: metadata })
     }
 
-    /// Reports that clients are served from now on, and waits until the controller lets this broker lead and follow.
+    /// Reports that clients are served from now on, and waits until the controller has unfenced this broker.
     pub async fn enter(&self) {
         if !self.is_broker() {
             return;
@@ -229,7 +229,7 @@ impl Node {
     }
 
     /// Syncs and closes every log, and leaves the marker that lets the next start skip recovery.
-    /// Must be called when clients are no longer served.
+    /// Must be called only after the broker has stopped serving clients.
     pub async fn stop(self) {
         self.cleaner.stop();
         if let Some(audit) = &self.broker.access.audit {

@@ -49,7 +49,7 @@ fn open_one(broker: &Broker, image: &Image, found: &FoundLog) -> Opened {
             None
         }
     };
-    // Without an id in its directory, a log belongs to the topic with its name.
+    // If the log's directory has no topic id, look the topic up by name.
     let by_name = || image.topic(&partition.topic).map_or(TopicId::ZERO, |topic| topic.id);
     let topic_id = broker.partitions.logs.topic_id(found).unwrap_or_else(by_name);
     Opened { found: found.clone(), topic_id, log }
@@ -78,7 +78,7 @@ impl Reconciler {
             let opened = opened.with_high_watermark(high_watermark);
             hosted.push((Hosted::new(opened, log_dir, metrics), config));
         }
-        // A checkpoint must always see a log as either hosted or unopened. It keeps the offsets of an unopened log.
+        // A checkpoint must always see a log as either hosted or unopened. For an unopened log, it keeps the previous offsets.
         let dirs: BTreeSet<usize> = hosted.iter().map(|(hosted, _)| hosted.log_dir()).collect();
         let _guards: Vec<_> =
             dirs.into_iter().map(|dir| self.broker.partitions.logs.lock_checkpoints(dir)).collect();
@@ -88,7 +88,8 @@ impl Reconciler {
             .for_each(|(hosted, _)| self.broker.partitions.logs.forget_unopened(&hosted.id));
     }
 
-    /// Retries the logs that could not be opened. A retry delays new topics, so the longer it takes, the longer the pause before the next.
+    /// Retries the logs that could not be opened. A retry delays the creation of new topics, so the pause before the
+    /// next retry is proportional to the duration of this one.
     pub(super) fn open_again(&mut self, image: &Image) {
         let (began, found) =
             (self.broker.platform.clock.instant(), self.broker.partitions.logs.to_open_again());

@@ -33,7 +33,7 @@ pub(super) async fn join_quorum(
     Ok(())
 }
 
-/// Returns how the configuration lets this node join its cluster.
+/// Returns the options for joining the cluster, according to the configuration.
 fn arrival(config: &BrokerConfig, initial: Option<&InitialControllers>) -> JoinOptions {
     let BrokerConfig { cluster, controller, node, .. } = config;
     let joins = !cluster.voters.is_empty() || controller.controller_quorum_auto_join_enable;

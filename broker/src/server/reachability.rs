@@ -1,4 +1,4 @@
-//! Checks that this broker can connect to the other brokers, and reports to the controller those that it cannot reach.
+//! Checks that this broker can connect to the other brokers, and reports the unreachable ones to the controller.
 //!
 //! Each broker is probed once per broker epoch, and again after any connection attempt has failed. A healthy cluster sends nothing.
 

@@ -1,6 +1,6 @@
 //! The reconciler: brings this broker into the state that the metadata requires.
 //!
-//! It waits for a new image, asks `reconcile` for the missing actions, and performs them one after the other, on a thread
+//! It waits for a new image, asks `reconcile` for the necessary actions, and performs them one after the other, on a thread
 //! that may wait for the disk. A failure is logged and retried by the next pass. Partitions on a hung disk are left
 //! for later too, and do not delay the others. Only the reconciler adds partitions to the registry and removes them.
 
@@ -28,8 +28,8 @@ use crate::reconcile::{
     self, Action, CoordinatorKind, Local, LocalPartition, LocalTopic, Origin, Role,
 };
 
-/// The maximum wait for a partition's lock, which is normally held only for a memory copy. A longer wait means
-/// that an append to a hung disk holds it.
+/// The maximum wait for a partition's lock, which is normally held only for a memory copy. A longer wait means that the
+/// lock is held by an append to a hung disk.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The delay after a failure before everything is checked again.
@@ -43,11 +43,11 @@ pub(super) struct Reconciler {
     image: Arc<Image>,
     /// The failures of the last pass. Each is logged once, however often it is retried.
     failures: HashSet<String>,
-    /// The log dirs in which a partition's lock was not free in time during this pass.
+    /// The log dirs in which locking a partition has timed out during this pass.
     pub(super) hanging: HashSet<usize>,
     /// The logs in each log dir that its checkpoints may not [list](Self::list) yet.
     pub(super) unlisted: BTreeMap<usize, BTreeSet<TopicPartition>>,
-    /// The time before which logs that could not be opened are not retried.
+    /// The earliest time at which to retry the logs that could not be opened.
     pub(super) open_again_at: Instant,
 }
 
@@ -71,7 +71,7 @@ impl Reconciler {
         Ok(reconciler)
     }
 
-    /// Performs all missing actions.
+    /// Performs all actions needed to match the current image.
     pub(super) async fn catch_up(self) -> Result<Self, JoinError> {
         let image = self.broker.image();
         let actions = reconcile::plan(self.broker.node_id, &self.local, &image);
@@ -145,7 +145,7 @@ impl Reconciler {
         broker.blocking(work).await
     }
 
-    /// Takes the partitions that are to be removed out of service, and waits until no flusher works in their directories.
+    /// Takes the partitions that are to be removed out of service, and waits until no flusher is using their directories.
     async fn retire_all(&self, actions: &[Action]) {
         for action in actions {
             if let Action::Delete { partition, topic_id } | Action::SetAside { partition, topic_id } =
@@ -230,7 +230,7 @@ impl Reconciler {
         let config = self.broker.resolve_topic(image, &id.topic);
         let now = self.broker.platform.clock.wall();
         let logs = &self.broker.partitions.logs;
-        // Prefer the dirs that accept records, and among these the requested one, or else the one with the fewest partitions.
+        // Prefer the dirs that accept records. Among these, choose the requested dir, or else the one with the fewest partitions.
         let requested = self.broker.partitions.moves.take_preference(id);
         let load = |dir| if requested == Some(dir) { 0 } else { 1 + created.in_dir(dir) };
         let write_modes = self.broker.partitions.write_modes();

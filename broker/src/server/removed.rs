@@ -30,7 +30,7 @@ impl Reconciler {
             self.broker.partitions.registry.remove(id, topic_id);
             self.broker.partitions.logs.forget_unopened(id);
             self.unlisted.entry(number).or_default().remove(id);
-            // While the checkpoints list the partition, a new one with its name would count as lost after a crash.
+            // Rewrite the checkpoints: as long as they list this partition, a new one with the same name would count as lost after a crash.
             self.broker.partitions.logs.want_checkpoints(number);
             match folder {
                 Some(folder) if how == Retire::Delete => {

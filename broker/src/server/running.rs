@@ -58,7 +58,7 @@ impl Running {
         Ok(Self { node, addresses, http_address, shutdown, listeners, for_controllers, console })
     }
 
-    /// Returns the address of the first listener, for users.
+    /// Returns the address of the first listener, for display to the user.
     pub(super) fn first_address(&self) -> String {
         self.addresses.first().map_or_else(String::new, |(_, address)| address.to_string())
     }

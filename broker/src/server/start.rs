@@ -1,7 +1,7 @@
-//! Starting and stopping: from a command line to a running broker, and back.
+//! Starting and stopping: turns a command line into a running broker, and shuts the broker down.
 //!
 //! The startup order is: configuration; log dirs (locked, and verified to belong to this node); the Raft log, from which the metadata is
-//! rebuilt; registration, which raises the leader epochs; partitions; listeners. Only then does the broker report that it
+//! rebuilt; registration, which raises the leader epochs; partitions; serving clients. Only then does the broker report that it
 //! is ready. Shutdown uses the reverse order. A clean shutdown leaves a marker, so that the next start can skip recovery.
 
 use std::fmt::Display;
@@ -125,7 +125,7 @@ fn raise_file_limit() {
     let _ = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit });
 }
 
-/// The number of tasks after which a thread checks for new events.
+/// The number of tasks that a thread runs before it checks for new events.
 const EVENT_INTERVAL: u32 = 4;
 
 /// The minimum number of threads that serve connections, even with fewer processors: while some are

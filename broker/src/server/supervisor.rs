@@ -1,7 +1,7 @@
 //! The supervisor: reports the state of the broker to systemd (`Type=notify`, `WatchdogSec=`).
 //!
 //! sd_notify(3) sends one datagram per message, to the socket in `NOTIFY_SOCKET`. Outside of a service the variable is not set,
-//! and nothing is sent. A supervisor that does not accept a message must not stop a running broker, so a failure is only logged.
+//! and nothing is sent. A failure to send is only logged, because it must not stop a running broker.
 
 use std::time::Duration;
 
@@ -27,9 +27,9 @@ pub(super) fn stopping(why: &str) {
 
 /// Notifies the watchdog as long as the runtime is responsive, if systemd has enabled the watchdog (`WATCHDOG_USEC`).
 ///
-/// Each notification proves that the timer has fired, and that a worker has run a task that was spawned
-/// for it. If all workers hang in handlers, no notification is sent, and the process is killed and restarted. Disks
-/// are not checked: a slow disk is no reason to kill a broker, since recovery would put even more load on that disk.
+/// Each notification proves that the timer has fired, and that a worker has run a newly spawned task. If all workers
+/// hang in handlers, no notification is sent, and the process is killed and restarted. Disks are not checked: a slow
+/// disk is no reason to kill a broker, since recovery would put even more load on that disk.
 pub(super) fn watchdog() -> Option<JoinHandle<()>> {
     let limit = sd_notify::watchdog_enabled()?;
     Some(tokio::spawn(beat_every(limit / 3)))

@@ -30,13 +30,13 @@ choices! {
         Client = "client",
         /// It was idle for `connections.max.idle.ms`.
         Idle = "idle",
-        /// It sent no complete request within `connection.first.request.timeout.ms` while the broker was short of connections.
+        /// It sent no complete request within `connection.first.request.timeout.ms` while the broker was close to its connection limit.
         NoRequest = "unspoken",
-        /// A request did not arrive within `connection.stall.timeout.ms` while the broker was short of connections or memory.
+        /// A request did not arrive within `connection.stall.timeout.ms` while the broker was close to its connection or memory limit.
         Stalled = "stalled",
         /// The data was not valid in Kafka's protocol, or larger than `socket.request.max.bytes`.
         Malformed = "malformed",
-        /// The request is not supported, or a produce request with `acks=0` failed, which cannot be reported in another way.
+        /// The request is not supported, or a produce request with `acks=0` failed and closing is the only way to report that.
         Refused = "refused",
         /// The TLS handshake failed.
         Handshake = "handshake",

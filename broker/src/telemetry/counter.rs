@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicI64, AtomicU64, AtomicUsize, Ordering};
 /// The number of shards in a [`Sharded`] counter. It exceeds the usual number of threads that update a counter concurrently.
 const SHARDS: usize = 8;
 
-/// A counter with little contention: for rare events, or for those that few threads count concurrently, such as per-topic events.
+/// A counter for low-contention use: rare events, or events that few threads count concurrently, such as per-topic events.
 #[derive(Debug, Default)]
 pub struct Counter(AtomicU64);
 
@@ -92,7 +92,7 @@ impl Sharded {
     }
 }
 
-/// Returns the shard of this thread. Threads are assigned to shards in turn.
+/// Returns the shard of this thread. Threads are assigned to shards round-robin.
 fn shard() -> usize {
     static NEXT: AtomicUsize = AtomicUsize::new(0);
     thread_local! {

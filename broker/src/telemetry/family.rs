@@ -1,7 +1,7 @@
 //! Metrics with a label whose values are known at compile time.
 //!
-//! Such a label is an API, an error code or a reason. Its metrics are an array, so that counting only needs an index. For
-//! names that come and go, such as topics, there is the [`Registry`](super::registry::Registry).
+//! Such a label is an API, an error code or a reason. Its metrics are stored in an array, so an update only needs an
+//! index. For names that come and go, such as topics, use the [`Registry`](super::registry::Registry).
 
 use std::marker::PhantomData;
 
@@ -28,7 +28,7 @@ pub trait Metric: Default {
         true
     }
 
-    /// Adds the counts of another metric. Metrics whose sum would have no meaning, such as gauges, ignore it.
+    /// Adds the counts of another metric. Does nothing for metrics whose sum would be meaningless, such as gauges.
     fn absorb(&self, other: &Self);
 }
 

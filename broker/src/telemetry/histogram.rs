@@ -11,7 +11,7 @@ const FIRST_POWER: u32 = 6;
 /// The number of buckets with a finite bound. Longer durations go to an extra overflow bucket.
 const BUCKETS: usize = 21;
 
-/// Counts durations by length.
+/// Counts durations in buckets.
 #[derive(Debug, Default)]
 pub struct Histogram {
     /// The number of durations in each bucket. The last bucket counts the durations that exceed all bounds.
@@ -27,7 +27,7 @@ impl Histogram {
         self.sum_micros.fetch_add(micros, Ordering::Relaxed);
     }
 
-    /// Returns the number of durations up to each bound in seconds. The last bound is infinite.
+    /// Returns each bucket's upper bound, in seconds, with the number of durations up to that bound. The last bound is infinite.
     pub fn cumulative(&self) -> Vec<(f64, u64)> {
         let mut total = 0;
         let counts = self.counts.iter().enumerate();

@@ -2,7 +2,7 @@
 //!
 //! A logger is a module, named like the `target` of its log lines; `root` is the whole program. A logger
 //! without a level of its own inherits its parent's level. Levels set at run time are lost when the process ends, as in Kafka:
-//! they are raised to investigate something, and a restart should reset them.
+//! operators raise them to investigate a problem, and a restart should reset them.
 //!
 //! The levels apply to the whole process, because it has a single log.
 
@@ -59,7 +59,7 @@ pub enum Level {
     Warn,
     /// Important events.
     Info,
-    /// Details of these events.
+    /// Details that help with debugging.
     Debug,
     /// Every step.
     Trace,
@@ -129,7 +129,7 @@ impl Loggers {
         PROCESS.get()
     }
 
-    /// Returns the logger with this name. [`ROOT`] may be in any case, because older versions of Kafka use capitals.
+    /// Returns the logger with this name. [`ROOT`] is matched case-insensitively, because older versions of Kafka use upper case.
     pub fn find(name: &str) -> Option<&'static str> {
         let is_root = name.eq_ignore_ascii_case(ROOT).then_some(ROOT);
         is_root.or_else(|| LOGGERS.iter().copied().find(|logger| *logger == name))

@@ -11,7 +11,8 @@ use super::row::{Compat, MetricKind, MetricRow};
 /// The maximum number of series for a name. Further ones are dropped and counted.
 const SERIES_MAX: usize = 100_000;
 
-/// The maximum total size of the series for a name. Further series are dropped. It is needed because clients choose some label values.
+/// The maximum total size of the series for a name. Further series are dropped. The limit is needed because clients
+/// choose some label values.
 const BYTES_MAX: usize = 16 << 20;
 
 #[derive(Debug)]

@@ -55,7 +55,8 @@ fn start_seconds(stat: &str, machine: &str) -> Option<f64> {
     Some(field(machine, "btime")? + ticks(stat, 22)?)
 }
 
-/// Returns a field in seconds. Fields are counted from the end of the second field (the process name), which may contain spaces.
+/// Returns a field, converted from ticks to seconds. Parsing starts after the second field (the process name), because
+/// that field may contain spaces.
 fn ticks(stat: &str, number: usize) -> Option<f64> {
     let (_, rest) = stat.rsplit_once(')')?;
     let ticks: f64 = rest.split_whitespace().nth(number - 3)?.parse().ok()?;

@@ -1,6 +1,6 @@
-//! Calculates the change over the last few minutes, for metrics that are not counters.
+//! Calculates how a value has changed over the last few minutes, for metrics such as rates that cover a recent window.
 //!
-//! Reading such a metric stores a sample of its current value, at most once per step. Differences are relative to the
+//! Reading such a metric stores a sample of its current value, at most once per `STEP`. Differences are relative to the
 //! oldest sample. The measured code therefore does no extra work, and nothing is stored if the metric is not read.
 
 use std::collections::VecDeque;

@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-/// The maximum number of names. Further ones share the unnamed metrics, so that a client that keeps creating topics
-/// cannot exhaust the broker's memory.
+/// The maximum number of names. Further names share one set of metrics that only counts toward the total, so that a
+/// client that keeps creating topics cannot exhaust the broker's memory.
 const NAMES_MAX: usize = 20_000;
 
 /// The metrics by name.
@@ -35,7 +35,7 @@ impl<T: Default> Registry<T> {
         handle
     }
 
-    /// Removes a name. Calls `absorb` with the unnamed metrics and those of the name.
+    /// Removes a name. Calls `absorb` to add its metrics (the second argument) to the unnamed metrics (the first).
     pub(super) fn remove(&self, name: &str, absorb: impl FnOnce(&T, &T)) {
         if let Some(handle) = self.names.lock().remove(name) {
             absorb(&self.unnamed, &handle);

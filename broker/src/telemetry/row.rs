@@ -66,33 +66,33 @@ pub struct Alias {
     pub compat: Compat,
     /// The name.
     pub name: &'static str,
-    /// The names of the labels; those of the row if this is empty.
+    /// The names of the labels. If empty, the row's labels are used.
     pub labels: &'static [&'static str],
-    /// The type; that of the row if this is `None`.
+    /// The type. If `None`, the row's type is used.
     pub kind: Option<MetricKind>,
 }
 
-/// Creates an alias of the JMX exporter with the native labels.
+/// Creates a JMX exporter alias that keeps the native label names.
 pub(super) const fn jmx(name: &'static str) -> Alias {
     Alias { compat: Compat::Jmx, name, labels: &[], kind: None }
 }
 
-/// Creates an alias of the JMX exporter with other labels.
+/// Creates a JMX exporter alias with different label names.
 pub(super) const fn jmx_as(name: &'static str, labels: &'static [&'static str]) -> Alias {
     Alias { compat: Compat::Jmx, name, labels, kind: None }
 }
 
-/// Creates an alias of the JMX exporter, which reports this metric without a type.
+/// Creates a JMX exporter alias for a metric that the exporter reports as untyped.
 pub(super) const fn jmx_untyped(name: &'static str) -> Alias {
     Alias { compat: Compat::Jmx, name, labels: &[], kind: Some(MetricKind::Untyped) }
 }
 
-/// Creates an alias of kafka_exporter with the native labels.
+/// Creates a kafka_exporter alias that keeps the native label names.
 pub(super) const fn exporter(name: &'static str) -> Alias {
     Alias { compat: Compat::Exporter, name, labels: &[], kind: None }
 }
 
-/// Creates an alias of kafka_exporter with other labels.
+/// Creates a kafka_exporter alias with different label names.
 pub(super) const fn exporter_as(name: &'static str, labels: &'static [&'static str]) -> Alias {
     Alias { compat: Compat::Exporter, name, labels, kind: None }
 }
@@ -151,7 +151,7 @@ macro_rules! counted {
                 },)+
             ];
 
-            /// Writes all metrics, with these values of the outer labels.
+            /// Writes all metrics. `outer` holds the values of the struct's labels, such as the topic name.
             pub(in crate::telemetry) fn write(&self, outer: &[&str], page: &mut Page) {
                 let mut rows = Self::ROWS.iter();
                 $(self.$field.write(rows.next().expect("each field has a row"), outer, page);)+

@@ -160,7 +160,7 @@ impl Coordinator {
     }
 }
 
-/// Returns the transaction under the next epoch, which fences the current one.
+/// Returns the transaction with its producer epoch bumped, which fences the current epoch.
 fn with_next_epoch(known: &Transaction) -> Transaction {
     let (producer, ended_by) = (known.producer.fencing(), Some(known.producer));
     Transaction { producer, ended_by, ..known.clone() }

@@ -14,7 +14,7 @@ use crate::machine::{Producer, Ticket, requests};
 /// An input of the coordinator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Input {
-    /// A request with its ticket, an id that the reply carries so that it can be matched to the request.
+    /// A request with its ticket. The reply carries the same ticket, so that it can be matched to the request.
     Request(Ticket, Request),
     /// All partitions have the markers of this [decision](Markers::decision).
     Written(TransactionalId, u64),
@@ -33,7 +33,7 @@ pub enum Output {
     Markers(Markers),
 }
 
-/// The end of a transaction, for the partitions that belong to it.
+/// The markers to write to the partitions of a transaction that has ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Markers {
     /// The transactional id.
@@ -44,7 +44,8 @@ pub struct Markers {
     pub producer: Producer,
     /// The outcome of the transaction.
     pub outcome: Outcome,
-    /// True if the markers bump the producer epoch (KIP-890). A transaction that is open under the new epoch is then a later transaction.
+    /// True if the markers bump the producer epoch (KIP-890). In that case, any transaction that is open under the new
+    /// epoch is a later one.
     pub bumps_epoch: bool,
     /// The partitions that need a marker.
     pub partitions: BTreeSet<TopicPartition>,
@@ -136,7 +137,7 @@ pub struct Listed {
 
 requests! {
     (Clone, Debug, PartialEq, Eq)
-    /// Returns the producer that may write from now on.
+    /// Returns the producer id and epoch to use from now on.
     InitProducer => Result<Producer, ErrorCode>;
     /// Adds partitions to a transaction. The reply is sent once they are recorded.
     AddPartitions => Result<(), ErrorCode>;

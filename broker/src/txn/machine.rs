@@ -39,7 +39,7 @@ pub struct Coordinator {
 pub(super) enum Response {
     /// A reply to send once everything that it depends on is on disk.
     Committed(Reply),
-    /// A reply to send at once, because it promises nothing.
+    /// A reply to send at once, because it does not depend on anything being on disk.
     Now(Reply),
     /// The request waits until the markers are written.
     Later,
@@ -120,7 +120,7 @@ impl Coordinator {
         self.stored.values().try_for_each(Transaction::check)
     }
 
-    /// Starts the timers after a replay: open transactions get the time that they have left, and missing markers are requested again.
+    /// Starts the timers after a replay: open transactions get the rest of their timeout, and missing markers are requested again.
     fn wake(&mut self, now: Now) {
         if std::mem::replace(&mut self.awake, true) {
             return;
@@ -261,7 +261,7 @@ impl Coordinator {
 
     fn verify(&self, request: &VerifyPartitions) -> Response {
         let missing = self.transaction_of(&request.id, request.producer).map(|known| {
-            // Once its end is decided, a transaction accepts no more records.
+            // Once its outcome is decided, a transaction accepts no more records.
             let open = if known.state == State::Ongoing { Some(&known.partitions) } else { None };
             let is_missing = |one: &&_| !open.is_some_and(|open| open.contains(*one));
             request.partitions.iter().filter(is_missing).cloned().collect::<BTreeSet<_>>()
@@ -269,8 +269,9 @@ impl Coordinator {
         Response::Committed(Reply::VerifyPartitions(missing))
     }
 
-    /// Runs the timers that are due. Stops once a timer emits records, so that they are applied before the next timer runs; the caller
-    /// ticks again at once if one is due. `date` is the wall-clock time for expiring ids, or `None` if the clock cannot be trusted.
+    /// Runs the timers that are due. Stops once a timer emits records, so that they are applied before the next timer
+    /// runs; the caller ticks again at once if another timer is due. `date` is the wall-clock time for expiring ids, or
+    /// `None` if the clock cannot be trusted.
     fn tick(&mut self, now: Now, date: Option<TimestampMs>, out: &mut Out<Self>) {
         while out.records().is_empty() {
             match self.timers.pop_due(now.instant) {
@@ -292,7 +293,7 @@ impl Coordinator {
         self.timers.set(Timer::Markers(id), now.instant.after(MARKERS_WAIT));
     }
 
-    /// Handles the first request that waits for an id, if the markers are written or the request has waited for too long.
+    /// Handles the first waiting request of a transactional id, if the markers are written or the request has waited for too long.
     fn serve_waiting(&mut self, now: Now, id: &TransactionalId, out: &mut Out<Self>) {
         let Some(waiting) = self.waiting.get_mut(id) else { return };
         let is_settled = |known: &Transaction| !matches!(known.state, State::Preparing(_));
@@ -317,7 +318,7 @@ impl Coordinator {
         }
     }
 
-    /// Sets the timer for the first request that waits for an id.
+    /// Sets the timer for the first waiting request of a transactional id.
     fn schedule_waiting(&mut self, id: &TransactionalId) {
         let first = self.waiting.get(id).and_then(|waiting| waiting.front());
         if let Some((until, ..)) = first {

@@ -19,9 +19,9 @@
 //!
 //! | | Empty | Ongoing | Preparing | Complete |
 //! |---|---|---|---|---|
-//! | InitProducerId | next epoch | aborts it, then as Complete | waits until Complete | next epoch |
-//! | AddPartitionsToTxn | starts a transaction | adds them | waits until Complete | starts a transaction |
-//! | EndTxn | INVALID_TXN_STATE | Preparing | success if the outcome is the same | success if the outcome is the same |
+//! | InitProducerId | bumps the epoch | aborts the transaction, then proceeds as in Complete | waits until Complete | bumps the epoch |
+//! | AddPartitionsToTxn | starts a transaction | adds the partitions | waits until Complete | starts a transaction |
+//! | EndTxn | INVALID_TXN_STATE | moves to Preparing | success if the outcome is the same | success if the outcome is the same |
 //! | timeout | id deleted after a week | aborted | | id deleted after a week |
 //!
 //! # Fencing
@@ -32,8 +32,9 @@
 //!
 //! # Hard and soft state
 //!
-//! Hard state is the content of the records: one [`Transaction`] per id. Soft state: timers, waiting requests, and each producer's previous
-//! epoch. A producer that has missed the response containing its next epoch may repeat the request (KIP-360).
+//! Hard state is stored in the log: one [`Transaction`] per id. Soft state is kept only in memory: timers, waiting
+//! requests, and each producer's previous epoch. The previous epoch lets a producer repeat its request if it missed the
+//! response with its next epoch (KIP-360).
 //!
 //! Once the decision to commit or abort is on disk, the producer gets its response and the markers are requested ([`Output::Markers`]). The
 //! request is repeated after a replay or a timeout, until the marker writer confirms with [`Input::Written`]. Until then, duplicate markers

@@ -33,7 +33,7 @@ impl Record {
         Encoded::new(&key, self.value.as_ref().map(to_value))
     }
 
-    /// Decodes a record. `None`: the kind of the key is unknown.
+    /// Decodes a record. Returns `None` if the kind of the key is unknown.
     pub fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<Self>, FieldError> {
         let mut key = Reader::versioned(key, None)?;
         if key.version() != TransactionValue::KIND {

@@ -15,7 +15,7 @@ pub enum State {
     Empty,
     /// Partitions have records that are not committed yet.
     Ongoing,
-    /// The end is decided, and the markers are being written.
+    /// The outcome is decided, and the markers are being written.
     Preparing(Outcome),
     /// All markers are written.
     Complete(Outcome),
@@ -56,8 +56,8 @@ pub struct Transaction {
     pub started: TimestampMs,
     /// When this state was written.
     pub updated: TimestampMs,
-    /// The producer whose transaction was ended, at its request or by the coordinator. It continues under the next epoch: requests with the
-    /// old epoch are rejected (KIP-890). `None` if the epoch does not change, as in older versions.
+    /// The producer id and epoch from before the transaction was ended, by the producer or by the coordinator. The producer continues under
+    /// the next epoch, and requests with the old epoch are rejected (KIP-890). `None` if the epoch does not change, as in older versions.
     pub ended_by: Option<Producer>,
     /// The producer id to continue with once the markers are written, if the current one has exhausted its epochs.
     pub next_id: Option<ProducerId>,

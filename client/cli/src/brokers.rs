@@ -118,7 +118,7 @@ impl BrokerArgs {
             .or_else(|| of(chosen))
             .or_else(|| variable("SAPWOOD_BROKERS"))
             .or_else(|| variable("KAFKA_BOOTSTRAP_SERVERS"));
-        // The active profile's settings belong to its own cluster, so they do not apply if another cluster is given.
+        // The settings of the profile in use are meant for that profile's cluster, so they do not apply if another cluster is given.
         let (brokers, settings) = match named {
             Some(brokers) => (brokers, given),
             None => {

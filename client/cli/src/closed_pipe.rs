@@ -1,4 +1,4 @@
-//! Detecting that the reader of standard output has closed it.
+//! Detects when standard output is closed by its reader.
 
 use std::future::pending;
 use std::io;

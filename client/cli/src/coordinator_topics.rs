@@ -1,6 +1,6 @@
 //! Decoding records of `__consumer_offsets` and `__transaction_state` to JSON with Kafka's field names.
 //!
-//! The output is that of Kafka's tools. The layouts are in [`protocol::coordinator`].
+//! The output matches that of Kafka's tools. [`protocol::coordinator`] defines the record schemas.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -14,7 +14,7 @@ use protocol::fields::{Field, FieldError, Reader};
 use protocol::ids::TopicName;
 use serde_json::{Value, json};
 
-/// The names of the states of a transaction, by their codes.
+/// The names of the transaction states, indexed by state code.
 const STATES: &[&str] = &[
     "Empty",
     "Ongoing",
@@ -114,7 +114,7 @@ fn decode<V: RecordValue>(mut key: Reader, value: Option<&[u8]>) -> Result<Decod
 }
 
 impl Decoded {
-    /// Decodes the subscriptions and assignments of a consumer group's members, which coordinators treat as bytes.
+    /// Decodes the subscriptions and assignments of a consumer group's members. Coordinators treat them as opaque bytes.
     pub fn with_consumer_protocol(mut self) -> Self {
         if let Some((_, value)) = &mut self.value {
             let is_consumer = value.get("protocolType") == Some(&json!("consumer"));

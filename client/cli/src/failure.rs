@@ -74,7 +74,7 @@ impl Failure {
         Self::new(what, Exit::Failed)
     }
 
-    /// Creates a failure from a local error, such as an I/O error. `doing` is a phrase that follows "cannot".
+    /// Creates a failure from a local error, such as an I/O error. The message is "cannot" followed by `doing`.
     pub fn other(doing: &str, error: &dyn std::error::Error) -> Self {
         Self::failed(format!("cannot {doing}")).because(error.to_string())
     }

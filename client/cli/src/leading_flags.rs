@@ -11,7 +11,7 @@ use clap::{Args, Command};
 use crate::brokers::BrokerArgs;
 use crate::output::OutputArgs;
 
-/// Moves options for the cluster or the output format to after the command.
+/// Moves leading cluster and output options so that they follow the command.
 pub fn move_leading_flags(
     program: &Command,
     words: impl IntoIterator<Item = OsString>,

@@ -68,7 +68,7 @@ pub fn perform(act: impl AsyncFnOnce(&mut (dyn Write + Send)) -> Result<(), Fail
     match done {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            // Print the results from before the failure.
+            // Flush the output that the command wrote before it failed.
             let _ = out.flush();
             report(&failure)
         }

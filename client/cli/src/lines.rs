@@ -15,7 +15,7 @@ const CHUNKS_AHEAD: usize = 4;
 /// The maximum number of lines in a chunk.
 const CHUNK_LINES_MAX: usize = 512;
 
-/// The lines that were available at the same time.
+/// A group of lines that were read together, without waiting for more input.
 pub(super) type Chunk = Result<Vec<Bytes>, Failure>;
 
 /// Reads lines that end with `end` from a file or standard input.

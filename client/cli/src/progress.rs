@@ -13,7 +13,7 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// Creates a progress bar for reading a file. It is hidden without a file or a terminal.
+    /// Creates a progress bar for reading a file. The bar is hidden if there is no file or no terminal.
     pub(super) fn over(file: Option<&Path>) -> Self {
         let length = file.and_then(|path| std::fs::metadata(path).ok()).map(|file| file.len());
         let bar = match length.filter(|_| shows_progress()) {
@@ -25,7 +25,7 @@ impl Progress {
         Self { bar }
     }
 
-    /// Adds a number of completed bytes.
+    /// Advances the progress bar by `bytes`.
     pub(super) fn advance(&mut self, bytes: usize) {
         self.bar.inc(bytes as u64);
     }

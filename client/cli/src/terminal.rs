@@ -26,7 +26,7 @@ pub struct TerminalArgs {
 impl TerminalArgs {
     /// Applies the settings to this process.
     pub fn choose(self) {
-        // Only tests call this again, which has no effect.
+        // Only tests call this more than once. Later calls have no effect.
         let _ = CHOSEN.set(self);
     }
 }

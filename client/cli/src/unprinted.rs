@@ -1,7 +1,7 @@
 //! Records that a poll has returned but that were not printed.
 //!
-//! A commit includes all records that polls have returned. So a command that stops before it has printed all of them
-//! must move its position back, so that the group delivers the rest again.
+//! A commit covers all records that polls have returned. A command that stops before it has printed all of them must
+//! therefore seek back, so that the rest are delivered to the group again.
 
 use std::collections::BTreeSet;
 

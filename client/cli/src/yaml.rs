@@ -1,6 +1,6 @@
 //! The subset of YAML that corresponds to JSON: documents are converted from and to [`Value`]s.
 //!
-//! Reading uses a library. Writing is simple enough to do here: strings are only unquoted if every version of YAML
+//! Reading uses a library. Writing is simple enough to do here: strings are written without quotes only if every version of YAML
 //! reads them as strings. All others are written as in JSON, which is valid YAML.
 
 use std::fmt::Write;
@@ -42,7 +42,7 @@ fn value(yaml: Yaml) -> Result<Value, String> {
     })
 }
 
-/// Parses a number that is not an `i64`. JSON has no infinity.
+/// Parses a number that is not an `i64`. Returns `None` for values that JSON cannot represent, such as infinity.
 fn number(text: &str) -> Option<Number> {
     let whole = text.parse::<u64>().ok().map(Number::from);
     whole.or_else(|| Number::from_f64(text.parse().ok()?))
@@ -117,7 +117,7 @@ fn text(out: &mut String, text: &str) {
     }
 }
 
-/// Returns whether every version of YAML reads this text as a string without quotes.
+/// Returns whether every version of YAML reads this text as a string, even if it is not quoted.
 fn is_plain(text: &str) -> bool {
     let begins = text
         .trim_start_matches('-')

@@ -29,7 +29,7 @@ impl Election {
 
 impl Admin {
     /// Elects leaders for these partitions, or for all partitions that need an election if `None`. A partition that
-    /// already has the right leader is refused with `ElectionNotNeeded` if it was named, and left out otherwise.
+    /// needs no election fails with `ElectionNotNeeded` if it is in `partitions`, and is omitted from the result otherwise.
     pub async fn elect_leaders(
         &self,
         election: Election,

@@ -165,7 +165,7 @@ async fn describe_group(
     }
 }
 
-/// Describes a group of the consumer protocol. Returns `None` if it does not exist or the broker lacks the protocol.
+/// Describes a group that uses the consumer protocol. Returns `None` if it does not exist or the broker does not support that protocol.
 async fn describe_consumers(
     connection: &Connection,
     group: &str,

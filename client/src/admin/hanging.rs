@@ -55,7 +55,7 @@ impl Admin {
         Ok(listed.into_iter().map(|listed| (listed.producer, listed.id)).collect())
     }
 
-    /// Returns the open transactions that hang, given the transactional ids of their producers.
+    /// Returns those open transactions that are hanging, given the transactional ids of their producers.
     pub async fn hanging(
         &self,
         open: Vec<OpenTransaction>,

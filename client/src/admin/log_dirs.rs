@@ -46,14 +46,14 @@ pub struct LogDirPartition {
     pub offset_lag: i64,
     /// True if it is being moved here from another directory.
     pub is_future: bool,
-    /// The records that were on disk before the broker restarted and are gone. Only Sapwood reports them.
+    /// The records that were on disk before the broker restarted, but are now missing. Only Sapwood reports them.
     pub lost: Option<LostRecords>,
     /// The end of its log. Only Sapwood reports it.
     pub end: Option<LogEnd>,
 }
 
 impl Admin {
-    /// Describes the log directories of every live broker. A failed directory is an error in the list (KAFKA_STORAGE_ERROR).
+    /// Describes the log directories of every live broker. A failed directory appears in the list as a KAFKA_STORAGE_ERROR.
     pub async fn log_dirs(&self) -> Result<Each<NodeId, Vec<Result<LogDir, Error>>>, Error> {
         let each = self.log_dirs_by_path().await?.into_iter();
         let without_paths =

@@ -40,7 +40,7 @@ pub struct ActiveProducer {
 /// The producers of each partition.
 pub type ProducersByPartition = BTreeMap<TopicPartition, Result<Vec<ActiveProducer>, Error>>;
 
-/// A producer's transaction, as a partition identifies it.
+/// Identifies a producer's transaction within one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TransactionInPartition {
     /// The producer id.
@@ -76,7 +76,7 @@ impl Admin {
         .await
     }
 
-    /// Asks one broker, which must have a replica of each partition, for their producers.
+    /// Asks one broker for the producers of these partitions. The broker must have a replica of each.
     pub async fn describe_producers_on(
         &self,
         broker: NodeId,

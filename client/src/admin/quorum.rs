@@ -67,7 +67,7 @@ impl Admin {
         .await
     }
 
-    /// Returns the active controller. The Metadata response does not reveal it: in a KRaft cluster it names a broker instead,
+    /// Returns the active controller. The Metadata response does not identify it: in a KRaft cluster, the response names a broker,
     /// since any broker forwards requests to the controller (KIP-590).
     pub async fn active_controller(&self) -> Result<Option<NodeId>, Error> {
         match self.quorum().await {

@@ -8,7 +8,7 @@ use protocol::messages::{AlterClientQuotasRequest, DescribeClientQuotasRequest};
 use super::{Admin, text};
 use crate::error::Error;
 
-/// The entity that a quota applies to: `user`, `client-id`, `ip` or `topic`, each with a name, or `None` for the default.
+/// The entity that a quota applies to, as pairs of a type (`user`, `client-id`, `ip` or `topic`) and a name (`None` for the default).
 pub type QuotaEntity = Vec<(String, Option<String>)>;
 
 /// The quotas of an entity: pairs of Kafka's name for the quota and its value.

@@ -130,7 +130,7 @@ impl Admin {
     }
 }
 
-/// The partition named in a response, or `None` if the topic name is invalid, and so cannot have been requested.
+/// Returns the partition named in a response, or `None` if the topic name is invalid. The client never requests such a name.
 pub(super) fn named(topic: &str, partition: i32) -> Option<TopicPartition> {
     let topic = TopicName::new(topic).ok()?;
     Some(TopicPartition { topic, partition: PartitionIndex(partition) })

@@ -23,7 +23,7 @@ impl Admin {
         let mut by_leader: BTreeMap<NodeId, Vec<(&TopicPartition, Offset)>> = BTreeMap::new();
         for (of, offset) in before {
             let leader = self.cluster.leader_of(of).await?;
-            // −1 on the wire is the high watermark.
+            // On the wire, −1 stands for the high watermark.
             by_leader.entry(leader).or_default().push((of, offset.unwrap_or(Offset(-1))));
         }
         let mut each = Vec::with_capacity(before.len());

@@ -11,7 +11,8 @@ use protocol::messages::{
 use super::{Admin, text};
 use crate::error::Error;
 
-/// A delegation token. To authenticate with it, use SCRAM with the id as user name, the base64 secret as password, and `tokenauth`.
+/// A delegation token. To authenticate with it, use SCRAM with the `tokenauth` extension. The user name is the token's id, and the
+/// password is its secret in base64.
 #[derive(Clone, PartialEq, Eq)]
 #[expect(missing_debug_implementations, reason = "it would reveal the secret")]
 pub struct DelegationToken {
@@ -95,7 +96,7 @@ impl Admin {
         Ok(response.expiry_timestamp_ms)
     }
 
-    /// Lists the tokens of these owners that the caller may see, or all that it may see if `owners` is empty.
+    /// Lists the tokens of these owners, or of all owners if `owners` is empty. Includes only tokens that the caller may describe.
     pub async fn describe_tokens(&self, owners: &[String]) -> Result<Vec<DelegationToken>, Error> {
         let owner = |principal: &String| {
             let (kind, name) = parts(principal);

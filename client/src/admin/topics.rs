@@ -33,7 +33,7 @@ pub struct NewTopic {
 }
 
 impl NewTopic {
-    /// Creates a topic with the cluster's defaults.
+    /// Returns a topic specification that uses the cluster's defaults.
     pub fn new(name: impl Into<String>) -> Self {
         Self {
             name: name.into(),
@@ -145,7 +145,7 @@ impl Admin {
         self.create_partitions_at(topic, count, None).await
     }
 
-    /// Like [`Admin::create_partitions`], but with the replicas of each new partition if they are given.
+    /// Like [`Admin::create_partitions`], but `brokers` can specify the replicas of each new partition.
     pub async fn create_partitions_at(
         &self,
         topic: &TopicName,

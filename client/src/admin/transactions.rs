@@ -19,7 +19,7 @@ use crate::error::Error;
 
 /// The first version that can filter by a pattern (KIP-1152).
 const WITH_PATTERN: i16 = 2;
-/// The number of ids described at a time, since there may be thousands.
+/// The maximum number of ids that are described concurrently. A caller may ask for thousands.
 const CONCURRENT_MAX: usize = 32;
 
 /// Selects transactional ids that match all of these fields.

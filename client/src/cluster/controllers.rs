@@ -8,7 +8,7 @@ use super::{EndpointType, Wanted};
 use crate::connection::Connection;
 use crate::error::Error;
 
-/// Asks a controller for all controllers. Controllers have no Metadata API, so this builds a Metadata response without topics.
+/// Asks a controller to list all controllers. Controllers have no Metadata API, so this builds a Metadata response without topics.
 pub(super) async fn ask(
     connection: &Connection,
     wanted: &Wanted,

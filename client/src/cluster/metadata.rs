@@ -51,7 +51,7 @@ impl Cluster {
         Ok(self.ask(&wanted).await?.0)
     }
 
-    /// Fetches metadata of topics that must exist. Fails if one is missing or may not be described.
+    /// Fetches metadata of topics that must exist. Fails if one is missing, or if the client is not authorized to describe it.
     pub async fn require(&self, topics: &[TopicName]) -> Result<Arc<ClusterView>, Error> {
         let (view, response) = self.ask(&Wanted::Topics(topics.to_vec())).await?;
         for topic in &response.topics {

@@ -41,7 +41,7 @@ pub enum EndpointType {
     /// Brokers.
     #[default]
     Brokers,
-    /// Controllers, which only serve administrators (KIP-919). They take the place of the brokers in a [`Cluster`].
+    /// Controllers, which only serve admin requests (KIP-919). They take the place of the brokers in a [`Cluster`].
     Controllers,
 }
 
@@ -283,7 +283,7 @@ impl Cluster {
     }
 }
 
-/// Runs work that other callers may wait for in its own task, because a caller may hold a future without polling it. For example,
+/// Runs `work` in its own task, so that it continues even if the caller stops polling. Other callers may be waiting for it. For example,
 /// a consumer does not poll its fetches during a commit. If a fetch held the lock for connecting, the commit would wait forever.
 async fn detached<T: Send + 'static>(
     work: impl Future<Output = Result<T, Error>> + Send + 'static,
@@ -311,7 +311,7 @@ impl Error {
         }
     }
 
-    /// Combines the failures of all addresses: the last error, with the list of addresses.
+    /// Combines the failures of all addresses into the last error. If that is `Unreachable`, it lists every address that was tried.
     fn none_of(failures: Vec<(&Address, Self)>) -> Self {
         let tried: Vec<String> = failures.iter().map(|(address, _)| address.to_string()).collect();
         let last = failures.into_iter().next_back().map(|(_, error)| error);

@@ -69,7 +69,7 @@ fn cluster(mut behaviour: Behaviour) -> (Cluster, Arc<AtomicUsize>) {
     (Cluster::lazily(network.options(vec![here()])), connections)
 }
 
-/// Serves one connection until it closes, or until the request at which it is to be dropped.
+/// Serves one connection until it closes. If `dropped` is true, drops the connection at the request that `behaviour` specifies.
 async fn serve(mut stream: DuplexStream, mut behaviour: Behaviour, dropped: bool) {
     let mut decoder = FrameDecoder::new(FrameLimits::default());
     loop {

@@ -79,7 +79,7 @@ impl ClusterView {
         self.topics.get(topic).map_or(TopicId::ZERO, |topic| topic.id)
     }
 
-    /// Resolves a topic in a response, which has either its name or its id, depending on the version.
+    /// Returns the name of a topic in a response. Depending on its version, a response identifies topics by name or by id.
     pub(crate) fn topic_name(&self, name: &str, id: TopicId) -> Option<TopicName> {
         TopicName::new(name).ok().or_else(|| {
             let known = self.topics.values().find(|known| known.id == id && id != TopicId::ZERO);

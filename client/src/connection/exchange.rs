@@ -10,7 +10,7 @@ use crate::error::Error;
 
 impl Connection {
     /// Sends a request for a non-Kafka API, and returns the body of the response. Only the framing and the
-    /// headers are Kafka's; both sides must agree on the bodies.
+    /// headers follow the Kafka protocol; both sides must agree on the format of the bodies.
     pub async fn exchange(
         &self,
         api_key: i16,

@@ -1,8 +1,8 @@
 //! The handshake, which negotiates the versions of each API.
 //!
 //! The first request of a connection is ApiVersions, in the client's highest version. A broker that does not support
-//! that version answers in version 0 with UNSUPPORTED_VERSION and its own range (KIP-511), and is asked again in a
-//! version that it supports. If the range is missing, the client falls back to version 0.
+//! that version answers in version 0 with UNSUPPORTED_VERSION and its own range (KIP-511). The client then retries with a
+//! version that the broker supports. If the range is missing, the client falls back to version 0.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -36,7 +36,7 @@ impl Versions {
         self.ranges.iter().map(|(key, range)| (*key, range.clone()))
     }
 
-    /// Returns the level of a feature that was finalized when the connection was made, or 0 if the feature is disabled.
+    /// Returns the finalized level of a feature as of the handshake, or 0 if the feature is disabled.
     pub fn level(&self, feature: &str) -> i16 {
         self.features.get(feature).copied().unwrap_or(0)
     }

@@ -8,7 +8,7 @@
 //!
 //! Kafka answers the requests of a connection in the order in which they were sent, so the pending requests form a
 //! queue. A response that does not match the head of the queue is a protocol error and ends the connection, so that no
-//! caller gets the wrong response. A request enters this queue and the writer's under one lock, so their orders agree.
+//! caller gets the wrong response. A request enters this queue and the writer's queue under one lock, so both have the same order.
 //!
 //! When a connection ends, all pending callers get the same error, and later calls fail immediately. A request that
 //! times out also ends it, since the requests behind it would be stuck too.
@@ -55,7 +55,7 @@ pub struct ConnectionOptions {
     pub connect_timeout: Duration,
     /// The time limit for a response (`request.timeout.ms`), in addition to the time that a request asks the broker to wait.
     pub request_timeout: Duration,
-    /// The limit on bytes of unanswered requests. Above it, `send` waits.
+    /// The limit on the total size of unanswered requests, in bytes. Above it, `send` waits.
     pub in_flight_bytes_max: usize,
     /// The maximum size of a response.
     pub frame_bytes_max: usize,
@@ -95,11 +95,11 @@ struct Shared {
     room: Arc<Semaphore>,
     correlation: AtomicI32,
     pipeline: Mutex<Pipeline>,
-    /// The writer and the reader task, which only hold weak references to this.
+    /// The writer task and the reader task. They only hold weak references to this state.
     tasks: OnceLock<[AbortHandle; 2]>,
 }
 
-/// The requests in flight. Both queues are filled under one lock, so their orders agree.
+/// The requests in flight. Both queues are filled under one lock, so they have the same order.
 struct Pipeline {
     /// The queue to the writer; `None` once the connection has ended.
     queue: Option<mpsc::UnboundedSender<Outgoing>>,
@@ -266,7 +266,7 @@ impl Connection {
         Ok((correlation, chunks))
     }
 
-    /// Waits until the unanswered requests leave room for these bytes. A request larger than the limit waits until none is in flight.
+    /// Waits until these bytes fit within `in_flight_bytes_max`. A request larger than the limit waits until no other is in flight.
     async fn room_for(&self, chunks: &[Bytes]) -> Result<OwnedSemaphorePermit, Error> {
         let bytes: usize = chunks.iter().map(Bytes::len).sum();
         let share = bytes.min(self.shared.options.in_flight_bytes_max);

@@ -140,7 +140,7 @@ fn is_generation_over(error: &Error) -> bool {
     )
 }
 
-/// Returns a connection to the coordinator outside the group's lane, so that a JoinGroup cannot block a commit.
+/// Returns an ordinary connection to the coordinator. On the [`Lane::Group`] connection, a JoinGroup could block a commit.
 async fn coordinator(cluster: &Cluster, group: &StrBytes) -> Result<Connection, Error> {
     let node = cluster.coordinator_of(CoordinatorType::Group, group).await?;
     cluster.node(node, Lane::Ordinary).await

@@ -1,8 +1,8 @@
 //! A completed fetch: the records that one fetch returned for one partition, decoded as they are read.
 //!
-//! It may begin before the position, since brokers return whole batches. It contains control records, which the
-//! application never sees, and under read_committed also records of aborted transactions: the broker lists the aborted
-//! ones by producer and first offset, and each ends at that producer's abort marker.
+//! It may begin before the position, since brokers return whole batches. It also contains records that the application
+//! never sees: control records and, under read_committed, the records of aborted transactions. The broker lists each aborted
+//! transaction by producer id and first offset. The transaction ends at that producer's abort marker.
 
 use std::collections::BTreeSet;
 use std::collections::VecDeque;

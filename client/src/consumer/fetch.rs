@@ -85,7 +85,7 @@ impl Fetcher {
         self.late_error.get_or_insert(error);
     }
 
-    /// Sends a fetch to every leader that has none in flight and leads a partition to fetch. Returns whether any
+    /// Sends a fetch to every leader that has a fetchable partition and no fetch in flight. Returns whether any
     /// partition has no known leader.
     pub(super) fn send(&mut self, positions: &Positions, now: Instant) -> bool {
         let view = self.cluster.view();

@@ -5,7 +5,7 @@
 //! | outside | `Command::Join` → joining |
 //! | joining (JoinGroup, then SyncGroup) | an assignment → member; a permanent error → outside |
 //! | member | REBALANCE_IN_PROGRESS → asked to rejoin; fenced, removed or not polled in time → outside |
-//! | asked to rejoin | `Command::Join` → joining, after the consumer has revoked what it must |
+//! | asked to rejoin | `Command::Join` → joining, after the consumer has revoked any partitions that it must give up |
 //!
 //! The task sends heartbeats in the states "member" and "asked to rejoin", but not while it is joining. It never changes
 //! the positions: it sends events to the consumer, which revokes and takes over partitions when it is next polled, and
@@ -381,7 +381,7 @@ impl Task {
         self.cluster.forget_coordinator(CoordinatorType::Group, &self.group);
     }
 
-    /// Connects to the same coordinator that commits go to. A former coordinator could keep this member in a separate, one-member group.
+    /// Connects to the coordinator that also receives the commits. A stale coordinator could keep this member in a group of its own.
     async fn connection(&mut self) -> Result<Connection, Error> {
         let coordinator = self.cluster.coordinator_of(CoordinatorType::Group, &self.group).await?;
         self.coordinator = Some(coordinator);

@@ -10,7 +10,7 @@ use crate::error::Error;
 use crate::offsets::{self, Committed};
 
 impl Consumer {
-    /// Sets the initial positions of new partitions: the group's committed offset, or according to the reset policy.
+    /// Sets the initial position of each new partition to the group's committed offset. If there is none, applies the reset policy.
     pub(super) async fn init_positions(&mut self) -> Result<(), Error> {
         let unplaced = self.positions.unplaced();
         if unplaced.is_empty() {

@@ -60,7 +60,7 @@ pub struct Consumer {
     /// The requests that no broker has answered yet.
     pending: PendingRequests,
     membership: Option<Membership>,
-    /// The group event being handled. It is kept until it is done, since the application may drop a poll halfway.
+    /// The group event being handled. It is kept until it has been fully handled, since the application may cancel a poll midway.
     unfinished: Option<Event>,
     /// The member id and generation that came with the last assignment.
     identity: Option<Identity>,
@@ -111,7 +111,7 @@ impl Consumer {
         self.listener = Box::new(listener);
     }
 
-    /// Assigns exactly these partitions. Each starts at the group's committed offset, or according to the reset policy;
+    /// Assigns exactly these partitions. Each starts at the group's committed offset. If there is none, the reset policy applies.
     /// [`Consumer::seek`] overrides both.
     pub fn assign(&mut self, partitions: impl IntoIterator<Item = TopicPartition>) {
         self.subscribed = Subscribed::Nothing;
@@ -138,7 +138,7 @@ impl Consumer {
     /// Waits up to `max_wait` for records, which are in order within each partition. The result is empty if none arrive in time.
     /// Each call marks the records from the previous call as processed.
     ///
-    /// Errors concern the consumer as a whole or the first partition that fails; temporary failures are not reported.
+    /// An error applies to the consumer as a whole or to the first partition that fails. Temporary failures are not reported.
     /// The consumer can be polled again after any error.
     pub async fn poll(&mut self, max_wait: Duration) -> Result<Vec<Record>, Error> {
         let deadline = Instant::now() + max_wait;
@@ -165,7 +165,7 @@ impl Consumer {
             let records = self.fetcher.drain(&mut self.positions)?;
             if !records.is_empty() || !in_time || Instant::now() >= deadline {
                 return match self.fetch_ahead() {
-                    // Return the records now and defer the error. The positions have already advanced, so the records would be lost.
+                    // Defer the error. The positions have already advanced, so returning it now would lose the records.
                     Err(error) if !records.is_empty() => {
                         self.fetcher.defer_error(error);
                         Ok(records)
@@ -219,7 +219,7 @@ impl Consumer {
         self.positions.place(partition, Position::At { offset, epoch });
     }
 
-    /// Seeks to a record that was read earlier. If it has been lost (KIP-320), resumes where its leader epoch
+    /// Seeks to a record that was read earlier. If log truncation has removed it (KIP-320), resumes where its leader epoch
     /// ends, so that records written in its place are not skipped.
     pub fn read_again(&mut self, record: &Record) {
         let position = Position::At { offset: record.offset, epoch: record.leader_epoch };
@@ -247,8 +247,8 @@ impl Consumer {
         }
     }
 
-    /// Commits if automatic commits are enabled, and leaves the group. Without this call, the group waits for the
-    /// member until `session_timeout`, unless the runtime lives long enough to send the LeaveGroup request.
+    /// Commits if automatic commits are enabled, and leaves the group. If the consumer is dropped instead, it only sends
+    /// LeaveGroup if the runtime lives long enough. Otherwise the group waits for the member until `session_timeout`.
     ///
     /// Errors: those of [`Consumer::commit`], unless the group is rebalancing or has removed this member. In that case
     /// other members may read some records again, which every group must be prepared for.

@@ -1,4 +1,4 @@
-//! Consumer options, with the defaults of Kafka 4's Java client.
+//! Consumer options. Most defaults are those of Kafka 4's Java client.
 
 use std::time::Duration;
 

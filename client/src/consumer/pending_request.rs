@@ -1,4 +1,4 @@
-//! Pending requests, which continue while no poll waits for the response.
+//! Pending requests, which stay in flight between polls.
 //!
 //! [`Consumer::poll`](super::Consumer::poll) has a time limit, and a broker may take longer to respond. The request
 //! then stays in flight, and the next poll waits for it. If every poll sent a new request, a consumer that is polled
@@ -22,7 +22,7 @@ pub(super) struct PendingRequests {
     pub(super) view: PendingRequest<Wanted, Arc<ClusterView>>,
     /// The group's committed offsets. The key includes the member's identity, so that a rebalance discards a stale request.
     pub(super) commits: PendingRequest<(Option<Identity>, Vec<TopicPartition>), Committed>,
-    /// The offsets of the start or end of partitions, or at a timestamp.
+    /// The start offsets, end offsets or offsets by timestamp of the partitions that are being reset.
     pub(super) places: PendingRequest<BTreeMap<TopicPartition, OffsetAt>, Listed>,
     /// The end offset of the leader epoch of the last record read from each partition.
     pub(super) epochs: PendingRequest<BTreeMap<TopicPartition, ReadEpoch>, EpochEnds>,

@@ -34,7 +34,7 @@ pub(super) struct Slot {
     pub(super) not_before: Option<Instant>,
     /// The end of the partition as of the last fetch: the high watermark, or the last stable offset.
     pub(super) end: Option<Offset>,
-    /// The latest leader epoch whose log is known to contain the records before the position.
+    /// The epoch of the latest leader whose log is known to contain the records before the position.
     pub(super) validated: LeaderEpoch,
 }
 

@@ -69,7 +69,7 @@ impl Consumer {
     }
 
     /// Handles an event while the consumer is closing: it updates the identity but neither rejoins nor takes over partitions.
-    /// The consumer can still commit partitions that it must revoke, since no other member gets them before it has rejoined.
+    /// The consumer can still commit offsets for partitions that it must revoke, since no other member gets them until it rejoins.
     pub(super) fn handle_while_closing(&mut self, event: Event) {
         match event {
             Event::Assigned { identity, .. } => self.identity = Some(identity),

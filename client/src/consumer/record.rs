@@ -16,7 +16,7 @@ pub struct Record {
     pub offset: Offset,
     /// The epoch of the leader that appended it.
     pub leader_epoch: LeaderEpoch,
-    /// The time of its creation or of the append, depending on the topic.
+    /// The create time or the log append time, depending on the topic's configuration.
     pub timestamp: TimestampMs,
     /// The kind of timestamp.
     pub timestamp_type: TimestampType,

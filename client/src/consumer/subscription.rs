@@ -72,7 +72,7 @@ impl Subscribed {
         }
     }
 
-    /// Remembers the topics of this view as those of the current assignment.
+    /// Records the matching topics and their partition counts at the time of an assignment, so that later changes can be detected.
     pub(super) fn joined(&mut self, view: &ClusterView) {
         let now = self.matching(view);
         self.set_seen(now);

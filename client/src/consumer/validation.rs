@@ -81,7 +81,7 @@ impl Consumer {
             let Some(asked) = unvalidated.get(&of) else { continue };
             match end {
                 Ok(end) => self.positions.apply_epoch_end(&of, end, self.options.reset)?,
-                // Brokers before Kafka 2.3 do not offer this to clients.
+                // Brokers before Kafka 2.3 do not support OffsetForLeaderEpoch requests from clients.
                 Err(Error::Unsupported { .. }) => {}
                 Err(error) if error.is_retriable() => {
                     self.wants_metadata = true;
@@ -101,7 +101,7 @@ mod tests {
 
     use super::*;
 
-    /// Returns the positions of a consumer whose last record is at offset 109 with epoch 3, and the partition.
+    /// Returns a partition, and the positions of a consumer whose last record from it had offset 109 and epoch 3.
     fn reader() -> (TopicPartition, Positions) {
         let topic = TopicName::new("t").expect("a valid name");
         let of = TopicPartition { topic, partition: PartitionIndex(0) };

@@ -114,7 +114,7 @@ fn single(group: &str, topics: Option<BTreeMap<&TopicName, Vec<i32>>>) -> Offset
         .with_topics(topics.map(|topics| topics.into_iter().map(topic).collect()))
 }
 
-/// Reads a response in either of its two forms. Partitions without a committed offset have offset −1.
+/// Reads a response in either the single-group or the batched format. Partitions without a committed offset have offset −1.
 fn from_wire(group: &str, response: &OffsetFetchResponse) -> Result<GroupOffsets, Error> {
     let doing = || format!("read the offsets of group \"{group}\"");
     Error::check(response.error_code, None, doing)?;

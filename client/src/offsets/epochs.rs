@@ -39,7 +39,7 @@ pub(crate) struct ReadEpoch {
 /// The response for each partition.
 pub(crate) type EpochEnds = Answers<Option<EpochEnd>>;
 
-/// Asks all leaders once, concurrently.
+/// Requests the end offsets of these epochs from all leaders concurrently, without retries.
 pub(crate) async fn epoch_ends(
     cluster: &Cluster,
     wanted: &BTreeMap<TopicPartition, ReadEpoch>,

@@ -11,7 +11,7 @@ use super::record::Record;
 use super::watch::Note;
 use crate::error::Error;
 
-/// The identity of a producer, with which brokers detect duplicate batches (KIP-98).
+/// The identity of a producer: its id and epoch. Brokers use it to detect duplicate batches (KIP-98).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Identity {
     /// The producer id.
@@ -52,7 +52,7 @@ pub(super) struct Batch {
     pub(super) stamp: Option<Stamp>,
     /// The number of times it has been sent.
     pub(super) sent: u32,
-    /// True if a broker may have written it without confirming that.
+    /// True if a broker may have written it without acknowledging it.
     pub(super) may_be_written: bool,
     body: Body,
     count: i32,
@@ -105,7 +105,7 @@ impl Batch {
         self.notes.extend(note);
     }
 
-    /// Returns a future of the delivery of the last record.
+    /// Returns the [`Delivery`] future for the last record.
     pub(super) fn delivery_of_last(&self, timestamp: TimestampMs) -> Delivery {
         let (partition, place) = (self.partition.clone(), i64::from(self.count) - 1);
         Delivery { partition, place, timestamp, share: self.share.clone() }

@@ -29,7 +29,7 @@ pub(super) struct Plan {
     pub(super) unregistered: Vec<TopicPartition>,
     /// True if a partition needs a new epoch.
     pub(super) wants_identity: bool,
-    /// The time at which to check again, if nothing happens before.
+    /// The time at which to check again, unless an event wakes the sender earlier.
     pub(super) wake_at: Option<Instant>,
 }
 

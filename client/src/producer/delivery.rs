@@ -27,7 +27,7 @@ pub(super) type SharedOutcome = Shared<oneshot::Receiver<Outcome>>;
 /// The position of a record in the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Delivered {
-    /// The partition that the record named, or that was chosen for it.
+    /// The partition that the record specified, or that the partitioner chose.
     pub partition: TopicPartition,
     /// Its offset; `None` with acks=0, and if a batch was sent again although the first attempt had succeeded.
     pub offset: Option<Offset>,
@@ -35,7 +35,7 @@ pub struct Delivered {
     pub timestamp: TimestampMs,
 }
 
-/// A future of the position of a record. The record is sent even if this is dropped.
+/// A future that resolves to the position of a record in the log. The record is sent even if the future is dropped.
 #[derive(Clone, Debug)]
 #[must_use = "delivery errors are only reported here"]
 pub struct Delivery {

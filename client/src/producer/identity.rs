@@ -21,7 +21,7 @@ pub(super) async fn init_producer_id(
     cluster.retrying(async || ask(&cluster.any().await?, request.clone()).await).await
 }
 
-/// Creates a request for an identity, with the previous one if there is any.
+/// Creates an InitProducerId request. It includes the previous identity, if there is one.
 pub(super) fn request(
     transactional_id: Option<&str>,
     timeout: Duration,
@@ -35,7 +35,7 @@ pub(super) fn request(
         .with_producer_epoch(before.map_or(-1, |before| before.epoch.get()))
 }
 
-/// Sends the request to a broker. For a transactional id, it must be the coordinator.
+/// Sends the request to a broker. For a transactional id, that broker must be the transaction coordinator.
 pub(super) async fn ask(
     connection: &Connection,
     mut request: InitProducerIdRequest,

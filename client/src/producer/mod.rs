@@ -168,8 +168,8 @@ impl Producer {
         self.send(record).await?.await
     }
 
-    /// Immediately sends all records that were accepted before this call, and waits until each is written or has failed. Each
-    /// record's [`Delivery`] reports its failure.
+    /// Immediately sends all records that were accepted before this call, and waits until each is written or has failed. If a
+    /// record fails, its [`Delivery`] reports the error.
     pub async fn flush(&self) {
         let guard = FlushGuard::new(&self.shared);
         let shares = self.shared.state.lock().batches.shares();

@@ -12,7 +12,7 @@ pub struct ProducerOptions {
     pub acks: Acks,
     /// True if brokers detect duplicate batches (`enable.idempotence`). Requires [`Acks::All`].
     pub idempotent: bool,
-    /// The id for transactions, which survives restarts (`transactional.id`). Requires [`ProducerOptions::idempotent`].
+    /// The transactional id, which identifies the producer across restarts (`transactional.id`). Requires [`ProducerOptions::idempotent`].
     pub transactional_id: Option<String>,
     /// The time after which the coordinator aborts an open transaction (`transaction.timeout.ms`).
     pub transaction_timeout: Duration,

@@ -8,14 +8,14 @@
 //!                                              └── gave up ──► failed
 //! ```
 //!
-//! One rule preserves the order of records: once a batch comes back for a retry or is abandoned, nothing more is sent until all batches in
-//! flight have been answered. Batches that come back return to their old places in the queue.
+//! One rule preserves the order of records: once a batch is requeued for a retry ("came back" above) or is abandoned, nothing more is sent
+//! until all batches in flight have been answered. Requeued batches return to their old places in the queue.
 //!
 //! For an idempotent producer, each batch also has a sequence number, which follows the previous one without a gap:
 //!
 //! | event | effect on the sequence |
 //! |---|---|
-//! | a batch comes back | it keeps its stamp (producer id, epoch and sequence), so that the broker detects a duplicate |
+//! | a batch is requeued | it keeps its stamp (producer id, epoch and sequence), so that the broker detects a duplicate |
 //! | the broker rejects it permanently | the next batch gets its sequence number, which the broker never used |
 //! | it is abandoned, and an attempt had no response | the broker's sequence is unknown: a new epoch starts from 0 (KIP-360) |
 //! | the broker has lost the producer's state | a new epoch starts as well, unless another broker may have written the batch |
@@ -24,8 +24,8 @@
 //! retry and the second did not, the second would be written first. So only one batch is in flight until a batch with the current
 //! identity (producer id and epoch) has been acknowledged.
 //!
-//! Brokers detect duplicates among a producer's last five batches. The oldest batch in flight may be at an unresponsive former leader,
-//! while the new leader accepts later ones. So the queue limits how far the next batch is ahead of the oldest, not the number in flight.
+//! Brokers detect duplicates among a producer's last five batches. The oldest batch in flight may be stuck at a former leader while
+//! the new leader accepts later ones. So the queue limits the distance from the oldest batch to the next one, not the number in flight.
 //!
 //! A new epoch starts once no batch is in flight or stamped with the old epoch. If a batch is abandoned without a response,
 //! the batches behind it get new stamps. If the broker has already written one of them without acknowledging it, that batch is
@@ -86,7 +86,7 @@ pub(super) struct Queue {
     /// True if the sequence under the current identity is no longer usable.
     broken: bool,
     identity: Option<Identity>,
-    /// True if the broker has accepted a batch of this identity, and so would notice a missing one.
+    /// True if the broker has accepted a batch with this identity, so that it can detect a gap in the sequence.
     established: bool,
     next_sequence: Sequence,
     next_number: u64,
@@ -594,7 +594,7 @@ mod tests {
         use super::*;
 
         proptest! {
-            /// For any order of responses, the broker gets what an idempotent partition requires: sequences without
+            /// For any order of responses, the broker gets what idempotence requires: sequences without
             /// gaps, and records in the order in which they were appended.
             #[test]
             fn a_broker_that_checks_sequences_gets_every_record_once_and_in_order(

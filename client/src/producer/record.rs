@@ -9,7 +9,7 @@ use protocol::ids::{PartitionIndex, TimestampMs, TopicName};
 pub struct Record {
     /// The topic.
     pub topic: TopicName,
-    /// The partition; `None` to choose it by the key, or else by the partitioner.
+    /// The partition. If `None`, the partitioner chooses it, based on the key if there is one.
     pub partition: Option<PartitionIndex>,
     /// The timestamp; `None` for the current time.
     pub timestamp: Option<TimestampMs>,
@@ -59,7 +59,7 @@ impl Record {
 
     /// Returns the maximum size of the record in a batch before compression.
     pub(super) fn size_in_bytes(&self) -> usize {
-        /// The attributes, and six variable-length integers of at most five or ten bytes.
+        /// The maximum overhead of a record: the attributes byte, and six varints of up to five or ten bytes each.
         const FRAME: usize = 1 + 5 + 10 + 5 + 5 + 5 + 5;
         let length = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
         let header = |header: &Header| 10 + header.key.len() + length(&header.value);

@@ -1,6 +1,6 @@
 //! Watchers, which are notified once per batch, whereas a [`Delivery`](super::Delivery) tracks a single record.
 //!
-//! A load generator needs the delivery time of two million records per second. A future for each would cost more than
+//! A load generator must measure delivery times for two million records per second. A future for each would cost more than
 //! the record itself. A few bytes of user data that come back with the batch are much cheaper.
 
 use std::fmt;

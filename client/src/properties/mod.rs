@@ -1,9 +1,9 @@
 //! Reads `.properties` files as Java does.
 //!
 //! Users reuse files written for Java, so the full grammar is supported: comments with `#` and `!`, keys that end at the first
-//! `=`, `:` or blank, escapes with a backslash, and continued lines. There are two differences. The text is UTF-8, as
-//! editors write it; only a file that is not valid UTF-8 is read as ISO-8859-1, as in Java. Also, a single backslash at the end of the file
-//! is ignored, where Java reads an empty key.
+//! `=`, `:` or blank, escapes with a backslash, and continued lines. There are two differences from Java. First, files are read as UTF-8,
+//! which is what editors write. Only a file that is not valid UTF-8 is read as ISO-8859-1, the encoding that Java uses. Second, a single
+//! backslash at the end of the file is ignored, whereas Java reads it as an empty key.
 //!
 //! Use [`parse`] for line numbers, and [`Properties`] to look up keys.
 
@@ -55,7 +55,7 @@ fn logical_lines(text: &str) -> impl Iterator<Item = (usize, String)> {
         let (mut begin, mut joined) = (0, String::new());
         while let Some((at, line)) = lines.next() {
             let line = line.trim_start_matches(is_blank);
-            // Until a logical line has content, a comment is skipped, even after a single backslash.
+            // Skip comments until the logical line has content, even if the previous line was only a backslash.
             if joined.is_empty() {
                 if line.is_empty() || line.starts_with(['#', '!']) {
                     continue;

@@ -11,7 +11,7 @@
 //! ignores settings for other kinds of clients. It reports invalid values as [`InvalidValue`], for which the scripts
 //! use Kafka's messages.
 //!
-//! A setting that would silently weaken security is an error, such as an unsupported authentication mechanism.
+//! A setting that would silently weaken security, such as an unsupported authentication mechanism, is an error.
 
 mod invalid_value;
 mod parse;
@@ -80,8 +80,8 @@ pub enum InvalidSetting {
 }
 
 impl Settings {
-    /// Reads a `.properties` file of client settings, like Kafka's tools. Unknown keys are kept for a warning:
-    /// [`Settings::unknown`].
+    /// Reads a `.properties` file of client settings, like Kafka's tools. Unknown keys are collected in
+    /// [`Settings::unknown`], so that the caller can warn about them.
     pub fn read(&mut self, path: &Path) -> Result<(), InvalidSetting> {
         let failed =
             |cause: String| InvalidSetting::File { path: path.display().to_string(), cause };
@@ -96,7 +96,7 @@ impl Settings {
         Ok(())
     }
 
-    /// Reads the settings for one kind of options, with the names and values of the Java client. Ignores all others.
+    /// Reads the settings of one [`Kind`], using only the Java client's names and values. Ignores all other keys.
     pub fn of_java<'a>(
         kind: Kind,
         all: impl Iterator<Item = (&'a str, &'a str)>,
@@ -160,7 +160,7 @@ impl Settings {
             Effect::Producer(set) => set(options, value),
             _ => Ok(()),
         });
-        // Idempotence requires acks=all. An explicit lower setting takes precedence.
+        // Idempotence requires acks=all, so an explicit acks=0 or acks=1 disables it.
         if options.acks != crate::producer::Acks::All {
             options.idempotent = false;
         }

@@ -303,7 +303,7 @@ const SETTINGS: &[Setting] = &[
 /// The default commit interval of Java's consumer.
 const AUTO_COMMIT_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Prefixes of keys for features that are not supported. They have no effect without `security.protocol`, which is validated.
+/// Key prefixes of unsupported features. Such keys are ignored: they only matter together with `security.protocol`, which is validated.
 const IGNORED_PREFIXES: &[&str] = &["ssl.", "sasl.", "security."];
 
 /// The row for all keys with these prefixes.

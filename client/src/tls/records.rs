@@ -1,7 +1,7 @@
 //! A TLS stream that is read one record at a time.
 //!
-//! Each read from rustls first fills the whole buffer with zeros. For a large request, this would clear the buffer
-//! again for each record of 16 KB, which took twice as long as everything else.
+//! Each read from rustls first fills the whole buffer with zeros. For a large request, the buffer would be cleared again
+//! for each 16 KB TLS record. In measurements, that took twice as long as all other work.
 
 use std::io;
 use std::pin::Pin;

@@ -1,7 +1,8 @@
 //! Decodes arbitrary bytes as a request frame: the header, and then the body if the guard (`protocol::guard`) accepts it.
 //!
 //! A body that the guard accepts must decode. libFuzzer's limit on single allocations (`-malloc_limit_mb`) checks that
-//! declared lengths are not trusted when memory is reserved. The crate's tests check the limit of forty times the request size.
+//! declared lengths are not trusted when memory is reserved. The crate's tests check that decoding uses at most forty times
+//! the request size in memory.
 #![no_main]
 
 use bytes::Bytes;

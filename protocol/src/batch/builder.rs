@@ -37,7 +37,7 @@ pub struct BatchOptions {
 }
 
 impl Default for BatchOptions {
-    /// Returns the options of plain records without an idempotent producer.
+    /// Returns the options for an uncompressed batch from a producer that is not idempotent.
     fn default() -> Self {
         Self {
             compression: Compression::None,

@@ -2,7 +2,7 @@
 //!
 //! - **gzip**: one or more consecutive members.
 //! - **snappy**: Java clients use the format of the xerial library (a header, then blocks with their lengths), and
-//!   librdkafka sends a single raw block. Both can be read. The xerial format is written, because every client supports it.
+//!   librdkafka sends a single raw block. This module reads both. It writes the xerial format, which every client supports.
 //! - **lz4**: the frame format. It is written with independent 64 KB blocks and without a content size, because Java's
 //!   reader supports nothing else.
 //! - **zstd**: frames, since Produce 7 and Fetch 10 (KIP-110).
@@ -103,7 +103,7 @@ pub fn compress(
     mut data: &[u8],
 ) -> Result<Vec<u8>, CompressionError> {
     let packed = match codec {
-        // Compressing all data at once stores its size, so that readers allocate no more memory than that.
+        // One-shot compression stores the uncompressed size in the frame, so that readers allocate no more memory than they need.
         Compression::Zstd => {
             zstd::bulk::compress(data, level.unwrap_or(zstd::DEFAULT_COMPRESSION_LEVEL))
         }
@@ -270,8 +270,8 @@ struct SnappyReader<'a> {
 }
 
 impl<'a> SnappyReader<'a> {
-    /// The maximum compression ratio. No snappy element yields more than 64 bytes from three, so a block that declares more
-    /// is invalid, and is rejected before memory is allocated.
+    /// The maximum compression ratio. At best, a 3-byte snappy element expands to 64 bytes. A block that declares a higher
+    /// ratio is invalid, and is rejected before memory is allocated.
     const EXPANSION_MAX: usize = 22;
 
     fn new(data: &'a [u8]) -> Self {

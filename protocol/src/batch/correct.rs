@@ -1,4 +1,4 @@
-//! Corrects batches that Kafka also corrects instead of rejecting them.
+//! Corrects produced batches in the cases where Kafka corrects them rather than rejecting them.
 
 use super::compression::{Compression, CompressionError, repack};
 use super::header::{BatchHeader, TimestampType};

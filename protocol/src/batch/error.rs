@@ -50,7 +50,7 @@ pub enum BatchError {
 /// An error in a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordProblem {
-    /// The data ends before the record does, or before the last record that the header counts.
+    /// The data ends in the middle of a record, or contains fewer records than the header declares.
     #[error("it is truncated")]
     Truncated,
     /// A number is too long for its type.
@@ -62,7 +62,7 @@ pub enum RecordProblem {
     /// The length of the record differs from that of its fields.
     #[error("its length does not match its fields")]
     Size,
-    /// More data follows the last record that the header counts.
+    /// More data follows after the number of records that the header declares.
     #[error("bytes follow the last record")]
     TrailingBytes,
     /// The header has a negative number of records.

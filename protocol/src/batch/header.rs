@@ -38,11 +38,11 @@ pub mod at {
     pub const LENGTH: usize = 8;
     /// Partition leader epoch, 4 bytes.
     pub const LEADER_EPOCH: usize = 12;
-    /// Magic, one byte, at the same place in every format.
+    /// Magic, 1 byte. It has the same position in every message format.
     pub const MAGIC: usize = 16;
     /// CRC, 4 bytes.
     pub const CRC: usize = 17;
-    /// Attributes, 2 bytes: the first that the CRC covers.
+    /// Attributes, 2 bytes. This is the first field that the CRC covers.
     pub const ATTRIBUTES: usize = 21;
     /// Last offset delta, 4 bytes.
     pub const LAST_OFFSET_DELTA: usize = 23;
@@ -359,7 +359,7 @@ mod tests {
         );
         let mut bad = good;
         bad[at::MAGIC] = 1;
-        // Check the magic first, so that an old format is not reported as a truncated batch.
+        // The magic is checked first, so that an old format is not reported as a truncated batch.
         assert_eq!(BatchHeader::read(&bad[..30]), Err(BatchError::Magic(1)));
         let mut bad = good;
         bad[at::LENGTH + 3] = 48;

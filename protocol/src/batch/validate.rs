@@ -29,7 +29,7 @@
 //! # Cost
 //!
 //! Compressed records are decompressed piece by piece, and compressed again in the same way if the topic has another codec.
-//! So memory is only needed for the stored size, not for the uncompressed one. [`Rules::unpacked_len_max`] limits the time.
+//! So memory use depends on the stored size, not on the uncompressed size. [`Rules::unpacked_len_max`] limits the time that this takes.
 
 use bytes::Bytes;
 
@@ -118,7 +118,7 @@ pub struct RecordError {
     pub message: String,
 }
 
-/// The maximum number of invalid records in a rejection. A batch can have a hundred thousand.
+/// The maximum number of invalid records that a rejection lists. A batch can contain a hundred thousand records.
 pub const RECORD_ERRORS_MAX: usize = 100;
 
 pub(super) fn rejected(code: ErrorCode, message: impl Into<String>) -> Rejected {
@@ -287,7 +287,7 @@ impl TimestampRange {
         match rules.timestamp_type {
             TimestampType::LogAppendTime => Self { earliest: i64::MIN, latest: i64::MAX },
             TimestampType::CreateTime => Self {
-                // Without a limit, any old timestamp is valid.
+                // Without a limit, a timestamp is never too old.
                 earliest: match rules.timestamp_before_max_ms {
                     i64::MAX => i64::MIN,
                     before => rules.now.0.saturating_sub(before),

@@ -1,4 +1,4 @@
-//! Tests each rule by its error code.
+//! Tests that each validation rule rejects a batch with the right error code.
 
 use proptest::prelude::*;
 

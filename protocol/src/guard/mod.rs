@@ -1,10 +1,10 @@
-//! The guard: rejects bodies whose declared lengths and counts are impossible.
+//! The guard, which rejects message bodies whose declared lengths and counts are impossible.
 //!
-//! The codec reserves memory for as many elements as a peer declares: eight bytes of a Metadata request can make it request 150 GB (Kafka
-//! had the same bug, CVE-2022-34917). So the guard reads each body once before it is decoded, according to its *schema*. It checks that
+//! The codec reserves memory for as many elements as a peer declares: an eight-byte Metadata request can make it try to allocate 150 GB
+//! (Kafka had the same bug, CVE-2022-34917). So the guard checks each body against its *schema* before the codec decodes it. It checks that
 //! lengths and counts do not exceed the remaining data, that only nullable fields are null, that text is UTF-8, and that tagged fields have
 //! their declared length. A body that passes can always be decoded, so the codec's slow error path is never taken. The guard only reads
-//! lengths and skips records: a produce request of a megabyte takes a dozen steps.
+//! lengths and skips records: checking a one-megabyte produce request takes only a dozen steps.
 //!
 //! Even a valid count can be expensive: an empty struct in an array takes three bytes on the wire, and a hundred in memory. So the
 //! guard also adds up the memory that decoding would allocate, and rejects bodies that need more than 36 times their size. Together with
@@ -134,7 +134,7 @@ struct Walk<'a> {
     elements: usize,
     /// The current field, for errors.
     field: &'static str,
-    /// The copy with replaced text. Without it, text that is not UTF-8 is an error.
+    /// A copy of the body in which invalid UTF-8 is replaced. If this is `None`, invalid UTF-8 is an error.
     sanitized: Option<Sanitized<'a>>,
 }
 
@@ -262,7 +262,7 @@ impl Walk<'_> {
         }
     }
 
-    /// Reads a compact length, which is stored plus one, so that 0 means null.
+    /// Reads a compact length. It is stored as the length plus one, so that 0 means null.
     fn compact_len(&mut self) -> Step<i64> {
         self.varint().map(|len| i64::from(len) - 1)
     }

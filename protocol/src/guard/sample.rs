@@ -37,7 +37,7 @@ pub(super) enum Shape {
     Untagged,
 }
 
-/// Returns a body in which all tagged fields have their default and are therefore missing.
+/// Returns a body in which all tagged fields have their default values and are therefore omitted.
 pub(super) fn without_tags(schema: &Schema, version: i16, random: &mut Random) -> Vec<u8> {
     body(schema, version, Shape::Untagged, random)
 }

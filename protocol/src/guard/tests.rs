@@ -259,7 +259,7 @@ fn elements_are_counted_at_any_depth() {
 
 #[test]
 fn a_tagged_field_with_a_wrong_length_is_rejected() {
-    // Fetch 12, with a cluster id (tag 0) of three bytes, but a declared length of two.
+    // Fetch 12, with a cluster id (tag 0) that takes three bytes but declares a length of two.
     let mut body = sample::without_tags(
         schemas::of(ApiKey::Fetch).expect("there is one").0,
         12,

@@ -57,7 +57,7 @@ pub struct ChunkWriter {
     done_len: usize,
     /// The slice that is being written.
     tail: BytesMut,
-    /// Fields that will be written in this order, and that can be kept as slices.
+    /// The fields that can be kept as slices, in the order in which they will be written.
     shared: VecDeque<Bytes>,
 }
 

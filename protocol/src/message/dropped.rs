@@ -1,9 +1,9 @@
 //! Request versions that Kafka has dropped. The response to them is always UNSUPPORTED_VERSION.
 //!
 //! Clients that do not negotiate versions still send them. If the broker closed the connection, these clients would silently reconnect at
-//! once. If it returns a partition error, they report it. These formats share one structure, so each needs only one table row: the fields
-//! before the topics and in each partition of the request, and the fields of each partition in the response. Versions newer than those of
-//! the codec have no row, because their formats are unknown.
+//! once. If the broker returns a partition error instead, they report it. These formats share one structure, so each needs only one table
+//! row. A row lists the request's fields before the topics, the request's fields for each partition, and the response's fields for each
+//! partition. Versions that are too new for the codec have no row, because their formats are unknown.
 
 use bytes::{BufMut, Bytes, BytesMut};
 
@@ -28,7 +28,7 @@ enum Given {
     Index,
     /// The error code.
     Error,
-    /// Other fields, with the values for an error.
+    /// Other fields, with the values that they have in an error response.
     Filler(&'static [u8]),
 }
 

@@ -2,7 +2,7 @@
 //!
 //! Bodies are structs of the `kafka-protocol` crate and mostly use its codec, which is fast and copies nothing, but trusts
 //! its input: it reserves memory for as many elements as a peer declares. So each body must pass the [`guard`] before it is
-//! decoded. Versions that the crate does not support are in `own`.
+//! decoded. The `own` module implements the versions that the crate does not support.
 //!
 //! Decoded strings and records share the frame's memory. Copy a string that outlives its request, because it would keep the
 //! whole frame alive.

@@ -1,4 +1,4 @@
-//! The two messages with records, which are kept as slices when they are encoded.
+//! The two messages that carry records. Encoding keeps the records as slices instead of copying them.
 
 use bytes::Bytes;
 

@@ -4,9 +4,9 @@
 //! 2. Each topic is spread evenly over the brokers, which also spreads its traffic.
 //! 3. Each broker stores the same number of bytes, within [a tolerance](TOLERANCE_PERCENT).
 //! 4. Each broker has the same number of replicas.
-//! 5. Each broker is the preferred leader of about the same number of partitions, in each topic and in total. This copies nothing.
+//! 5. Each broker is the preferred leader of about the same number of partitions, in each topic and in total. This step copies no data.
 //!
-//! Every move improves one goal and does not harm a more important one, so planning ends, and a balanced cluster needs no moves.
+//! Every move improves one goal and does not harm a more important one, so planning terminates, and a balanced cluster needs no moves.
 //! A partition with a replica on a broker that is down stays as it is.
 
 use std::collections::BTreeSet;
@@ -18,7 +18,7 @@ use super::planner::{Node, Planned, Planner};
 /// The tolerated deviation of a broker's bytes from the average.
 const TOLERANCE_PERCENT: u64 = 5;
 
-/// A deviation that is always tolerated, so that the replicas of an almost empty cluster do not move for their size.
+/// A deviation that is always tolerated, so that an almost empty cluster does not move replicas just to balance bytes.
 const TOLERANCE_BYTES_MIN: u64 = 1 << 20;
 
 /// A quantity that should be the same on all brokers.
@@ -76,7 +76,7 @@ impl Planner {
         self.nodes[node].broker.rank(others.map(|other| &self.nodes[*other].broker)).1
     }
 
-    /// Returns whether a replica can move without crowding a rack.
+    /// Returns whether a replica can move without making the partition's spread over racks worse.
     fn may_move(&self, index: usize, from: usize, to: usize) -> bool {
         let replicas = &self.partitions[index].replicas;
         replicas.contains(&from)
@@ -88,7 +88,7 @@ impl Planner {
 
     /// Moves replicas out of racks that have several replicas of a partition. Returns whether it has moved any.
     fn spread_over_racks(&mut self) -> bool {
-        // While racks are being introduced, the first broker with a rack would get a replica of every partition.
+        // Wait until all running brokers have a rack. Otherwise, the first broker with a rack would get a replica of every partition.
         let mut brokers = self.nodes.iter().map(|node| &node.broker);
         if brokers.any(|broker| broker.state != State::Down && broker.rack.is_none()) {
             return false;
@@ -124,7 +124,8 @@ impl Planner {
         (total / count).saturating_sub(tolerance)..=total.div_ceil(count) + tolerance
     }
 
-    /// Moves at most one replica of each partition. Bytes are leveled with the largest partitions, and counts with the smallest.
+    /// Moves at most one replica of each partition. Starts with the largest partitions to balance bytes, and with the smallest to balance
+    /// replica counts.
     fn level(&mut self, goal: Goal, pass: Pass) -> bool {
         let (count, mut has_changed) = (self.partitions.len(), false);
         for number in 0..count {
@@ -148,7 +149,7 @@ impl Planner {
                 from.topics[partition.topic].replicas > to.topics[partition.topic].replicas;
             let narrows = match goal {
                 Goal::TopicReplicas => high > low + 1,
-                // A replica that is almost as large as the gap would only reverse it.
+                // Moving a replica that is almost as large as the gap would only reverse the imbalance.
                 Goal::Bytes => {
                     let is_needed = is_uneven(high, low, &band);
                     keeps_spread
@@ -249,7 +250,8 @@ impl Planner {
     }
 }
 
-/// Returns whether the bytes of two brokers should be leveled. Racks can keep both outside the band, so a small gap is tolerated too.
+/// Returns whether bytes should move between two brokers. Rack constraints can keep both brokers outside the balanced range, so a small gap
+/// between them is tolerated too.
 fn is_uneven(high: u64, low: u64, band: &RangeInclusive<u64>) -> bool {
     (high > *band.end() || low < *band.start()) && high > low + (band.end() - band.start()) / 2
 }

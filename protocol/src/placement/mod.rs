@@ -1,8 +1,8 @@
-//! Replica placement: chooses the brokers of partitions, for the controller and for the command line.
+//! Replica placement: chooses the brokers that host each partition. The controller and the command-line tools both use it.
 //!
 //! Brokers are ranked first by their [`State`], and then by how many replicas of the partition their rack already has (KIP-36).
-//! [`place`] lets equally ranked brokers take turns with new partitions. A [`Planner`] changes existing partitions: it uses only open
-//! brokers, and prefers those with less load. Both are pure functions of their input.
+//! [`place`] assigns new partitions to equally ranked brokers in turn. A [`Planner`] changes existing partitions: it uses only brokers in
+//! [`State::Open`], and prefers those with less load. Both are pure functions of their input.
 
 mod balance;
 mod create;

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Broker, State};
 use crate::ids::{NodeId, TopicName, TopicPartition};
 
-/// A partition below the average size divided by this number counts as empty: moving it would not balance any bytes.
+/// A partition counts as empty if it is smaller than the average size divided by this number. Moving it would not help to balance bytes.
 const NEGLIGIBLE: u64 = 100;
 
 /// A partition, as it is before the plan.
@@ -69,7 +69,8 @@ pub(super) struct Node {
     pub(super) topics: Vec<Load>,
     /// The sum of the [weights](Planned::weight) of its replicas.
     pub(super) weight: u64,
-    /// The size of the replicas that it has to copy. Those that it loses do not count, since they are deleted only afterwards.
+    /// The total size of the replicas that it has to copy. Outgoing replicas are not subtracted, since they are deleted only after the
+    /// move.
     incoming: u64,
 }
 
@@ -155,7 +156,8 @@ impl Planner {
         Ok(())
     }
 
-    /// Changes the replication factor of a topic. Replicas on brokers that are down are removed first, and then the last ones.
+    /// Changes the replication factor of a topic. A decrease first removes replicas on brokers that are down, and then replicas from the
+    /// end of the list.
     ///
     /// # Errors
     /// A partition that no other broker can take.

@@ -10,7 +10,7 @@ use crate::ids::{PartitionIndex, TopicName, TopicPartition};
 
 const MB: u64 = 1 << 20;
 
-/// Returns open brokers, numbered from 1. Each character names the rack of one, and `-` stands for no rack.
+/// Returns open brokers, numbered from 1. Each character names the rack of one broker, and `-` stands for no rack.
 fn brokers(racks: &str) -> Vec<Broker> {
     let broker = |(id, rack): (i32, char)| {
         let rack = (rack != '-').then(|| rack.to_string().into());
@@ -135,7 +135,7 @@ fn the_only_broker_with_a_rack_gets_no_more_than_its_share() {
     assert_eq!(each(&planner, |load| load.replicas), [6; 4]);
 }
 
-/// Regression test: a broker that was down led the fewest partitions, and so became the preferred leader of more.
+/// Regression test: a broker that was down led the fewest partitions, so the planner made it the preferred leader of more partitions.
 #[test]
 fn a_partition_with_a_replica_on_a_dead_broker_stays_as_it_is() {
     assert_eq!(balanced(brokers("--"), topic(&[&[1, 9][..]; 4])).moves(), []);

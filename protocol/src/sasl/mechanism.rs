@@ -9,7 +9,7 @@ use super::scram::ScramHash;
 pub enum Mechanism {
     /// Sends the password in clear text (RFC 4616), so it requires an encrypted connection.
     Plain,
-    /// Proves knowledge of the password in both directions (RFC 5802, RFC 7677).
+    /// Client and server prove to each other that they know the password (RFC 5802, RFC 7677).
     Scram(ScramHash),
     /// Sends a token that a trusted provider has signed (RFC 7628).
     OauthBearer,

@@ -8,8 +8,8 @@
 //! ```
 //!
 //! The count detects a file that was truncated between two lines, and the final line feed detects one that was truncated within the last
-//! entry. This parser requires both: a number that has lost its last digits is worse than no number. (Kafka requires the count, and accepts
-//! a missing line feed.)
+//! entry. This parser requires both: reading a number that has lost its last digits would be worse than rejecting the file. (Kafka requires
+//! the count, and accepts a missing line feed.)
 
 use std::fmt::{Display, Write};
 
@@ -119,7 +119,7 @@ fn invalid_line(line: usize, expected: &'static str, found: &str) -> Malformed {
     Malformed::Line { line, expected, found: shortened(found) }
 }
 
-/// Truncates a line for an error message: a damaged file may consist of a single line of a gigabyte.
+/// Truncates a line for an error message: a damaged file may consist of a single gigabyte-long line.
 fn shortened(line: &str) -> String {
     line.chars().take(120).collect()
 }

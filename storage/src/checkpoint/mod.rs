@@ -4,7 +4,7 @@
 //! `leader-epoch-checkpoint` ([`crate::log::epoch`]) and `partition.metadata` ([`partition_metadata`]).
 //!
 //! [`replace`] is the only way to write them. It writes a temporary file next to the old one, syncs it, renames it over the old one, and
-//! syncs the directory. Without the last step the rename may be lost (measured: after a power cut, the old content is back). The new
+//! syncs the directory. Without the last step the rename may be lost (measured: the old content reappears after a power cut). The new
 //! content is durable when `replace` returns.
 //!
 //! A checkpoint may be outdated but never wrong, since it is written after the state that it describes. Readers can continue without

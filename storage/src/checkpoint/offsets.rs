@@ -27,8 +27,8 @@ pub enum Checkpoint {
     /// The log start offset, if a DeleteRecords request moved it past the start of a segment. Without it, the deleted records reappear
     /// until they are deleted again.
     LogStart,
-    /// The high watermark at the time of writing. Without it, a leader begins at its log start offset, and consumers wait until the
-    /// followers have fetched.
+    /// The high watermark at the time of writing. Without it, a leader's high watermark begins at its log start offset, and consumers wait
+    /// until the followers have fetched.
     HighWatermark,
     /// The offset up to which the log is compacted. Without it, the next compaction reads the whole log.
     Cleaner,

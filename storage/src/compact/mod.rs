@@ -14,13 +14,15 @@
 //!
 //! Besides the last record of each key, a round keeps:
 //!
-//! - everything after the part that was read, which always includes the active segment, and everything from the first open transaction on;
+//! - everything after the part that was read. This always includes the active segment, and everything from the first open transaction on;
 //! - a *tombstone* (a key without a value) until `delete.retention.ms` after the first round that saw it: a consumer that reads the log
 //!   from its start within that time must learn of the deletion. The time is stored in the batch itself (KIP-534);
-//! - the marker of a transaction while any of the transaction's records remains, and after that for as long as a tombstone is kept;
+//! - the marker of a transaction while any of the transaction's records remains, and then for another `delete.retention.ms`, like a
+//!   tombstone;
 //! - the last batch of each tracked producer, without its records if they are obsolete: the header holds the producer's last sequence
 //!   number;
-//! - the last batch of each group of segments, or at least its header, so that offsets are never reused and a segment's end can be read.
+//! - the last batch of each group of segments, or at least its header, so that offsets are never reused and a segment's end offset can be
+//!   read from its file.
 //!
 //! Offsets never change. Records without a key are not allowed: appends reject them, and a round drops them.
 //!

@@ -94,7 +94,7 @@ impl OffsetMap {
     fn find(&self, hash: [u64; 2]) -> usize {
         let slots = self.slots.len();
         let [first, _] = hash;
-        // The high bits of the product are spread evenly over any number of slots.
+        // Multiplying and taking the high bits maps the hash evenly onto any number of slots.
         let start = usize::try_from((u128::from(first) * slots as u128) >> 64);
         let start = start.expect("below the number of slots");
         let good = |at: &usize| {

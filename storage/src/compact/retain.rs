@@ -52,7 +52,7 @@ struct Decision {
     discard: bool,
     /// True if the batch is a marker whose transaction has no records left. The marker is dropped after `delete.retention.ms`.
     spent: bool,
-    /// True if the batch's header is kept in any case.
+    /// True if the batch's header is kept even if all of its records are dropped.
     header: bool,
 }
 

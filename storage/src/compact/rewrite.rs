@@ -236,7 +236,7 @@ impl<D: Disk> Rewriter<'_, D> {
     /// Rewrites the next group durably. Returns `None` after the last group.
     ///
     /// # Errors
-    /// The unfinished files are removed, since they may be what fills the disk. Do not call this again after an error.
+    /// On failure, the unfinished files are removed, since they may have filled the disk. Do not call this again after an error.
     pub fn next_group(&mut self) -> Result<Option<Step>, CompactError> {
         let Some(group) = self.groups.next() else { return Ok(None) };
         let segments = self.round.segments.get(group).expect("groups are made of these segments");

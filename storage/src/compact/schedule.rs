@@ -25,7 +25,7 @@ pub struct Segment {
 /// The topic's compaction settings.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Policy {
-    /// `min.cleanable.dirty.ratio`, from 0 to 1: a log is compacted if a larger part of it is dirty.
+    /// `min.cleanable.dirty.ratio`, from 0 to 1: a log is compacted if its dirty ratio exceeds this value.
     pub dirty_ratio_min: f64,
     /// `min.compaction.lag.ms`: the minimum age of the records to compact.
     pub lag_ms_min: i64,
@@ -50,8 +50,8 @@ pub struct DirtyRange {
 
 impl DirtyRange {
     /// Returns the dirty part of a log with these sealed segments. `cleaner_point` is the offset from the checkpoint; after a truncation or
-    /// deletion it may lie outside the log, in which case the log's start is used. Records from `last_stable` (the last stable offset) on
-    /// belong to open transactions or are not fully replicated yet.
+    /// deletion it may lie outside the log, in which case the log's start is used. Records at or after `last_stable` (the last stable
+    /// offset) belong to open transactions or are not fully replicated yet.
     pub fn of(
         segments: &[Segment],
         cleaner_point: Offset,

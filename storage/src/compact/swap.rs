@@ -11,9 +11,9 @@
 //!   5        <base>.log.swap         ─► .log                  done
 //! ```
 //!
-//! If startup finds `.log.swap`, it completes the swap ([`finish`]). It repeats step 3 only if `.txnindex.swap` still exists, so every
-//! swap has a transaction index, even an empty one. Without `.log.swap`, all other `.cleaned` and `.swap` files are discarded. The
-//! range of the old segments is not stored: a rewritten segment keeps its last offset, which identifies the segments that it replaces.
+//! If startup finds `.log.swap`, it completes the swap ([`finish`]). It repeats step 3 only if `.txnindex.swap` still exists, so every swap
+//! must write a transaction index, even if the index is empty. Without `.log.swap`, all other `.cleaned` and `.swap` files are discarded.
+//! The range of the old segments is not stored: a rewritten segment keeps its last offset, which identifies the segments that it replaces.
 
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
@@ -30,7 +30,7 @@ use crate::segment::name::FileName;
 use crate::segment::name::FileState::{self, Cleaned, Deleted, Live};
 use crate::segment::txn_index::AbortedTransaction;
 
-/// The kinds of a segment's files, without its snapshot.
+/// The kinds of files that make up a segment, except for its producer snapshot.
 const KINDS: [FileKind; 4] = [Log, OffsetIndex, TimeIndex, TransactionIndex];
 
 /// A rewritten segment that is about to replace a group of segments.
@@ -53,7 +53,7 @@ pub enum Old {
 }
 
 impl Swap {
-    /// Writes the transaction index of a rewritten segment. Its log file is already durable under `.cleaned`.
+    /// Writes the transaction index of a rewritten segment. Its log file is already durable, with the suffix `.cleaned`.
     pub(crate) fn prepare<D: Disk>(
         disk: &D,
         dir: &Path,
@@ -127,7 +127,7 @@ impl Swap {
         self.stats
     }
 
-    /// Removes or renames the files of the old segments, and removes the producer snapshots taken between them.
+    /// Removes or renames the files of the old segments, and removes the producer snapshots at the boundaries between those segments.
     fn clear<D: Disk>(&self, disk: &D, old: Old) -> io::Result<()> {
         for base in &self.replaced {
             for kind in KINDS {

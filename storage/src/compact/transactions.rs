@@ -25,7 +25,7 @@ pub(super) enum MarkerUse {
     Needed,
     /// As [`MarkerUse::Needed`], but the transaction was aborted and must stay in the transaction index.
     NeededForAbort(AbortedTransaction),
-    /// No record of its transaction is left. The marker is retained for as long as a tombstone.
+    /// No record of its transaction is left. The marker is retained for `delete.retention.ms`, like a tombstone.
     Spent,
 }
 
@@ -70,7 +70,7 @@ impl Transactions {
         }
     }
 
-    /// Begins the aborted transactions whose first offset is at most `offset`.
+    /// Starts tracking the aborted transactions whose first offset is at most `offset`.
     fn advance(&mut self, offset: Offset) {
         while let Some(next) = self.ahead.pop_front_if(|next| next.first_offset <= offset) {
             self.aborted.entry(next.producer_id).or_insert((next, false));

@@ -1,7 +1,7 @@
-//! Apache Kafka's data directories: recognized by files that only Kafka writes, and left as they are.
+//! Recognizes Apache Kafka's data directories by files that only Kafka writes, so that Sapwood leaves them untouched.
 //!
 //! Kafka and Sapwood give the same names to a log dir's identity (`meta.properties`) and to the directory of the metadata log
-//! (`__cluster_metadata-0`), but Sapwood cannot read Kafka's metadata log. If it used such a dir, it would know none of the topics,
+//! (`__cluster_metadata-0`), but Sapwood cannot read Kafka's metadata log. If Sapwood used such a dir, it would know none of the topics,
 //! rename every partition to `-stray`, and leave its own files among Kafka's.
 
 use std::io;

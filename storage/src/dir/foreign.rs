@@ -1,4 +1,4 @@
-//! Refuses directories with data that Sapwood did not write, before anything in them changes.
+//! Refuses directories with data that Sapwood did not write. The check runs before Sapwood changes anything in them.
 
 use std::io;
 use std::path::Path;

@@ -6,8 +6,8 @@
 //! ```
 //!
 //! A disk snapshot that was taken while the broker ran has the right [process ID](super::Process), but lacks the records that came later.
-//! So each dir regularly increments a counter of its own, and stores it with the counters that the other dirs have made durable. If a dir's
-//! counter is lower than the value that another dir has stored for it, the dir is an older copy. A full or hung dir merely stops
+//! So each dir regularly increments a counter of its own, and stores it together with the latest durable counters of the other dirs. If a
+//! dir's counter is lower than the value that another dir has stored for it, the dir is an older copy. A full or hung dir merely stops
 //! incrementing its counter.
 
 use std::collections::BTreeMap;

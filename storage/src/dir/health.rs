@@ -1,8 +1,8 @@
 //! The health of a log dir. A dir that has failed stays failed until the process ends.
 //!
-//! A dir fails after any failed sync (EIO, and also ENOSPC: the kernel reports a page that it could not write only once, marks it clean,
-//! and the next sync succeeds), a failed rename, or a failed read of metadata. An append that finds no space does not fail the dir: only
-//! the append is refused.
+//! A dir fails after a failed sync, a failed rename, or a failed read of metadata. A sync error is fatal whether it is EIO or ENOSPC: the
+//! kernel reports a failed page write only once and then marks the page clean, so the next sync succeeds. An append that finds no space
+//! does not fail the dir: only the append is refused.
 
 use std::fmt;
 use std::io;

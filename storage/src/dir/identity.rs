@@ -42,7 +42,7 @@ pub struct Identity {
     pub cluster_id: Option<ClusterId>,
     /// The node.
     pub node_id: NodeId,
-    /// The dir itself. `None` only if Kafka before 3.7 wrote the file; [`super::LogDir::open`] then assigns an ID.
+    /// The dir itself. `None` only if a Kafka version before 3.7 wrote the file; [`super::LogDir::open`] then assigns an ID.
     pub directory_id: Option<DirectoryId>,
 }
 

@@ -33,8 +33,8 @@ pub enum Freshness {
 }
 
 impl Freshness {
-    /// Returns the line that records this state at the end of the file. It stays until the loss is reported to the controller, so that a
-    /// crash cannot hide the loss.
+    /// Returns the line that records this state at the end of the file. The line stays there until the loss is reported to the controller,
+    /// so that a crash cannot hide the loss.
     fn line(self) -> &'static str {
         match self {
             Self::Current => "",

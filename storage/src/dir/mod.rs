@@ -17,11 +17,11 @@
 //! lock file; takes the lock; checks the identity (and assigns one to an empty dir); and *consumes* the clean shutdown marker. The marker's
 //! removal is durable before any log is loaded, so that a crash while loading counts as an unclean shutdown (KAFKA-10471).
 //!
-//! [`LogDir::close`] is its counterpart. Nothing else writes the marker. It is written only after every log has been closed, and never in
+//! Only [`LogDir::close`] writes the marker. The marker is written only after every log has been closed, and never in
 //! a dir that has failed (KAFKA-13315).
 //!
-//! A log dir fails permanently ([`Health`]): after a failed sync, the content of the disk is unknown, and a retry would report false
-//! success. The broker's other dirs continue to work.
+//! The failure of a log dir is permanent ([`Health`]): after a failed sync, the content of the disk is unknown, and a retry would report
+//! false success. The broker's other dirs continue to work.
 
 mod apache_kafka;
 mod clean_shutdown;

@@ -54,7 +54,8 @@ impl Move {
         target.disk().sync_dir(target.path())
     }
 
-    /// Retires the original. The copy must be complete and synced. Returns the directory to remove after [`Move::finish`].
+    /// Renames the original directory for deletion. The copy must be complete and synced. Returns the directory to remove after
+    /// [`Move::finish`].
     pub fn commit<D: Disk>(&self, source: &LogDir<D>) -> Result<Folder, RelocateError> {
         source.retire(&self.partition, Retire::Delete, self.id).map_err(|error| {
             // A full disk may have no room for the longer name.

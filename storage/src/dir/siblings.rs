@@ -1,9 +1,10 @@
 //! Siblings: each log dir of a broker lists all of the broker's log dirs, and the location of its metadata log.
 //!
 //! Suppose that a broker starts without one of its log dirs, because a disk is not mounted or a line is missing in `log.dirs`. It would
-//! find no trace of that dir's partitions, and create them in another dir, empty: silent data loss. Each dir therefore lists the IDs of all
-//! dirs, and the broker refuses to start without one of them. It also refuses to start without the metadata log: no topic would be known,
-//! and every partition would be set aside. Paths appear only in messages, since a dir may be mounted elsewhere.
+//! find no trace of that dir's partitions, and would recreate them empty in another dir, silently losing data. Each dir therefore lists the
+//! IDs of all dirs, and the broker refuses to start without one of them. It also refuses to start without the metadata log: no topic would
+//! be known, and every partition would be set aside. The paths are used only in error messages, since a dir may be remounted at another
+//! path.
 //!
 //! ```text
 //! 4_4QedThQ2iamiPueYyk8Q /var/lib/sapwood/a
@@ -67,7 +68,7 @@ pub enum SiblingsError {
     },
 }
 
-/// Checks that every log dir and the metadata log of the last start are present.
+/// Checks that the metadata log and every log dir that the broker had at its last start are still present.
 ///
 /// # Errors
 /// [`SiblingsError`].

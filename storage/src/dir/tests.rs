@@ -69,7 +69,7 @@ fn a_first_start_that_crashes_anywhere_can_be_repeated() {
 
 #[test]
 fn a_dir_in_use_is_refused() {
-    // On real files: the lock is the operating system's.
+    // This test uses real files, because the operating system provides the lock.
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("data");
     let held = LogDir::open(&OsDisk, &path, &owner(1)).expect("the first");

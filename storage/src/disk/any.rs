@@ -1,6 +1,6 @@
 //! A real or a simulated disk: the same compiled code runs on the operating system's files and on simulated ones.
 //!
-//! Each call costs one extra branch. A slice of a map holds the `Arc` that it was taken from, as it does without this wrapper.
+//! Each call costs one extra branch. A slice of a memory map holds the `Arc` that it was taken from, as it does without this wrapper.
 //! The number of references to a map therefore still shows whether a file may be truncated.
 
 use std::io::{self, IoSlice};
@@ -34,12 +34,12 @@ pub enum AnyFile {
     Mem(MemFile),
 }
 
-/// A window into an [`AnyFile`].
+/// A memory map of an [`AnyFile`].
 #[derive(Debug)]
 pub enum AnyMap {
-    /// Memory of a real file.
+    /// A memory map of a real file.
     Os(Map),
-    /// A window into a simulated file.
+    /// A memory map of a simulated file.
     Mem(MemMap),
 }
 

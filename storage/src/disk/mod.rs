@@ -12,7 +12,7 @@
 //!   their pages may survive;
 //! - a file's length is durable after [`DiskFile::sync`];
 //! - a new, renamed or removed name is durable only after [`Disk::sync_dir`] of its directory; a rename is atomic;
-//! - file systems journal names and lengths in one sequence: if a name is durable or has survived, so has every length that was
+//! - file systems record name and length changes in one ordered journal: if a name change survives, so does every length that was
 //!   [allocated](DiskFile::allocate) or [set](DiskFile::set_len) before it;
 //! - bytes within a file's length that were never written read as zeros.
 //!
@@ -101,7 +101,7 @@ pub trait Disk: Clone + fmt::Debug + Send + Sync + 'static {
 
 /// An open file. It has no cursor: all methods take `&self` and a position.
 pub trait DiskFile: fmt::Debug + Send + Sync + 'static {
-    /// A window into a file of this disk.
+    /// A memory map of a file of this disk.
     type Map: DiskMap;
 
     /// Returns the length in bytes.
@@ -132,11 +132,11 @@ pub trait DiskFile: fmt::Debug + Send + Sync + 'static {
     fn try_lock(&self) -> io::Result<bool>;
 }
 
-/// A window into a file: data is appended at its readable end, and read as slices that share its memory.
+/// A memory map of a file: data is appended at its readable end, and read as slices that share its memory.
 ///
 /// Bytes below the readable end never change, so their slices stay valid while appends continue after them.
 pub trait DiskMap: fmt::Debug + Send + Sync + 'static {
-    /// Returns the length of the window.
+    /// Returns the length of the map.
     fn size(&self) -> u64;
     /// Returns the end of the readable bytes.
     fn readable(&self) -> u64;
@@ -157,7 +157,7 @@ pub trait DiskMap: fmt::Debug + Send + Sync + 'static {
     fn release(&self, range: Range<u64>);
 }
 
-/// Returns whether a failed open, allocation or write ran out of something that may be available again later: space, a quota, or
+/// Returns whether a failed open, allocation or write ran out of a resource that may be available again later: space, a quota, or
 /// descriptors. The disk is healthy then. Do not call this for the error of a sync, which is always fatal.
 pub fn has_run_out(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)

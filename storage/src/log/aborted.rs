@@ -14,12 +14,12 @@ use crate::segment::txn_index::{AbortedTransaction, Search};
 #[derive(Debug)]
 pub struct AbortedSearch<D: Disk> {
     from: Offset,
-    /// The segment that holds the first record, and all later ones, which hold the markers.
+    /// The segment that holds the first record, and all later segments, since they may hold the abort markers.
     segments: Vec<Arc<Segment<D>>>,
 }
 
 impl<D: Disk> Log<D> {
-    /// Prepares a search among the records from `from` on.
+    /// Prepares a search among the records at or after `from`.
     pub fn aborted_from(&self, from: Offset) -> AbortedSearch<D> {
         let segments = self.views_from(from).map(|view| view.segment).collect();
         AbortedSearch { from, segments }
@@ -27,8 +27,8 @@ impl<D: Disk> Log<D> {
 }
 
 impl<D: Disk> AbortedSearch<D> {
-    /// Returns the aborted transactions with records before `up_to`, which is at most the last stable offset. Reads a small file of each
-    /// segment once.
+    /// Returns the aborted transactions with records before `up_to`, which is at most the last stable offset. Reads each segment's
+    /// transaction index, unless it is already in memory.
     pub fn run(&self, up_to: Offset) -> io::Result<Vec<AbortedTransaction>> {
         let mut found = Vec::new();
         for segment in &self.segments {

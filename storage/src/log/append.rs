@@ -1,7 +1,8 @@
 //! Appends records: a leader assigns their offsets, and a follower keeps those that its leader assigned.
 //!
 //! The steps are: check, roll, reserve space, write, update the state. Nothing important changes before the write, so a rejected append
-//! leaves the log as it was; a full disk is such a rejection. A failed write fences the log, because the file's content is then unknown.
+//! leaves the log as it was; a full disk is such a rejection. A failed write fences the log (it rejects all further appends), because the
+//! file's content is then unknown.
 
 use std::io;
 
@@ -16,14 +17,14 @@ use crate::segment::Segment;
 use crate::segment::txn_index::AbortedTransaction;
 use crate::segment::writer::Writer;
 
-/// The leader's parameters of an append.
+/// The parameters of an append on the leader.
 #[derive(Clone, Copy, Debug)]
 pub struct LeaderAppend {
     /// The leader's epoch.
     pub epoch: LeaderEpoch,
     /// The current time, for LogAppendTime and for the ages of segments and producers.
     pub now: TimestampMs,
-    /// The sender of the records, which determines the producer checks.
+    /// The sender of the records, which determines which producer checks apply.
     pub origin: Origin,
 }
 
@@ -133,9 +134,9 @@ impl<D: Disk> Log<D> {
         })
     }
 
-    /// Appends batches as the leader stores them. They may begin after the log's end (if the records in between were compacted away), but
-    /// not before it, except for the very first batch: the leader's log may start in the middle of it. An incomplete last batch is ignored.
-    /// If the leader is being truncated, a batch may contain zeros, which the checksum reveals.
+    /// Appends batches as the leader stores them. They may begin after the log's end, if the records in between were compacted away. Only
+    /// the first batch of an empty log may begin before the log's end, since the leader's log may start in the middle of that batch. An
+    /// incomplete last batch is ignored. If the leader's log is being truncated, a batch may contain zeros, which the checksum reveals.
     pub fn append_follower(
         &mut self,
         records: Bytes,
@@ -295,7 +296,7 @@ impl<D: Disk> Log<D> {
         Ok(())
     }
 
-    /// Converts an I/O error. If the disk ran out of something, the append is only rejected; any other error fences the log.
+    /// Converts an I/O error. A lack of space, quota or file descriptors only rejects the append; any other error fences the log.
     fn space_error(&self, error: io::Error) -> AppendError {
         if has_run_out(&error) { AppendError::NoSpace(error) } else { self.disk_error(error) }
     }

@@ -59,7 +59,7 @@ impl<D: Disk> Log<D> {
     }
 
     /// Replaces segments with the rewritten one. Returns `None` without any change if retention or a truncation has changed the old
-    /// segments: the round must end then. Waits for a handful of syncs of the directory.
+    /// segments: the caller must then end the round. Blocks for a few directory syncs.
     ///
     /// # Errors
     /// The disk failed in the middle of the swap. The log is fenced, and the swap is completed when it is next opened.

@@ -7,8 +7,8 @@
 //!
 //! For example, the cache `1@0, 3@10, 4@25` of a log that ends at 30 means: offsets 0 to 9 were written in epoch 1, 10 to 24 in epoch 3
 //! (epoch 2 wrote nothing here), 25 to 29 in epoch 4. Asked for the end of epoch 2, the leader returns *epoch 1 ends at 10*: the largest
-//! epoch that is not above the requested one, and its end. The follower truncates to the smaller of that offset and its own end of that
-//! epoch, and asks again until both name the same epoch (KIP-279).
+//! epoch that is not above the requested one, and its end. The follower truncates to the smaller of that offset and the end of that epoch
+//! in its own log, and asks again until leader and follower agree on the epoch (KIP-279).
 //!
 //! The cache does no IO. The log writes [`EpochCache::to_text`] by atomic replacement, and must have synced it before it acknowledges
 //! records of an epoch that [`EpochCache::assign`] added. Truncating the cache needs no sync, since startup repeats it.

@@ -1,10 +1,10 @@
-//! A flush: makes every record appended before its creation durable.
+//! A flush syncs to disk every record that was appended before the flush was created.
 //!
 //! A flush runs without the log's lock, where blocking is allowed, while appends continue. A flush is created only after the previous
 //! flush has returned, so all appends in between share one sync, and an acknowledgement waits for at most two syncs.
 //!
 //! A flush also does work that appends postpone: it truncates sealed segments to their size, writes index entries, aborted transactions and
-//! the producer snapshot, and populates the pages that will be written next.
+//! the producer snapshot, and prefaults the pages that will be written next.
 
 use std::fmt;
 use std::io;
@@ -115,7 +115,7 @@ impl<D: Disk> Log<D> {
     /// Updates the log's state after a flush.
     pub fn flushed(&mut self, flushed: Flushed) {
         if flushed.truncations != *self.unsynced.truncations() {
-            // The synced data may have been truncated and overwritten since. The next flush covers it.
+            // The log was truncated during the flush, so the synced data may have been overwritten. The next flush covers it.
             return;
         }
         self.offsets.flushed = self.offsets.flushed.max(flushed.up_to);
@@ -135,7 +135,7 @@ impl<D: Disk> Log<D> {
 }
 
 impl<D: Disk> Unsynced<D> {
-    /// Returns the number of truncations. Waits for a flush that is writing small files.
+    /// Returns the number of truncations. Blocks while a flush is writing the leader epoch checkpoint or a producer snapshot.
     pub(super) fn truncations(&self) -> MutexGuard<'_, u64> {
         lock(&self.truncations)
     }

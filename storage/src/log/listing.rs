@@ -132,7 +132,7 @@ pub(super) fn prepare<D: Disk>(
         Err(OpenError::Io(error)) if error.kind() == io::ErrorKind::NotFound => None,
         result => Some(result?),
     };
-    // A log that had records always has a segment, whatever was deleted or truncated since. If a new one were created here, the log would
+    // A log that had records always has a segment, even after deletions and truncations. If a new one were created here, the log would
     // seem to have always been empty.
     let had_records = opening.recovery_point > opening.log_start_offset;
     if had_records && !found.as_ref().is_some_and(Listing::has_segment) {

@@ -2,7 +2,7 @@
 //!
 //! # Overview
 //!
-//! One owner appends ([`Log::append_leader`], [`Log::append_follower`]). An append is a copy into memory, and touches no device. Every
+//! One owner appends ([`Log::append_leader`], [`Log::append_follower`]). An append only writes to the page cache. Every
 //! operation that may wait for a device is a task that is created under the owner's lock and run without it:
 //!
 //! ```text
@@ -21,12 +21,12 @@
 //!
 //! - `start ≤ end`, `flushed ≤ end` ([`LogOffsets`]); the segments' base offsets increase, and the newest segment is the active one.
 //! - Everything below [`Log::flushed_offset`] survives a power cut: content, lengths, names, and leader epochs.
-//! - After a power cut, the log ends at the end of a batch, at or after `flushed_offset`, and contains nothing after a hole.
+//! - After a power cut, the log ends at the end of a batch, at or after `flushed_offset`, and contains nothing after the first lost batch.
 //! - A failed sync is fatal, and a failed write fences the log: from then on it rejects appends ([`Log::is_failed`]).
 //!
 //! # Not included
 //!
-//! The partition keeps the high watermark and the last stable offset, and decides which records a client may read.
+//! The broker's partition, not the log, tracks the high watermark and the last stable offset, and decides which records a client may read.
 
 mod aborted;
 mod append;

@@ -2,7 +2,8 @@
 
 use protocol::ids::Offset;
 
-/// The bounds of a log, with `start ≤ end` and `flushed ≤ end`. The partition keeps the high watermark and the last stable offset.
+/// The bounds of a log, with `start ≤ end` and `flushed ≤ end`. The broker's partition tracks the high watermark and the last stable
+/// offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogOffsets {
     /// The first offset that can be read. Retention and DeleteRecords advance it.

@@ -1,6 +1,6 @@
 //! Opens a log: cleans up its directory, and finds the end of the log.
 //!
-//! After a clean shutdown, the last index entry leads to the end of the log, and only the few headers after it are read. After any other
+//! After a clean shutdown, the end of the log is found by reading only the few batch headers after the last index entry. After any other
 //! shutdown, [`recover`](super::recover) determines the log's content. In both cases the directory is cleaned up first. Every step can be
 //! repeated, so after a crash at any point, startup can simply run again.
 
@@ -36,7 +36,8 @@ pub struct Opening {
     pub topic_id: Option<TopicId>,
     /// True if the log and its whole log dir were closed cleanly, and have not been opened since.
     pub clean_shutdown: bool,
-    /// The recovery point from the checkpoint: everything below was durable. After a clean shutdown, it only shows that there were records.
+    /// The recovery point from the checkpoint: everything below it was durable. After a clean shutdown, it only serves to detect lost
+    /// records.
     pub recovery_point: Offset,
     /// The log start offset from the checkpoint: records below it were deleted on request.
     pub log_start_offset: Offset,
@@ -135,8 +136,8 @@ impl<D: Disk> Loader<'_, D> {
         }
         log.load_producers(&listing.snapshots, self.opening)?;
         if start > end {
-            // The log start offset lies beyond the end, so no record is left. No other checkpoint exceeds this offset, except possibly the
-            // recovery point, and that case is reported as lost records.
+            // The log start offset lies beyond the end, so no record is left. No checkpoint has to be lowered: only the recovery point can
+            // exceed this offset, and that case is reported as lost records.
             log.truncate_fully_and_start_at(start, |_| Ok(())).map_err(io::Error::other)?;
         }
         log.lost = self.lost(first, end);
@@ -148,7 +149,8 @@ impl<D: Disk> Loader<'_, D> {
     fn lost(&self, first: Offset, end: Offset) -> Option<Lost> {
         let Opening { clean_shutdown, recovery_point, log_start_offset: start, .. } = *self.opening;
         let behind = Lost { from: end.max(start), up_to: recovery_point };
-        // Retention may be ahead of the last checkpoint. The checkpoint never lists a start offset of 0.
+        // The checkpointed start offset is reliable only after a clean shutdown, since retention may have advanced it after the last
+        // checkpoint. A start offset of 0 means that the checkpoint has no entry for this log.
         let is_start_known = clean_shutdown && start > Offset::ZERO;
         let before = Lost { from: start, up_to: if is_start_known { first } else { start } };
         [behind, before].into_iter().find(|lost| lost.from < lost.up_to)
@@ -186,7 +188,7 @@ impl<D: Disk> Log<D> {
                     return Err(OpenError::Newer { what: file_name(snapshot), version });
                 }
                 Err(error) => {
-                    // Only the latest snapshot is known to be the state at the end of a cleanly closed log.
+                    // Even after a clean shutdown, only the latest snapshot covers the whole log. An older one requires a replay.
                     behind = true;
                     tracing::warn!(dir = ?self.dir, %snapshot, %error, "ignoring a producer snapshot");
                 }
@@ -211,8 +213,8 @@ impl<D: Disk> Log<D> {
         old.try_for_each(|stray| self.disk().remove_file(&self.dir.join(file_name(stray))))
     }
 
-    /// Applies the batches after the last known producer state, and corrects the indexes of aborted transactions. Earlier entries are
-    /// correct, since the snapshot was written after them.
+    /// Applies the batches after the last known producer state, and corrects the indexes of aborted transactions. Index entries before that
+    /// point are already correct, since the snapshot was written after them.
     fn replay_producers(&mut self, now: TimestampMs) -> Result<(), OpenError> {
         let from = self.producers.end();
         let views: Vec<_> = self.views_from(from).collect();

@@ -1,4 +1,4 @@
-//! The errors of opening a log.
+//! Errors that can occur when a log is opened.
 
 use std::io;
 

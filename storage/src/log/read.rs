@@ -1,6 +1,6 @@
-//! Reading: a plan determines which bytes to read, and then they are read.
+//! Reads a log in two steps: first it plans which bytes to read, and then it reads them.
 //!
-//! A plan is made under the owner's lock from data in memory, and carried out without the lock. [`ReadPlan::try_resident`] returns slices
+//! A plan is made under the log's lock from data in memory, and carried out without the lock. [`ReadPlan::try_resident`] returns slices
 //! of the map if all of their pages are in memory, which is true for nearly all fetches. Otherwise, [`ReadPlan::load`] reads the file where
 //! blocking is allowed. A page that cannot be read then fails only one read, whereas accessing it through the map would raise a signal that
 //! ends the process.
@@ -122,8 +122,8 @@ impl<D: Disk> ReadPlan<D> {
         usize::try_from(bytes).unwrap_or(usize::MAX)
     }
 
-    /// Returns whether the read omits data below `up_to`, because of a limit or the end of a segment. A fetch must not wait for more data
-    /// then.
+    /// Returns whether the read omits data below `up_to`, because of a limit or the end of a segment. In that case, a fetch must not wait
+    /// for more data.
     pub fn is_cut(&self) -> bool {
         match &self.0 {
             Plan::Nothing => false,

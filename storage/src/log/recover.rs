@@ -1,16 +1,17 @@
 //! Recovery: determines a log's content after a power cut, a crash, or an unclean shutdown.
 //!
-//! Everything below the recovery point was durable, so the scan begins in the segment that holds the record before it, at the last indexed
-//! batch before that point. From there on, every batch is checked ([`scan`](super::scan)), and the log is truncated at the first hole: no
-//! later record was acknowledged, because an acknowledgement also waits for all earlier records.
+//! Everything below the recovery point was durable, so the scan begins at the last indexed batch before that point, in the segment that
+//! holds the last record below it. From there on, every batch is checked ([`scan`](super::scan)), and the log is truncated at the first
+//! *hole* (a missing or invalid batch). No later record was acknowledged, because an acknowledgement also waits for all earlier records.
 //!
 //! A gap in the offsets between two segments may be a hole or the result of compaction. The earlier segment's file shows which it is:
 //! its unused space is trimmed in the same step that makes the whole segment durable, so if the data fills the file, nothing was
-//! lost. An empty segment after a gap is neither: it is left over from an interrupted attempt to replace the earlier segments.
+//! lost. If the segment after a gap is empty, the gap has a third cause: that segment is left over from an interrupted attempt to replace
+//! the earlier segments.
 //!
-//! The newest segments are removed first, so that a crash in between leaves a log with the same hole. The remaining data is synced before
-//! the log is opened: if only the process crashed, it may exist only in the page cache. Where the disk allows it, the cached pages
-//! are dropped before the scan, because a page whose sync failed looks fine in the cache but is not on the disk.
+//! The segments after a hole are removed newest first, so that a crash during the removal leaves a log with the same hole. The remaining
+//! data is synced before the log is opened: if only the process crashed, it may exist only in the page cache. Where the disk allows it, the
+//! cached pages are dropped before the scan, because a page whose sync failed looks fine in the cache but is not on the disk.
 
 use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
 
@@ -214,7 +215,7 @@ impl Scanned {
             return self.end == End::Clean && base == expected;
         }
         let is_whole = self.size == len && self.size > 0;
-        // The segment's own scan deals with any damage there.
+        // If the next segment is damaged, its own scan handles that.
         let first = || Walk::new(&next.segment, 0, next.len, Access::Blocking).next();
         let is_empty = || matches!(first(), Ok(None));
         is_whole && !is_empty()
@@ -248,7 +249,8 @@ fn update_files<D: Disk>(
     Ok(found)
 }
 
-/// Finds the start of the scan: the last index entry below the recovery point whose batch is where it should be.
+/// Finds the start of the scan: the last index entry below the recovery point, if it points to the right batch, or else the start of the
+/// segment.
 fn begin<D: Disk>(
     segment: &std::sync::Arc<Segment<D>>,
     len: u64,

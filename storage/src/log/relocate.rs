@@ -200,7 +200,7 @@ impl<D: Disk> LogCopy<D> {
         Ok(())
     }
 
-    /// Extends the copy of a segment to `end` bytes. If that completes a segment that `is_final`, also copies its other files.
+    /// Extends the copy of a segment to `end` bytes. If `is_final` is set and the copy is now complete, also copies the other files.
     fn copy_segment(&mut self, view: &View<D>, end: u64, is_final: bool) -> io::Result<()> {
         let (segment, base) = (&view.segment, view.segment.base());
         let is_new = !self.segments.contains_key(&base);

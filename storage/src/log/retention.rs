@@ -8,7 +8,7 @@
 //! `file.delete.delay.ms`, so that readers can finish. If old names reappear after a power cut, the files are deleted again, since the
 //! start offset is in a checkpoint.
 //!
-//! Retention makes room on a full disk, so it does not depend on free space.
+//! Retention must be able to make room on a full disk, so it works without any free space.
 
 use std::io;
 use std::path::PathBuf;

@@ -1,8 +1,8 @@
 //! A scan: reads whole batches, and checks each of them before it is trusted.
 //!
 //! A batch is part of the log if its checksum is correct, its offsets lie after those of the previous batch, and its epoch is not lower.
-//! Compaction leaves gaps in the offsets, so they occur even in topics that are no longer compacted, and in copies of such logs.
-//! A record that was lost in a power cut leaves a hole instead, since its bytes are missing.
+//! Gaps in the offsets are always allowed: compaction leaves them, and they remain in topics that are no longer compacted and in copies of
+//! such logs. A record that was lost in a power cut leaves a *hole* instead: a place in the file where bytes are missing.
 
 use std::sync::Arc;
 
@@ -64,7 +64,8 @@ impl<F: DiskFile> Scan<F> {
     /// Returns the next batch, or `None` at the end of the log.
     ///
     /// # Errors
-    /// Also fails if a batch has a later format. If it were cut off as damage, a downgrade to this release would lose records.
+    /// Fails on an I/O error, or if a batch has the format of a later release. If it were cut off as damage, a downgrade to this release
+    /// would lose records.
     pub(super) fn next(&mut self) -> Result<Option<PositionedHeader>, OpenError> {
         let batch = match self.batches.next()? {
             Some(Piece::Batch { batch, .. }) if batch.verify_crc().is_ok() => Some(batch),

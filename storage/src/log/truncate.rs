@@ -2,14 +2,14 @@
 //!
 //! A follower removes what its leader does not have. The file is not shortened, because readers may hold slices of its map. Instead, the
 //! removed part is zeroed, so that no stale batch can be mistaken for a valid one when the log grows again. A truncation is durable when it
-//! returns: it is rare, and later appends must not run into old data.
+//! returns: it is rare, and old data must not reappear after later appends.
 //!
-//! Checkpoints refer to the log as it was: the recovery point says that everything below it was durable. After a truncation, recovery would
-//! wrongly assume that new records were durable, and not look for a hole in them. Callers must therefore provide a way to lower the
-//! log's checkpoints, which happens before anything is removed.
+//! Checkpoints describe the log as it was before the truncation: the recovery point says that everything below it was durable. After a
+//! truncation, recovery would wrongly assume that new records were durable, and not look for a hole in them. Callers must therefore provide
+//! a callback that lowers the log's checkpoints. It runs before anything is removed.
 //!
-//! A power cut in the middle may leave a hole in the part that is being removed. For this reason, later segments are removed first, then
-//! the index entries at which a recovery could begin, and then the data.
+//! A power cut during a truncation may leave a hole in the part that is being removed. For this reason, later segments are removed first,
+//! then the index entries at which a recovery could begin, and then the data.
 
 use std::io;
 

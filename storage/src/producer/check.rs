@@ -38,7 +38,7 @@ pub enum Origin {
     /// WriteTxnMarkers: the transaction coordinator ends transactions.
     Markers {
         /// The feature level of `transaction.version`. From 2 on, the coordinator increments the epoch with every marker, so a marker with
-        /// the current epoch is late.
+        /// the current epoch is a late one from an earlier transaction.
         transaction_version: i16,
     },
     /// A leader's log, or our own log during a replay: everything is accepted.
@@ -124,7 +124,7 @@ impl Producers {
     /// # Errors
     /// [`Rejected`], with the error code for the client.
     pub fn check(&self, batches: &[ProducedBatch], origin: Origin) -> Result<Verdict, Rejected> {
-        // The states after the previous batches. Empty, and without allocated memory, for an append of one batch.
+        // The producer states after the earlier batches of this append. With a single batch, this stays empty and allocates nothing.
         let mut ahead: Vec<(ProducerId, ProducerState)> = Vec::new();
         for (at, batch) in batches.iter().enumerate() {
             if batch.producer_id == ProducerId::NONE {

@@ -64,7 +64,8 @@ pub struct Limits {
     /// `producer.id.expiration.ms`: the time after which an idle producer is forgotten. Its next batch may have any sequence, like that of
     /// a new producer.
     pub expiration_ms: i64,
-    /// The maximum number of tracked producers. Producer IDs cost a client nothing, so without a limit they could take all memory.
+    /// The maximum number of tracked producers. A client can get new producer IDs freely, so without a limit their state could exhaust
+    /// memory.
     pub producers_max: usize,
 }
 
@@ -192,8 +193,8 @@ impl Producers {
     }
 
     /// Returns the first offset that no snapshot covers, or `None` if no producer is tracked. A restart replays the batches from there on.
-    /// Such a batch must not be removed before a snapshot covers it: otherwise, the log would not recognize it as a duplicate, and append
-    /// it twice.
+    /// Such a batch must not be removed before a snapshot covers it: otherwise, after a restart, the log would not recognize a retry of the
+    /// batch as a duplicate, and would append it again.
     pub fn replay_start(&self) -> Option<Offset> {
         (!self.is_empty()).then_some(self.saved.end)
     }

@@ -18,8 +18,9 @@
 //! ```
 //!
 //! Kafka writes one row per producer, and so remembers one batch instead of five across a restart: a client that retries an earlier one
-//! then gets an out-of-order error. We write a row for each of the last five batches, oldest first. Kafka's reader lets a later row replace
-//! an earlier one with the same ID, and so sees what Kafka would have written; we keep all rows. (`docs/decisions/producer-snapshots.md`)
+//! then gets an out-of-order error. We write a row for each of the last five batches, oldest first. When Kafka reads such a file, a later
+//! row replaces an earlier one with the same ID, so Kafka ends up with the row that it would have written itself. Sapwood keeps all rows.
+//! (`docs/decisions/producer-snapshots.md`)
 //!
 //! The CRC and the exact length protect the file's integrity. If a snapshot is damaged, nothing is lost: the caller takes the next older
 //! one, and reads more of the log.
@@ -98,7 +99,7 @@ pub fn file_name(end: Offset) -> String {
     format!("{:020}{SUFFIX}", end.get())
 }
 
-/// Returns the snapshots that startup may load for a log from `log_start` to `log_end`, the best first. All others lie outside the log, and
+/// Returns the snapshots that startup may load for a log from `log_start` to `log_end`, newest first. All others lie outside the log, and
 /// must be deleted.
 pub fn candidates(snapshots: &[Offset], log_start: Offset, log_end: Offset) -> Vec<Offset> {
     let within = |end: &&Offset| **end > log_start && **end <= log_end;
@@ -107,8 +108,9 @@ pub fn candidates(snapshots: &[Offset], log_start: Offset, log_end: Offset) -> V
     found
 }
 
-/// Returns the snapshots that belong to no segment, and must be deleted. A snapshot taken at a roll belongs to the new segment, whose base
-/// offset it has. Of the other snapshots, only the latest is kept, and only if it lies above every base offset: a clean shutdown wrote it.
+/// Returns the snapshots that belong to no segment, and must be deleted. A snapshot taken at a roll belongs to the new segment, and is
+/// named after that segment's base offset. Of the other snapshots, only the latest is kept, and only if it lies above every base offset: a
+/// clean shutdown wrote it.
 pub fn strays(snapshots: &[Offset], segment_bases: &[Offset]) -> Vec<Offset> {
     let bases: BTreeSet<_> = segment_bases.iter().copied().collect();
     let newest = snapshots.iter().max().filter(|newest| bases.last() < Some(newest));

@@ -16,7 +16,7 @@ pub struct KnownBatch {
     pub last_offset: Offset,
     /// The difference between its last and first offset, and between its last and first sequence.
     pub offset_delta: i32,
-    /// The largest timestamp of its records, which the response to a duplicate gives as the log append time.
+    /// The largest timestamp of its records, which is returned as the log append time in the response to a duplicate.
     pub timestamp: TimestampMs,
 }
 

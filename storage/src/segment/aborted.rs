@@ -55,7 +55,8 @@ impl<D: Disk> Segment<D> {
         Ok(known)
     }
 
-    /// Writes and syncs the entries that the file lacks. Returns whether there were any: the directory must be synced then. This blocks.
+    /// Writes and syncs the entries that the file lacks. Returns whether there were any; if so, the caller must sync the directory. This
+    /// blocks.
     pub(crate) fn save_aborted(&self) -> Result<bool, WriteFileError> {
         let surplus = lock(&self.surplus);
         let (saved, count, bytes) = {
@@ -80,7 +81,7 @@ impl<D: Disk> Segment<D> {
     }
 
     /// Makes the file agree with the batches: `found` replaces all entries whose markers lie at or after `from`. Returns whether the file
-    /// has changed: the directory must be synced then. This blocks.
+    /// has changed; if so, the caller must sync the directory. This blocks.
     pub(crate) fn replace_aborted(
         &self,
         from: Offset,
@@ -89,7 +90,8 @@ impl<D: Disk> Segment<D> {
         let _writing = lock(&self.surplus);
         let path = self.path(FileKind::TransactionIndex);
         if let Some(file) = if_exists(self.disk().open(&path, OpenMode::Write))? {
-            // The last process may have been killed before its sync, or the sync may have failed. The page cache hides both.
+            // The last process may have been killed before its sync, or the sync may have failed. In both cases, the page cache may show
+            // entries that are not on disk.
             file.forget_cached(0..u64::MAX)?;
             file.sync()?;
         }

@@ -1,10 +1,10 @@
 //! Reads whole batches from a segment's file in order, a megabyte at a time.
 //!
 //! This is for callers that must see every byte: recovery, compaction, and tools that inspect files in an unknown state. Data that is not a
-//! batch is reported and not skipped, because nothing after it can be found.
+//! batch is reported instead of skipped, because the start of the next batch cannot be found.
 //!
-//! A broker may be writing to the file. It appends by copying into memory, which other processes may see in any order, so the very last
-//! batch may be incomplete for a moment. Such a batch can be read again with [`Batches::rewind`].
+//! A broker may be writing to the file. It appends by copying into a memory map, and other processes may see the bytes appear in any order,
+//! so the very last batch may be incomplete for a moment. Such a batch can be read again with [`Batches::rewind`].
 
 use std::io;
 use std::sync::Arc;

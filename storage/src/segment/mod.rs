@@ -10,9 +10,9 @@
 //!
 //! # Space
 //!
-//! The active segment's file is longer than its data: it is preallocated in steps that double, so that an append is a copy into memory
-//! that cannot fail, and a sync writes data and no metadata. The space after the data is zeros. A batch never begins with zeros (its magic
-//! is 2), so a segment ends where zeros begin. The unused space is trimmed when the segment is sealed or closed.
+//! The active segment's file is longer than its data: it is preallocated in steps that double, so that an append is just a memory copy,
+//! which cannot fail, and a sync writes no metadata. The space after the data is zeros. A batch header is never all zeros (its magic is 2),
+//! so a segment ends where zeros begin. The unused space is trimmed when the segment is sealed or closed.
 //!
 //! # Indexes
 //!
@@ -305,7 +305,7 @@ impl<D: Disk> Segment<D> {
         rewrite(self.disk(), &self.path(FileKind::TimeIndex), &self.times)
     }
 
-    /// Removes the entries of batches from `offset` or `position` on, in memory and durably in the files. This blocks.
+    /// Removes the index entries of batches at or after `offset` or `position`, from memory and durably from the files. This blocks.
     pub(crate) fn truncate_indexes(&self, offset: Offset, position: u64) -> io::Result<()> {
         let _writing = lock(&self.surplus);
         let (index, time_index) =

@@ -47,7 +47,7 @@ pub struct FileName {
 const DIGITS: usize = 20;
 
 impl FileKind {
-    /// All kinds. The log comes first, so that a partly removed segment has no batches.
+    /// All kinds, in the order in which files are removed. The `.log` file goes first, so an interrupted removal leaves no batches behind.
     pub const ALL: [Self; 5] = [
         Self::Log,
         Self::OffsetIndex,

@@ -1,7 +1,7 @@
 //! A sparse index: a sorted file of fixed-size entries, one for every few kilobytes of a segment.
 //!
 //! The newest entries are kept in memory and written a page at a time, because a system call per entry would cost more than the append
-//! itself. Nothing depends on the file: entries must ascend, so missing or torn ones are detected and rebuilt from the segment.
+//! itself. Correctness does not depend on the file: entries must ascend, so missing or torn ones are detected and rebuilt from the segment.
 //! The file is read only when a search needs entries that are not in memory; until then, the index costs nothing.
 
 use std::fmt;

@@ -11,8 +11,8 @@ use super::{Access, PositionedHeader, Segment, Walk, WalkError, larger};
 use crate::disk::Disk;
 use crate::lock;
 
-/// A segment, and the size of its data when the view was created. There may be more data by now, but less only after a truncation, which
-/// leaves zeros.
+/// A segment, and the size of its data when the view was created. The segment may have grown since then. It shrinks only in a truncation,
+/// which replaces the removed data with zeros.
 #[derive(Debug)]
 pub(crate) struct View<D: Disk> {
     pub(crate) segment: Arc<Segment<D>>,
@@ -101,7 +101,7 @@ impl<D: Disk> View<D> {
             Some(entry) => self.locate(entry.offset, Access::Blocking)?,
             None => None,
         };
-        // An entry for a missing batch is useless.
+        // If the entry's batch is missing, ignore the entry and scan the whole segment.
         let (mut largest, from) = last.map_or((None, 0), |batch| (indexed, batch.position));
         let mut walk = Walk::new(&self.segment, from, self.size, Access::Blocking);
         while let Some(batch) = walk.next()? {

@@ -27,8 +27,8 @@ pub(crate) struct Limits {
     pub(crate) index_interval: u64,
     /// `segment.index.bytes`.
     pub(crate) index_bytes: u64,
-    /// True if small appends are copied into the map. This is cheapest if pages stay dirty for long. If a sync follows every append, each
-    /// append finds its page clean again, and causes a page fault.
+    /// True if small appends are copied into the map. This is cheapest if pages stay dirty for a long time. If a sync follows every append,
+    /// each append finds its page clean again, and causes a page fault.
     pub(crate) copied: bool,
 }
 
@@ -56,7 +56,7 @@ pub(crate) struct Writer<D: Disk> {
     last_time_entry: Option<TimeEntry>,
     /// The largest timestamp of the first batch, from which the segment's age is measured. `None` while the segment is empty.
     first_timestamp: Option<TimestampMs>,
-    /// The positions of the last batches, for readers that are close behind.
+    /// The positions of the last batches, for readers near the end of the log.
     recent: VecDeque<(Offset, u64)>,
     /// A map from before a truncation, and the position up to which readers may still use it. The file must not shrink below that position.
     abandoned: Option<(Weak<<D::File as DiskFile>::Map>, u64)>,
@@ -106,7 +106,7 @@ impl<D: Disk> Writer<D> {
         }
     }
 
-    /// Creates the writer of the next segment, which inherits this writer's rate of growth.
+    /// Creates the writer of the next segment, which starts with half of this writer's preallocation step.
     pub(crate) fn successor(&self, segment: Arc<Segment<D>>) -> Self {
         let step = (self.step / 2).max(STEP_MIN);
         Self {
@@ -280,7 +280,7 @@ impl<D: Disk> Writer<D> {
         }
     }
 
-    /// Returns a task that populates the pages for the next appends. It runs without the log's lock.
+    /// Returns a task that prefaults the pages for the next appends. It runs without the log's lock.
     pub(crate) fn ahead(&self) -> Option<Prefault<D>> {
         let map = self.map.clone().filter(|_| self.limits.copied)?;
         Some(Prefault { map, from: self.size })
@@ -339,7 +339,7 @@ impl<D: Disk> Writer<D> {
     pub(crate) fn trim(&mut self) -> io::Result<()> {
         let keep = self.end_kept();
         if keep < self.allocated {
-            // The map relies on the longer file. A new one is made when it is needed.
+            // The map assumes the file's old length, so drop it. A new map is created when it is needed.
             self.map = None;
             drop(self.segment.log().take_map());
             self.pinned()?.set_len(keep)?;
@@ -377,7 +377,7 @@ impl<D: Disk> Writer<D> {
     }
 }
 
-/// A task that populates pages, see [`Writer::ahead`].
+/// A task that prefaults pages; see [`Writer::ahead`].
 #[derive(Debug)]
 pub(crate) struct Prefault<D: Disk> {
     map: Arc<<D::File as DiskFile>::Map>,

@@ -1,4 +1,4 @@
-//! Tests the log as its users see it: against a model, through crashes, and in detail.
+//! Tests the log through its public API: comparisons with a model, crash tests, and tests of individual behaviors.
 
 mod model;
 mod support;

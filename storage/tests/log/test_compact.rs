@@ -1,4 +1,4 @@
-//! Compaction of a log that is read, written and truncated in the meantime.
+//! Compaction of a log that is read, written and truncated during the compaction.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -144,8 +144,8 @@ fn the_producers_of_compacted_records_are_known_after_a_crash() {
     assert_eq!(known(&log), before);
 }
 
-/// If the first records of an epoch had been compacted away, the epoch used to begin later after a crash. A follower would have kept
-/// records of the previous epoch that no other replica has.
+/// If the first records of an epoch had been compacted away, crash recovery used to move the epoch's start offset forward. A follower would
+/// then have kept records of the previous epoch that no other replica has.
 #[test]
 fn compaction_does_not_change_the_start_of_an_epoch() {
     let disk = MemDisk::new();

@@ -1,4 +1,4 @@
-//! Transactions in a log that is compacted in the meantime: a read-committed consumer finds the same keys as without compaction.
+//! Compaction of a log with transactions: a read-committed consumer must find the same keys as without compaction.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;

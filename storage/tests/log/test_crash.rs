@@ -7,7 +7,7 @@
 //! - exactly what was appended, in order and without a hole, up to its end (nothing torn, stale or foreign is served);
 //! - leader epochs and producers that agree with the records.
 //!
-//! The log continues from there, with other records at the same offsets, and the power is cut again.
+//! The script then continues on the recovered log, writing different records at the same offsets, and the power is cut again.
 
 use std::path::Path;
 
@@ -323,8 +323,8 @@ fn pages_lost_by_a_failed_sync_are_not_served_after_a_restart() {
     assert_eq!(log.end_offset(), end, "what the restart served is still there after the power cut");
 }
 
-/// Recovery treats a file without free space as complete, and attributes a gap after it to compaction. This used to go wrong when a log
-/// was closed, reopened and written into the next segment, and a crash then lost the data appended to the first file.
+/// Recovery treats a file with no preallocated space left as complete, and attributes a gap after it to compaction. This used to go wrong
+/// when a log was closed, reopened, and appended to until it rolled, and a crash then lost the data appended to the first file.
 #[test]
 fn a_log_that_grows_after_a_clean_start_has_no_gaps() {
     let config = LogConfig { segment_bytes: 1000, ..LogConfig::default() };

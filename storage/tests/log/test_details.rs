@@ -311,7 +311,7 @@ fn segments_roll_and_expire_by_the_time_of_their_records() {
     assert_eq!(log.size_bytes(), 0);
 }
 
-/// A follower whose clock was a week ahead used to delete what its leader still had, and so did the leader once the two swapped roles.
+/// A follower whose clock was a week ahead used to delete records that its leader still had. Once they swapped roles, both lost them.
 #[test]
 fn a_follower_deletes_only_what_lies_before_its_leaders_start() {
     let disk = mem_disk();

@@ -1,4 +1,4 @@
-//! An empty log, and one that only seems to be empty.
+//! Empty logs, and logs that only seem empty because their segments are missing.
 
 use std::path::{Path, PathBuf};
 
@@ -9,7 +9,8 @@ use storage::log::{Log, LogConfig, OpenError};
 
 use crate::support::{DIR, append, batch, by, flush, mem_disk, open, open_with, opening, read_all};
 
-/// The log used to keep the age of the removed records. The next append then tried to begin a segment whose name was already taken.
+/// A truncation used to leave the segment's age unchanged, even if it removed all records. The next append then tried to begin a segment
+/// whose name was already taken.
 #[test]
 fn a_log_truncated_to_nothing_accepts_appends() {
     let disk = mem_disk();
@@ -59,7 +60,7 @@ fn a_log_without_its_segments_is_unchanged_and_opens_when_they_are_back() {
     assert_eq!(try_open(&disk, DIR, false, end).expect("the segments are back"), end);
 }
 
-/// Starting over used to leave the folder without any segment for a moment.
+/// A full truncation used to leave the folder without any segment for a moment.
 #[test]
 fn a_log_that_starts_over_opens_after_a_power_cut() {
     for (start, seed) in [0, 30].into_iter().flat_map(|start| (0..8).map(move |seed| (start, seed)))

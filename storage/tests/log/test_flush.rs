@@ -11,7 +11,7 @@ use crate::support::{
 };
 
 /// Retention can remove a segment from the unsynced list while a flush is syncing it. The flush then used to take the next segment off the
-/// list instead, which had been filled in the meantime: its records were acknowledged, but never synced.
+/// list instead. That segment had been filled in the meantime, so its records were acknowledged but never synced.
 #[test]
 fn a_segment_filled_during_a_flush_is_synced_by_the_next_one() {
     for seed in 0..16 {

@@ -32,7 +32,8 @@ fn open_after_a_crash(disk: &MemDisk, config: LogConfig, start: i64) -> Log<MemD
     open_with(disk, Path::new(DIR), config, opening).0
 }
 
-/// The topic is no longer compacted, or the follower never knew that it was. Valid records used to be cut off at the first gap.
+/// A log can have gaps even if its topic is no longer compacted, or if the follower never knew that it was compacted. Valid records used to
+/// be cut off at the first gap.
 #[test]
 fn gaps_left_by_compaction_are_valid_in_any_topic() {
     for segment_bytes in [1 << 20, 600] {
@@ -51,7 +52,8 @@ fn gaps_left_by_compaction_are_valid_in_any_topic() {
     }
 }
 
-/// The leader has deleted the records below its start offset, but sends the whole batch that contains it. Followers used to reject it.
+/// The leader has deleted the records below its start offset, but sends the whole batch that contains that offset. Followers used to reject
+/// that batch.
 #[test]
 fn a_new_replica_accepts_the_batch_in_which_its_leaders_log_begins() {
     let disk = mem_disk();
@@ -101,7 +103,7 @@ fn truncation_forgets_an_epoch_without_records() {
     assert_eq!(log.latest_epoch(), LeaderEpoch::NONE);
 }
 
-/// Offsets in an index are relative to the segment's base, and have 31 bits. This used to be ignored for an empty segment.
+/// Offsets in an index are relative to the segment's base, and have 31 bits. This limit used to be ignored for an empty segment.
 #[test]
 fn a_batch_far_ahead_gets_its_own_segment() {
     const FAR: i64 = 5 << 31;

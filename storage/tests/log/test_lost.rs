@@ -33,7 +33,7 @@ fn missed(clean: bool, start: i64, damage: impl Fn(&MemDisk)) -> Option<(i64, i6
     let opening = Opening { log_start_offset: Offset(start), ..opening(clean, end) };
     let (log, report) = open_with(&disk, Path::new(DIR), config(), opening);
     assert_eq!(report.lost, log.lost());
-    // The checkpoints have these values from then on.
+    // Open the log again, with the values that its checkpoints would now have.
     let (recovery_point, log_start_offset) = (log.end_offset(), log.start_offset());
     let opening = Opening { recovery_point, log_start_offset, ..opening };
     drop(log);

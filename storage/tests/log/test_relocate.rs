@@ -102,7 +102,7 @@ fn log_with_transactions(dir: &LogDir<MemDisk>) -> Log<MemDisk> {
     log
 }
 
-/// Returns the batches of a log, and the content of the files that cannot be rebuilt from a later recovery point.
+/// Returns the batches of a log, and the content of its transaction indexes and its leader epoch checkpoint.
 fn content(log: &Log<MemDisk>) -> Vec<Vec<u8>> {
     let names = log.disk().list(log.dir()).expect("listed").into_iter().map(|entry| entry.name);
     let files = names.filter(|name| name.ends_with(".txnindex") || name.ends_with("-checkpoint"));
@@ -154,7 +154,7 @@ fn a_power_cut_at_any_point_of_a_move_leaves_exactly_one_complete_log() {
     }
 }
 
-/// The process exits after the error, restarts, and only then loses power: renames that it has not synced are visible at first.
+/// The process exits after the error, restarts, and only then loses power. So the first restart sees renames that were never synced.
 #[test]
 fn an_error_at_any_point_of_a_move_loses_nothing() {
     for fault in

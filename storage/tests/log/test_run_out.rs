@@ -84,8 +84,8 @@ fn a_segment_that_cannot_be_mapped_is_still_written_and_read() {
     assert_eq!(read_all(&log, Offset::ZERO).len(), 50);
 }
 
-/// All records of the newest segment were too old, so a new one had to be created. There was no room for it, which used to end the pass
-/// before anything was deleted.
+/// All records of the newest segment were too old, so a new one had to be created. There was no room for it, which used to end the
+/// retention pass before anything was deleted.
 #[test]
 fn a_full_disk_does_not_keep_retention_from_making_room() {
     let disk = mem_disk();

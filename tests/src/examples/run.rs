@@ -99,7 +99,7 @@ impl Runner {
     }
 
     fn python(&self, text: &str, packages: &[&str]) -> Result<Command> {
-        // Use the same directory name as the test client in `tests/peers` with these packages, so that they are installed only once.
+        // Use the same directory name as the test client in `tests/peers` that uses these packages, so that they are installed only once.
         let first = packages.first().context("no package is named")?;
         let name = first.split("==").next().unwrap_or(first);
         let mut python = Command::new("python3");

@@ -21,7 +21,7 @@ use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName, TopicPartiti
 use super::{Step, Subject, Violation, World, hold, replayed};
 use crate::topics;
 
-/// The coordinator, with limits that a small run reaches.
+/// The coordinator, with limits low enough for a short run to reach them.
 struct Groups;
 
 impl Subject for Groups {
@@ -536,7 +536,7 @@ proptest! {
         for round in 0..25 {
             for client in 0..4 {
                 let send_consumer = if client == CLASSIC { Run::send_classic } else { Run::send_consumer };
-                // In the first rounds some replies are still lost, and no other event makes up for them.
+                // Some replies are still lost in the first rounds, and the group must settle without the help of any other event.
                 let variant = if round < 10 && (round + client) % 3 == 0 { 11 } else { 1 };
                 send_consumer(&mut run, client, variant, Duration::from_secs(1)).map_err(TestCaseError::fail)?;
             }

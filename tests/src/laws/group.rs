@@ -17,7 +17,7 @@ use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicId, To
 
 use super::{Step, Subject, Violation, World, hold, played, replayed};
 
-/// The coordinator, with limits that a small run reaches.
+/// The coordinator, with limits low enough for a short run to reach them.
 struct Groups(GroupConfig);
 
 impl Default for Groups {
@@ -377,8 +377,8 @@ proptest! {
         }
     }
 
-    /// Replies that depend on the log wait until it is committed. A host may lose everything uncommitted, so a reply that is sent at once
-    /// must not promise that anything was stored.
+    /// Replies that depend on the log wait until it is committed. The broker may lose all uncommitted records, so a reply that is sent at
+    /// once must not promise that anything was stored.
     #[test]
     fn only_errors_and_heartbeats_are_sent_before_the_commit(plan in moves()) {
         let subject = Groups::default();

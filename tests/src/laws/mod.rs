@@ -1,7 +1,8 @@
 //! The four laws of a state machine, as tests for any [`Machine`].
 //!
-//! A [`Subject`] creates the machine and extracts its hard state. The caller supplies inputs, usually from a generator, and [`hold`] plays
-//! them as a host would: with ticks on time, and every record applied as soon as it is emitted. [`broker::machine`] defines the laws.
+//! A [`Subject`] creates the machine and extracts its hard state. The caller supplies inputs, usually from a generator, and [`hold`] feeds
+//! them to the machine as its host in the broker would: it delivers each tick on time, and applies each record as soon as it is emitted.
+//! [`broker::machine`] defines the laws.
 
 use std::fmt::Debug;
 use std::time::Duration;
@@ -217,7 +218,7 @@ pub fn determinism<S: Subject>(
     Ok(())
 }
 
-/// Checks that a machine rebuilt from its records, without soft state, is still valid: the rest of the run is played on it.
+/// Checks that a machine rebuilt from its records, without soft state, is still valid. The rest of the run then uses the rebuilt machine.
 pub fn forgetting<S: Subject>(
     subject: &S,
     steps: &[Step<<S::Machine as Machine>::Input>],

@@ -1,4 +1,5 @@
-//! The transaction coordinator obeys the state machine laws. In addition, producers are unique, and a transaction's outcome is final.
+//! The transaction coordinator obeys the state machine laws. In addition, no two clients get the same producer id and epoch, and a
+//! transaction's outcome is final.
 //!
 //! As with groups, the generator draws a plan of small numbers, and clients that remember their producer ids turn it into requests.
 //! The transaction markers that the coordinator requests are written after a random delay, or never.
@@ -15,7 +16,7 @@ use protocol::ids::{PartitionIndex, ProducerEpoch, ProducerId, TopicName, TopicP
 
 use super::{START, Step, Subject, Violation, World, hold, played, replayed};
 
-/// The coordinator, with limits that a small run reaches. One of the producer ids has few epochs left.
+/// The coordinator, with limits low enough for a short run to reach them. One of the producer ids has few epochs left.
 struct Transactions(TransactionConfig);
 
 impl Default for Transactions {
@@ -69,7 +70,7 @@ fn moves() -> impl Strategy<Value = Vec<Move>> {
     proptest::collection::vec(one, 1..70)
 }
 
-/// The state of the clients, two of which share each transactional id, and the markers that were requested.
+/// The state of the clients, and the markers that the coordinator has requested. Each transactional id is shared by two clients.
 #[derive(Default)]
 struct Clients {
     tickets: u64,

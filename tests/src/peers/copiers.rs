@@ -1,5 +1,5 @@
 //! Copiers: two processes that read the topic `from` and write to the topic `to` in transactions. By default they run
-//! `tests/peers/python/copier.py` (librdkafka), which always writes the input and checks the copies, whichever program does the copying.
+//! `tests/peers/python/copier.py` (librdkafka). That script also writes the input and checks the copies, even if another program copies.
 
 use std::ops::Range;
 use std::path::PathBuf;

@@ -48,7 +48,7 @@ fn unpack(dir: &Path, packages: &[&str]) -> Result<()> {
 }
 
 fn download(dir: &Path, packages: &[&str]) -> Result<()> {
-    // As root, apt would download as another user, who may not write here.
+    // When run as root, apt would download as an unprivileged user that cannot write to this directory.
     let mut apt = Command::new("apt-get");
     apt.current_dir(dir).args(["download", "-qq", "-o", "APT::Sandbox::User=root"]).args(packages);
     ran("apt-get download", &mut apt, LIMIT).map(drop)

@@ -28,7 +28,7 @@ const LIMIT: Duration = Duration::from_secs(600);
 /// The Kafka version that the suite assumes. Below 3.0, the suite calls `kafka-topics.sh` with `--zookeeper`.
 const VERSION: &str = "4.4.0";
 
-/// The suite, and a directory for its `KAFKA_PATH`, in which `bin` holds links to our binary.
+/// The suite, with a directory that serves as its `KAFKA_PATH`. The `bin` subdirectory holds links to our binary.
 #[derive(Debug)]
 pub struct Suite {
     runner: PathBuf,

@@ -24,7 +24,7 @@ const FEW_LINES: usize = 4;
 pub enum Scenario {
     /// It must succeed.
     Must(&'static str),
-    /// It needs this API: it must succeed if the broker advertises the API, and fail otherwise.
+    /// The scenario needs this API. It must succeed if the broker advertises the API, and fail otherwise.
     Later(&'static str, ApiKey),
 }
 

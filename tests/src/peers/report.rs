@@ -28,8 +28,9 @@ impl Report {
         self.0.remove(name)
     }
 
-    /// Checks that each of `must` has succeeded, and that each of `later` has failed: an API that works must be advertised. It is an error
-    /// if the peer did not report one of these scenarios.
+    /// Checks that every scenario in `must` has succeeded, and that every scenario in `later` has failed. The scenarios in `later` need an
+    /// API that the broker does not advertise, and such an API must not work. It is an error if the peer did not report one of these
+    /// scenarios.
     pub fn check(&self, must: &[&str], later: &[(&str, ApiKey)]) -> Result<()> {
         let mut faults = Vec::new();
         for &name in must {

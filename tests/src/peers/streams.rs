@@ -1,4 +1,4 @@
-//! Kafka Streams, with the application and driver of its own smoke test: `tests/peers/streams/Streams.java`.
+//! Kafka Streams, with the application and the driver from Kafka's own smoke test: `tests/peers/streams/Streams.java`.
 
 use super::commands;
 use crate::process::Child;
@@ -6,7 +6,7 @@ use anyhow::Result;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// The last releases with complete test jars, one before Kafka 4 and one after. The smoke test of 4.3 does not run with the library of 4.4.
+/// The latest 3.x and 4.x releases that have complete test jars. The smoke test of 4.3 does not run with the library of 4.4.
 pub const STREAMS: [&str; 2] = ["3.9.2", "4.3.1"];
 
 /// An installed release of Kafka Streams.

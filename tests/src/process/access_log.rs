@@ -1,4 +1,4 @@
-//! Test records: lines of a web server's access log with current times, otherwise identical for the same seed.
+//! Test records: lines of a web server's access log. The timestamps are current, and the seed determines everything else.
 
 use super::wait;
 use std::fmt::Write as _;

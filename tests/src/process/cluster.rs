@@ -9,7 +9,7 @@ use tempfile::TempDir;
 /// A cluster. Its directory is removed when it is dropped.
 #[derive(Debug)]
 pub struct Cluster {
-    /// The brokers, by `node.id` from 1.
+    /// The brokers, ordered by `node.id`, which starts at 1.
     pub brokers: Vec<Sapwood>,
     /// The controller-only nodes.
     pub controllers: Vec<Child>,

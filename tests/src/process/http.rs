@@ -1,4 +1,4 @@
-//! A minimal HTTP client: one connection for one request, read to its end.
+//! A minimal HTTP client. It opens a connection for each request, and reads until the server closes it.
 
 use anyhow::{Context, Result};
 use std::io::{Read, Write};
@@ -39,7 +39,7 @@ pub fn request(address: SocketAddr, method: &str, path: &str) -> Result<Answer> 
     request_with(address, method, path, "")
 }
 
-/// Like [`request`], with more headers, each with its line end.
+/// Like [`request`], with additional headers. Each header must end with `\r\n`.
 pub fn request_with(
     address: SocketAddr,
     method: &str,

@@ -34,8 +34,8 @@ impl LoopFs {
         Ok(fs)
     }
 
-    /// Like [`LoopFs::mount`], but prints that the test is skipped and returns `None` if this user cannot mount images. Any other failure
-    /// fails the test, so that it cannot pass without having run.
+    /// Like [`LoopFs::mount`], but prints that the test is skipped and returns `None` if this user cannot mount images. Any other error
+    /// fails the test, so that the test cannot pass without having run.
     pub fn mount_or_skip(megabytes: u64, test: &str) -> Option<Self> {
         if may_mount() {
             return Some(

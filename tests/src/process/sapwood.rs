@@ -56,7 +56,7 @@ pub struct Sapwood {
     child: Child,
     properties: Properties,
     environment: Environment,
-    /// The binary of another release, if that is running.
+    /// The path of the binary, if the broker runs another release.
     release: Option<PathBuf>,
     _dir: Option<TempDir>,
 }

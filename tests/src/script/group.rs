@@ -9,7 +9,7 @@
 //! | `topics logs=3 …` | sets the cluster's topics and partition counts, which the consumer protocol needs |
 //! | `heartbeat a`, `leave a b…` | `id`, `gen`, `instance` override what the member remembers |
 //! | `commit a logs-0=5 …` | commits offsets: `retention metadata version id gen`; as `nobody`, without membership |
-//! | `stage a logs-0=5 … producer=7`, `end commit producer=7` | commits offsets in a transaction, and ends it: `epoch` |
+//! | `stage a logs-0=5 … producer=7`, `end commit producer=7` | `stage` commits offsets in a transaction, `end` ends it: `epoch` |
 //! | `fetch g`, `fetch g stable`, `forget g logs-0 …` | fetches and deletes committed offsets |
 //! | `describe g`, `list`, `delete g` | administrative requests |
 //! | `topics-deleted logs …` | reports that topics were deleted |
@@ -63,7 +63,7 @@ struct Client {
     id: String,
     generation: i32,
     instance: Option<String>,
-    /// The settings of its last join, which the next one repeats unless the script overrides them.
+    /// The settings of its last join. The next join reuses them unless the script overrides them.
     joins_with: Vec<(String, String)>,
 }
 

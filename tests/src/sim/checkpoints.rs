@@ -13,7 +13,8 @@ use storage::disk::MemDisk;
 use super::check::is_compacted;
 use super::world::World;
 
-/// Returns the recovery points of uncompacted partitions that are in the checkpoint's log dir and still have records before that point.
+/// Returns a node's recovery points. Includes only uncompacted partitions that are in the same log dir as the checkpoint and that still
+/// have records before their recovery point.
 pub(super) fn recovery_points(world: &World, id: NodeId) -> Offsets {
     let (disk, mut points) = (world.disk(id), Offsets::new());
     for dir in world.shape.dirs() {
@@ -29,7 +30,7 @@ pub(super) fn recovery_points(world: &World, id: NodeId) -> Offsets {
     points
 }
 
-/// A compacted log that is truncated may have no records just before its end.
+/// After truncation, a compacted log may have a gap between its last record and its log end offset.
 fn may_end_in_a_gap(of: &TopicPartition) -> bool {
     of.topic.is_internal() || is_compacted(of)
 }

@@ -1,4 +1,4 @@
-//! Decisions: the rules that the controller must follow for every partition, although a violation does not immediately lose records.
+//! Decisions: the rules that the controller must follow for every partition, even if breaking them does not lose records at once.
 
 use broker::metadata::{Image, Partition};
 use protocol::ids::{NodeId, TopicName};

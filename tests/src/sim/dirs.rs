@@ -63,8 +63,8 @@ pub(super) async fn fail(
     fleet.start().await;
 }
 
-/// Replaces one of several disks as `docs/operating.md` describes, with an empty one or one that has an older copy. The broker may be
-/// unregistered first. Returns whether the disk was replaced.
+/// Replaces one of several disks, as `docs/operating.md` describes. The new disk is empty or holds an older copy of the data. The broker
+/// may be unregistered first. Returns whether the disk was replaced.
 pub(super) async fn replace(
     world: &World,
     fleet: &mut Fleet,
@@ -163,7 +163,8 @@ pub(super) async fn lose_last(
     is_lost
 }
 
-/// Restarts the victim after a while. In a blackout, no leader removes it from the ISR, so it must report its loss itself.
+/// Restarts the victim after a while. In a blackout (all nodes lose power), no leader removes the victim from the ISR, so the victim itself
+/// must report that it has lost data.
 async fn restart_later(fleet: &mut Fleet, is_blackout: bool, away: Duration) {
     if is_blackout {
         fleet.processes.iter_mut().for_each(|process| process.die(Crash::PowerCut));

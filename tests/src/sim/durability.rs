@@ -1,12 +1,12 @@
-//! Durability, the invariant that matters: every replica that the controller counts on has on its disk everything that was
-//! [promised](super::promised): records that were acknowledged with `acks=all`, committed offsets, and transaction markers.
+//! Durability, the most important invariant: every replica that the controller counts on has all [promised](super::promised) data on its
+//! disk. Promised data means records that were acknowledged with `acks=all`, committed offsets, and transaction markers.
 //!
 //! The controller counts on the members of the ISR, any of which it may elect at any moment, and on the eligible leader replicas (KIP-966).
-//! This module reads their disks directly, as a power cut would leave them, whether their brokers run or not. It therefore finds a loss
-//! when it becomes possible, and not only after a leader without the records was elected and the last good copy truncated.
+//! This module reads their disks directly, as a power cut would leave them, whether their brokers run or not. It therefore detects a loss
+//! as soon as the loss becomes possible, before a replica without the records is elected and the last good copy is truncated.
 //!
-//! A partition is checked at the instant of each new promise and of each change of its metadata: an empty replica that joins the ISR
-//! catches up within milliseconds. All partitions are checked after each fault, and periodically.
+//! A partition is checked immediately after each new promise and each change of its metadata. A later check could miss an empty replica
+//! that has joined the ISR, because it catches up within milliseconds. All partitions are checked after each fault, and periodically.
 //!
 //! A replica that has lost a disk is exempt from the check until the controller unfences its broker again. By then, the broker must have
 //! reported which replicas it has lost.
@@ -137,7 +137,7 @@ impl Durability {
         self.changed.notify_one();
     }
 
-    /// Ends the promises for the records before `offset`, because a client asks to delete them.
+    /// Stops requiring the records before `offset` to survive, because a client has asked to delete them.
     pub(super) fn release(&self, partition: &TopicPartition, offset: Offset) {
         if let Some(Watched { promised, .. }) = self.state.lock().partitions.get_mut(partition) {
             promised.records = promised.records.split_off(&offset);
@@ -151,7 +151,7 @@ impl Durability {
         Some(last.next())
     }
 
-    /// Returns whether the partition has lost its last complete replica. Its log start offset may be lower again after that.
+    /// Returns whether the partition has lost its last complete replica. If so, its log start offset may have moved backwards.
     pub(super) fn has_restarted(&self, partition: &TopicPartition) -> bool {
         self.state.lock().restarted.contains(partition)
     }

@@ -110,7 +110,8 @@ pub(super) enum NodeFault {
         nth: usize,
         away: Duration,
     },
-    /// A firewall cuts the victim's followers off, one after the other. Once it is alone in the ISR, it loses the journal topic's replicas.
+    /// A firewall cuts the victim's followers off, one after the other. Once the victim is alone in the ISR, it loses its replicas of the
+    /// `journal` topic.
     LoseLastReplica {
         gap: Duration,
     },
@@ -241,7 +242,7 @@ const KINDS: &[Kind] = &[
         turns: rng.random_range(2..6),
     }),
     kind("wrong clock", 2, Requires::SeveralNodes, |rng| NodeFault::WrongDate {
-        // Set the clock back by less than an hour, or the node would reject incoming records for timestamps too far in the future.
+        // The clock is never set back by an hour or more: the node would reject incoming records as too far in the future.
         ahead: one_of(rng, &[-30, 10, 120, 200 * 60]) * 60_000,
         restarts: rng.random(),
         is_inherited: rng.random(),
@@ -257,7 +258,7 @@ fn one_of<T: Copy>(rng: &mut SmallRng, these: &[T]) -> T {
     *these.choose(rng).expect("not empty")
 }
 
-/// The maximum number of kinds in one run. With few kinds, each strikes more often, and some bugs only show then.
+/// The maximum number of fault kinds in one run. With few kinds, each occurs more often, and some bugs appear only then.
 const KINDS_MAX: usize = 4;
 
 /// Draws some of the kinds that are possible with this many nodes and log dirs per node.

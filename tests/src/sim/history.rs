@@ -180,7 +180,7 @@ impl History {
     }
 }
 
-/// Returns a hash of the events, which differs unless two runs are identical.
+/// Returns a hash of the events. Two runs have the same hash only if they are identical.
 pub(super) fn trace(events: &[Timed]) -> u64 {
     let mut hasher = DefaultHasher::new();
     events.hash(&mut hasher);

@@ -1,10 +1,10 @@
-//! Partitions without a leader although a complete replica is alive.
+//! Finds partitions that have no leader even though a complete replica is alive.
 
 use broker::metadata::Image;
 use protocol::ids::NodeId;
 
-/// Returns the partitions that have no leader `now`, although their leader from `before` the blackout is alive.
-/// Only that leader counts, because an in-flight proposal may have removed its followers from the ISR.
+/// Returns the partitions that have no leader `now`, although their leader from `before` the blackout is alive. Only that leader counts,
+/// because an in-flight ISR change may have removed its followers from the ISR.
 pub(super) fn leaderless(before: &Image, now: &Image) -> Vec<String> {
     let mut found = Vec::new();
     for topic in now.topics().iter() {

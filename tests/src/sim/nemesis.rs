@@ -251,7 +251,7 @@ async fn fail_once(world: &World, fleet: &mut Fleet, victim: usize, fault: Fault
     }
 }
 
-/// Ends a process after this many more disk operations, in the middle of any operation, or after 5 s: an idle broker does not write.
+/// Ends a process after this many more disk operations, whatever it is doing then. Waits at most 5 s, since an idle broker does not write.
 async fn die_after(process: &mut Process, changes: u64, death: Crash) {
     if process.disk.is_powered() {
         process.disk.cut_power_after(changes);

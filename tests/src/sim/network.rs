@@ -1,5 +1,5 @@
-//! The network: in-memory streams between clients and brokers. They have latency, split frames, and can be cut, slow or silent, in one
-//! direction or both, between two machines or all.
+//! The network: in-memory streams between clients and brokers. The streams add latency and split frames. Faults can cut, delay or silence
+//! them, in one direction or both, and between two machines or all of them.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -138,7 +138,8 @@ impl Network {
         self.0.lock().listeners.insert(at, listener);
     }
 
-    /// Cuts all connections from and to a host. Its current process cannot connect again, and it is unreachable until a new one listens.
+    /// Cuts all connections from and to a host. Its current process cannot connect again, and the host is unreachable until a new process
+    /// listens.
     pub(super) fn unplug(&self, host: &str) -> Vec<StreamListener> {
         self.cut(Some(host), 1.0);
         *self.0.lock().ended.entry(host.to_owned()).or_default() += 1;
@@ -152,7 +153,8 @@ impl Network {
         there.map(|(_, listener)| listener).collect()
     }
 
-    /// Cuts this fraction of all connections, or of one host's, even in the middle of a frame. Returns the number of cut connections.
+    /// Cuts this fraction of all connections, or of one host's connections, even in the middle of a frame. Returns the number of cut
+    /// connections.
     pub(super) fn cut(&self, of: Option<&str>, share: f64) -> usize {
         let mut state = self.0.lock();
         let links = std::mem::take(&mut state.links);

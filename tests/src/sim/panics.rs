@@ -8,7 +8,7 @@ thread_local! {
     static PANICS: RefCell<Option<Vec<String>>> = const { RefCell::new(None) };
 }
 
-/// Runs `work`. Returns its result, or `None` if it panicked, and all panics on this thread, even those that were caught.
+/// Runs `work`, and returns its result (`None` if it panicked) and the messages of all panics on this thread, including caught ones.
 pub(super) fn watched<T>(work: impl FnOnce() -> T) -> (Option<T>, Vec<String>) {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {

@@ -1,7 +1,7 @@
 //! The plan of a run: its clients and its faults, all drawn from the seed.
 //!
-//! Each seed mixes only a few kinds of faults. A bug that takes three failed syncs in a row would never appear among a dozen
-//! other kinds of faults, and a bug that needs a quiet period would not appear either. The same goes for the clients.
+//! Each seed uses only a few kinds of faults. If every run mixed a dozen kinds, a bug that needs three failed syncs in a row, or a
+//! quiet period, would never be triggered. For the same reason, each seed uses only some of the clients.
 //!
 //! Most runs are short, so that more combinations can be tried in the same time. Some are long enough for sessions,
 //! transactional ids and records to expire.
@@ -37,7 +37,7 @@ pub(super) struct WriterPlan {
     pub(super) compression: Compression,
     /// The maximum number of records that are sent at once.
     pub(super) burst: u32,
-    /// The maximum number of bytes in a record in addition to its identifying mark.
+    /// The maximum number of padding bytes in a value, in addition to the writer id and record number that identify the record.
     pub(super) padding: usize,
     /// The retention time of the topic. `None`: longer than the run.
     pub(super) retention: Option<Duration>,
@@ -80,14 +80,15 @@ pub(super) struct Plan {
     pub(super) subscribers: u32,
     /// The number of clients that copy all records of the `events` topic in transactions.
     pub(super) copiers: u32,
-    /// The `transaction.version`. In version 1, all transactions of a producer share an epoch, so a late request may join a later one.
+    /// The `transaction.version`. In version 1, all transactions of a producer share an epoch, so a delayed request may become part of a
+    /// later transaction.
     pub(super) transaction_version: i16,
     pub(super) operator: OperatorPlan,
     /// The faults, in order of time.
     pub(super) faults: Vec<PlannedFault>,
     /// The time during which writers write.
     pub(super) length: Duration,
-    /// True if the run is a long one, and also checks that the ISR is stable once nothing fails.
+    /// True for a long run. Long runs also check that the ISR is stable after the faults have ended.
     pub(super) is_long: bool,
     /// True if a client creates and deletes topics.
     pub(super) has_tenant: bool,
@@ -173,7 +174,7 @@ fn settings(rng: &mut SmallRng, shape: &Shape) -> Vec<String> {
         format!("metadata.log.max.record.bytes.between.snapshots={}", rng.random_range(1..8) * 256),
     ];
     if shape.roles.len() > 1 {
-        // Short, so that followers fall out of sync within a run, but long enough for a healthy one to fetch and sync twice.
+        // Short enough for followers to drop out of the ISR during a run, but long enough for a healthy follower to fetch and sync twice.
         let lag =
             Duration::from_secs(rng.random_range(2..6)) + 12 * (shape.latency_max + shape.work_max);
         settings.extend([

@@ -41,7 +41,7 @@ pub(super) const REST: Duration = Duration::from_secs(1);
 pub(super) enum Crash {
     /// SIGKILL: everything that was written survives.
     Killed,
-    /// Only parts of the unsynced data survive.
+    /// A power cut: only some of the unsynced data survives.
     PowerCut,
 }
 
@@ -82,7 +82,7 @@ impl Process {
         }
     }
 
-    /// Starts the broker, and returns whether it is serving. A failed start counts as a broken promise unless the power was cut.
+    /// Starts the broker, and returns whether it is serving. A failed start is reported as a violation unless the power was cut.
     pub(super) async fn start(&mut self) -> bool {
         self.lives += 1;
         let disk = self.disk.this_life();
@@ -283,7 +283,7 @@ impl Process {
         self.remains.push((end, broker));
     }
 
-    /// Waits while the machine is down. If `is_silent`, the other nodes only notice the outage when its session expires.
+    /// Waits while the machine is down. If `is_silent`, the other nodes notice the outage only when this node's session expires.
     pub(super) async fn stay_down(&self, time: Duration, is_silent: bool) {
         let ways = if is_silent { Way::of(&self.host) } else { Vec::new() };
         self.world.network.trouble(&ways, Trouble::Silence);

@@ -30,7 +30,7 @@ pub(super) struct Promise {
 }
 
 impl Promised {
-    /// Describes the first promise that a replica does not keep.
+    /// Describes the first promised record, commit or marker that is missing from a replica.
     pub(super) fn missing_in(&self, log: &SavedLog, of: &TopicPartition) -> Option<String> {
         let record = self.missing_record(log, of);
         record.or_else(|| self.missing_commit(log)).or_else(|| self.missing_marker(log))
@@ -69,7 +69,7 @@ impl Promised {
         kept.map(|(at, promise)| (*at, *promise)).collect()
     }
 
-    /// Ends the promises for records that retention may delete.
+    /// Stops requiring the records that retention may have deleted by now.
     pub(super) fn expire(&mut self, now: Duration) {
         self.records.retain(|_, promise| promise.until.is_none_or(|until| now < until));
     }

@@ -24,7 +24,7 @@ const SYNCING: Duration = Duration::from_secs(20);
 /// The batches of a replica, by base offset.
 type Log = BTreeMap<Offset, Bytes>;
 
-/// Waits until all replicas are in sync and identical, and all their records are visible. Records a broken promise on timeout.
+/// Waits until all replicas are in sync and identical, and all their records are visible. Reports a violation on timeout.
 pub(super) async fn converge(world: &World, admin: &Admin, patience: Duration) {
     let limit = Instant::now() + patience;
     while let Err(why) = compare_all(world, admin).await {
@@ -48,8 +48,7 @@ async fn compare_all(world: &World, admin: &Admin) -> Result<(), String> {
     out_of_sync(&world.metadata.image()).map_or(Ok(()), Err)
 }
 
-/// Waits until every replica has synced all its records, including those that no request has waited for. Records a broken promise if that
-/// takes too long.
+/// Waits until every replica has synced all its records, including those that no request has waited for. Reports a violation on timeout.
 pub(super) async fn sync(world: &World) {
     let limit = Instant::now() + SYNCING;
     while let Some(why) = unsynced(world) {
@@ -97,7 +96,7 @@ fn compare(world: &World, of: &TopicPartition) -> Result<Offset, String> {
     Ok(end(known))
 }
 
-/// Describes the batches of a partition, to explain a run in which a transaction went wrong.
+/// Describes the batches of a partition, to help debug a run in which a transaction went wrong.
 pub(super) fn describe(world: &World, of: &TopicPartition) -> String {
     let image = world.metadata.image();
     let leader = image.partition(&of.topic, of.partition).and_then(|partition| partition.leader);

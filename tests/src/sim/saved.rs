@@ -50,7 +50,7 @@ pub(super) struct SavedLog(BTreeMap<String, Segment>);
 struct Segment {
     saved: Saved,
     batches: Vec<Arc<Records>>,
-    /// The offset after its last batch, or its base offset.
+    /// The offset after the segment's last batch, or its base offset if it is empty.
     end: Offset,
 }
 
@@ -66,7 +66,7 @@ impl SavedLogs {
         let mut before = std::mem::take(&mut log.0);
         let mut has_changed = false;
         for (name, saved) in world.saved_files(id, of) {
-            // The result of a finished compaction counts, even if its files have not been renamed yet.
+            // Include the output of a finished compaction, even if its files have not been renamed yet.
             if !name.ends_with(".log") && !name.ends_with(".log.swap") {
                 continue;
             }

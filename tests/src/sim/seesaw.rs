@@ -1,7 +1,7 @@
 //! The seesaw: two brokers that cannot replicate from each other take turns leading a partition, and each accepts records with `acks=1`.
 //!
 //! Their logs then diverge in several epochs, so the follower has to truncate more than once (KIP-279). Nothing else is written to the
-//! partition, so no later record can hide that its follower is stuck. Random faults hardly ever produce this state.
+//! partition, so later records cannot mask a stuck follower. Random faults hardly ever produce this state.
 
 use std::time::Duration;
 

@@ -157,7 +157,7 @@ impl Workload {
     }
 
     /// Waits until all clients have received what they were promised, and returns the contents of the logs. `is_calm` is true if the last
-    /// fault is long over.
+    /// fault ended long ago.
     pub(super) async fn finish(mut self, world: &World, is_calm: bool) -> Found {
         // Dropping the set ends the task.
         let mut on_call = JoinSet::new();
@@ -275,7 +275,7 @@ async fn watch_commits(
     }
 }
 
-/// Reads the partitions up to their current ends. Records a broken promise and returns `None` if that fails.
+/// Reads the partitions up to their current ends. Reports a violation and returns `None` if that fails.
 async fn read(
     world: &World,
     admin: &Admin,

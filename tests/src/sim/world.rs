@@ -67,7 +67,8 @@ impl World {
         if !current.is_empty() {
             return current;
         }
-        // In a move between log dirs, the copy counts as soon as the original is marked for deletion under the same id.
+        // During a move between log dirs, the `-future` directory is the replica once the original has been renamed to `-delete` with the
+        // same id.
         let names: Vec<String> =
             self.shape.dirs().flat_map(|dir| self.disk(id).saved_folders(&dir)).collect();
         let originals = names.iter().filter_map(|name| name.strip_suffix("-delete"));
@@ -101,7 +102,7 @@ impl World {
         self.cluster_for(client, Duration::from_secs(30))
     }
 
-    /// Returns the cluster with a custom operation timeout, because a broker with a slow disk takes a long time to stop.
+    /// Like `cluster`, with a custom operation timeout. A broker with a slow disk takes a long time to stop.
     pub(super) fn cluster_for(&self, client: u32, patience: Duration) -> Cluster {
         let brokers = self.shape.brokers().into_iter().map(|id| Address::new(host(id), PORT));
         let mut options = ClusterOptions::new(brokers.collect());

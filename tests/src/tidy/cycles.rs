@@ -19,7 +19,7 @@ pub fn files_in_cycles(sources: &[Source]) -> BTreeSet<&str> {
         let imported = modules.filter_map(|path| {
             (1..=path.len()).rev().find_map(|length| files.get(&path[..length]))
         });
-        // Imports from a `mod.rs` do not count: a module may use the items of the parent that declares it.
+        // Imports from a `mod.rs` do not count: a module may use the items of its parent module.
         imported
             .map(|file| file.path.as_str())
             .filter(|path| !path.ends_with("/mod.rs") && *path != source.path)

@@ -1,13 +1,13 @@
 //! Checks which module may import which.
 //!
-//! The tables match docs/architecture.md, section 7: each entry lists the modules that a module may name. A module that is not listed may
-//! import none of ours, so a new module must be added first, where a reviewer sees it.
+//! The tables match docs/architecture.md, section 7: each entry lists the modules that a module may import. A module that is not listed may
+//! import none of ours, so a new module must first be added to a table, where a reviewer will see it.
 
 use super::Finding;
 use super::rings::has_word;
 use super::source::Source;
 
-/// Each crate by its directory, and the crates of this workspace that it may name.
+/// Each crate, identified by its directory, and the workspace crates that it may import.
 const CRATES: &[(&str, &[&str])] = &[
     ("protocol", &[]),
     ("storage", &["protocol"]),
@@ -18,7 +18,7 @@ const CRATES: &[(&str, &[&str])] = &[
     ("tests", &["protocol", "storage", "client", "cli", "bench", "broker"]),
 ];
 
-/// Each module of the broker, and the broker modules that it may name. `config` and `telemetry` belong to no ring (layer).
+/// Each module of the broker, and the broker modules that it may import. `config` and `telemetry` belong to no ring (layer).
 const MODULES: &[(&str, &[&str])] = &[
     ("machine", &[]),
     ("platform", &["machine"]),
@@ -140,7 +140,7 @@ const MODULES: &[(&str, &[&str])] = &[
     ("commands", &["server", "metadata", "config"]),
 ];
 
-/// Libraries that may be used in a few places only, and these places.
+/// Restricted libraries, each with the only paths where it may be used.
 const KEPT: &[(&str, &[&str])] = &[
     ("openraft", &["broker/src/raft"]),
     ("openraft_rt", &["broker/src/raft"]),

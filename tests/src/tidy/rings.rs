@@ -8,7 +8,7 @@ use super::Finding;
 use super::imports::has_path_start;
 use super::source::Source;
 
-/// The directories of rings 1 and 2, and single files without their `.rs`.
+/// The paths that belong to rings 1 and 2: directories, or single files without the `.rs` extension.
 const RINGS: &[&str] = &[
     "protocol/src",
     "storage/src",
@@ -30,7 +30,7 @@ const MANIFEST: &str = include_str!("../../../Cargo.toml");
 const CRATES: &str = "protocol storage kafka_protocol bytes uuid thiserror tracing arc_swap base64 serde serde_json \
                       crc_fast flate2 lz4_flex snap zstd aws_lc_rs jsonwebtoken libgssapi proptest";
 
-/// The parts of the language, of `std` and of those crates that they must not use, with reasons.
+/// The parts of the language, of `std` and of the allowed crates that rings 1 and 2 must not use, each with the reason.
 const FORBIDDEN: &[(&str, &str)] = &[
     ("async", "the runtime belongs to ring 3"),
     ("await", "the runtime belongs to ring 3"),
@@ -47,7 +47,7 @@ const FORBIDDEN: &[(&str, &str)] = &[
     ("std::process", "processes belong to ring 3"),
 ];
 
-/// The files that implement the injected disk, and what they may mention.
+/// The files that implement the injected disk, each with the otherwise forbidden names that it may use.
 const EXCEPTIONS: &[(&str, &[&str])] = &[
     ("storage/src/disk", &["libc"]),
     ("storage/src/disk/os", &["std::fs", "memmap2", "rustix"]),
@@ -106,7 +106,7 @@ fn is_in(path: &str, place: &str) -> bool {
     path.strip_prefix(place).is_some_and(|rest| rest.starts_with('/') || rest == ".rs")
 }
 
-/// Returns the dependencies of the workspace that are not in [`CRATES`], as code names them.
+/// Returns the dependencies of the workspace that are not in [`CRATES`], spelled as in Rust code (`_` for `-`).
 fn forbidden_crates() -> Vec<String> {
     let lines = MANIFEST.lines().skip_while(|line| *line != "[workspace.dependencies]").skip(1);
     let lines = lines.take_while(|line| !line.starts_with('['));

@@ -1,8 +1,8 @@
 //! Finds functions that only tests call.
 //!
-//! Such a function is dead code, or a tested copy of logic that runs elsewhere, so the tests prove nothing. The compiler reports only
-//! private functions. This module counts names: a function is missed if it shares its name with one that is called, but there are no false
-//! positives.
+//! Such a function is either dead code or a copy of logic that runs elsewhere, so its tests prove nothing. The compiler reports unused
+//! functions only if they are private. This module counts how often each name occurs. It misses a function that shares its name with one
+//! that is called, but it has no false positives.
 
 use std::collections::HashMap;
 

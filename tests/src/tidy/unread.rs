@@ -1,7 +1,7 @@
 //! Finds configuration keys that are declared as supported but never read.
 //!
-//! Each config table row promises that the broker obeys the key, so the code must read the key's typed field somewhere. Keys that are
-//! not read yet are listed in a file beside this module, and must be removed from the list once they are read.
+//! A row in the config table declares that the broker supports the key, so the code must read the key's typed field somewhere. Keys that
+//! are not read yet are listed in a file beside this module, and must be removed from the list once they are read.
 
 use std::collections::BTreeSet;
 
@@ -26,7 +26,7 @@ pub fn unread(sources: &[Source]) -> BTreeSet<String> {
     unread
 }
 
-/// Returns whether the row's field is read. Rows without a field promise nothing.
+/// Returns whether the row's field is read. A row without a field counts as read.
 fn is_read(row: &Row, sources: &[&Source]) -> bool {
     row.field.is_none_or(|field| {
         let read = format!(".{field}");

@@ -21,7 +21,7 @@ const UNFINISHED: &[&str] = &["todo!", "unimplemented!", "dbg!"];
 const CLAUSES: &[&str] =
     &["What ", "Whatever ", "Who ", "Whoever ", "Whether ", "How many ", "How much ", "How long "];
 
-/// Finds paths of a single machine in text files.
+/// Finds machine-specific paths in text files.
 pub fn machine_paths(files: &[(String, String)]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, text) in files {

@@ -12,12 +12,12 @@ use crate::peers::Endurance;
 use crate::process::lab::{Host, Lab};
 use crate::process::{Child, CmdOutput, Properties, wait};
 
-/// The session timeout of brokers, after which another broker takes over their partitions.
+/// The broker session timeout. When a broker's session expires, other brokers take over its partitions.
 pub const SESSION: Duration = Duration::from_secs(3);
 /// The longest time that clients may stall: a session timeout, a controller election, and the search for the new leader. That takes about
 /// eight seconds, but tests may share the machine with compilers.
 pub const FAILOVER_MAX: Duration = Duration::from_secs(20);
-/// The time limit after the last fault until all replicas are in sync.
+/// The time limit for all replicas to be in sync again after the last fault.
 pub const HEALED_MAX: Duration = Duration::from_secs(60);
 /// The time that the broker needs to answer all requests that were already replicated when a fault began.
 const ANSWERED: Duration = Duration::from_millis(500);

@@ -1,7 +1,7 @@
 //! A random walk through the faults of network, disks and processes.
 //!
-//! Each step breaks the network in a different way, or heals it, and meanwhile does something to one machine or to all. The cluster need
-//! not make progress during the walk: with enough faults it cannot. Its guarantees are checked at the end.
+//! Each step breaks the network in a different way, or heals it, and at the same time injects a fault into one machine or all of them. The
+//! cluster need not make progress during the walk: with enough faults it cannot. Its guarantees are checked at the end.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Records that a client has deleted by offset, and leaders that die afterwards.
+//! DeleteRecords in a cluster: deleted records must stay deleted, even if the leader dies afterwards.
 
 use protocol::StrBytes;
 use protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};

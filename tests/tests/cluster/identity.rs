@@ -112,7 +112,7 @@ fn brokers_of_separate_clusters_refuse_to_form_one() {
     }
 }
 
-/// The first broker may serve alone, because the other two brokers could be new nodes that have not joined yet.
+/// The first broker is allowed to serve alone, because the other two could be new nodes that have not joined yet.
 #[test]
 fn a_single_broker_can_be_joined_only_by_empty_ones() {
     let home = tempfile::tempdir().expect("a directory");

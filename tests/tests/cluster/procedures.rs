@@ -48,7 +48,7 @@ fn start_all(cluster: &mut Cluster) {
 fn restore_all(cluster: &mut Cluster) -> TestClient {
     for broker in &mut cluster.brokers {
         stop_and_restore(broker);
-        // The file does not exist on a node that has never received a confirmation.
+        // Ignore errors: the `confirmed` file does not exist on every node.
         let _ =
             fs::remove_file(broker.properties().log_dir().join("__cluster_metadata-0/confirmed"));
     }

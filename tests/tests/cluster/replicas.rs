@@ -1,4 +1,4 @@
-//! Replicas that lose their logs: whatever an operator does with brokers and disks, an empty log never counts as a copy.
+//! Replicas that lose their logs: whatever an operator does with brokers and disks, an empty log never counts as a complete replica.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -152,7 +152,7 @@ async fn restart_both(cluster: &mut Cluster, client: &TestClient, topic: &TopicN
     until(client, topic, |leader, isr| leader.is_some() && isr.len() == 2).await;
 }
 
-/// Previously, a missing folder was only noticed if a periodic checkpoint had listed it, up to a minute after its creation.
+/// Previously, a missing folder was noticed only if a periodic checkpoint had listed it, which could take a minute after its creation.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_replica_whose_new_folder_was_deleted_does_not_become_leader() {
     let mut cluster = Cluster::with_controllers(3).expect("three brokers");
@@ -190,7 +190,7 @@ async fn a_replica_on_a_snapshot_of_a_running_broker_does_not_become_leader() {
     assert_eq!(count(&client, &topic, PARTITIONS).await, 200);
 }
 
-/// The first step that docs/clusters.md gives for a partition without a leader.
+/// This is the first remedy that docs/clusters.md recommends for a partition without a leader.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_eligible_replica_leads_as_soon_as_its_broker_is_started() {
     let mut cluster = Cluster::with_controllers(3).expect("three brokers");

@@ -1,4 +1,4 @@
-//! Secures an open cluster, broker by broker, while clients write and read.
+//! Enables security on an unsecured cluster, one broker at a time, while clients write and read.
 
 use super::{run_cli, succeeds_in_time};
 use sapwood_tests::authority::{Authority, text};

@@ -1,4 +1,4 @@
-//! Apache Kafka's own command line tools, with commands that its users type today.
+//! Runs Apache Kafka's own command line tools, with the commands that Kafka users commonly type.
 
 use sapwood_tests::peers::{Broker, apache};
 use sapwood_tests::process::{AccessLog, run, wait};

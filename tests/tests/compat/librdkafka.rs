@@ -5,7 +5,8 @@
 use sapwood_tests::peers::{Broker, Suite};
 use sapwood_tests::process::Cluster;
 
-/// Starts a broker with settings that the suite relies on. Without Kafka's default delay, a group of two starts with two rebalances.
+/// Starts a broker with settings that the suite relies on. Without Kafka's default initial rebalance delay, a new group with two members
+/// would rebalance twice.
 fn broker(auto_create: bool) -> Broker {
     let broker = Broker::start_with(|properties| {
         properties

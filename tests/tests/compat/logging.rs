@@ -54,7 +54,7 @@ fn documented(dir: &Path, bootstrap: &str) -> [String; 2] {
 #[ignore = "slow tier"]
 fn rsyslog_configured_as_documented_loses_no_line_while_brokers_restart() {
     let mut cluster = Cluster::start(3).expect("three brokers");
-    // As on the page, rsyslog knows the address of one broker.
+    // As in the documented configuration, rsyslog knows the address of only one broker.
     let bootstrap = cluster.brokers[0].address().to_string();
     run_sapwood(&bootstrap, "topic create apache_logs -p 3").expect("the topic");
     let (root, dir) = (rsyslog(), tempfile::tempdir().expect("a directory"));

@@ -1,5 +1,5 @@
-//! Common clients authenticate: with every SASL mechanism that they support, with and without TLS, and with a certificate. Each writes and
-//! reads a topic of its user, and must report the right error for a wrong password or a forbidden topic.
+//! Common clients authenticate: with every SASL mechanism that they support, with and without TLS, and with a certificate. Each client
+//! writes and reads a topic that its user may access, and must report the right error for a wrong password or a forbidden topic.
 
 mod kcat;
 mod kerberos;

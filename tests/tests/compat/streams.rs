@@ -1,4 +1,4 @@
-//! Kafka Streams with `exactly_once_v2`: its own smoke test, while its processes and the brokers are killed.
+//! Runs Kafka Streams' own smoke test with `exactly_once_v2`, while the application's processes and the brokers are killed.
 
 use std::time::Duration;
 

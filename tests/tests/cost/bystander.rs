@@ -10,7 +10,7 @@ use protocol::messages::MetadataRequest;
 use sapwood_tests::process::wait;
 use sapwood_tests::raw_client::{RawClient, frame};
 
-/// The pause between two requests: a tenth of the longest acceptable delay, but long enough for the requests to cost nothing themselves.
+/// The pause between two requests. It is a tenth of the longest acceptable delay, yet long enough to keep their own cost negligible.
 const PAUSE: Duration = Duration::from_millis(10);
 
 pub(crate) struct Bystander {

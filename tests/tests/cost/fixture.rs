@@ -1,4 +1,4 @@
-//! The broker that the recipes are sent to: its users, topics, group and transactional id.
+//! Sets up the broker that receives the test requests: its users, topics, group and transactional id.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

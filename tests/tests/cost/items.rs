@@ -9,7 +9,7 @@ use uuid::Uuid;
 /// The composition of the items.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// Many different things, the first of which exist.
+    /// Many different things. Only the first ones exist.
     Things,
     /// One existing thing, repeated.
     OneThing,
@@ -75,7 +75,7 @@ impl Items<'_> {
         (0..parts).map(|at| part(number(at))).collect()
     }
 
-    /// A long list, or a unique name.
+    /// Returns a long comma-separated list for `Kind::LongNames`, and otherwise a name that is unique to `number`.
     pub(crate) fn text(&self, number: i32) -> StrBytes {
         match self.kind {
             Kind::LongNames => StrBytes::from_string("a,b,".repeat(LONG / 4)),

@@ -1,8 +1,9 @@
 //! Limits on the cost of a single request. On a broker with 100 topics, a worst-case request of one megabyte, in any version of any API,
-//! must delay other clients by less than 100 ms. Its memory use and its response may each be up to forty times its size.
+//! must delay other clients by less than 100 ms. The memory that it uses and the size of its response may each be up to forty times the
+//! size of the request.
 //!
-//! The requests are in [`recipes`], one for each API. The test fails if the broker announces an API without a recipe, so new APIs cannot be
-//! forgotten. [`unauthorized`] uses the same recipes to check what a user without permissions can learn.
+//! [`recipes`] has one recipe for each API: a function that builds the request. The test fails if the broker announces an API without a
+//! recipe, so new APIs cannot be forgotten. [`unauthorized`] uses the same recipes to check what a user without permissions can learn.
 
 mod bystander;
 mod fixture;
@@ -19,7 +20,7 @@ fn attack(attacker: Attacker) {
     siege.end();
 }
 
-/// The sieges run one after the other, so that they do not disturb each other's measurements.
+/// The attackers run one after the other, so that they do not disturb each other's measurements.
 #[test]
 fn no_request_delays_others_or_costs_many_times_its_size() {
     [Attacker::SuperUser, Attacker::Unauthorized, Attacker::Unauthenticated]

@@ -1,6 +1,6 @@
 //! The recipes: for each API, a request that names many items.
 //!
-//! They name existing things where they can, and change nothing that later recipes need.
+//! The requests refer to existing topics and groups where possible, and change nothing that later recipes need.
 
 use std::fmt::Debug;
 

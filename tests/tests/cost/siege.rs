@@ -128,7 +128,7 @@ impl Sender for Siege {
         if self.attacker != Attacker::SuperUser && versions.len() > 2 {
             versions.drain(1..versions.len() - 1);
         }
-        // Larger requests from a client that has not authenticated are refused unread.
+        // If a client has not authenticated, the broker rejects larger requests without reading them.
         let bytes =
             if self.attacker == Attacker::Unauthenticated { MEGABYTE * 2 / 5 } else { MEGABYTE };
         for (version, kind) in

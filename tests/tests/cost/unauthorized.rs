@@ -43,7 +43,7 @@ impl Prober<'_> {
 impl Sender for Prober<'_> {
     fn every<R: RequestBody<Response: Debug>>(&mut self, request: impl Fn(i16, Items<'_>) -> R) {
         let versions = self.advertised.take(R::KEY);
-        // These APIs are part of authentication, and the metadata log offset in ApiVersions is public.
+        // Skip the APIs that are part of authentication. ApiVersions does reveal a metadata log offset, but that is public.
         if [ApiKey::ApiVersions, ApiKey::SaslHandshake, ApiKey::SaslAuthenticate].contains(&R::KEY)
         {
             return;

@@ -32,7 +32,7 @@ fn a_full_disk_stops_only_writes_and_only_until_space_is_freed() {
     broker.stop().expect("a clean shutdown of the same process");
 }
 
-/// Previously, each thread that hit the failure deadlocked on itself, until no threads were left.
+/// Previously, each thread that hit the failure deadlocked, until no threads were left.
 #[tokio::test]
 async fn a_failed_write_takes_only_its_log_dir_offline() {
     let Some(disk) = LoopFs::mount_or_skip(192, "the failing write") else { return };
@@ -67,7 +67,7 @@ async fn a_failed_write_takes_only_its_log_dir_offline() {
     client.write([to(1 - failing)]).await.expect("the other disk works");
 }
 
-/// The path of the failing log directory of broker 1, which has two.
+/// The path of the log directory that fails. Broker 1 has this log directory and a healthy one.
 static FAILING: OnceLock<PathBuf> = OnceLock::new();
 
 fn on_two_disks(id: usize, properties: &mut Properties) {

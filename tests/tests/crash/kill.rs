@@ -17,7 +17,7 @@ fn no_record_is_lost_duplicated_or_reordered_by_a_hundred_kills() {
     let mut rng = rand::rngs::StdRng::seed_from_u64(100);
     let mut slowest = Duration::ZERO;
     for kill in 0..KILLS {
-        // Sometimes before the client has reconnected, sometimes while it is writing.
+        // Some kills happen before the client has reconnected, and others while it is writing.
         if kill % 3 != 0 {
             endurance
                 .await_more(rng.random_range(1..200), &mut shipping)

@@ -1,4 +1,4 @@
-//! Replicas move between the log dirs of a broker: under load, through crashes, and when the request is wrong.
+//! Moves of replicas between the log dirs of a broker: under load, with crashes, and with invalid requests.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -79,7 +79,7 @@ impl TwoDisks {
         dirs.map(|dir| dir.partitions.first().map(|found| found.is_future)).collect()
     }
 
-    /// Waits until the replica is in this dir, and nothing else of it is left on disk.
+    /// Waits until the replica is in this dir, and no other directory of the partition is left on disk.
     async fn await_only_in(&self, of: &TopicPartition, dir: usize) {
         let expected = [self.dirs[dir].join(of.to_string())];
         let has_arrived =

@@ -142,7 +142,7 @@ fn a_broker_refuses_to_start_without_a_log_dir_but_finds_it_at_another_path() {
     broker.stop().expect("a clean shutdown");
 }
 
-/// Previously, the metadata was expected in the wrong directory, so no topic was known, and all partitions were set aside.
+/// Previously, the broker looked for the metadata in the wrong directory, found no topics, and set all partitions aside as strays.
 #[tokio::test]
 async fn log_dirs_can_be_reordered_but_a_broker_refuses_to_start_without_its_metadata() {
     let dir = tempfile::tempdir().expect("a directory");

@@ -126,7 +126,7 @@ impl Bench {
         Command::new(self.shims.join(format!("{name}.sh")))
     }
 
-    /// Starts one of our consumers as a group member. Once it has read a record, it has its partitions.
+    /// Starts one of our consumers as a group member, and waits for its first record, which shows that it has been assigned partitions.
     fn member(&self, words: &[String]) -> Result<Child> {
         let (name, arguments) = words.split_first().context("the command is empty")?;
         let log = tempfile::NamedTempFile::new_in(self.dir.path())?.into_temp_path().keep()?;

@@ -1,4 +1,4 @@
-//! The console tools, and our equivalent commands, when they end before their work is done.
+//! Tests how the console tools, and our equivalent commands, behave when they end before their work is done.
 
 use sapwood_tests::process::{Child, Sapwood, binary, wait};
 use std::fs::File;
@@ -10,7 +10,7 @@ use tempfile::{NamedTempFile, TempDir};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// A broker, and a shell that finds our binary by three names.
+/// A broker, and a shell that has our binary in its `PATH` under three names.
 struct Shell {
     broker: Sapwood,
     dir: TempDir,

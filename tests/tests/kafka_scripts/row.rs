@@ -1,10 +1,10 @@
-//! A row: a parsed line of a file.
+//! A row: a parsed line of a file in `tests/scripts/kafka-tools`.
 
 /// A row, split into words.
 pub(super) enum Row {
     /// Creates a file with this name and text.
     File(String, String),
-    /// Runs our own command line first, with this input.
+    /// Runs a `sapwood` command with this input, to prepare for later rows.
     Set(Vec<String>, String),
     /// Starts a group member.
     Member(Vec<String>),
@@ -35,7 +35,7 @@ pub(super) fn row(line: &str) -> Option<Row> {
     Some(if line == "leave" { Row::Leave } else { Row::Command(words(line)) })
 }
 
-/// Splits a line into words at blanks. Single quotes keep blanks together, and `''` is an empty word.
+/// Splits a line into words at spaces. Spaces within single quotes are part of the word, and `''` is an empty word.
 pub(super) fn words(line: &str) -> Vec<String> {
     let mut words = Vec::new();
     let (mut word, mut quoted, mut begun) = (String::new(), false, false);

@@ -50,7 +50,7 @@ impl OpenSsl {
         self.with_certificate("key.pem")
     }
 
-    /// Since OpenSSL 3.2, version 1 has to be requested.
+    /// Since OpenSSL 3.2, an X.509 version 1 certificate has to be requested explicitly, with `-x509v1`.
     fn has_option_for_version_1() -> bool {
         let help =
             CmdOutput::by(Command::new("openssl").args(["req", "-help"])).expect("openssl runs");
@@ -65,7 +65,7 @@ impl OpenSsl {
     }
 }
 
-/// Runs `check-config` for a broker with a TLS listener. If that fails, a start must fail for the same reason.
+/// Runs `check-config` for a broker with a TLS listener. If the check fails, starting the broker must fail for the same reason.
 fn check(key_store: &Path, change: impl FnOnce(&mut Properties)) -> CmdOutput {
     let dir = TempDir::new().expect("a directory");
     let mut properties = Properties::alone(dir.path());
@@ -181,7 +181,7 @@ fn the_principal_of_a_certificate_is_the_same_as_in_kafka() {
     }
 }
 
-/// The Java client used to mistake the alert for the length of a response, and ran out of memory.
+/// The Java client used to mistake the TLS alert for the length of a response, and ran out of memory.
 #[test]
 fn plain_text_on_a_tls_listener_gets_no_alert() {
     let (_broker, address) = start(&Authority::new("ours").expect("an authority"), |_| {});

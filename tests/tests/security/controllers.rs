@@ -11,7 +11,7 @@ use sapwood_tests::process::{Cluster, Sapwood, wait};
 use super::LIMIT;
 use super::rights::AUTHORIZER;
 
-/// Waits until the audit log has a denial of `CLUSTER_ACTION` to this principal.
+/// Waits until the audit log shows that this principal was denied `CLUSTER_ACTION`.
 fn await_denial(audit_log: &Path, principal: &str) {
     let denial = wait::until("the denial in the audit log", LIMIT, || {
         let lines = fs::read_to_string(audit_log).ok()?;

@@ -154,7 +154,7 @@ fn a_fetch_is_audited_once_for_each_topic_and_a_repeated_denial_is_logged_once()
     assert!(!log.contains("guessed"), "{log}");
 }
 
-/// Previously, a request for all offsets of a group named the topics that the user may not describe.
+/// Previously, fetching all of a group's offsets revealed the names of topics that the user was not allowed to describe.
 #[test]
 fn the_offsets_of_a_group_do_not_reveal_its_other_topics() {
     let stage = Stage::set();

@@ -14,7 +14,7 @@ fn takes(command: &mut Command) -> Duration {
     began.elapsed()
 }
 
-/// A quota sets a minimum duration, so these checks hold on slow machines too.
+/// The test checks only that throttled clients take a minimum time, so it also passes on slow machines.
 #[test]
 fn produce_and_fetch_quotas_limit_a_client() {
     let broker = Sapwood::start().expect("a broker");

@@ -1,4 +1,4 @@
-//! Tokens instead of passwords: those of an OAuth provider (OAUTHBEARER), and delegation tokens of the cluster (KIP-48).
+//! Authentication with tokens instead of passwords: OAuth tokens (OAUTHBEARER), and the cluster's delegation tokens (KIP-48).
 
 use std::os::unix::process::CommandExt;
 

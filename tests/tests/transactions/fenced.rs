@@ -31,7 +31,7 @@ fn late_requests_change_nothing_and_repeated_ones_get_the_same_response() {
     assert_eq!(bank.write(first, 1), ErrorCode::InvalidProducerEpoch);
     assert_eq!(bank.state(), "Ongoing");
     let third = bank.end(second, false).expect("the abort succeeds");
-    // The producer has begun a transaction, but the broker has not heard of it yet.
+    // The producer has begun a transaction, but has not sent any request for it yet.
     let fourth = bank.end(third, false).expect("there is nothing to abort");
     assert_eq!(bank.write(third, 0), ErrorCode::InvalidProducerEpoch);
     assert_eq!(bank.end(fourth, true), Err(ErrorCode::InvalidTxnState));

@@ -1,4 +1,5 @@
-//! Exactly once: our producer with both versions of transactions, and copiers between topics, while they and the brokers are killed.
+//! Exactly-once semantics. Tests our producer with both transaction versions, and runs clients that copy records between topics in
+//! transactions while those clients and the brokers are killed.
 
 mod bank;
 mod fenced;

@@ -6,7 +6,8 @@ use sapwood_tests::process::{CmdOutput, Sapwood};
 use sapwood_tests::raw_client::RawClient;
 use sapwood_tests::raw_producer::{self, RawProducer};
 
-/// Previously, the second of two batches in flight was stored after the first had been refused, and the first stayed out of order for good.
+/// Previously, the second of two batches in flight was stored after the first had been refused, and every retry of the first was then
+/// rejected as out of order.
 #[test]
 fn batches_after_a_rejected_one_are_not_stored_before_it() {
     let broker = Sapwood::start().expect("a broker");

@@ -26,7 +26,7 @@ use options::PARSER;
 pub(super) const SCRIPT: Script =
     Script { name: "kafka-e2e-latency", classes: &["org.apache.kafka.tools.EndToEndLatency"], run };
 
-/// The maximum time that a record may take.
+/// The maximum time to wait for a record to reach the consumer.
 const POLL: Duration = Duration::from_secs(60);
 /// The number of records between two printed latencies.
 const REPORT_EVERY: u64 = 1000;
@@ -162,7 +162,7 @@ impl RoundTrip {
     }
 }
 
-/// Checks that exactly the sent record was read.
+/// Checks that the consumer read the record that was sent, and nothing else.
 fn check(sent: &Record, read: &[Read]) -> Result<(), Thrown> {
     let thrown = |message: String| Err(Thrown::new("java.lang.RuntimeException", message));
     let Some(first) = read.first() else {

@@ -21,7 +21,7 @@ impl Api for AlterReplicaLogDirsRequest {
     errors!(results.partitions.error_code);
     needs!(Alter on Cluster);
 
-    /// The request has one more level than the response, which does not repeat the log dirs.
+    /// The request groups its topics by log dir, but the response lists them without that grouping.
     fn refuse_items(self, rejection: &Rejection, response: &mut AlterReplicaLogDirsResponse) {
         for topic in rejection.among(self.dirs.into_iter().flat_map(|dir| dir.topics)) {
             let result = push(&mut response.results);

@@ -1,11 +1,11 @@
 //! ApiVersions (key 18): lists the APIs that this broker serves, derived from the table of APIs.
 //!
 //! Produce is advertised from version 0, although only 3 and later are served: librdkafka derives the supported record format from
-//! the oldest version (KAFKA-18659). An unknown version of ApiVersions is answered in the oldest format, with error 35
-//! and our range (KIP-511; see the dispatcher).
+//! the oldest version (KAFKA-18659). An ApiVersions request with an unknown version gets a version 0 response that contains
+//! `UNSUPPORTED_VERSION` (35) and the range of ApiVersions versions that this broker supports (KIP-511; see the dispatcher).
 //!
-//! Since version 5 a client names the cluster and node that it expects (KIP-1242). If they do not match, it is told to
-//! return to its bootstrap servers: the address now belongs to another broker, and the client's metadata is useless here.
+//! Since version 5 a client names the cluster and node that it expects (KIP-1242). If they do not match this broker, the client
+//! is told to rebootstrap, because the address now belongs to a different broker and the client's metadata does not apply here.
 
 use protocol::ApiKey;
 use protocol::ids::NodeId;

@@ -121,7 +121,7 @@ fn future(pending: &PendingMove) -> Option<DescribeLogDirsPartition> {
     Some(described.with_is_future_key(true))
 }
 
-/// Groups partitions that are sorted by topic.
+/// Groups partitions by topic. The input must already be sorted by topic.
 fn topics<'a>(
     partitions: impl Iterator<Item = (&'a TopicName, DescribeLogDirsPartition)>,
 ) -> Vec<DescribeLogDirsTopic> {

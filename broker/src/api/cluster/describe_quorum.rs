@@ -56,8 +56,8 @@ impl Api for DescribeQuorumRequest {
 fn described(quorum: &QuorumInfo, clock: Clock, version: i16) -> PartitionData {
     let states = |replicas: &[ReplicaInfo]| {
         let states = replicas.iter().map(|replica| {
-            // The leader's log end offset is known only if this node is the leader. The leader is always caught up, so use the current
-            // time.
+            // The leader's log end offset is known only if the leader itself reported the quorum state. The leader is always caught up,
+            // so use the current time for its timestamps.
             let is_here = quorum.leader == Some(replica.id) && replica.log_end_offset.get() >= 0;
             let time = |ago: Option<Duration>| match is_here {
                 true => clock.wall(),

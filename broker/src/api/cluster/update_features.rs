@@ -1,4 +1,4 @@
-//! UpdateFeatures (key 57): changes the levels of the cluster's features, either all of them or none (KIP-584, KIP-778).
+//! UpdateFeatures (key 57): changes the cluster's feature levels (KIP-584, KIP-778). Either all requested updates are applied, or none.
 
 use std::sync::Arc;
 

@@ -1,6 +1,6 @@
 //! AlterConfigs (key 33): replaces the whole configuration of resources; keys that are not named return to their defaults.
 //!
-//! Older consoles still call it. IncrementalAlterConfigs changes single keys.
+//! Older admin consoles still use this API. To change individual keys, clients use IncrementalAlterConfigs.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

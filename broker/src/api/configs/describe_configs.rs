@@ -1,4 +1,4 @@
-//! DescribeConfigs (key 32): returns the configuration of resources: each key with its value, source and synonyms.
+//! DescribeConfigs (key 32): returns the configuration of resources, with the value, source and synonyms of each key.
 
 use protocol::ConfigResourceKind;
 use protocol::messages::describe_configs_request::DescribeConfigsResource;

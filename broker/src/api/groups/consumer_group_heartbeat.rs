@@ -1,8 +1,8 @@
 //! ConsumerGroupHeartbeat (key 68): a member of the consumer protocol reports its subscription and partitions, and receives
 //! its assignment (KIP-848).
 //!
-//! A regular expression selects the non-internal topics that match it in full and that the member may describe.
-//! It is resolved here, with the member's permissions, whenever it changes or topics are created or deleted.
+//! A regex subscription selects the non-internal topics whose whole name matches and that the member is authorized to describe.
+//! The regex is resolved here, with the member's permissions, whenever it changes or topics are created or deleted.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! FindCoordinator (key 10): returns the broker that coordinates a group or a transactional id.
 //!
 //! The name of a group hashes to a partition of `__consumer_offsets`, whose leader is the group's coordinator.
-//! Transactional ids and `__transaction_state` work the same way. The topic is created by the first request. A coordinator
-//! is returned only when it is ready, since some clients pass its first retriable error to their application.
+//! Transactional ids and `__transaction_state` work the same way. The first request creates the topic. A broker names itself
+//! as the coordinator only once it is ready, because some clients pass a coordinator's first retriable error on to the application.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,5 +1,5 @@
 //! LeaveGroup (key 13): removes members from a group, so that the others need not wait for their
-//! sessions to expire (in batches since KIP-345).
+//! sessions to expire. Since KIP-345, one request can remove several members.
 //!
 //! Before version 3 a request names one member, and the response is about that member.
 

@@ -38,8 +38,8 @@ impl Api for ListGroupsRequest {
     }
 }
 
-/// Merges the replies of all coordinators. A coordinator that has moved away contributes no groups. One that is still
-/// loading fails the whole response: in a partial list, groups would seem to be deleted.
+/// Merges the replies of all coordinators. A coordinator that has moved away contributes no groups. If a coordinator is still
+/// loading, the whole request fails, because the groups missing from a partial list would appear to have been deleted.
 fn response(version: i16, replies: &[ListGroupsReply]) -> ListGroupsResponse {
     let loading = ErrorCode::CoordinatorLoadInProgress;
     if replies.iter().any(|reply| reply.error == loading) {

@@ -1,6 +1,6 @@
 //! The consumer group APIs, one file each.
 //!
-//! A file converts the client's request to a [`Request`](crate::group::Request), passes it to the group's coordinator, and
+//! Each file converts the client's request to a [`Request`](crate::group::Request), passes it to the group's coordinator, and
 //! converts the reply to the client's version. The group logic is in the state machine (`group`); the differences
 //! between versions are here. A field that a version lacks keeps its default, since the encoder rejects any other value.
 
@@ -47,7 +47,7 @@ pub(super) const APIS: &[Row] = &[
     row::<messages::SyncGroupRequest>(),
 ];
 
-/// Asks the coordinator of the request's group. `respond` converts its reply to the client's version.
+/// Sends the request to its group's coordinator. `respond` converts its reply to the client's version.
 fn ask<A: Ask, R: Send + 'static>(
     call: &Call<'_>,
     request: A,
@@ -60,7 +60,8 @@ fn ask<A: Ask, R: Send + 'static>(
 /// The maximum number of coordinator requests in flight for one client request, to limit memory use.
 const IN_FLIGHT_MAX: usize = 1_000;
 
-/// Asks the coordinators of many groups at once, so that their writes share one disk sync. `respond` gets the replies in request order.
+/// Sends the requests for many groups to their coordinators at once, so that their writes share one disk sync. `respond` gets the replies
+/// in request order.
 fn ask_each<A: Ask + Send + 'static, R: Send + 'static>(
     call: &Call<'_>,
     requests: impl Iterator<Item = A>,

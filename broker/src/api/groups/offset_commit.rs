@@ -41,7 +41,7 @@ impl Api for OffsetCommitRequest {
     }
 }
 
-/// Returns the commit for the coordinator, and the response for the partitions that do not exist.
+/// Returns the commit request for the coordinator, and error results for the partitions that do not exist.
 fn commit(
     version: i16,
     request: &OffsetCommitRequest,

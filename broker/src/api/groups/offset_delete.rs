@@ -27,8 +27,8 @@ impl Api for OffsetDeleteRequest {
     }
 }
 
-/// Returns the deletion for the coordinator, and error results for the partitions that do not exist, so that a mistyped name is reported. A
-/// deleted topic is reported as unknown too, since its offsets were deleted along with it.
+/// Returns the delete request for the coordinator, and error results for the partitions that do not exist, so that a mistyped name is
+/// reported. A deleted topic is reported as unknown too, since its offsets were deleted along with it.
 fn delete(
     request: &OffsetDeleteRequest,
     image: &Image,

@@ -138,7 +138,7 @@ struct TopicResult {
     partitions: Vec<FetchedPartition>,
 }
 
-/// Returns a fetch for each group, with the response for the topics that need not be looked up.
+/// Returns the coordinator request for each group, with the results for any invalid topic names and unknown topic ids.
 fn fetches<'a>(
     version: i16,
     request: &'a OffsetFetchRequest,
@@ -195,7 +195,7 @@ fn fetch(
     (fetch, refused)
 }
 
-/// Returns the name and id of a topic. An unknown name is not an error: nothing is committed for it.
+/// Returns the name and id of a topic. An unknown name is not an error; the topic simply has no committed offsets.
 fn identify(topic: TopicRef<&str>, image: &Image) -> Result<(TopicName, TopicId), ErrorCode> {
     match (find(image, topic), topic) {
         (Ok(known), _) => Ok((known.name.clone(), known.id)),
@@ -342,8 +342,8 @@ mod tests {
         });
     }
 
-    /// A response with no partitions and no error means that nothing is committed, so kafka-python
-    /// 2.0.2, which uses version 1, would restart from the beginning of every partition.
+    /// A response with no partitions and no error means that nothing is committed. If a loading coordinator sent such a response,
+    /// kafka-python 2.0.2, which uses version 1, would restart from the beginning of every partition.
     #[test]
     fn a_loading_coordinator_is_reported_in_every_version() {
         let loading = ErrorCode::CoordinatorLoadInProgress;

@@ -1,8 +1,8 @@
 //! DeleteRecords (key 21): deletes the records before an offset, by advancing the log start offset (KIP-107).
 //!
 //! The response waits until all in-sync replicas have the new log start offset on disk, so that deleted
-//! records do not come back after a crash or a leader change. Partitions whose replicas exceed the
-//! request's timeout are reported as REQUEST_TIMED_OUT; their records are still deleted on this broker.
+//! records do not come back after a crash or a leader change. If a partition's replicas take longer than the
+//! request's timeout, the partition reports REQUEST_TIMED_OUT, but its records are still deleted on this broker.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! Leader hints: an error from the wrong broker names the current leader, so that the client need not refresh its metadata (KIP-951).
+//! Leader hints (KIP-951): if a request reaches a broker that is not the partition's leader, the error response names the current leader,
+//! so that the client need not refresh its metadata.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

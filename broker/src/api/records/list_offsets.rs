@@ -3,8 +3,8 @@
 //! A search by timestamp may read a segment that is not in memory, so it runs on the blocking pool. The
 //! earliest and latest offsets are returned at once.
 //!
-//! Version 0 works differently: it returns the offsets before a timestamp at which a reader may start,
-//! newest first. These are the log end offset and the base offsets of the segments.
+//! Version 0 works differently: it returns a list of possible start offsets that precede the timestamp,
+//! newest first. The candidates are the log end offset and the base offsets of the segments.
 
 use std::io::ErrorKind;
 use std::sync::Arc;
@@ -53,7 +53,7 @@ const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
-/// Decodes the timestamp of a request; `None` means that there is no such offset.
+/// Decodes the timestamp of a request. Returns `None` for the offsets that exist only with tiered storage.
 fn sought(timestamp: i64, isolation: Isolation) -> Result<Option<OffsetSpec>, ErrorCode> {
     match timestamp {
         LATEST => Ok(Some(OffsetSpec::Latest(isolation))),

@@ -1,6 +1,6 @@
 //! AlterUserScramCredentials (key 51): sets, changes and deletes the SCRAM passwords of users (KIP-554).
 //!
-//! The request carries the salted password. Only the keys derived from it are stored: they can verify a login, but not perform one.
+//! The request carries the salted password. Only the keys derived from it are stored. They are enough to verify a login, but not to log in.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -62,7 +62,7 @@ impl Api for AlterUserScramCredentialsRequest {
     }
 }
 
-/// Returns the changes for each user, or the reason why none of them is made.
+/// Groups the changes by user. If one of a user's changes is invalid, that user gets an error and none of the changes are applied.
 fn by_user(
     request: &AlterUserScramCredentialsRequest,
 ) -> BTreeMap<String, Result<Changes, Refusal>> {

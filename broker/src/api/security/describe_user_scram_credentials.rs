@@ -1,4 +1,5 @@
-//! DescribeUserScramCredentials (key 50): lists the users with SCRAM passwords and their mechanisms, never the passwords (KIP-554).
+//! DescribeUserScramCredentials (key 50): lists the users that have SCRAM credentials, and their mechanisms (KIP-554). It never returns
+//! the passwords.
 
 use protocol::messages::describe_user_scram_credentials_response::{
     CredentialInfo, DescribeUserScramCredentialsResult,

@@ -1,4 +1,4 @@
-//! ExpireDelegationToken (key 40): makes a token expire at once or soon (KIP-48).
+//! ExpireDelegationToken (key 40): expires a token, either immediately or after a given period (KIP-48).
 
 use std::sync::Arc;
 
@@ -25,7 +25,7 @@ impl Api for ExpireDelegationTokenRequest {
     }
 }
 
-/// Sets the token with this secret to expire `period` milliseconds from now, or expires it at once.
+/// Sets the token with this secret to expire `period` milliseconds from now, or immediately if `period` is `None`.
 /// Only its owner, requester and renewers may do this.
 pub(super) fn set_expiry<R: Send + 'static>(
     call: &Call<'_>,

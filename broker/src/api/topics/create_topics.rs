@@ -31,8 +31,7 @@ const CONFIGS_SINCE: i16 = 5;
 impl Api for CreateTopicsRequest {
     const VERSIONS: RangeInclusive<i16> = 2..=7;
     const ITEMS_MAX: usize = CHANGES_MAX;
-    const NEEDS: &str =
-        "Create on each Topic or on Cluster; DescribeConfigs on it to get its configuration";
+    const NEEDS: &str = "Create on each Topic or on Cluster; DescribeConfigs on each Topic, to see its configuration in the response";
 
     shape!(topics(name) => topics, error_message);
 
@@ -90,7 +89,7 @@ impl Api for CreateTopicsRequest {
     }
 }
 
-/// Removes the configuration of a new topic, which reveals the broker's settings, unless the client may describe it.
+/// Removes a new topic's configuration from the response unless the client may describe it, because it reveals the broker's settings.
 fn redact(rights: &Rights, topic: &mut CreatableTopicResult) {
     if topic.error_code == 0
         && !rights.may_see(Operation::DescribeConfigs, ResourceType::Topic, &topic.name)

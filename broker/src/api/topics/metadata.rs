@@ -32,7 +32,8 @@ enum RequestedTopic {
 
 impl Api for MetadataRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=13;
-    const NEEDS: &str = "Describe on each Topic; Create on it or on Cluster to create it";
+    const NEEDS: &str =
+        "Describe on each Topic; to auto-create a topic, Create on that Topic or on Cluster";
 
     errors!(topics.error_code, topics.partitions.error_code);
 
@@ -206,7 +207,7 @@ fn redirect_clients(me: BrokerId, response: &mut MetadataResponse) {
     response.brokers.retain(|broker| !is_replaced || broker.node_id != me);
 }
 
-/// Returns the live brokers and those that have `just_died`, at the addresses advertised on the client's listener.
+/// Returns the live brokers and the brokers in `just_died`, with the addresses that they advertise on the client's listener.
 fn brokers(image: &Image, listener: &str, just_died: &[NodeId]) -> Vec<MetadataResponseBroker> {
     let is_listed = |id: NodeId| image.brokers().is_active(id) || just_died.contains(&id);
     let listed = image.brokers().iter().filter(|broker| is_listed(broker.id));

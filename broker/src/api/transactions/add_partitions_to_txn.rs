@@ -1,5 +1,5 @@
-//! AddPartitionsToTxn (key 24): adds partitions to a transaction before it writes to them. Before version 4 the
-//! producer sends it. Later versions come from brokers, which add partitions or verify that the producer has added them (KIP-890).
+//! AddPartitionsToTxn (key 24): adds partitions to a transaction before the producer writes to them. Producers send versions 0 to 3.
+//! Later versions come from brokers, which add partitions or verify that the producer has added them (KIP-890).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -126,7 +126,7 @@ fn partitions(
     if missing.is_empty() && existing.len() == count { Ok(existing) } else { Err(missing) }
 }
 
-/// Returns the result for a partition if some partitions of the request do not exist.
+/// Returns the error code for one partition of a request that was refused because some of its partitions do not exist.
 fn refused(missing: &BTreeSet<TopicPartition>, one: &TopicPartition) -> ErrorCode {
     match missing.contains(one) {
         true => ErrorCode::UnknownTopicOrPartition,

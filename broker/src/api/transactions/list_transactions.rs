@@ -22,7 +22,7 @@ impl Api for ListTransactionsRequest {
 
     shape!(error_code);
 
-    /// The handler lists only the ids that the client may see. It checks permissions first, because matching the pattern may cost more.
+    /// The handler lists only the ids that the client may see. It checks permissions before the pattern, which may be slower to match.
     fn authorize(&mut self, _: &mut Gate<'_, Self>) -> Result<(), Denial> {
         Ok(())
     }

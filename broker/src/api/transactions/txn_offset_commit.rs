@@ -45,8 +45,8 @@ impl Api for TxnOffsetCommitRequest {
 /// The first version whose producers add the offsets partition to a transaction implicitly (KIP-890).
 const TXN_V2_SINCE: i16 = 5;
 
-/// Makes sure that the transaction includes the partition that stores the group's offsets. Returns a marker cursor, to
-/// detect whether the transaction ends afterwards.
+/// Makes sure that the transaction includes the partition that stores the group's offsets. Unless `adds` is set, returns a
+/// [`MarkerCursor`], which is used later to check whether the transaction may have ended in the meantime.
 async fn verify_partition(
     broker: &Broker,
     request: &TxnOffsetCommitRequest,

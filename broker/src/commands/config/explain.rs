@@ -31,7 +31,7 @@ impl Explain {
     }
 }
 
-/// Returns the pages of a key: two if both brokers and topics have it.
+/// Returns the output pages that describe a key. A key that exists for both brokers and topics has two pages.
 fn find(key: &str) -> Vec<Page> {
     let known = catalogue::find(key);
     let removed = catalogue::REMOVED.iter().filter(|removed| removed.key == key);

@@ -30,7 +30,7 @@ pub(super) fn reason(page: &Page) -> Option<&'static str> {
     }
 }
 
-/// Returns the allowed values, if the type does not allow all of them.
+/// Describes the allowed values, if the key accepts only some values of its type.
 pub(super) fn range(page: &Page) -> Option<String> {
     (page.row.check != Check::Any).then(|| page.row.check.describe())
 }

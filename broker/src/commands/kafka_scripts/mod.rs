@@ -1,4 +1,4 @@
-//! The Kafka scripts in this binary, by the names that it may be called with.
+//! The Kafka scripts that this binary implements. The name that it is invoked with selects the script.
 //!
 //! `kafka-topics.sh` is a link to this binary, which checks the name that it was called by, like
 //! busybox. Each crate has its own table of scripts; this module combines them.
@@ -14,7 +14,7 @@ use std::process::ExitCode;
 
 use cli::kafka_scripts::{SCRIPTS, Script};
 
-/// The script that runs a class, given its name.
+/// The script that takes the name of a Java class and runs that class.
 pub const RUN_CLASS: &str = "kafka-run-class";
 
 /// Returns every script.
@@ -41,7 +41,7 @@ pub fn called() -> Option<ExitCode> {
     Some((script.run)(words))
 }
 
-/// Returns the last component of a path, without the extension of a script.
+/// Returns the last component of a path, without the `.sh` extension.
 fn script_name(path: &OsStr) -> Option<String> {
     let name = Path::new(path).file_name()?.to_str()?;
     Some(name.strip_suffix(".sh").unwrap_or(name).to_owned())

@@ -1,7 +1,7 @@
 //! `kafka-server-start`: runs our broker with Kafka's configuration file.
 //!
-//! `-daemon` runs it in the background, as with Kafka's script. Its output goes to `$LOG_DIR/kafkaServer.out`, where
-//! LOG_DIR is `logs` next to the script's directory if it is not set. Unknown keys are only warnings, as in Kafka.
+//! `-daemon` runs it in the background, as with Kafka's script. Its output goes to `$LOG_DIR/kafkaServer.out`.
+//! `LOG_DIR` defaults to `logs`, next to the script's directory. Unknown keys are only warnings, as in Kafka.
 
 use std::fs::File;
 use std::io;
@@ -56,7 +56,7 @@ fn run(words: Vec<String>) -> ExitCode {
     })
 }
 
-/// Parses the arguments of the script. An error is the message that the script prints.
+/// Parses the arguments of the script. On error, returns the message that the script prints.
 pub(crate) fn parse(words: Vec<String>) -> Result<Arguments, String> {
     let mut line = Arguments::default();
     let mut words = words.into_iter();

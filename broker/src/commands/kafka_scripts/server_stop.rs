@@ -1,9 +1,9 @@
-//! `kafka-server-stop`: stops the brokers of this user.
+//! `kafka-server-stop`: stops the brokers that run as the current user.
 //!
 //! Kafka's script looks for Java processes with a certain name on their command line. This command looks for processes of
 //! this user that run this binary as a broker, and stops all of them. `--node-id` and `--process-role` select some of
-//! them, by the settings that they were started with. The role is compared with the whole of `process.roles`, and
-//! ignored if there is a node id, as in Kafka's script. `SIGNAL` in the environment selects a signal other than TERM.
+//! them, by the settings that they were started with. The role must match the entire value of `process.roles`, and is
+//! ignored if a node id is given, as in Kafka's script. `SIGNAL` in the environment selects a signal other than TERM.
 
 use std::process::ExitCode;
 

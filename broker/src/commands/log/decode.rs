@@ -1,4 +1,4 @@
-//! Decodes records for display: keys and values are text, or records of coordinators.
+//! Decodes keys and values for display, either as text or as coordinator records.
 
 use bytes::Bytes;
 use cli::coordinator_topics::CoordinatorTopic;

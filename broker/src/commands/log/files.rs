@@ -23,7 +23,7 @@ pub(super) enum Content {
     PartitionMetadata,
     /// `meta.properties`.
     Identity,
-    /// An offset for each partition of a log dir.
+    /// A checkpoint file, which holds an offset for each partition of a log dir.
     Checkpoint(Checkpoint),
 }
 

@@ -3,7 +3,7 @@
 use protocol::batch::{BatchHeader, TimestampType};
 use protocol::ids::TimestampMs;
 
-/// Formats a timestamp in UTC: `-` if there is none, and its milliseconds if it is out of range.
+/// Formats a timestamp in UTC. Returns `-` for a missing timestamp, and the number of milliseconds for one that is out of range.
 pub(super) fn utc(at: TimestampMs) -> String {
     if at == TimestampMs::NONE {
         return "-".into();

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use cli::Failure;
 use client::properties::Properties;
 
-/// The group of the packaged service.
+/// The Unix group that the packaged service runs as.
 const SERVICE_GROUP: &str = "sapwood";
 
 /// The users that may read a file. Its owner always can.

@@ -115,7 +115,7 @@ impl<'a> ClusterSettings<'a> {
         )
     }
 
-    /// Returns the settings for clients in other languages, with a user that has yet to be created.
+    /// Returns example settings for clients in various languages. They use a sample user, which the administrator must create.
     pub(super) fn clients(&self) -> String {
         let at = self.bootstrap();
         let mut text = String::from(

@@ -1,4 +1,4 @@
-//! `sapwood server secure`: creates everything that a broker needs outside of a private network.
+//! `sapwood server secure`: creates everything that a broker needs to run securely outside a private network.
 
 mod authority;
 mod files;
@@ -25,7 +25,7 @@ const ADMIN: &str = "admin.properties";
 /// Create a certificate authority, a certificate for each broker, a first administrator, and a matching configuration
 ///
 /// Brokers with this configuration require a password and TLS, and authorize clients by access control lists. The
-/// directory contains a file HOST.properties for each broker to start with, admin.properties for the administrator's
+/// directory contains a configuration file HOST.properties for each broker, admin.properties for the administrator's
 /// tools, and clients.md with settings for clients in other languages. With three or more hosts, topics have three
 /// replicas, of which two must be in sync.
 ///
@@ -96,7 +96,7 @@ impl Secure {
     }
 }
 
-/// Creates the files of further brokers for the cluster that the directory describes.
+/// Creates the files for additional brokers in the cluster that the directory describes.
 fn extend(files: &Files, mut hosts: Vec<String>, out: &mut dyn Write) -> Result<(), Failure> {
     let dir = &files.dir;
     hosts.retain(|host| !dir.join(format!("{host}.properties")).exists());

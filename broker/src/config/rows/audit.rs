@@ -21,8 +21,8 @@ const OPERATIONS: &[&str] = &[
 ];
 
 section! {
-    /// The audit log contains operations and logins: the user, the address, the resource, and whether they were allowed. Each entry is a
-    /// line of JSON, in a file, a topic, or both. [Security](security.md#who-did-what) has an example.
+    /// The audit log records operations and logins, each with the user, the address, the resource, and whether it was allowed. Each entry
+    /// is a line of JSON, written to a file, a topic, or both. [Security](security.md#who-did-what) has an example.
     Audit, "Audit log";
 
     /// The file for the audit log; empty for none. It is reopened for each write, so that it can be rotated at any time. Sapwood-specific.
@@ -34,6 +34,6 @@ section! {
     audit_log_allowed: Vec<String> = "audit.log.allowed", "CREATE,DELETE,ALTER,ALTER_CONFIGS,CREATE_TOKENS", Check::Among(OPERATIONS), READ_ONLY;
     /// The maximum number of denied operations and failed logins that are logged per second for one principal, or for one address if the
     /// client has not authenticated. The limit for all clients together is ten times as high. Entries over the limit are dropped, and the
-    /// next entry that is logged says how many. Sapwood-specific.
+    /// next entry that is logged says how many were dropped. Sapwood-specific.
     audit_log_denied_per_second: i32 = "audit.log.denied.per.second", "100", at_least(1), READ_ONLY;
 }

@@ -13,11 +13,11 @@ section! {
     /// The controllers, as a comma-separated list of `id@host:port`. This is the older form, for a static quorum.
     controller_quorum_voters: Voters = "controller.quorum.voters", "", Check::Any, READ_ONLY;
     /// The addresses for finding the controllers, as a comma-separated list of `host:port`. A new node joins the cluster that it finds
-    /// there. If there is none yet, the nodes create one together. A node that is both broker and controller and sets neither this key nor
+    /// there. If no cluster exists yet, the nodes form one. A node that is both broker and controller and sets neither this key nor
     /// `controller.quorum.voters` is a cluster of one.
     controller_quorum_bootstrap_servers: BootstrapServers = "controller.quorum.bootstrap.servers", "", Check::Any, READ_ONLY;
-    /// If true, a new controller that uses `controller.quorum.bootstrap.servers` becomes a voter automatically, once its promotion results
-    /// in an odd number of voters. If false, it only replicates the metadata log until it is added with `kafka-metadata-quorum.sh
+    /// If true, a new controller that uses `controller.quorum.bootstrap.servers` becomes a voter automatically, as soon as that makes the
+    /// number of voters odd. If false, it only replicates the metadata log until it is added with `kafka-metadata-quorum.sh
     /// add-controller`.
     controller_quorum_auto_join_enable: bool = "controller.quorum.auto.join.enable", "true", Check::Any, READ_ONLY;
     /// The listeners for controllers, as a comma-separated list of names. They are used for Raft and for requests that brokers forward, and
@@ -26,7 +26,7 @@ section! {
     /// The directory for the metadata log. If it is not set, this is the directory in `log.dirs` that already has the metadata log, or the
     /// first one.
     metadata_log_dir: Option<String> = "metadata.log.dir", null, Check::NotEmpty, READ_ONLY;
-    /// The size of new metadata records after which a snapshot is taken, in bytes.
+    /// The amount of new data in the metadata log that triggers a snapshot, in bytes.
     metadata_log_max_record_bytes_between_snapshots: Count<i64> = "metadata.log.max.record.bytes.between.snapshots", "20971520", at_least(1), READ_ONLY;
 
     no_effect {

@@ -24,7 +24,7 @@ section! {
     /// The maximum size of the metadata that a client attaches to a committed offset, in bytes.
     offset_metadata_max_bytes: Count<i32> = "offset.metadata.max.bytes", "4096", at_least(0), READ_ONLY;
     /// The time that committed offsets are kept after the group has lost its last member, in minutes. For consumers that are not members of
-    /// a group, it starts at the last commit (KIP-211).
+    /// a group, this time is counted from the last commit (KIP-211).
     offsets_retention: Minutes<i32> = "offsets.retention.minutes", "10080", at_least(1), READ_ONLY;
     /// The interval between checks for expired offsets, in milliseconds.
     offsets_retention_check_interval: Ms<i64> = "offsets.retention.check.interval.ms", "600000", at_least(1), READ_ONLY;
@@ -35,7 +35,7 @@ section! {
     /// partition of each group.
     offsets_topic_num_partitions: i32 = "offsets.topic.num.partitions", "50", at_least(1), READ_ONLY;
     /// The replication factor of `__consumer_offsets`. If there are fewer brokers when the topic is created, it gets one replica on each,
-    /// so that a single broker needs no configuration. Kafka would postpone the creation.
+    /// so that a single broker needs no configuration. Kafka instead waits for enough brokers before it creates the topic.
     offsets_topic_replication_factor: i16 = "offsets.topic.replication.factor", "3", at_least(1), READ_ONLY;
     /// The maximum size of a segment of `__consumer_offsets`, in bytes. Smaller segments are compacted sooner, so that coordinators load
     /// faster.
@@ -50,8 +50,8 @@ section! {
     /// The maximum number of members in a group with the consumer protocol.
     group_consumer_max_size: Count<i32> = "group.consumer.max.size", "2147483647", at_least(1), READ_ONLY;
     /// The assignors for groups with the consumer protocol. If the members do not choose one, the first supported assignor in the list is
-    /// used. `uniform` gives all members the same number of partitions; `range` gives a member the same partitions of several topics.
-    /// Members can choose either, even if it is not in the list.
+    /// used. `uniform` gives all members the same number of partitions; `range` gives a member the same partition numbers in each of
+    /// its topics. Members can choose either assignor, even if it is not in the list.
     group_consumer_assignors: Vec<String> = "group.consumer.assignors", "uniform,range", Check::Any, READ_ONLY;
 
     no_effect {

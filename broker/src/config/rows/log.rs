@@ -15,8 +15,8 @@ section! {
     /// The log directory, if `log.dirs` is not set.
     log_dir: Option<Vec<String>> = "log.dir", null, Check::NotEmpty, READ_ONLY;
     /// The directories for partitions, as a comma-separated list. A new partition is created in the directory with the fewest partitions.
-    /// If neither `log.dirs` nor `log.dir` is set, the directory is `$XDG_DATA_HOME/sapwood` or `~/.local/share/sapwood`, and
-    /// `/var/lib/sapwood` for a service without a home directory. Unlike in Kafka, the default is never a temporary directory.
+    /// If neither `log.dirs` nor `log.dir` is set, the directory is `$XDG_DATA_HOME/sapwood` or `~/.local/share/sapwood`. A service
+    /// without a home directory uses `/var/lib/sapwood`. Unlike in Kafka, the default is never a temporary directory.
     log_dirs: Option<Vec<String>> = "log.dirs", null, Check::Distinct, READ_ONLY;
     /// The maximum size of a segment, in bytes.
     segment_bytes: Count<i32> = "log.segment.bytes", "1073741824", at_least(1_048_576), CLUSTER_WIDE;
@@ -30,8 +30,8 @@ section! {
     roll_jitter_ms: Option<i64> = "log.roll.jitter.ms", null, at_least(0), CLUSTER_WIDE;
     /// The maximum random time that is subtracted from `log.roll.ms`, in hours, if `log.roll.jitter.ms` is not set.
     roll_jitter_hours: i32 = "log.roll.jitter.hours", "0", at_least(0), READ_ONLY;
-    /// The time that records are kept, in milliseconds; −1 for no limit. A segment is deleted once its newest record is older. If it is not
-    /// set, `log.retention.minutes` is used, or else `log.retention.hours`.
+    /// The time that records are kept, in milliseconds; −1 for no limit. A segment is deleted once its newest record is older than this.
+    /// If this key is not set, `log.retention.minutes` is used, or else `log.retention.hours`.
     retention_ms: Option<i64> = "log.retention.ms", null, at_least(-1), CLUSTER_WIDE;
     /// The time that records are kept, in minutes, if `log.retention.ms` is not set.
     retention_minutes: Option<i32> = "log.retention.minutes", null, at_least(-1), READ_ONLY;
@@ -78,25 +78,25 @@ section! {
     /// acknowledged when all in-sync replicas have them, as in Kafka: a power failure that hits all of these replicas at once can lose
     /// acknowledged records. Sapwood-specific.
     write_caching: bool = "log.write.caching", "false", Check::Any, CLUSTER_WIDE;
-    /// The number of records after which Kafka flushes a partition. Sapwood flushes every half second instead; with `log.write.caching`, it
-    /// does so only if this key or `log.flush.interval.ms` is set.
+    /// The number of records after which Kafka flushes a partition. Sapwood ignores the number and flushes every half second. If
+    /// `log.write.caching` is true, these flushes happen only if this key or `log.flush.interval.ms` is set.
     flush_interval_messages: i64 = "log.flush.interval.messages", "9223372036854775807", at_least(1), CLUSTER_WIDE;
-    /// The time after which Kafka flushes a partition, in milliseconds. Sapwood flushes every half second instead; with
-    /// `log.write.caching`, it does so only if this key or `log.flush.interval.messages` is set. If it is not set,
+    /// The time after which Kafka flushes a partition, in milliseconds. Sapwood ignores the time and flushes every half second. If
+    /// `log.write.caching` is true, these flushes happen only if this key or `log.flush.interval.messages` is set. If this key is not set,
     /// `log.flush.scheduler.interval.ms` is used.
     flush_interval_ms: Option<i64> = "log.flush.interval.ms", null, at_least(0), CLUSTER_WIDE;
-    /// The value of `log.flush.interval.ms` if that is not set, in milliseconds.
+    /// The flush interval that applies if `log.flush.interval.ms` is not set, in milliseconds.
     flush_scheduler_interval_ms: i64 = "log.flush.scheduler.interval.ms", "9223372036854775807", at_least(1), READ_ONLY;
     /// The interval at which recovery points are saved, in milliseconds. After a crash, only records after the recovery point are scanned.
     flush_offset_checkpoint_interval: Ms<i32> = "log.flush.offset.checkpoint.interval.ms", "60000", at_least(0), READ_ONLY;
     /// The number of threads that open and recover partitions at startup. At least 16 are used, because they mostly wait for the disk.
     num_recovery_threads_per_data_dir: Count<i32> = "num.recovery.threads.per.data.dir", "2", at_least(1), CLUSTER_WIDE;
     /// The time after which a partition forgets an inactive idempotent producer, in milliseconds. If the producer retries a batch after
-    /// that, it may be stored twice.
+    /// that, the batch may be stored twice.
     producer_id_expiration_ms: i32 = "producer.id.expiration.ms", "86400000", at_least(1), CLUSTER_WIDE;
     /// The minimum free space on the file system of a log directory, in bytes. Below it, produce requests fail with a retriable error,
     /// while fetches, offset commits, metadata changes and deletions continue. Produce requests are accepted again when the free space is
-    /// 25% above it. Sapwood-specific.
+    /// 25% above the minimum. Sapwood-specific.
     storage_min_free_bytes: Count<i64> = "storage.min.free.bytes", "67108864", at_least(0), CLUSTER_WIDE;
     /// The interval at which all full segments are read and checked for disk errors, in milliseconds; 0 to disable it. Damaged segments are
     /// restored from another replica. Sapwood-specific.
@@ -120,7 +120,7 @@ section! {
     cleaner_min_compaction_lag_ms: i64 = "log.cleaner.min.compaction.lag.ms", "0", at_least(0), CLUSTER_WIDE;
     /// The maximum time that a record remains uncompacted, in milliseconds.
     cleaner_max_compaction_lag_ms: i64 = "log.cleaner.max.compaction.lag.ms", "9223372036854775807", at_least(1), CLUSTER_WIDE;
-    /// The minimum ratio of uncompacted data to the size of a log before it is compacted again.
+    /// The minimum fraction of a log that must be uncompacted before the log is compacted again.
     cleaner_min_cleanable_ratio: f64 = "log.cleaner.min.cleanable.ratio", "0.5", Check::Fraction(0.0, 1.0), CLUSTER_WIDE;
 
     no_effect {
@@ -166,7 +166,7 @@ impl Log {
         self.roll_jitter_ms.unwrap_or(i64::from(self.roll_jitter_hours) * HOUR_MS)
     }
 
-    /// Returns the longest time that records stay unsynced, in milliseconds.
+    /// Returns the configured flush interval, in milliseconds.
     pub fn flush_ms(&self) -> i64 {
         self.flush_interval_ms.unwrap_or(self.flush_scheduler_interval_ms)
     }

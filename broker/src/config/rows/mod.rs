@@ -47,7 +47,7 @@ pub use transactions::Transactions;
 
 use super::row::{Row, Section};
 
-/// All chapters of broker keys, in the order of the document.
+/// All chapters of broker keys, in the order of `docs/configuration.md`.
 pub const SECTIONS: &[Section] = &[
     Node::SECTION,
     Network::SECTION,

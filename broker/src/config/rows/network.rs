@@ -30,22 +30,22 @@ section! {
     max_connections_per_ip: Count<i32> = "max.connections.per.ip", "2147483647", at_least(0), CLUSTER_WIDE;
     /// Limits for individual IP addresses instead of `max.connections.per.ip`, as a comma-separated list of `address:count`.
     max_connections_per_ip_overrides: PerAddress = "max.connections.per.ip.overrides", "", Check::Any, READ_ONLY;
-    /// The maximum number of new connections per second, over all listeners except the one for brokers. Excess connections are delayed, or
-    /// refused if the delay would exceed ten seconds. `sapwood quota set --address` limits individual addresses.
+    /// The maximum number of new connections per second, across all listeners except the inter-broker listener. Excess connections are
+    /// delayed, or refused if the delay would exceed ten seconds. `sapwood quota set --address` limits individual addresses.
     max_connection_creation_rate: i32 = "max.connection.creation.rate", "2147483647", at_least(0), CLUSTER_WIDE;
     /// The time after which idle connections are closed, in milliseconds; negative for no limit.
     connections_max_idle: Ms<i64> = "connections.max.idle.ms", "600000", Check::Any, READ_ONLY;
-    /// The delay of the response to a failed authentication, in milliseconds.
+    /// The time that the broker waits before it responds to a failed authentication, in milliseconds.
     connection_failed_authentication_delay: Ms<i32> = "connection.failed.authentication.delay.ms", "100", at_least(0), READ_ONLY;
-    /// The maximum time for a new connection to send its first complete request, in milliseconds. It keeps silent connections from locking
-    /// out others, and only applies while connections are scarce: less than an eighth of `max.connections`, `max.connections.per.ip` or the
-    /// file descriptor limit is left. Otherwise, `connections.max.idle.ms` applies. Authentication must always complete within this
-    /// timeout. Sapwood-specific.
+    /// The maximum time for a new connection to send its first complete request, in milliseconds. The timeout keeps silent connections from
+    /// locking out other clients. It applies only while connection slots are scarce, which means that less than an eighth of
+    /// `max.connections`, `max.connections.per.ip` or the file descriptor limit is left. Otherwise, `connections.max.idle.ms` applies.
+    /// Authentication must always complete within this timeout. Sapwood-specific.
     connection_first_request_timeout: Ms<i64> = "connection.first.request.timeout.ms", "30000", at_least(1), READ_ONLY;
-    /// The maximum time for a request to arrive after its first byte, in milliseconds, plus one second for every 16 KB of its size. The
-    /// timeout only applies while connections are scarce (see `connection.first.request.timeout.ms`) or less than an eighth of
-    /// `queued.max.request.bytes` is left, because incomplete requests occupy memory. Otherwise, `connections.max.idle.ms` applies.
-    /// Sapwood-specific.
+    /// The maximum time for the rest of a request to arrive after its first byte, in milliseconds. The broker allows one more second for
+    /// every 16 KB of the request. The timeout applies only while connection slots are scarce (see `connection.first.request.timeout.ms`)
+    /// or less than an eighth of `queued.max.request.bytes` is left, because incomplete requests occupy memory. Otherwise,
+    /// `connections.max.idle.ms` applies. Sapwood-specific.
     connection_stall_timeout: Ms<i64> = "connection.stall.timeout.ms", "60000", at_least(1), READ_ONLY;
     /// The maximum size of a request, in bytes. A connection that sends a larger one is closed before any memory is allocated.
     socket_request_max_bytes: Count<i32> = "socket.request.max.bytes", "104857600", at_least(1), READ_ONLY;

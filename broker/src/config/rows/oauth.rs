@@ -20,7 +20,7 @@ section! {
 
     /// The URL of the provider's keys, a JWK set (RFC 7517): `https://…`, or `file://…` for a file that another program keeps up to date.
     sasl_oauthbearer_jwks_endpoint_url: Option<String> = "sasl.oauthbearer.jwks.endpoint.url", null, Check::NotEmpty, READ_ONLY;
-    /// The interval at which the provider's keys are refreshed, in milliseconds. They are also refreshed when a token has an unknown key.
+    /// The interval at which the provider's keys are refreshed, in milliseconds. A token signed with an unknown key also causes a refresh.
     sasl_oauthbearer_jwks_endpoint_refresh: Ms<i64> = "sasl.oauthbearer.jwks.endpoint.refresh.ms", "3600000", Check::Any, READ_ONLY;
     /// The accepted audiences. A token must name one of them.
     sasl_oauthbearer_expected_audience: Vec<String> = "sasl.oauthbearer.expected.audience", "", Check::Any, READ_ONLY;

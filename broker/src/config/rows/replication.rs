@@ -29,16 +29,17 @@ section! {
     replica_socket_timeout: Ms<i32> = "replica.socket.timeout.ms", "30000", at_least(1), READ_ONLY;
     /// The policy that selects the replica that a consumer reads from. If it is not set, consumers read from the leader. With Kafka's
     /// `org.apache.kafka.common.replica.RackAwareReplicaSelector`, they read from an in-sync replica whose `broker.rack` matches their
-    /// `client.rack` (KIP-392). New records reach followers up to `replica.fetch.wait.max.ms` later.
+    /// `client.rack` (KIP-392). A consumer that reads from a follower sees new records up to `replica.fetch.wait.max.ms` later than it
+    /// would on the leader.
     replica_selector_class: Option<String> = "replica.selector.class", null, Check::OneOf(&["org.apache.kafka.common.replica.RackAwareReplicaSelector"]), READ_ONLY;
     /// If true, a replica that lacks acknowledged records can become the leader if no other one is available. This trades durability for
     /// availability.
     unclean_leader_election_enable: bool = "unclean.leader.election.enable", "false", Check::Any, CLUSTER_WIDE;
-    /// The maximum rate at which this broker sends records as a leader to throttled replicas that are not in sync, in bytes per second. The
-    /// topics' `leader.replication.throttled.replicas` lists these replicas.
+    /// The maximum rate at which this broker, as a leader, sends records to throttled replicas that are not in sync, in bytes per second.
+    /// Each topic lists its throttled replicas in `leader.replication.throttled.replicas`.
     leader_replication_throttled_rate: i64 = "leader.replication.throttled.rate", "9223372036854775807", at_least(0), CLUSTER_WIDE;
-    /// The maximum rate at which this broker fetches records for its own throttled replicas that are not in sync, in bytes per second. The
-    /// topics' `follower.replication.throttled.replicas` lists these replicas.
+    /// The maximum rate at which this broker fetches records for its own throttled replicas that are not in sync, in bytes per second.
+    /// Each topic lists its throttled replicas in `follower.replication.throttled.replicas`.
     follower_replication_throttled_rate: i64 = "follower.replication.throttled.rate", "9223372036854775807", at_least(0), CLUSTER_WIDE;
     /// The maximum rate at which this broker copies replicas between its log directories, in bytes per second.
     replica_alter_log_dirs_io_max_bytes_per_second: i64 = "replica.alter.log.dirs.io.max.bytes.per.second", "9223372036854775807", at_least(0), CLUSTER_WIDE;

@@ -15,8 +15,8 @@ section! {
     /// The enabled mechanisms: `PLAIN`, `SCRAM-SHA-256`, `SCRAM-SHA-512`, `OAUTHBEARER`, and, in builds with Kerberos, `GSSAPI`, which is
     /// Kafka's default.
     sasl_enabled_mechanisms: Vec<String> = "sasl.enabled.mechanisms", "GSSAPI", Check::Any, READ_ONLY;
-    /// The time after which clients must reauthenticate, in milliseconds; 0 for no limit. Clients that support it do so automatically
-    /// (KIP-368); others are disconnected. A session that uses a token ends when the token expires, at the latest.
+    /// The time after which clients must reauthenticate, in milliseconds; 0 for no limit. Clients that support KIP-368 do so
+    /// automatically; others are disconnected. A session that uses a token never outlasts that token.
     /// `<mechanism>.connections.max.reauth.ms` applies to one mechanism.
     connections_max_reauth: Ms<i64> = "connections.max.reauth.ms", "0", Check::Any, READ_ONLY;
     /// Users and passwords, in the format of Java's login modules. It is set for a listener and a mechanism:

@@ -1,4 +1,4 @@
-//! Authentication and authorization.
+//! Kafka's other security keys, which Sapwood does not use.
 
 use super::reasons::{NO_JAVA_CLASSES, NO_JVM, NO_SASL};
 use crate::config::check::{Check, between};
@@ -13,7 +13,7 @@ chapter! {
         "sasl.mechanism.controller.protocol": String = "GSSAPI", Check::Any, READ_ONLY, NO_SASL;
         /// The maximum size of a SASL message from a client, in bytes.
         "sasl.server.max.receive.size": Int = "524288", Check::Any, READ_ONLY, NO_SASL;
-        /// The Kerberos service name of the brokers. In Sapwood, they use other mechanisms to authenticate to each other.
+        /// The Kerberos service name of the brokers. Sapwood's brokers use other mechanisms to authenticate to each other.
         "sasl.kerberos.service.name": String = null, Check::Any, PER_BROKER, NO_SASL;
         /// The path of the Kerberos command `kinit`.
         "sasl.kerberos.kinit.cmd": String = "/usr/bin/kinit", Check::Any, PER_BROKER, NO_SASL;

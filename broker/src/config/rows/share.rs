@@ -5,7 +5,7 @@ use crate::config::check::{Check, at_least, between};
 use crate::config::row::{CLUSTER_WIDE, READ_ONLY, chapter};
 
 chapter! {
-    /// The group protocols of KIP-932 and KIP-1071, which are not implemented. Kafka Streams does not need the latter.
+    /// Share groups (KIP-932) and streams groups (KIP-1071) are not implemented. Kafka Streams works without streams groups.
     "Share groups and streams groups";
 
     no_effect {

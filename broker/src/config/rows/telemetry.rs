@@ -10,17 +10,17 @@ section! {
     /// Prometheus metrics, health checks and web pages are served over HTTP. Metrics can also be pushed to Graphite.
     Telemetry, "Metrics, health checks and web pages";
 
-    /// The address for metrics, health checks and web pages, as `host:port`, or as `https://host:port` with the certificate of
-    /// `ssl.keystore.location` or `listener.name.http.ssl.keystore.location`; empty to disable it. Without `authorizer.class.name`, it
-    /// requires no authentication: anyone who can reach it can read all topics. If the default port is in use, the broker logs a warning
-    /// and starts without this listener. Sapwood-specific.
+    /// The address for metrics, health checks and web pages, as `host:port` or `https://host:port`; empty to disable the listener. HTTPS
+    /// uses the certificate in `ssl.keystore.location` or `listener.name.http.ssl.keystore.location`. Without `authorizer.class.name`, the
+    /// listener requires no authentication: anyone who can reach it can read all topics. If the default port is in use, the broker logs a
+    /// warning and starts without this listener. Sapwood-specific.
     http_listener: HttpListener = "http.listener", "127.0.0.1:9644", Check::Any, READ_ONLY;
     /// The sets of additional metric names that existing dashboards use: `jmx` for the JMX exporter with Strimzi's rules, `exporter` for
     /// kafka_exporter. Sapwood-specific.
     metrics_compat: Vec<String> = "metrics.compat", "jmx,exporter", Check::Among(&["jmx", "exporter"]), READ_ONLY;
 
     /// The address of a Graphite server to which metrics are pushed, as `host:port`; empty for none. It must accept Carbon's plaintext
-    /// protocol. Metrics have their native names, with the labels as parts of the path. Sapwood-specific.
+    /// protocol. Metrics are sent under Sapwood's own names, and their labels become parts of the path. Sapwood-specific.
     metrics_graphite: GraphiteAddress = "metrics.graphite", "", Check::Any, READ_ONLY;
     /// The prefix of all metric names in Graphite. Use a different one for each broker. Sapwood-specific.
     metrics_graphite_prefix: String = "metrics.graphite.prefix", "sapwood", Check::Any, READ_ONLY;

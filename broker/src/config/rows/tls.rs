@@ -53,8 +53,8 @@ section! {
     ssl_enabled_protocols: Vec<String> = "ssl.enabled.protocols", "TLSv1.2,TLSv1.3", Check::Among(&["TLSv1.2", "TLSv1.3"]), READ_ONLY;
     /// The enabled cipher suites, by their IANA names. If the list is empty, all supported ones are enabled; each of them is secure.
     ssl_cipher_suites: Vec<String> = "ssl.cipher.suites", "", Check::Any, READ_ONLY;
-    /// The verification of another broker's host name. With `https`, the certificate must match the host name that is used to connect. If
-    /// it is empty, any trusted certificate is accepted.
+    /// The method for verifying another broker's host name. With `https`, the certificate must match the host name that is used to connect.
+    /// If the value is empty, any trusted certificate is accepted.
     ssl_endpoint_identification_algorithm: String = "ssl.endpoint.identification.algorithm", "https", Check::OneOf(&["https", ""]), READ_ONLY;
 
     no_effect {

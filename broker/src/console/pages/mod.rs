@@ -1,7 +1,7 @@
 //! The web pages of the broker.
 //!
-//! Each request renders the whole page on the server. Pages work without scripts and load nothing from other hosts. The only
-//! script updates a topic's newest records. All pages are read-only.
+//! Each request renders the whole page on the server. Pages work without JavaScript and load nothing from other hosts. There is
+//! one optional script, which updates a topic's newest records. All pages are read-only.
 
 mod brokers;
 mod chart;

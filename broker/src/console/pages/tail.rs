@@ -1,7 +1,7 @@
 //! `/topics/{topic}/tail`: new records, as server-sent events.
 //!
 //! Each event contains the records appended since the previous event. If there are more than a person can read, some are skipped, and the
-//! event says how many. Nothing is buffered for slow clients: the next read follows when the last event has been sent.
+//! event says how many. Nothing is buffered for slow clients: the next read starts only after the previous event has been sent.
 //! The id of an event holds the next offset of each partition, so that a browser that reconnects resumes where it left off.
 
 use std::convert::Infallible;

@@ -104,7 +104,7 @@ pub(super) async fn page(State(console): State<Console>, Query(params): Query<Pa
     layout("Topics", "/topics", &content).into_response()
 }
 
-/// Sorts names in ascending and numbers in descending order.
+/// Sorts the topics: in ascending order by name, or in descending order by a numeric column.
 fn order(topics: &mut [&Listed], by: Sort) {
     match by {
         Sort::Name | Sort::Unknown => topics.sort_by(|a, b| a.name.cmp(&b.name)),

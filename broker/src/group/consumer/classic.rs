@@ -178,7 +178,7 @@ impl Coordinator {
         let rebalance_timeout = group.members[&request.member_id].rebalance_timeout;
         let until = now.instant.after(classic.session_timeout);
         self.timers.set(Timer::Session(request.group.clone(), request.member_id.clone()), until);
-        // Until the member rejoins, nothing consumes its new partitions.
+        // Limit the time that the member has to rejoin, because its new partitions are not consumed until it does.
         let late = Timer::Revoke(request.group.clone(), request.member_id.clone());
         match must_rejoin {
             true => self.timers.set_first(late, now.instant.after(rebalance_timeout)),

@@ -7,9 +7,9 @@ use crate::group::ids::MemberId;
 use crate::group::messages::OffsetCommit;
 
 impl ConsumerGroup {
-    /// Accepts a member's current epoch, or an older one if it has owned all the partitions since then (KIP-1251). A
-    /// client that is not a member may commit only while the group is empty. Within a transaction, a member may omit
-    /// its identity: it is then fenced only by its producer epoch, as before KIP-447.
+    /// Accepts a member's current epoch, or an older epoch if the member has owned every partition in the request since that epoch
+    /// (KIP-1251). A client that is not a member may commit only while the group is empty. Within a transaction, a member may omit its
+    /// identity: it is then fenced only by its producer epoch, as before KIP-447.
     pub(in crate::group) fn validate_commit(
         &self,
         request: &OffsetCommit,

@@ -1,7 +1,7 @@
 //! Converts groups from one protocol to the other, with all their members and partitions.
 //!
 //! The first heartbeat of the consumer protocol converts a classic group. Once all members use the classic protocol and have reached their
-//! targets, they have to rejoin, and the first JoinGroup converts the group back. Epochs and partitions stay the same.
+//! target assignments, they are told to rejoin, and the first JoinGroup converts the group back. Epochs and partitions stay the same.
 //!
 //! A classic group whose assignments carry user data, as those of Kafka Streams do, is not converted: the data would be lost (KIP-848).
 
@@ -35,7 +35,8 @@ use crate::machine::{Now, Out};
 use crate::metadata::Image;
 
 impl ConsumerGroup {
-    /// Returns the facts that describe a classic group, or `None` if its members are not consumers. Each member keeps its partitions.
+    /// Converts a classic group to records of the consumer protocol ([`Fact`]s). Returns `None` if its members are not consumers.
+    /// Each member keeps its partitions.
     pub(super) fn from_classic(group: &ClassicGroup, image: &Image) -> Option<Vec<Fact>> {
         if !group.is_consumer() {
             return None;
@@ -179,7 +180,8 @@ fn of_classic(member: &Member, sent: embedded::Subscription) -> Subscription {
 }
 
 impl Coordinator {
-    /// Converts a classic group to the consumer protocol. Returns the tombstone of its record, and the facts about its members.
+    /// Converts a classic group to the consumer protocol. Returns the tombstone of the classic group's record, and the new records that
+    /// describe the group and its members.
     pub(super) fn convert_to_consumer(
         &self,
         request: &ConsumerHeartbeat,
@@ -205,7 +207,7 @@ impl Coordinator {
         members.map(|members| (record, members)).ok_or_else(|| no_such_group(id))
     }
 
-    /// Ends the live classic group. Members with parked requests are told to rejoin.
+    /// Drops the in-memory state of the classic group. Members with parked requests are told to rejoin.
     pub(super) fn take_over(&mut self, now: Now, id: &GroupId, out: &mut Out<Self>) {
         let Some(group) = self.live.get(id) else { return };
         for member in group.members.iter() {

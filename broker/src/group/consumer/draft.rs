@@ -1,4 +1,5 @@
-//! A draft: a working copy of a group for one input. Each step sees the earlier changes, which become permanent when written as records.
+//! A draft: a working copy of a group, used while one input is handled. Each step sees the changes of the earlier steps. The changes become
+//! permanent when they are written as records.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -96,7 +97,7 @@ impl<'a> Draft<'a> {
     }
 }
 
-/// The size of a record without its fact: the group id, and the batch around it.
+/// The bytes that a record needs in addition to its [`Fact`], for the group id and the enclosing batch.
 pub(super) const FRAME: usize = 512;
 
 fn targets(group: &ConsumerGroup, image: &Image, default: &str) -> Vec<(MemberId, PartitionSet)> {

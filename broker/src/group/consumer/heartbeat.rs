@@ -135,8 +135,8 @@ pub(super) fn no_such_group(id: &GroupId) -> Refused {
     Refused { error: ErrorCode::GroupIdNotFound, message }
 }
 
-/// Returns the error that makes a client rejoin. Clients treat GROUP_ID_NOT_FOUND as fatal, although the group may only have
-/// expired or been converted.
+/// Returns the error that makes a client rejoin. GROUP_ID_NOT_FOUND is not used, because clients treat it as fatal even if the group has
+/// merely expired or been converted.
 pub(super) fn no_such_member(id: &MemberId) -> Refused {
     let message = format!("Unknown member {id}: it must rejoin.");
     Refused { error: ErrorCode::UnknownMemberId, message }
@@ -272,7 +272,8 @@ fn subscribe(draft: &mut Draft<'_>, request: &ConsumerHeartbeat) -> bool {
     has_changed || new_match.is_some()
 }
 
-/// Returns the member's pattern if topics have changed since it was matched. The caller matches it again, with the member's permissions.
+/// Returns the member's pattern if topics have changed since it was last evaluated. The caller then evaluates it again,
+/// using the member's permissions.
 fn stale_pattern(
     group: &ConsumerGroup,
     request: &ConsumerHeartbeat,

@@ -18,7 +18,7 @@ pub struct JoinGroup {
     pub member_id: MemberId,
     /// The instance id of a static member (KIP-345, since version 5).
     pub instance_id: Option<InstanceId>,
-    /// The client id, from the request header. It makes the member id readable.
+    /// The client id, from the request header. It becomes the prefix of a dynamic member's id, which makes that id easy to recognize.
     pub client_id: Arc<str>,
     /// The address of the client, as Kafka prints it: `/127.0.0.1`.
     pub client_host: Arc<str>,
@@ -199,7 +199,7 @@ pub struct LeaveGroupReply {
     pub members: Vec<LeftMember>,
 }
 
-/// The result for one member that was to leave.
+/// The result for one member of a LeaveGroup request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeftMember {
     /// The id from the request.

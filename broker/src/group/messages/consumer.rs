@@ -33,7 +33,7 @@ pub struct ConsumerHeartbeat {
     pub rebalance_timeout: Option<Duration>,
     /// The topics that it subscribes to by name.
     pub topics: Option<BTreeSet<TopicName>>,
-    /// The regular expression for further topics; `Some(None)` removes it.
+    /// A regular expression that subscribes to additional topics; `Some(None)` removes it.
     pub pattern: Option<Option<Arc<str>>>,
     /// The topics that match the pattern, if it was just evaluated.
     pub matched: Option<PatternMatch>,

@@ -99,8 +99,8 @@ pub struct CommittedTopic {
 pub struct StageOffsets {
     /// The producer of the transaction.
     pub producer: Producer,
-    /// The partition's [`MarkerCursor`] when the transaction was confirmed as open: it may have ended since.
-    /// `None` if the producer epoch fences late offsets.
+    /// The partition's [`MarkerCursor`] at the time when the transaction was verified as open. It is used to detect that the transaction
+    /// may have ended since. `None` if the producer epoch alone is enough to fence late commits.
     pub verified_at: Option<MarkerCursor>,
     /// The offsets, and their group.
     pub commit: OffsetCommit,
@@ -113,7 +113,8 @@ pub struct EndStaged {
     pub producer: Producer,
     /// The marker, with the outcome.
     pub marker: EndTransactionMarker,
-    /// True if the offsets were staged under the previous epoch: offsets under the marker's epoch belong to a later transaction.
+    /// True if ending the transaction bumps the producer epoch. Its offsets were then staged under the previous epoch, and any offsets with
+    /// the marker's epoch belong to a later transaction.
     pub bumps_epoch: bool,
 }
 

@@ -1,4 +1,5 @@
-//! The records of a group of the consumer protocol (KIP-848). Each fact has its own record, so a change to one member writes little.
+//! The records of a group of the consumer protocol (KIP-848). Each piece of the group's state (a [`Fact`]) has its own record, so a change
+//! to one member does not rewrite the whole group.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -57,7 +58,7 @@ pub struct Subscription {
     pub client_host: Arc<str>,
     /// The topics that it subscribes to by name.
     pub topics: BTreeSet<TopicName>,
-    /// The regular expression for further topics.
+    /// A regular expression that subscribes to additional topics.
     pub pattern: Option<Arc<str>>,
     /// The rebalance timeout: the member has to revoke partitions in this time.
     pub rebalance_timeout: Duration,
@@ -168,7 +169,7 @@ impl Fact {
             Self::Current(id, value) => record(&of_member(id), value.as_ref(), Current::to_value),
             Self::Pattern(pattern, value) => {
                 let key = PatternKey { group_id: text(group), regular_expression: text(pattern) };
-                // We match again whenever the topics change, so we need neither the metadata version nor the time of the match.
+                // The pattern is re-evaluated whenever the topics change, so the metadata version and the timestamp are not needed.
                 record(&key, value.as_ref(), |topics| PatternValue {
                     topics: texts(topics),
                     version: 0,

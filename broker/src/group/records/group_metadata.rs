@@ -110,7 +110,7 @@ impl MemberMetadata {
     }
 
     fn from_value(value: ClassicGroupMember) -> Self {
-        // Version 0 has one timeout for both.
+        // Version 0 has no rebalance timeout, and uses the session timeout instead.
         let rebalance_timeout = Some(value.rebalance_timeout).filter(|millis| *millis != -1);
         Self {
             member_id: MemberId::new(&value.member_id),

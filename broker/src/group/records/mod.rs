@@ -3,7 +3,7 @@
 //! Kafka's tools, Burrow, and Kafka brokers that take over our data can read the records. This module converts between the coordinator's
 //! types and the layouts in [`protocol::coordinator`]. Records of share and streams groups are skipped.
 //!
-//! A null value is a tombstone. Unknown records are ignored, and never rewritten: if a later release wrote them, they
+//! A null value is a tombstone. Unknown records are ignored, and never rewritten: if a newer release wrote them before a downgrade, they
 //! must still be there after the next upgrade.
 
 mod consumer;

@@ -17,8 +17,8 @@ pub struct CommittedOffset {
     pub metadata: Arc<str>,
     /// When it was committed, by the coordinator's wall clock.
     pub committed: TimestampMs,
-    /// When it expires, if the commit had its own retention (OffsetCommit before version 5), else
-    /// [`TimestampMs::NONE`]: then the state of the group decides (KIP-211).
+    /// The expiry time, if the commit specified its own retention (OffsetCommit before version 5). Otherwise [`TimestampMs::NONE`], and
+    /// expiry depends on the state of the group (KIP-211).
     pub expires: TimestampMs,
     /// The topic id from the commit, else [`TopicId::ZERO`].
     pub topic_id: TopicId,

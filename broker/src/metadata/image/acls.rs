@@ -45,9 +45,9 @@ impl Acls {
         exact.chain(self.prefix_entries(resource, name)).flat_map(|entries| entries.iter())
     }
 
-    /// Returns the entries for the prefixes of a name. The search starts at the last pattern that sorts at or before the name. Each step
-    /// jumps to the prefix that the pattern shares with the name.
-    /// The number of steps depends on the distinct prefixes, not on the number of patterns.
+    /// Returns the entries for the prefixes of a name. The search starts at the last pattern that sorts at or before the name. If a pattern
+    /// does not match, the search skips back to the longest prefix that the pattern shares with the name. The number of steps depends on
+    /// the distinct prefixes, not on the number of patterns.
     fn prefix_entries(&self, resource: ResourceType, name: &str) -> Vec<&Arc<Entries>> {
         let mut found = Vec::new();
         let mut from = Bound::Included(ResourcePattern::prefixed(resource, name));

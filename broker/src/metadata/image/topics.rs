@@ -1,7 +1,7 @@
 //! The topics in an image, with their partitions.
 //!
-//! A topic is stored once, under its name; its id refers to the name. Partitions are numbered from 0 without a gap, so
-//! a topic stores them as a list.
+//! A topic is stored once, under its name; a second map translates its id to that name. Partitions are numbered from 0 without a gap,
+//! so a topic stores them as a list.
 
 use std::ops::Deref;
 use std::sync::Arc;

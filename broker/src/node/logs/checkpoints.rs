@@ -10,7 +10,8 @@ use super::{Dir, FoundLog, Logs};
 use crate::node::checkpoint_offsets::CheckpointOffsets;
 use crate::node::hosted::Hosted;
 
-/// The write order. The log start offset comes first: without it, deleted records below the recovery point would count as lost.
+/// The order in which checkpoints are written. The log start offset comes first: without it, deleted records below the
+/// recovery point would count as lost.
 const ORDER: [Checkpoint; 4] = [
     Checkpoint::LogStart,
     Checkpoint::RecoveryPoint,
@@ -26,8 +27,8 @@ pub(crate) struct CheckpointGuard<'a> {
 }
 
 impl Logs {
-    /// Lowers the checkpoints of a log that ends before them. This must happen before the next
-    /// append, or new records would count as durable.
+    /// Lowers any checkpointed offsets of a log that lie beyond its `end`. This must happen before the next append, or new
+    /// records would count as durable.
     pub(crate) fn lower(
         &self,
         guard: &CheckpointGuard<'_>,

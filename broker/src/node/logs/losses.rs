@@ -2,9 +2,9 @@
 //!
 //! | accident | evidence |
 //! |---|---|
-//! | a dir was replaced by an empty one | the list of its siblings is missing |
+//! | a dir was replaced by an empty one | its list of siblings (the broker's other dirs) is missing |
 //! | a dir was restored from a copy that is older than the last start | it does not name the last [`Process`] |
-//! | a dir was restored from a later copy | its siblings remember a higher [generation](Generations) |
+//! | a dir was restored from a copy made since the last start | its siblings remember a higher [generation](Generations) |
 //! | the directory of a partition was deleted | the checkpoint of recovery points still lists the partition |
 
 use std::io;
@@ -48,7 +48,7 @@ impl Logs {
         let all: Vec<&LogDir<AnyDisk>> = self.dirs().collect();
         known.outdate_others(&all);
         *self.generations.lock() = known;
-        // The controller forgets an unregistered broker's last process, so only the generations can then reveal an older copy.
+        // If a broker is unregistered, the controller forgets its last process. Only the generations can then reveal a restored backup.
         self.outdate_copies();
         Ok(dir::note_siblings(&all, metadata_log_dir)?)
     }
@@ -101,7 +101,7 @@ impl Logs {
         self.dir_freshness[log_dir] == Freshness::Outdated
     }
 
-    /// Returns whether no dir was lost or restored, so that the checkpoints list every log that this broker has used.
+    /// Returns whether at least one dir is current and none was restored, so that the checkpoints can be trusted.
     pub(crate) fn are_intact(&self) -> bool {
         self.dir_freshness.contains(&Freshness::Current)
             && !self.dir_freshness.contains(&Freshness::Outdated)

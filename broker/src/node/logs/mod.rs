@@ -50,7 +50,7 @@ struct Dir {
     /// Held while its checkpoints are written.
     write_lock: Mutex<()>,
     /// The offsets in its checkpoints, or those about to be written. Only the holder of [`Logs::lock_checkpoints`] changes and
-    /// writes them. This mutex is never held across a write, since a partition's lock may be held at the same time.
+    /// writes them. This mutex is never held during a disk write, because other threads lock it while they hold a partition's lock.
     points: Mutex<CheckpointOffsets>,
     /// The checkpoints whose files may differ from `points`, because a write has failed. Only the holder of `write_lock` uses them.
     unsaved: Mutex<BTreeSet<Checkpoint>>,
@@ -256,7 +256,7 @@ impl Logs {
         .flatten()
     }
 
-    /// Creates a log in the working dir with the lowest `rank`, or in the dir of an earlier, unfinished attempt.
+    /// Creates a log in the healthy log dir with the lowest `rank`, or in the dir of an earlier, unfinished attempt.
     pub(crate) fn create(
         &self,
         partition: &TopicPartition,

@@ -11,8 +11,8 @@
 //! body
 //! ```
 //!
-//! `synced` distinguishes a torn write from a damaged disk. An unreadable frame is torn, and was never acknowledged,
-//! unless a later frame says that it was durable; in that case, acknowledged data is lost.
+//! `synced` distinguishes a torn write from a damaged disk. If a later frame says that an unreadable frame was durable,
+//! acknowledged data has been lost. Otherwise the unreadable frame is a torn write that was never acknowledged.
 
 use memchr::memmem;
 

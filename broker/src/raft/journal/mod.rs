@@ -11,10 +11,10 @@
 //!
 //! # Invariants
 //!
-//! - The entries that result from the records have consecutive indexes, starting right after the last purged one.
+//! - Replaying the records yields entries with consecutive indexes, starting right after the last purged one.
 //! - A new segment is started only when the previous one is completely durable, so only the last one can be torn.
 //! - The last frame of the last segment is followed by zeros, so that no abandoned frame can be mistaken for a new one.
-//! - The last segment is allocated [`JournalOptions::headroom_bytes`] ahead if the disk allows it, so that a full disk
+//! - The last segment keeps [`JournalOptions::headroom_bytes`] of preallocated space if the disk allows it, so that a full disk
 //!   still has room for votes and for the deletion of topics.
 //!
 //! # Failure
@@ -47,7 +47,7 @@ pub(super) struct JournalOptions {
     pub(super) segment_bytes: u64,
     /// The step in which space is allocated.
     pub(super) step_bytes: u64,
-    /// The space that is kept allocated ahead.
+    /// The space that is kept preallocated after the last record.
     pub(super) headroom_bytes: u64,
 }
 
@@ -81,7 +81,7 @@ impl Contents {
         self.last().map_or(0, |last| last.index + 1)
     }
 
-    /// Adds one record. Returns false if it does not follow from the previous ones.
+    /// Adds one record. Returns false if it is an entry whose index is out of sequence.
     #[must_use]
     pub(super) fn add(&mut self, record: JournalRecord) -> bool {
         match record {
@@ -261,7 +261,7 @@ impl<D: Disk> Journal<D> {
         Ok(())
     }
 
-    /// Updates the state for the head of the next segment.
+    /// Updates the state that will be written to the `Head` record of the next segment.
     fn remember(&mut self, record: &JournalRecord) {
         match record {
             JournalRecord::Entry(entry) => {

@@ -9,8 +9,8 @@ pub(super) const VERSION: u8 = 0;
 /// A fact to remember. Replaying the records in order yields the state of the journal.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::raft) enum JournalRecord {
-    /// The first record of every segment: the state after the earlier segments, except for their entries. So these
-    /// segments can be removed once their entries are purged.
+    /// The first record of every segment: it summarizes the state of the earlier segments, except for their entries.
+    /// This allows those segments to be removed once their entries are purged.
     Head {
         /// The last entry before this segment, purged or not. If there is no earlier segment, it has been purged.
         last: Option<LogId>,

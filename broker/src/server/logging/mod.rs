@@ -19,8 +19,8 @@ use crate::telemetry::loggers::Loggers;
 /// The environment variable that sets the levels: `info`, or `warn,broker::net=debug`.
 pub(super) const VARIABLE: &str = "SAPWOOD_LOG";
 
-/// The log levels of openraft, independent of the broker's. It logs decisions that the broker also logs, and reports an
-/// error when others still contact a controller that is stopping.
+/// The log levels of openraft, independent of the broker's. They are restrictive because openraft logs decisions that
+/// the broker also logs, and reports an error when other nodes contact a controller that is stopping.
 const OPENRAFT: &str = "openraft=error,openraft::raft::raft_inner=off";
 
 /// Returns the default levels, with `broker` as the broker's level.

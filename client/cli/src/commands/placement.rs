@@ -62,7 +62,7 @@ async fn log_dirs(admin: &Admin) -> Result<BTreeMap<NodeId, Vec<LogDir>>, Error>
     Ok(known)
 }
 
-/// Returns a broker's reserve, or 0 if the broker has no such setting or does not reveal it.
+/// Returns a broker's `storage.min.free.bytes`, or 0 if the broker has no such setting or does not report it.
 async fn reserve(admin: &Admin, id: NodeId) -> u64 {
     let described = admin.describe_configs(&[Resource::Broker(Some(id))]).await.unwrap_or_default();
     let mut entries = described.into_iter().flat_map(|(_, entries)| entries.unwrap_or_default());

@@ -32,7 +32,7 @@ pub enum Profile {
     /// Delete profiles
     #[command(visible_alias = "rm")]
     Delete(Delete),
-    /// Print the profile in use for a shell prompt, or nothing if there is none
+    /// Print the name of the current profile for use in a shell prompt, or nothing if there is none
     Prompt,
 }
 

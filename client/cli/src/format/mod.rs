@@ -16,7 +16,7 @@
 //! | `%i` | number of records printed so far |
 //! | `%%` `%{` `%}` | the characters `%`, `{` and `}` |
 //!
-//! After `%k`, `%v` and `%s`, `{hex}`, `{base64}` and `{json}` select an encoding. Escapes are `\n \r \t \\ \0 \xHH`.
+//! To select an encoding, append `{hex}`, `{base64}` or `{json}` to `%k`, `%v` or `%s`. The escapes are `\n \r \t \\ \0 \xHH`.
 
 mod encoding;
 mod time;
@@ -98,7 +98,7 @@ impl Format {
         self.pieces.iter().try_for_each(|piece| piece.print(record, number, out))
     }
 
-    /// Prints a header like a record with this key and value.
+    /// Prints a header in this format. The key and value tokens refer to the header's key and value.
     fn print_header(&self, header: &Header, out: &mut (dyn Write + Send)) -> io::Result<()> {
         for piece in &self.pieces {
             match piece {

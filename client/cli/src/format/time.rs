@@ -48,7 +48,7 @@ impl TimeFormat {
                 let text = jiff::fmt::strtime::format(pattern, known).map_err(io::Error::other)?;
                 out.write_all(text.as_bytes())
             }
-            // Milliseconds, or a date outside the range of the calendar.
+            // Print milliseconds if the format asks for them, or if the timestamp is out of range for a date.
             _ => write!(out, "{at}"),
         }
     }

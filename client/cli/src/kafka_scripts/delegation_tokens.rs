@@ -203,7 +203,7 @@ async fn describe(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(
     Ok(())
 }
 
-/// Returns the value of a numeric option. A missing value results in Java's NullPointerException.
+/// Returns the value of a numeric option. If the value is missing, returns the `NullPointerException` that Kafka's tool throws.
 fn long(parsed: &Parsed, option: Opt) -> Result<i64, Thrown> {
     let message = "Cannot invoke \"java.lang.Long.longValue()\" because the return value of \
                    \"joptsimple.OptionSet.valueOf(joptsimple.OptionSpec)\" is null";

@@ -78,7 +78,7 @@ async fn delete(
     found.unwrap_or(Ok(Offset(-1))).map_err(Thrown::from)
 }
 
-/// Parses the file: the first offset to keep in each partition.
+/// Parses the JSON file, and returns the first offset to keep in each partition.
 fn offsets(text: &str) -> Result<BTreeMap<TopicPartition, Option<Offset>>, Thrown> {
     let failed = |message: String| {
         Thrown::new("org.apache.kafka.server.common.AdminOperationException", message)

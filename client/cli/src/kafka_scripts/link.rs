@@ -26,7 +26,7 @@ pub struct Link {
     api_timeout: Duration,
 }
 
-/// Returns the properties in the file of `--command-config`, if there is one.
+/// Returns the properties in the `--command-config` file, if one was given.
 pub fn command_config(path: Option<&str>) -> Result<Properties, Thrown> {
     let Some(path) = path else { return Ok(Properties::default()) };
     match std::fs::read(path) {
@@ -133,7 +133,7 @@ impl Link {
     }
 }
 
-/// Creates the exception of Kafka's admin client for an unreachable cluster.
+/// Creates the exception that Kafka's admin client throws when the cluster is unreachable.
 pub(super) fn unassigned(call: &str) -> Thrown {
     let message = format!("Timed out waiting for a node assignment. Call: {call}");
     Thrown::kafka("TimeoutException", message)

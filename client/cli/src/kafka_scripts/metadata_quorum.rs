@@ -281,7 +281,7 @@ async fn asked(link: &Link, screen: &mut Screen) -> Result<Quorum, Thrown> {
     link.admin.quorum().await.map_err(Thrown::wrapped)
 }
 
-/// Returns the leader if it is a voter.
+/// Returns the leader's entry in the list of voters, if there is one.
 fn leader(quorum: &Quorum) -> Option<&QuorumReplica> {
     quorum.voters.iter().find(|voter| Some(voter.node) == quorum.leader)
 }

@@ -67,7 +67,7 @@ pub use client::properties::Properties;
 /// The release of Kafka that these tools emulate.
 pub const KAFKA_VERSION: &str = "4.4.0";
 
-/// A script of Kafka.
+/// One of Kafka's scripts.
 #[derive(Clone, Copy, Debug)]
 pub struct Script {
     /// The name without the file extension: `kafka-topics`.

@@ -42,7 +42,7 @@ const REMOVED: &[RemovedFlag] = &[
     },
 ];
 
-/// Returns the message for a rejected command line with a removed option.
+/// Returns a message that suggests a corrected command line, if the rejected one contains a removed option.
 pub(super) fn instead(parser: &Parser, words: &[String]) -> Option<String> {
     let (first, _) = words.iter().find_map(|word| find(parser, word))?;
     let line = rewritten(parser, words).join(" ");
@@ -50,7 +50,7 @@ pub(super) fn instead(parser: &Parser, words: &[String]) -> Option<String> {
     Some(format!("--{name} was removed: {why}. Use instead:\n\n    {script}.sh {line}\n"))
 }
 
-/// Returns the removed option in a word, with the value after `=`. Ignores options that the tool still has.
+/// Returns the removed option that `word` names, and the value after `=`, if any. Ignores options that the tool still has.
 fn find<'a>(parser: &Parser, word: &'a str) -> Option<(&'static RemovedFlag, Option<&'a str>)> {
     let name = word.strip_prefix("--").or_else(|| word.strip_prefix('-'))?;
     let (name, value) = match name.split_once('=') {

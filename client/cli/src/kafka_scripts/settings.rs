@@ -1,7 +1,7 @@
 //! Converting the properties of Kafka's clients to options of this client.
 //!
 //! This uses the table in [`client::settings`] but accepts only the Java client's property names. Like Kafka's tools, it ignores
-//! keys without an effect, and reports invalid values with Kafka's messages.
+//! keys that have no effect, and reports invalid values with Kafka's messages.
 
 use client::consumer::ConsumerOptions;
 use client::producer::{Acks, ProducerOptions};
@@ -49,7 +49,7 @@ pub(super) fn settings(kind: Kind, config: &Properties) -> Result<Settings, Thro
     Settings::of_java(kind, config.iter()).map_err(thrown)
 }
 
-/// Converts an invalid setting to the exception of Kafka's tools.
+/// Converts an invalid setting to the exception that Kafka's tools throw.
 pub(super) fn thrown(invalid: InvalidSetting) -> Thrown {
     match invalid {
         InvalidSetting::Value { key, value, cause } => wrong(key, &value, &cause),
@@ -57,7 +57,7 @@ pub(super) fn thrown(invalid: InvalidSetting) -> Thrown {
     }
 }
 
-/// Returns the exception of Kafka's clients for an invalid value.
+/// Returns the exception that Kafka's clients throw for an invalid value.
 fn wrong(key: &str, value: &str, wrong: &InvalidValue) -> Thrown {
     let why = match wrong {
         InvalidValue::NotInteger(whole) | InvalidValue::TooLarge(whole) => {
@@ -88,7 +88,7 @@ fn java_type(whole: Integer) -> &'static str {
     }
 }
 
-/// Parses arguments of the form `key=value`. A missing value is an empty one.
+/// Parses arguments of the form `key=value`. A missing value is treated as empty.
 pub fn key_values(texts: &[String]) -> Vec<(String, String)> {
     let pair = |text: &String| match text.split_once('=') {
         Some((key, value)) => (key.to_owned(), value.to_owned()),

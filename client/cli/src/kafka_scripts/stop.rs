@@ -10,7 +10,7 @@ pub enum Stop {
     Usage(String),
     /// `--version` was given.
     Version,
-    /// The command line has removed options: prints the replacement.
+    /// The command line contains options that Kafka has removed: prints the command line to use instead.
     Instead(String),
     /// The tool has already printed everything, and exits with this code.
     Exit(u8),
@@ -48,7 +48,7 @@ impl Stop {
         }
     }
 
-    /// Ends a tool that only prints the message of an exception.
+    /// Like [`Stop::settle`], but also handles an exception by printing only its message. Returns the exit code.
     pub(super) fn end(self, parser: &Parser, screen: &mut Screen) -> u8 {
         self.settle(parser, screen).unwrap_or_else(|thrown| screen.caught(&thrown))
     }

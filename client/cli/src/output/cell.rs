@@ -22,13 +22,13 @@ impl Cell {
         Self { value: bytes.into(), shown }
     }
 
-    /// Creates a time: milliseconds since 1970 for programs, a date for users.
+    /// Creates a cell for a timestamp: milliseconds since 1970 for programs, a date for users.
     pub fn time(at: Option<TimestampMs>) -> Self {
         let known = at.and_then(|at| Timestamp::from_millisecond(at.get()).ok());
         Self { value: at.map(TimestampMs::get).into(), shown: known.map(|at| format!("{at:.0}")) }
     }
 
-    /// Creates a duration: milliseconds for programs; hours, minutes and seconds for users.
+    /// Creates a cell for a duration: milliseconds for programs; hours, minutes and seconds for users.
     pub fn span(ms: Option<i64>) -> Self {
         let shown = ms.map(|ms| format!("{:#}", SignedDuration::from_secs(ms / 1000)));
         Self { value: ms.into(), shown }

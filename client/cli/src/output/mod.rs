@@ -1,7 +1,7 @@
 //! The output of commands: tables for users; JSON, YAML and CSV for programs; names for pipes.
 //!
-//! A command fills a [`Listing`] (rows with fixed columns) or [`Page`]s (facts about one item, with listings), and does
-//! not depend on the format. The keys of columns and facts are the field names in JSON, YAML and CSV, and must not
+//! A command fills a [`Listing`] (rows with fixed columns) or [`Page`]s (facts about one item, with listings), regardless
+//! of the output format. A fact is a key-value pair. The keys of columns and facts are the field names in JSON, YAML and CSV, and must not
 //! change. Headings are the same words in capitals.
 
 mod cell;
@@ -77,7 +77,7 @@ impl OutputArgs {
         }
     }
 
-    /// Prints the page of an item of which there is only one, such as the cluster. JSON and YAML show an object instead of a list.
+    /// Prints the page of a singleton, such as the cluster. JSON and YAML show an object instead of a list.
     pub fn print_page(self, out: &mut (dyn Write + Send), page: &Page) -> io::Result<()> {
         match self.format {
             OutputFormat::Json => json(out, &page.as_json()),

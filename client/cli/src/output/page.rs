@@ -8,7 +8,7 @@ use super::cell::Cell;
 use super::listing::Listing;
 use super::plain;
 
-/// Facts about one item, beginning with its name, and listings of its parts.
+/// A description of one item: key-value pairs (facts), followed by listings of its parts. The first fact is the item's name.
 #[derive(Clone, Debug, Default)]
 pub struct Page {
     facts: Vec<Fact>,

@@ -18,7 +18,7 @@ impl Columns {
         let headings: Vec<&str> = headings.into_iter().collect();
         match are_shown {
             true => table.set_header(headings),
-            // An empty heading creates the columns, which would otherwise appear with the first row.
+            // An empty header row creates the columns now. Otherwise, they would not exist until the first row is added.
             false => table.set_header(vec![""; headings.len()]),
         };
         for column in table.column_iter_mut() {

@@ -3,11 +3,12 @@
 //! 1. Each member keeps the partitions that it owns and still subscribes to. If two members claim a partition, the one
 //!    with the newer generation keeps it. With equal generations it counts as unowned, since neither claim is certain.
 //! 2. Unowned partitions go to the member with the fewest partitions.
-//! 3. While a member has at least two partitions more than another that subscribes to the topic, one partition moves.
+//! 3. A partition moves to another subscriber of its topic if that member has at least two fewer partitions than the current one.
+//!    This repeats until no such move is left.
 //! 4. A partition that moves away from a live owner stays unassigned for now (KIP-429): the owner revokes it and the group
 //!    rebalances again, so no partition is ever consumed by two members.
 //!
-//! Only the leader's result counts, so this need not match other implementations.
+//! Only the group leader computes the assignment, so the result need not match that of other implementations.
 
 use std::collections::{BTreeMap, BTreeSet};
 

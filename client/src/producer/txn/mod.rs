@@ -1,4 +1,4 @@
-//! Transactions: records in many partitions, and committed offsets of a group, take effect together or not at all (KIP-98).
+//! Transactions, which write records to many partitions and commit a group's offsets atomically (KIP-98).
 //!
 //! ```no_run
 //! # async fn example(producer: sapwood_client::producer::Producer, debit: sapwood_client::producer::Record,
@@ -134,7 +134,7 @@ impl Shared {
 }
 
 impl State {
-    /// Abandons a batch that was sent. `certain` means that no broker has it. Marks the transaction as failed under the same lock, so
+    /// Abandons a batch that was sent. `certain` means that no broker wrote it. Marks the transaction as failed under the same lock, so
     /// that a concurrent commit cannot miss the loss.
     pub(super) fn fail_batch(&mut self, batch: &Batch, certain: bool, error: &Error) {
         self.batches.queue(&batch.partition).fail_batch(batch, certain);

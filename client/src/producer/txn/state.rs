@@ -1,4 +1,4 @@
-//! The state of a transaction in its producer.
+//! The producer-side state of a transaction.
 //!
 //! ```text
 //!   New ──init──► Ready ──begin──► Open ──close──► Closed ──commit──► Ending ──► Ready
@@ -28,7 +28,7 @@ pub(super) enum TransactionVersion {
 }
 
 impl TransactionVersion {
-    /// Returns the highest version of a request, where `v1_max` is the limit under transaction version 1.
+    /// Returns the highest API version that a request may use. `v1_max` is the limit under transaction version 1.
     pub(super) const fn limit(self, v1_max: i16) -> i16 {
         match self {
             Self::One => v1_max,
@@ -120,7 +120,7 @@ impl Transaction {
         self.is_touched = true;
     }
 
-    /// Stops accepting records before a commit. A later record would end up in the next transaction, or in one that never ends.
+    /// Stops accepting records before a commit. A later record would end up in the next transaction, or in a hanging one.
     pub(super) fn close(&mut self) -> Result<(), Error> {
         match &mut self.phase {
             Phase::Open(failure) => {
@@ -199,7 +199,7 @@ impl Transaction {
         self.session.map(|session| session.identity)
     }
 
-    /// Returns the highest version of Produce for the transaction version.
+    /// Returns the highest Produce version that the transaction version allows.
     pub(in crate::producer) fn produce_version_max(&self) -> i16 {
         /// The last version for `transaction.version` 1. Later ones add the partition to the transaction.
         const PRODUCE_V1_MAX: i16 = 11;
@@ -248,7 +248,7 @@ mod tests {
 
     use super::*;
 
-    /// A record sent during a commit would end up in the next transaction, or in one that never ends.
+    /// A record sent during a commit would end up in the next transaction, or in a hanging one.
     #[test]
     fn a_transaction_accepts_no_records_while_it_is_flushed() {
         let mut transaction = Transaction::new();

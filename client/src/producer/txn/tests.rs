@@ -12,7 +12,7 @@ use crate::cluster::{Cluster, ClusterOptions};
 use crate::producer::sender::Sender;
 use crate::producer::{Identity, ProducerOptions, Record};
 
-/// Creates a producer state with an open transaction and one record, which no sender takes.
+/// Creates a producer state with an open transaction and one record. No sender is running, so the record stays queued.
 fn shared() -> Arc<Shared> {
     let cluster = Cluster::lazily(ClusterOptions::new(Vec::new()));
     let transactional_id = Some("bank".into());

@@ -1,4 +1,4 @@
-//! DeleteGroups 3: each group's error code has a message (KIP-1331). The request is the same as in version 2.
+//! DeleteGroups 3: the response has an error message for each group (KIP-1331). The request is the same as in version 2.
 
 use bytes::Bytes;
 

@@ -1,4 +1,4 @@
-//! WriteTxnMarkers 2: each marker has the level of `transaction.version` with which the transaction ends (KIP-1228). The
+//! WriteTxnMarkers 2: each marker carries the `transaction.version` level under which the transaction ends (KIP-1228). The
 //! response is the same as in version 1.
 
 use bytes::Bytes;

@@ -26,7 +26,7 @@ struct Pages(BTreeMap<usize, Arc<Page>>);
 pub struct Saved(Arc<Pages>);
 
 impl Saved {
-    /// Returns whether the file has not been saved since `earlier` was taken from it.
+    /// Returns whether the file's durable content is unchanged since the snapshot `earlier` was taken.
     pub fn is_unchanged_since(&self, earlier: &Self) -> bool {
         Arc::ptr_eq(&self.0, &earlier.0)
     }
@@ -72,7 +72,7 @@ impl Content {
         }
     }
 
-    /// Returns a copy of the file on another device, where all of its content is saved.
+    /// Returns a copy of the file on another device, where all of its content is durable.
     pub(super) fn copy(&self) -> Self {
         Self {
             now: self.now.clone(),
@@ -185,7 +185,8 @@ impl Content {
         self.now.cut(self.len);
     }
 
-    /// Loses the unsynced data except for a random part. Lengths that were set at or before change number `journaled` survive.
+    /// Simulates a power cut: keeps a random part of the unsynced data, and discards the rest. Lengths that were set at or before change
+    /// number `journaled` survive.
     pub(super) fn crash(&mut self, journaled: u64, random: &mut SplitMix64) {
         let set = self.set_lens.iter().rfind(|(change, _)| *change <= journaled);
         let least = set.map_or(self.durable_len, |(_, len)| *len);

@@ -1,4 +1,4 @@
-//! An open file of a simulated disk, and a window into one.
+//! An open file of a simulated disk, and a simulated memory map of such a file.
 
 use std::io::{self, IoSlice};
 use std::ops::Range;
@@ -184,7 +184,7 @@ impl Drop for MemFile {
     }
 }
 
-/// A window into a [`MemFile`]. It asserts that callers follow the rules for a memory map, and copies the data.
+/// A simulated memory map of a [`MemFile`]. It asserts that callers follow the rules for a memory map, and copies the data.
 #[derive(Debug)]
 pub struct MemMap {
     file: MemFile,

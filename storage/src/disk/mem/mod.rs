@@ -1,8 +1,8 @@
 //! A simulated disk: tracks synced and unsynced data separately, and fails on demand.
 //!
-//! It guarantees no more than the contract of [`super`] does. After a power cut ([`MemDisk::crash`]), any subset of the unsynced sectors
-//! survives, as do any prefix of the name changes in each directory and either the old or the new length of each file. Lengths that
-//! were set before a surviving name change survive, too. All randomness comes from a seed, so every run can be repeated.
+//! It guarantees only the contract in [`super`]. A power cut ([`MemDisk::crash`]) keeps a random subset of the unsynced sectors, and a
+//! random prefix of the name changes in each directory. Each file has either its old or its new length, but a length that was set before a
+//! surviving name change always survives. All randomness comes from a seed, so every run can be repeated.
 //!
 //! Faults are not random: the test decides which operation fails and when ([`Fault`], [`MemDisk::inject`]), after how many changes the
 //! power is cut ([`MemDisk::cut_power_after`]), and how much space there is ([`MemDisk::set_capacity`]).

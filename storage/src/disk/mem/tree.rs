@@ -54,7 +54,7 @@ pub(super) struct Tree {
     root: Arc<Mutex<Folder>>,
     /// The number of changes so far. The power can be cut at each of them.
     pub(super) changes: u64,
-    /// The number of the last change for which the journal of names and lengths is durable.
+    /// The change number up to which the file system's journal of names and lengths is durable.
     journaled: u64,
 }
 

@@ -1,4 +1,4 @@
-//! rdkafka: librdkafka behind Rust futures, the client of most Rust services.
+//! rdkafka: an async Rust wrapper around librdkafka, and the client that most Rust services use.
 
 use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
 use rdkafka::client::DefaultClientContext;

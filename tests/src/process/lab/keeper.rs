@@ -2,7 +2,8 @@
 //!
 //! The keeper is the first process in a PID namespace, so the kernel kills all processes in the namespace when it ends. Networks are freed
 //! with their last process, mounts with their namespace, loop devices with their mounts, and the disk images are in memory. Only a
-//! directory remains, which the keeper removes. The test holds a pipe open, and the keeper knows that the test has ended when it closes.
+//! directory remains, which the keeper removes. The test holds a pipe open, and the keeper knows that the test has ended when that pipe
+//! closes.
 
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -53,7 +54,7 @@ impl Keeper {
         Ok(Self { process, dir, place })
     }
 
-    /// The laboratory's directory. What is mounted there is visible only inside the laboratory.
+    /// The laboratory's directory. File systems that are mounted there are visible only inside the laboratory.
     pub(super) fn dir(&self) -> &Path {
         &self.dir
     }

@@ -35,7 +35,7 @@ pub const CLIENTS: Host = Host(0);
 /// A laboratory. The machines are dropped first, and the keeper last.
 #[derive(Debug)]
 pub struct Lab {
-    /// The brokers, by `node.id` from 1.
+    /// The brokers' machines, ordered by `node.id`, which starts at 1.
     pub machines: Vec<Machine>,
     /// The network between them.
     pub network: Network,

@@ -40,7 +40,7 @@ pub fn between(some: &[Host], others: &[Host]) -> BTreeSet<Way> {
 pub struct Network {
     router: Place,
     cut: BTreeSet<Way>,
-    /// Hosts without power, which neither send nor receive, whatever else is cut.
+    /// Hosts without power. They neither send nor receive, regardless of which directions are cut.
     dead: BTreeSet<Host>,
 }
 

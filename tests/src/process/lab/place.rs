@@ -59,7 +59,7 @@ impl Place {
     }
 
     fn enter(&self) -> io::Result<()> {
-        // Threads share a working directory by default, and such a thread cannot enter another mount namespace.
+        // By default, threads share their working directory. A thread that shares it cannot enter another mount namespace.
         unshare(libc::CLONE_FS)?;
         set(&self.mounts, libc::CLONE_NEWNS)?;
         set(&self.network, libc::CLONE_NEWNET)?;

@@ -71,7 +71,7 @@ impl Scenario {
         names.filter(|name| name.starts_with(pattern.trim_end_matches(".*"))).collect()
     }
 
-    /// Updates the member's epoch. After an error it will rejoin.
+    /// Updates the member's epoch. An error resets the epoch to 0, so that the member rejoins.
     pub(super) fn has_heard(&mut self, who: &str, reply: &Result<ConsumerHeartbeatReply, Refused>) {
         let client = self.clients.entry(who.to_owned()).or_default();
         client.generation = reply.as_ref().map_or(0, |reply| reply.epoch);

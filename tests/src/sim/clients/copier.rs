@@ -1,4 +1,4 @@
-//! A copier: a group member that copies records to another topic, each batch in a transaction with its offsets.
+//! A copier: a group member that copies records to another topic. It writes each batch and commits its offsets in one transaction.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -26,7 +26,7 @@ struct Copier {
     consumer: Consumer,
     producer: Producer,
     rng: SmallRng,
-    /// Records that it read under an earlier membership and tries to copy later, like a thread that was paused during a rebalance.
+    /// Records that the copier read before it left the group. It tries to copy them later, like a thread paused during a rebalance.
     stale: Option<(Vec<consumer::Record>, GroupMetadata)>,
 }
 
@@ -108,7 +108,7 @@ impl Copier {
         is_alive
     }
 
-    /// Tries to copy the stale records. The group coordinator must fence that (KIP-447).
+    /// Tries to copy the stale records. The group coordinator must reject their offset commit (KIP-447).
     async fn copy_stale(&mut self) -> Alive {
         let Some((polled, group)) = self.stale.take() else { return true };
         self.transact(&polled, &group).await.is_ok() || self.abort().await

@@ -49,7 +49,7 @@ impl Member {
         Self { world: world.clone(), id, consumer, rng, known: None, owes: false }
     }
 
-    /// Takes part until `done` is true. Sometimes the member dies or leaves, and comes back as a new one.
+    /// Consumes as a group member until `done` is true. Sometimes the member dies or leaves, and rejoins as a new member.
     pub(in crate::sim) async fn work(
         world: World,
         id: u32,

@@ -16,10 +16,10 @@ use crate::sim::plan::{JOURNAL, OperatorPlan};
 use crate::sim::world::World;
 
 const ID: u32 = 75;
-/// The time limit for the last reassignments, the same as for everything else after the last fault.
+/// The time limit for the final reassignments. The same limit applies to everything else that must finish after the last fault.
 const TIMEOUT: Duration = Duration::from_secs(400);
 
-/// The time after the last fault until the operator triggers unclean elections. Slow disks have worked off their backlog by then.
+/// The delay between the last fault and the operator's unclean elections. Slow disks have worked off their backlog by then.
 const UNLED: Duration = Duration::from_secs(20);
 
 /// An action of the operator.
@@ -35,7 +35,7 @@ pub(in crate::sim) enum Action {
     ElectPreferred,
     /// Unregisters a broker. If it is alive, it registers again.
     Unregister,
-    /// Deletes records of the journal.
+    /// Deletes records from the `journal` topic.
     Trim,
     /// Changes `min.insync.replicas` of a topic.
     ChangeMinimum,
@@ -231,7 +231,7 @@ impl Operator {
         self.world.durability.set_narrowing(false);
     }
 
-    /// Deletes the records before an acknowledged one, in some partitions of the journal.
+    /// Deletes the records before an acknowledged one, in some partitions of the `journal` topic.
     async fn trim(&mut self) {
         let mut before = BTreeMap::new();
         for of in self.some_partitions().into_iter().filter(|of| &*of.topic == JOURNAL) {

@@ -52,8 +52,8 @@ impl Reader {
         }
     }
 
-    /// Reads until it has seen the records in `last`. Returns false if that takes longer than `patience`. The consumer's position would
-    /// prove nothing, because the log may have lost the records before that position.
+    /// Reads until it has seen the records in `last`. Returns false if that takes longer than `patience`. Checking the consumer's position
+    /// would not be enough, because the log may have lost the records before that position.
     pub(in crate::sim) async fn read_to(
         &mut self,
         last: &[(TopicPartition, Place)],

@@ -46,7 +46,7 @@ struct Subscriber {
     positions: BTreeMap<TopicPartition, (Offset, LeaderEpoch)>,
 }
 
-/// Takes part until `done` is true. Sometimes the member dies or leaves, and comes back as a new one.
+/// Consumes as a group member until `done` is true. Sometimes the member dies or leaves, and rejoins as a new member.
 pub(in crate::sim) async fn subscribe(world: World, id: u32, mut done: watch::Receiver<bool>) {
     for life in 0.. {
         let mut subscriber = Subscriber::begin(&world, id, life);

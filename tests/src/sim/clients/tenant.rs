@@ -89,7 +89,8 @@ where
     Ok(is_first)
 }
 
-/// Returns whether the error is temporary. Kafka, too, reports too few brokers while all are fenced, as after a blackout.
+/// Returns whether the error is temporary. `INVALID_REPLICATION_FACTOR` counts as temporary: Kafka also returns it while all brokers are
+/// fenced, for example after they have all lost power.
 fn is_passing(error: &Error) -> bool {
     error.is_retriable() || error.code() == Some(ErrorCode::InvalidReplicationFactor)
 }

@@ -1,4 +1,4 @@
-//! The planted faults that show on a single broker, or among the replicas of one partition.
+//! The planted faults that can be detected on a single broker, or among the replicas of one partition.
 
 use super::{By, Planted};
 

@@ -1,4 +1,4 @@
-//! The planted faults that need a controller and several brokers.
+//! The planted faults in replication and in the controller, and those that were added later.
 
 use super::{By, Planted};
 

@@ -19,7 +19,7 @@ pub enum By {
     Replicas,
 }
 
-/// An expression or a whole statement, and a wrong one that replaces it.
+/// A planted fault: an expression or statement in the production code, and the faulty version that replaces it.
 #[derive(Clone, Copy, Debug)]
 pub struct Planted {
     /// The description of the fault.
@@ -40,7 +40,7 @@ impl Planted {
         self.place.replace(['«', '»'], "")
     }
 
-    /// Returns the text with the fault built in, which is active if [`SWITCH`] has this number.
+    /// Returns the text with the fault built in. The fault is active if [`SWITCH`] is set to `number`.
     pub fn switched(&self, number: usize) -> String {
         let is_asked_for = format!(
             "{{ static IS: std::sync::LazyLock<bool> = std::sync::LazyLock::new(|| \

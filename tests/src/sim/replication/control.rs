@@ -33,7 +33,7 @@ impl Control {
         self.now
     }
 
-    /// Lets time pass. Sessions never expire: a step fences brokers instead.
+    /// Advances the time. Broker sessions never expire here: a separate simulation step fences brokers instead.
     pub(super) fn pass(&mut self, time: Duration) {
         self.now = self.now.after(time);
     }

@@ -1,8 +1,8 @@
 //! The simulation of replication: the replicas of one partition and the controller, with messages that arrive in any order.
 //!
 //! Some bugs need a certain order of half a dozen messages and crashes, which a whole cluster hardly ever produces. Here the partitions,
-//! their logs, the controller and the planner of the reconciler are the real ones, but there are no sockets, no timers and no Raft. A
-//! step is a function call, so a run takes milliseconds.
+//! their logs, the controller and the reconciler's planner are the production code, but there are no sockets, no timers and no Raft. A step
+//! is a function call, so a run takes milliseconds.
 //!
 //! After every step, each in-sync or eligible replica must have synced every record that a leader has acknowledged, and no
 //! replica may use an unacknowledged record to compact its log.
@@ -86,7 +86,8 @@ impl World {
         world
     }
 
-    /// Takes random steps. Each seed scales their weights: some bugs only show if fetches are rare and crashes are frequent.
+    /// Takes random steps. Each seed weights the steps differently, because some bugs appear only if fetches are rare and crashes are
+    /// frequent.
     fn run_randomly(&mut self) -> Result<(), String> {
         let weights = STEPS.iter().map(|step| step.weight(&mut self.rng));
         let habits = WeightedIndex::new(weights).expect("some steps always have a weight");
@@ -107,7 +108,7 @@ impl World {
             for id in &ids {
                 HEALING.iter().try_for_each(|step| self.take(step, *id))?;
             }
-            // A leader that loses its disk while it proposes to shrink the ISR to itself leaves no in-sync or eligible replica.
+            // No in-sync or eligible replica remains if a leader loses its disk while it is proposing to shrink the ISR to itself.
             if self.control.counted_on().is_empty() || self.has_converged() {
                 return Ok(());
             }

@@ -46,9 +46,9 @@ pub(super) struct Process {
     pub(super) broker_epoch: i64,
     /// The index of the newest metadata image that the process has received.
     pub(super) image: usize,
-    /// The number of the fetch whose response it waits for.
+    /// The request number of the fetch that is in flight.
     pub(super) fetch: Option<u64>,
-    /// The proposed ISR changes whose responses it waits for, by the number of their request.
+    /// The ISR change proposals that are in flight, by request number.
     pub(super) sent: BTreeMap<u64, IsrProposal>,
     /// The proposals to send again.
     pub(super) open: Vec<IsrProposal>,

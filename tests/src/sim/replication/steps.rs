@@ -222,7 +222,7 @@ impl World {
 /// The network.
 impl World {
     fn send(&mut self, asker: (NodeId, u64), content: Content) {
-        // Proposals are rare and matter most, so many of them are late.
+        // ISR change proposals are rare and matter most, so delay many of them.
         let is_late = matches!(content, Content::Proposal(_)) && self.rng.random_ratio(1, 4);
         self.network.push(Message { asker, content, is_late });
     }
@@ -363,7 +363,8 @@ impl World {
         Some(format!("{:?}", self.control.partition().leader))
     }
 
-    /// Reassigns the partition, or cancels the reassignment. No cluster could survive a reassignment to a disk whose loss is unreported.
+    /// Reassigns the partition, or cancels the reassignment. Does nothing while a disk loss is unreported: no cluster could survive a
+    /// reassignment to that disk.
     fn reassign(&mut self) -> Option<String> {
         self.nodes.values().all(|node| !node.has_unreported_loss).then_some(())?;
         let mut target: Vec<NodeId> = self.nodes.keys().copied().collect();

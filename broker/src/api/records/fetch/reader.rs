@@ -1,4 +1,4 @@
-//! The reader of a fetch, and the other replicas that it may read from.
+//! Determines whether a fetch comes from a consumer or a follower, and which other replicas a consumer may read from.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use crate::node::Broker;
 use crate::partition::Reader;
 
 /// Identifies the reader. A client that poses as a follower must not move a high watermark (CVE-2018-1288). A follower
-/// therefore needs a broker's permissions, if an authorizer is configured, and its current broker epoch (KIP-903).
+/// must therefore send its current broker epoch (KIP-903) and, if an authorizer is configured, have `ClusterAction` on the cluster.
 /// It may use any listener: while the inter-broker listener is being changed, some brokers already use the new one.
 pub(super) fn reader(call: &Call<'_>, request: &FetchRequest) -> Result<Reader, ErrorCode> {
     let state = &request.replica_state;
@@ -36,8 +36,8 @@ pub(super) fn reader(call: &Call<'_>, request: &FetchRequest) -> Result<Reader, 
     }
 }
 
-/// Returns whether the reader may be redirected to a follower: a consumer whose version supports that,
-/// if the operator has enabled it (KIP-392).
+/// Returns whether the reader may be redirected to a follower (KIP-392). The reader must be a consumer that uses version 11 or later,
+/// and `replica.selector.class` must be set.
 pub(super) fn may_fetch_from_follower(reader: Reader, version: i16, broker: &Broker) -> bool {
     let is_wanted = || broker.config().replication.replica_selector_class.is_some();
     version >= 11 && matches!(reader, Reader::Consumer(_)) && is_wanted()

@@ -28,7 +28,7 @@ fn bytes(count: i32) -> usize {
     usize::try_from(count).unwrap_or(0)
 }
 
-/// Returns whether a topic could exist. An invalid name may be a megabyte long.
+/// Returns `false` if the topic's name is too long to be valid. A client could send a name that is a megabyte long.
 pub(super) fn is_valid(topic: &TopicKey) -> bool {
     !matches!(topic, TopicKey::Name(name) if name.len() > TopicName::LENGTH_MAX)
 }

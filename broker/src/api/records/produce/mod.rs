@@ -1,7 +1,7 @@
 //! Produce (key 0): appends record batches to partitions.
 //!
-//! First the records of all partitions are validated, outside any lock ([`records`]). Then those of each partition are
-//! appended under its lock. With `acks=all` the response waits until all partitions have acknowledged them ([`pending_acks`]).
+//! The handler first validates the records of all partitions without holding a lock ([`records`]). It then locks each partition in turn
+//! and appends its records. With `acks=all` the response waits until all partitions have acknowledged them ([`pending_acks`]).
 //!
 //! Incoming records are copied only once, into the log's memory map.
 
@@ -171,8 +171,8 @@ struct AcceptedTopic {
 struct Accepted {
     hosted: Arc<Hosted>,
     records: Records,
-    /// The partition's position in its sequence of transaction markers at the time when the coordinator was asked for verification. It
-    /// reveals whether the transaction has ended since. Holds an error if the verification failed.
+    /// The partition's position in its sequence of transaction markers, saved before asking the coordinator to verify the transaction.
+    /// The append uses it to detect whether the transaction has ended in the meantime. Holds an error if the verification failed.
     verified_at: Option<Result<MarkerCursor, ErrorCode>>,
 }
 
@@ -382,7 +382,7 @@ impl ProduceContext {
         Ok(appended)
     }
 
-    /// Checks that the transaction has not ended since its coordinator was asked.
+    /// Checks that the transaction has not ended since the broker asked the coordinator to verify it.
     fn check_open(
         &self,
         partition: &Partition,

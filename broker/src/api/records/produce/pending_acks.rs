@@ -68,8 +68,8 @@ impl PendingAcks {
     }
 
     /// Waits for all partitions, and writes the errors into the response. Partitions whose replicas are too slow
-    /// fail once `timeout` has elapsed from `since`, or sooner if this broker is cut off. The other partitions are
-    /// waiting only for the local disk, and must not fail: the client would resend records that are already stored.
+    /// fail once `timeout` has elapsed from `since`, or sooner if this broker is cut off from the cluster. Partitions that are waiting
+    /// only for the local disk must not time out, because the client would resend records that are already stored.
     ///
     /// The future is first polled when all earlier responses have been sent, but the timeout counts from `since`.
     pub(in crate::api) async fn settle(

@@ -44,7 +44,8 @@ impl From<Rejected> for Refused {
 }
 
 impl Records {
-    /// Validates records if they decompress to at most `left` bytes, the remaining budget of the request on this thread.
+    /// Validates the records now if they decompress to at most `left` bytes, and otherwise defers the validation. `left` is the number of
+    /// bytes that the request may still decompress on this thread.
     pub(super) fn validate_inline(
         bytes: Bytes,
         rules: Rules,

@@ -23,7 +23,7 @@ pub(super) enum Data {
     Text,
     Integer,
     Long,
-    /// Bytes, which Java prints as an address.
+    /// Raw bytes. Java prints a byte array as `[B@` and a hash code, not as its content.
     Bytes,
 }
 

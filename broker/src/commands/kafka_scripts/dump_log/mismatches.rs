@@ -6,7 +6,7 @@ use cli::kafka_scripts::{Screen, hash_map_order};
 
 type Pairs = Vec<(i64, i64)>;
 
-/// The findings by the absolute path of the file, in the order in which the files were read.
+/// The findings for each file, keyed by its absolute path, in the order in which the files were read.
 #[derive(Debug)]
 struct ByFile<T>(Vec<(String, T)>);
 

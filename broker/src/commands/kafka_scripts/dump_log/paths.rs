@@ -1,4 +1,4 @@
-//! Paths and their errors, as Kafka's tool treats them.
+//! Handles paths and file errors in the same way as Kafka's tool.
 
 use std::path::Path;
 

@@ -18,7 +18,7 @@ pub(super) fn snapshot(path: &Path, screen: &mut Screen) -> Result<(), Thrown> {
     Ok(())
 }
 
-/// Formats the error with Kafka's message, where it has one.
+/// Formats the error, using Kafka's message if Kafka has one for it.
 fn error_message(error: &CorruptSnapshot) -> String {
     match error {
         CorruptSnapshot::Version(version) => format!(

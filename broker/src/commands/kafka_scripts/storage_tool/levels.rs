@@ -5,7 +5,8 @@ use cli::kafka_scripts::Thrown;
 use super::releases::{self, FEATURES, LATEST, Release, terse};
 use crate::metadata::{KNOWN_FEATURES, METADATA_VERSION, MetadataVersion};
 
-/// Features of Kafka whose level is fixed in Sapwood, with that level. Static and dynamic quorums are always supported.
+/// Kafka features whose level is fixed in Sapwood, with the levels that `format` accepts. Both levels of `kraft.version` are accepted,
+/// because static and dynamic quorums are always supported.
 const FIXED: [(&str, &[i16]); 4] = [
     ("kraft.version", &[0, 1]),
     ("eligible.leader.replicas.version", &[1]),

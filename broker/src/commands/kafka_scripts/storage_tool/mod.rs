@@ -1,7 +1,7 @@
 //! `kafka-storage`: formats log dirs, and shows their state.
 //!
-//! Our broker formats an empty log dir by itself, so this tool is not needed. For guides and scripts that
-//! use it, it writes the `meta.properties` of each dir, like the broker, with the given cluster id.
+//! Our broker formats an empty log dir by itself, so this tool is not needed. It exists for guides and scripts that
+//! use it. It writes each dir's `meta.properties` as the broker would, but with the given cluster id.
 
 mod dirs;
 mod levels;

@@ -28,7 +28,7 @@ use printer::{Printer, Style};
                         a broker preallocates space, and releases it when it stops."
 )]
 pub struct Dump {
-    /// Files of a partition (segments, indexes, snapshots, checkpoints), partitions, or log dirs
+    /// Partition directories, log dirs, or individual files (segments, indexes, snapshots, checkpoints)
     #[arg(required = true, value_name = "PATH")]
     paths: Vec<PathBuf>,
     /// Also print the records, with their keys and values

@@ -1,4 +1,4 @@
-//! Checks the files of a log dir that cover all of its partitions.
+//! Checks the files that all partitions of a log dir share.
 
 use std::io;
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! Progress: shows on a terminal how much of all segments has been read.
+//! A progress line for terminals, which shows how much of the data has been read.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -19,7 +19,7 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// Returns the progress for all files in these directories.
+    /// Creates a progress line whose total is the size of all files in these directories.
     pub(super) fn over(dirs: &[PathBuf]) -> Self {
         let visible = shows_progress();
         let total = if visible { dirs.iter().map(|dir| size(dir)).sum() } else { 0 };

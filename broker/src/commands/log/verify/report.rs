@@ -31,7 +31,7 @@ pub(super) struct Problem {
     pub(super) what: String,
 }
 
-/// A partition, as far as it could be read.
+/// The results for one partition, covering the data that could be read.
 #[derive(Debug, Default)]
 pub(super) struct PartitionReport {
     pub(super) dir: PathBuf,
@@ -55,7 +55,7 @@ pub(super) struct Report {
 }
 
 impl Problem {
-    /// Returns a problem of a whole file.
+    /// Creates a problem that concerns a whole file.
     pub(super) fn of(file: &Path, what: impl Into<String>) -> Self {
         Self { file: file.to_owned(), position: None, offset: None, what: what.into() }
     }

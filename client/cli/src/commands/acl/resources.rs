@@ -37,7 +37,7 @@ impl ResourceArgs {
         all
     }
 
-    /// Narrows the filter `all` to each resource. Returns only `all` if there are no resources.
+    /// Returns one copy of the filter `all` per resource, restricted to that resource. Returns just `all` if there are no resources.
     pub(super) fn filters(
         &self,
         all: AclFilter,

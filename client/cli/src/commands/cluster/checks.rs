@@ -14,14 +14,14 @@ use crate::commands::topic::facts::{TopicConfigs, is_under_replicated};
 
 /// The maximum number of partitions to name. The others are only counted.
 const NAMED_MAX: usize = 3;
-/// A file system is nearly full if less than 1/20 of it is free, unless `FREE_ENOUGH` bytes are free.
+/// A file system is nearly full if its free space is below both 1/20 of its size and `FREE_ENOUGH` bytes.
 const FREE_FRACTION_MIN: i64 = 20;
 /// A file system with this many free bytes never counts as nearly full: 5% of a large disk lasts for days.
 const FREE_ENOUGH: i64 = 10 << 30;
 
 /// The time after which a silent voter counts as down. Voters fetch several times per second.
 const VOTER_SILENT_MS: i64 = 3_000;
-/// The time after which a broker that does not respond counts as down. A health check must not wait for it.
+/// The time after which a broker that does not respond counts as down. A health check must not hang on such a broker.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The result of a check.

@@ -10,7 +10,7 @@ use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 use crate::output::OutputArgs;
 
-/// Arguments that name the owner of settings.
+/// Arguments that select the resource (a topic or a broker) that owns the settings.
 pub trait Owner: Args {
     /// Returns whether a setting with this source was set on the owner itself.
     fn is_own(source: ConfigSource) -> bool;

@@ -1,4 +1,4 @@
-//! Checks the log directories of the brokers: whether they work, their free space, and missing records.
+//! Checks the brokers' log directories for failures, low free space and missing records.
 
 use client::admin::{Admin, LogDir, LogDirPartition};
 use protocol::ids::NodeId;
@@ -7,7 +7,7 @@ use protocol::lost_records::LostRecords;
 use super::finding::Finding;
 use crate::output::size;
 
-/// Warn below this percentage of free space. It leaves hours to react, even if a topic suddenly grows.
+/// The percentage of free space below which the check warns. This leaves hours to react, even if a topic suddenly grows.
 const FREE_PERCENT_LOW: i64 = 10;
 /// The percentage of free space below which a burst of writes or a compaction may fill the disk and stop the broker.
 const FREE_PERCENT_MIN: i64 = 2;

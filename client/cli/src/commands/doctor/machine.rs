@@ -13,7 +13,7 @@ const OPEN_FILES_MIN: u64 = 10_000;
 const MAPS_MIN: u64 = 65_530;
 /// The number of syncs to measure.
 const SYNCS: usize = 32;
-/// The sync time above which acks=all is slow, since every producer waits for it.
+/// The sync time above which acks=all is slow, since every producer waits for the sync.
 const SYNC_MAX: Duration = Duration::from_millis(20);
 
 /// Checks the limits of processes started from this shell.

@@ -25,7 +25,7 @@ use finding::Verdict;
 /// The arguments.
 #[derive(Debug, Args)]
 pub struct Doctor {
-    /// Data directory of a broker on this machine, to check that it is writable and how fast it syncs
+    /// Data directory of a broker on this machine; checks that it is writable and measures its sync time
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
     #[command(flatten)]

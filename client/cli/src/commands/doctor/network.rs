@@ -10,7 +10,7 @@ use crate::clock::now;
 /// The number of seconds in a day.
 const DAY: i64 = 24 * 60 * 60;
 
-/// The number of days before expiry at which to warn about a certificate, as in the broker's log.
+/// The check warns if a certificate expires in fewer than this many days. The broker logs a similar warning.
 const SOON: i64 = 29;
 
 /// Checks each bootstrap address.

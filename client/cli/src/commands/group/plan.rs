@@ -92,7 +92,7 @@ pub(super) fn read_file(path: &Path) -> Result<BTreeMap<TopicPartition, Offset>,
     })
 }
 
-/// Parses the text of a file. The error is the number of the invalid line.
+/// Parses the text of a file. On failure, returns the number of the first invalid line.
 fn parse(text: &str) -> Result<BTreeMap<TopicPartition, Offset>, usize> {
     let row = |line: &str| {
         let mut fields = line.split(',').map(|field| field.trim().trim_matches('"'));

@@ -118,7 +118,8 @@ impl Seek {
         }
     }
 
-    /// Returns the partitions to change: those of the given topics, or those with offsets in the group or the target.
+    /// Returns the partitions to change. These are the partitions selected by `--topics`, if it is given. Otherwise, they are the
+    /// partitions that `--to-group` or `--to-file` provides offsets for, or else those for which the group has offsets.
     async fn wanted(
         &self,
         admin: &Admin,

@@ -14,7 +14,7 @@ pub(super) struct EntityArgs {
     /// Client, by its client.id; * for clients without their own limit. With --user, only that user's client
     #[arg(long, value_name = "CLIENT-ID")]
     client: Option<String>,
-    /// Clients from this IP address; * for addresses without their own limit. Only takes --connections
+    /// Clients from this IP address; * for addresses without their own limit. Supports only the --connections limit
     #[arg(long, value_name = "IP", conflicts_with_all = ["user", "client", "topic"])]
     address: Option<String>,
     /// Clients of this topic; * for topics without their own limit

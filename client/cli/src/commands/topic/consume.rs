@@ -35,7 +35,8 @@ pub struct Consume {
     /// Names of the topics
     #[arg(required = true, value_name = "TOPIC", add = complete::topics())]
     topics: Vec<String>,
-    /// Start, and optionally the end: start, end, an offset, -10 for the last ten, +10 to skip ten, @2026-01-31T12:00, @-1h, 5:20, @-1h:end
+    /// Where to start reading: start, end, an offset, -10 for the last ten, +10 to skip ten, @2026-01-31T12:00, @-1h,
+    /// or a range such as 5:20 or @-1h:end
     /// [default: start; in a group, its committed offset]
     #[arg(short, long, value_name = "WHERE", allow_hyphen_values = true)]
     offset: Option<OffsetRange>,

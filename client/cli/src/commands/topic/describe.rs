@@ -67,7 +67,7 @@ impl Describe {
         outcome.done()
     }
 
-    /// Fetches only what will be printed.
+    /// Builds the page for a topic. Fetches only the data that will be printed.
     async fn page(&self, admin: &Admin, topic: &Topic) -> Result<Page, Failure> {
         let mut page = Page::new("topic", &topic.name)
             .fact("id", topic.id.to_string())

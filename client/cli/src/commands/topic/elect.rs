@@ -1,4 +1,4 @@
-//! `sapwood topic elect`: elects the preferred leaders, or any leader for partitions without a live in-sync replica.
+//! `sapwood topic elect`: elects the preferred leaders, or runs an unclean election for partitions without a live in-sync replica.
 
 use std::io::Write;
 

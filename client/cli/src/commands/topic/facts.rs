@@ -1,4 +1,4 @@
-//! Information about topics beyond the metadata, which several commands need.
+//! Topic information that several commands need and that the metadata does not include.
 
 use std::collections::BTreeMap;
 
@@ -77,7 +77,7 @@ pub(crate) async fn sizes_on_leaders(
     join_all(asking).await.into_iter().filter_map(Result::ok).flatten().collect()
 }
 
-/// Returns the size of each topic on disk. Brokers and directories that fail are added to the outcome.
+/// Returns the size of each topic on disk. Records errors from individual brokers and directories in `outcome`.
 pub(crate) async fn sizes(
     admin: &Admin,
     outcome: &mut Outcome,
@@ -97,7 +97,7 @@ pub(crate) struct Replica {
     pub(crate) on_disk: LogDirPartition,
 }
 
-/// Returns every replica on disk. Brokers and directories that fail are added to the outcome.
+/// Returns every replica on disk. Records errors from individual brokers and directories in `outcome`.
 pub(crate) async fn replicas(admin: &Admin, outcome: &mut Outcome) -> Result<Vec<Replica>, Error> {
     let mut all = Vec::new();
     for (broker, dirs) in admin.log_dirs().await? {

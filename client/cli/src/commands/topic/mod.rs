@@ -59,9 +59,9 @@ pub enum Topic {
     Consume(consume::Consume),
     /// Delete the oldest records of topics, up to an offset or a time
     Trim(trim::Trim),
-    /// Show the offsets of partitions: the first, the next, or those at a time
+    /// Show the earliest and latest offsets of partitions, or their offsets at a given time
     Offsets(offsets::Offsets),
-    /// Elect the preferred leaders of partitions, or any live replica
+    /// Elect the preferred leaders of partitions, or run an unclean leader election
     Elect(elect::Elect),
     /// Show the disk usage of topics
     Usage(usage::Usage),

@@ -20,10 +20,10 @@ use crate::output::{Column, Listing, OutputArgs};
 pub struct Offsets {
     #[command(flatten)]
     topics: Selection,
-    /// Offset to show: earliest, latest, max-timestamp, or at a time such as @2026-01-31T12:00 or @-1h [default: earliest and latest]
+    /// Offset to show: earliest, latest, max-timestamp, or a time such as @2026-01-31T12:00 or @-1h [default: earliest and latest]
     #[arg(long, value_name = "WHEN", allow_hyphen_values = true)]
     time: Option<When>,
-    /// Show the last stable offset instead of the latest, as seen by read_committed consumers
+    /// Show the last stable offset, where read_committed consumers stop, instead of the latest offset
     #[arg(long)]
     read_committed: bool,
     #[command(flatten)]

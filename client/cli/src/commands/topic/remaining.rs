@@ -21,7 +21,7 @@ pub(super) struct Remaining {
     pub(super) count: u64,
     /// The end of each partition, if reading stops there.
     pub(super) ends: Option<Ends>,
-    /// The group that shares the partitions.
+    /// The consumer group, if the consumer reads as a member of one.
     pub(super) group: Option<Group>,
 }
 
@@ -85,8 +85,8 @@ impl RebalanceListener for Group {
     }
 }
 
-/// Returns the offset in each partition at which reading stops. This is at most the current end, since a range never
-/// waits for new records. Partitions without a leader have no end, and are not waited for either.
+/// Returns the offset in each partition at which reading stops. This is at most the current end offset, since the command
+/// never waits for new records when it reads a range. It does not wait for leaderless partitions either, which are left out.
 ///
 /// `list` fetches offsets with this `isolation`.
 pub(super) async fn ends(

@@ -21,8 +21,8 @@ pub(super) struct Selection {
 }
 
 impl Selection {
-    /// Returns the selected names. Plain names are not checked. Regular expressions never match internal topics. Fails
-    /// if they match nothing.
+    /// Returns the names of the selected topics. Without `--regex`, does not check that the topics exist. With `--regex`,
+    /// skips internal topics, and fails if no topic matches.
     pub(super) async fn names(&self, cluster: &Cluster) -> Result<Vec<TopicName>, Failure> {
         if !self.regex {
             return names(&self.topics);
@@ -55,7 +55,7 @@ fn last_line(error: &regex::Error) -> String {
     line.trim_start_matches("error: ").to_owned()
 }
 
-/// Returns the partitions with these numbers in each topic, or all if there are no numbers. Fails if one does not exist.
+/// Returns the partitions with these numbers in each topic, or all partitions if `numbers` is empty. Fails if a partition does not exist.
 pub(super) fn chosen(
     view: &ClusterView,
     topics: &[TopicName],

@@ -32,7 +32,7 @@ pub struct Trim {
     brokers: BrokerArgs,
 }
 
-/// The start of a partition before and after the command.
+/// The log start offset of a partition before and after trimming.
 struct Cut {
     from: Offset,
     to: Offset,

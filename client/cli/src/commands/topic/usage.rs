@@ -75,7 +75,7 @@ fn by_partition(replicas: &[Replica]) -> Listing {
     listing
 }
 
-/// Lists topics by size, the largest first, since users look for those when a disk is full.
+/// Lists topics by descending size, since users look for the largest topics when a disk is full.
 fn by_topic(replicas: &[Replica]) -> Listing {
     #[derive(Default)]
     struct Sum {

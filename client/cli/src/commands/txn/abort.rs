@@ -25,7 +25,7 @@ pub struct Abort {
     /// First offset of the transaction in the partition, as shown by `sapwood txn producers`
     #[arg(long, value_name = "OFFSET")]
     start_offset: Option<i64>,
-    /// Producer id, for brokers before Kafka 3.0, which do not show offsets
+    /// Producer id; for brokers before Kafka 3.0, which do not support --start-offset
     #[arg(long, value_name = "ID", requires = "producer_epoch")]
     producer_id: Option<i64>,
     /// Epoch of the producer

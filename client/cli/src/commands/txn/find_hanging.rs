@@ -24,7 +24,7 @@ pub struct FindHanging {
     /// Only partitions with a replica on this broker
     #[arg(long, value_name = "NODE")]
     broker: Option<i32>,
-    /// Only transactions without writes for this long, so that active ones are left out
+    /// Only transactions that have had no writes for this long, which excludes active ones
     #[arg(long, value_name = "TIME", default_value = "15m")]
     open_for: DurationArg,
     #[command(flatten)]
@@ -54,7 +54,7 @@ impl FindHanging {
             Some(target) => require(admin.cluster(), &[target.topic().clone()]).await?,
             None => admin.cluster().refresh(Wanted::All).await?,
         };
-        // Fail if the topic does not exist. Otherwise, a typo would give an empty result, as if all were well.
+        // Fail if the partition does not exist. Otherwise, a typo would give an empty result, as if no transaction were hanging.
         self.topic.iter().try_for_each(|target| selected(&view, target).map(drop))?;
         let partitions = view.topics.values().flat_map(|topic| {
             let replicated = topic.partitions.iter().zip(topic.topic_partitions());

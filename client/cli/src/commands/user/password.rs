@@ -18,7 +18,7 @@ const ITERATIONS: NonZeroU32 = NonZeroU32::new(4_096).expect("it is not 0");
 /// The arguments.
 #[derive(Clone, Debug, Args)]
 pub(super) struct PasswordArgs {
-    /// Password, which other users of this machine can see while the command runs [default: generate and print one]
+    /// Password; other users of this machine can see it while the command runs [default: generate and print one]
     #[arg(long, value_name = "PASSWORD", conflicts_with = "password_file")]
     password: Option<String>,
     /// File with the password on its first line; - for standard input

@@ -121,7 +121,8 @@ pub(super) fn targets(parsed: &Parsed) -> Result<Vec<AclFilter>, Thrown> {
     Ok(targets)
 }
 
-/// Returns the resources on the command line with their entries. With `--producer` or `--consumer`, omits resources the role does not need.
+/// Returns the resources on the command line with their entries. With `--producer` or `--consumer`, omits the resources
+/// on which a producer or consumer needs no permissions.
 pub(super) fn targets_with_entries(parsed: &Parsed) -> Result<Vec<(AclFilter, Vec<Entry>)>, Stop> {
     let targets = targets(parsed)?;
     if targets.is_empty() {

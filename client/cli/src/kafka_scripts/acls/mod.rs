@@ -145,7 +145,7 @@ async fn list(parsed: &Parsed, link: &Link, screen: &mut Screen) -> Result<(), S
     Ok(())
 }
 
-/// Prints entries that are sorted by resource, with one paragraph per resource.
+/// Prints ACLs, with one paragraph per resource. `acls` must be sorted by resource.
 fn print(acls: &[Acl], screen: &mut Screen) {
     let same =
         |a: &Acl, b: &Acl| (a.resource, &a.name, a.pattern) == (b.resource, &b.name, b.pattern);

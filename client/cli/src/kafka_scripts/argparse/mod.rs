@@ -56,7 +56,7 @@ pub struct Arg {
     group: Option<usize>,
 }
 
-/// A group of arguments that are listed together or exclude each other.
+/// A group of arguments that are listed together or are mutually exclusive.
 #[derive(Clone, Copy, Debug)]
 pub struct Group {
     /// The heading on the help page, or an empty string.
@@ -175,7 +175,7 @@ const HELP: Arg = Arg {
     ..Arg::value(&["-h", "--help"], "", "show this help message and exit")
 };
 
-/// `--version`, which some parsers have. The rest of the line is not parsed.
+/// `--version`, which some parsers have. Parsing stops at this argument.
 pub const VERSION: Arg = Arg {
     takes: Takes::Nothing,
     ..Arg::value(&["-v", "--version"], "", "show the version of this Kafka distribution and exit")

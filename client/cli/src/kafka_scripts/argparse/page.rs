@@ -5,12 +5,12 @@ use super::{Arg, Command, Group, HELP, Parser, Takes};
 
 /// The column of the descriptions.
 const HELP_COLUMN: usize = 25;
-/// The maximum length of a name that has its description on the same line.
+/// If a name is longer than this, its description starts on the next line.
 const TITLE_MAX: usize = 21;
 /// The number of columns left empty at the right edge of the terminal.
 const MARGIN: usize = 5;
 const DEFAULT_WIDTH: usize = 75;
-/// The maximum length of a program name that shares its line with the arguments.
+/// If `usage: ` and the program name are longer than this together, the arguments start on the next line.
 const USAGE_MAX: usize = 30;
 
 /// Returns the maximum line length.

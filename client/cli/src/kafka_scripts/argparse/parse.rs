@@ -15,7 +15,7 @@ pub struct Parsed {
     given: BTreeMap<&'static str, Vec<String>>,
 }
 
-/// The reason why a command line is not executed. The message has been printed. Each tool has its own exit codes.
+/// The reason why a command line is not executed. The parser has already printed the message, and the tool chooses the exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refused {
     /// Help was requested.
@@ -57,7 +57,7 @@ impl Parser {
         self.parse_with(words, screen, |state, invalid| state.complaint(invalid))
     }
 
-    /// Like [`Parser::parse`], for tools that print errors as a single sentence. `sentence` builds it from argparse4j's message.
+    /// Like [`Parser::parse`], for tools that print errors as a single sentence. `sentence` converts argparse4j's message to that form.
     pub fn parse_tersely(
         &self,
         words: &[String],
@@ -142,7 +142,7 @@ impl State<'_> {
         Err(Invalid::with_message(message))
     }
 
-    /// Continues with the arguments of a command.
+    /// Selects the command that `word` names, so that the following words are parsed as its arguments.
     fn enter(&mut self, word: &str) -> Result<(), Stop> {
         let commands = self.level.commands();
         let exact = commands.iter().find(|command| command.name == word);
@@ -254,7 +254,7 @@ impl State<'_> {
         }
     }
 
-    /// Remembers a missing argument: the last one, if there are several.
+    /// Records a deferred error if a required argument is missing. If several are missing, the error names the last one.
     fn check_required(&mut self) {
         if self.deferred.is_some() {
             return;

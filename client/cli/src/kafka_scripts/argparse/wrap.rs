@@ -27,8 +27,8 @@ pub(super) fn wrap(text: &str, width: usize, offset: usize, indent: &str) -> Str
     wrapped + &line
 }
 
-/// Trims a line, and widens the gaps between its words to fill the width. If they cannot all be equal, those in the
-/// middle are wider by one.
+/// Trims a line, and widens the gaps between its words to fill the width. If the gaps cannot all be equal, those in
+/// the middle get one extra space.
 fn justified(line: &str, width: usize, length: usize) -> String {
     let trimmed = line.trim_matches(' ');
     let missing =

@@ -37,7 +37,7 @@ const PARSER: Parser =
 /// only brokers and controllers use.
 const API_KEYS: &str = include_str!("api_keys.tsv");
 
-/// A row of the table.
+/// A row of `API_KEYS`.
 struct Api {
     name: &'static str,
     oldest: i16,

@@ -48,7 +48,7 @@ pub(super) async fn alter(
     Ok(())
 }
 
-/// Checks that all loggers in `changes` exist on the broker. The error first lists the loggers whose levels were to be removed.
+/// Checks that all loggers in `changes` exist on the broker. The error lists the unknown loggers, those of `--delete-config` first.
 async fn check_loggers(
     resource: &Resource,
     changes: &[(String, ConfigChange)],

@@ -13,7 +13,7 @@ pub(super) const TYPES: &[&str] =
 /// The types with a default entity.
 const WITH_DEFAULT: &[&str] = &["users", "clients", "brokers", "ips"];
 
-/// The options that name an entity, with its type.
+/// The options that name an entity, each with the entity's type.
 const NAMED: &[(Opt, &str)] = &[
     (TOPIC, "topics"),
     (CLIENT, "clients"),
@@ -70,7 +70,7 @@ impl Entities {
         NAMED.iter().chain(DEFAULTS).any(|(flag, _)| parsed.has(*flag))
     }
 
-    /// Returns whether any type is one of these.
+    /// Returns whether the command line includes any of these entity types.
     pub(super) fn has_type(&self, types: &[&str]) -> bool {
         self.types.iter().any(|of_type| types.contains(&of_type.as_str()))
     }

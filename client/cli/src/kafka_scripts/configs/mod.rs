@@ -75,7 +75,7 @@ async fn configs(words: &[String], screen: &mut Screen) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Returns the resource of an entity, if its type has one.
+/// Returns the config resource for an entity, or `None` for users, clients and IP addresses, which have quotas instead.
 fn resource(of_type: &str, name: &str) -> Result<Option<Resource>, Thrown> {
     let broker = || {
         let message = format!(

@@ -1,8 +1,8 @@
-//! Deserializers, which print bytes like Java's classes with these names.
+//! Deserializers, which format bytes in the same way as Kafka's Java deserializers of the same names.
 
 use crate::kafka_scripts::Thrown;
 
-/// A deserializer that Kafka includes.
+/// One of Kafka's built-in deserializers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Deserializer {
     Text,

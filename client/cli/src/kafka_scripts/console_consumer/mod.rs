@@ -73,7 +73,7 @@ fn output_closed(screen: &mut Screen) -> End {
     End::Enough
 }
 
-/// Logs an error of the consumer, and ends reading without treating the error as a failure.
+/// Logs a consumer error and stops reading. The error does not affect the exit code.
 fn give_up(thrown: &Thrown, screen: &mut Screen) -> End {
     let what = "Error processing message, terminating consumer process";
     screen.complain(format!("ERROR {what}: {thrown}"));

@@ -296,7 +296,8 @@ pub(super) fn formatter(parsed: &Parsed, screen: &mut Screen) -> Result<Formatte
     Formatter::new(&class, &properties, screen).map_err(Stop::Usage)
 }
 
-/// Prints Kafka's recommendation to try the KIP-848 protocol. If a protocol other than classic is set, warns that it is ignored instead.
+/// Prints Kafka's recommendation to try the KIP-848 protocol. If `group.protocol` is set to anything but `classic`, instead
+/// prints a warning that the setting is ignored.
 pub(super) fn recommend_protocol(config: &Properties, screen: &mut Screen) {
     let protocol = config.get("group.protocol");
     match protocol.filter(|protocol| !protocol.eq_ignore_ascii_case("classic")) {

@@ -89,8 +89,8 @@ fn within_an_int(text: &str) -> String {
     number.map_or_else(|_| text.to_owned(), |ms| ms.min(i32::MAX.into()).to_string())
 }
 
-/// Writes the input until it ends or a signal arrives, and returns the exit code. Like Kafka's tool, it always waits
-/// for pending records.
+/// Produces records until the input ends or a signal arrives, and returns the exit code. In both cases, waits for
+/// pending records before returning, like Kafka's tool.
 async fn write(
     parsed: &Parsed,
     reader: LineReader,

@@ -129,7 +129,7 @@ pub(super) const MERGED: &[(&str, Opt)] = &[
     ("max.block.ms", MAX_BLOCK_MS),
 ];
 
-/// The options that have been renamed: the new name and the old one.
+/// The renamed options, as pairs of the new and the old option.
 const RENAMED: [(Opt, Opt); 3] = [
     (COMMAND_CONFIG, PRODUCER_CONFIG),
     (COMMAND_PROPERTY, PRODUCER_PROPERTY),

@@ -12,7 +12,7 @@ use regex::Regex;
 
 use crate::kafka_scripts::{Properties, Thrown};
 
-/// Parses lines to records.
+/// Parses lines into records.
 #[derive(Debug)]
 pub(super) struct LineReader {
     topic: TopicName,
@@ -21,7 +21,7 @@ pub(super) struct LineReader {
     headers: bool,
     headers_delimiter: String,
     headers_separator: String,
-    /// The headers separator as a regular expression, as Kafka interprets it.
+    /// The compiled `headers.separator`, which Kafka treats as a regular expression.
     headers_split: Regex,
     header_key_separator: String,
     null_marker: Option<String>,
@@ -64,7 +64,7 @@ impl LineReader {
         Ok(reader)
     }
 
-    /// Checks that all separators are different.
+    /// Checks that the three header separators differ from each other, and that `null.marker` differs from every separator.
     fn check(&self) -> Result<(), Thrown> {
         let (delimiter, separator) = (&self.headers_delimiter, &self.headers_separator);
         let inner = &self.header_key_separator;
@@ -84,7 +84,7 @@ impl LineReader {
         }
     }
 
-    /// Parses a line to a record.
+    /// Parses a line into a record.
     pub(super) fn record(&mut self, line: &[u8]) -> Result<Record, Thrown> {
         self.line_number += 1;
         // Java decodes the line as text, and replaces invalid bytes.

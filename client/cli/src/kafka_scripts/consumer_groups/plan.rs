@@ -11,7 +11,7 @@ use crate::kafka_scripts::{Screen, Thrown, hash_order, partition_hash};
 /// The new offset of each partition.
 pub(super) type Plan = BTreeMap<TopicPartition, Offset>;
 
-/// Jackson, Kafka's CSV writer, always quotes strings longer than this. It quotes other strings only if they contain special characters.
+/// Kafka writes CSV with Jackson, which always quotes strings longer than this, and other strings only if they contain special characters.
 const UNQUOTED_LENGTH_MAX: usize = 24;
 
 /// Returns the rows of a plan in the same order as Kafka's tool.
@@ -38,7 +38,7 @@ pub(super) fn print(plans: &[(String, Plan)], screen: &mut Screen) {
     screen.line("");
 }
 
-/// Formats plans as CSV. Includes the group names unless there is only one group.
+/// Formats plans as CSV. Includes a group column unless `single` is set.
 pub(super) fn csv(plans: &[(String, Plan)], single: bool) -> String {
     let mut text = String::new();
     for (group, plan) in plans {
@@ -57,7 +57,7 @@ fn field(text: &str) -> String {
     if plain { text.to_owned() } else { format!("\"{}\"", text.replace('"', "\"\"")) }
 }
 
-/// Parses a CSV file, and returns the plans by group. Lines without a group column belong to the group `single`.
+/// Parses a CSV file, and returns the plans by group. Lines without a group column belong to the group named by `single`.
 pub(super) fn parse(text: &str, single: Option<&str>) -> Result<BTreeMap<String, Plan>, Thrown> {
     let mut plans: BTreeMap<String, Plan> = BTreeMap::new();
     for line in text.lines().filter(|line| !line.trim().is_empty()) {

@@ -1,6 +1,6 @@
 //! `--validate-regex`: checks whether a group can subscribe with a regular expression.
 
-/// Error messages of the regex crate, with the corresponding ones of RE2, which Kafka uses.
+/// Maps the regex crate's error messages to those of RE2, the regex engine that Kafka uses.
 const FAULTS: &[(&str, &str)] = &[
     ("unclosed group", "missing closing )"),
     ("unopened group", "unexpected )"),

@@ -10,7 +10,7 @@ use super::releases::{self, METADATA_VERSION};
 use crate::kafka_scripts::argparse::Parsed;
 use crate::kafka_scripts::{Link, Screen, Thrown, hash_map_order};
 
-/// Returns the requested levels, which are given individually or by a release.
+/// Returns the requested feature levels, which are either given individually or derived from `--release-version`.
 pub(super) fn wanted(
     command: &str,
     parsed: &Parsed,

@@ -24,7 +24,7 @@ pub(super) const SCRIPT: Script = Script {
     run,
 };
 
-/// The names of special times, with the corresponding timestamps in requests.
+/// The named values of `--time`, with the timestamps that represent them in ListOffsets requests.
 const TIMES: &[(&str, i64)] = &[
     ("latest", -1),
     ("earliest", -2),

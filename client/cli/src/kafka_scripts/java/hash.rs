@@ -1,8 +1,8 @@
 //! The iteration order of a `java.util.HashMap` with string keys.
 //!
-//! Several tools print entries in the order of a map, which depends on hash codes. That order is the same in every run,
-//! scripts may rely on it, and it is easy to compute: the bucket is the hash code, with its upper half XORed into its
-//! lower half, modulo the table size. Within a bucket, entries are in insertion order.
+//! Several of Kafka's tools print entries in the iteration order of a map, which depends on hash codes. That order is the
+//! same in every run, so scripts may rely on it. It is also easy to compute: an entry's bucket is `hash ^ (hash >> 16)`
+//! modulo the table size. Within a bucket, entries are in insertion order.
 
 use std::collections::HashSet;
 use std::hash::Hash;
@@ -33,7 +33,7 @@ pub(crate) fn sized_order<T>(items: Vec<T>, capacity: usize, hash: impl Fn(&T) -
     }
     let mut filed: Vec<(usize, T)> =
         items.into_iter().map(|item| (bucket(hash(&item), table), item)).collect();
-    // The sort is stable, since resizing the table preserves the insertion order within buckets.
+    // The sort must be stable, since resizing the table preserves the insertion order within buckets.
     filed.sort_by_key(|(bucket, _)| *bucket);
     filed.into_iter().map(|(_, item)| item).collect()
 }

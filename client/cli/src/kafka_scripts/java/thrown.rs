@@ -49,7 +49,7 @@ impl Thrown {
         Self::from(error).in_execution()
     }
 
-    /// Creates an exception from Kafka's package of errors.
+    /// Creates an exception of the class `name` in the package `org.apache.kafka.common.errors`.
     pub fn kafka(name: &str, message: impl Into<String>) -> Self {
         Self::new(&format!("{ERRORS_PACKAGE}{name}"), message)
     }
@@ -72,7 +72,7 @@ impl Thrown {
         &self.class
     }
 
-    /// Returns whether it has this class, given without the package.
+    /// Returns whether the exception's class name, without its package, is `name`.
     pub fn is_a(&self, name: &str) -> bool {
         self.class.rsplit('.').next() == Some(name)
     }

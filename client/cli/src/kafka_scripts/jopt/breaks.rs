@@ -1,7 +1,8 @@
 //! An emulation of Java's `BreakIterator`, which determines the line breaks of help pages.
 //!
-//! An unbreakable piece consists of opening marks, a core (letters and most symbols, or a number), and dashes or closing
-//! marks. Pieces that are joined by `'` or `$` stay together, and spaces or one tab belong to the piece before them.
+//! A line can only break between pieces. A piece has up to three parts: opening brackets or quotes, then a core (a number,
+//! or a run of letters and most symbols), then dashes or closing punctuation. Pieces that are joined by `'` or `$` stay
+//! together. Trailing spaces and at most one tab belong to the preceding piece.
 //! Only ASCII is handled precisely, since help pages contain nothing else.
 
 fn is_blank(c: u8) -> bool {

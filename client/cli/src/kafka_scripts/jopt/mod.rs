@@ -24,7 +24,7 @@ pub enum Kind {
     Integer,
     /// `java.lang.Long`.
     Long,
-    /// A class whose values the tool parses itself. The string is its name on the help page.
+    /// A Java class whose values the tool parses itself. The string is the name of the type on the help page.
     Other(&'static str),
 }
 
@@ -164,7 +164,7 @@ impl Parser {
         Self { script, options }
     }
 
-    /// Runs a tool that prints only the message of an exception.
+    /// Runs a tool. If it throws an exception, prints only the exception's message.
     pub(super) fn run(
         &self,
         words: &[String],

@@ -18,7 +18,7 @@ pub struct Parsed {
     pub others: Vec<String>,
 }
 
-/// Creates an exception of joptsimple.
+/// Creates a joptsimple exception.
 fn thrown(class: &str, message: String) -> Thrown {
     Thrown::new(&format!("joptsimple.{class}"), message)
 }
@@ -126,7 +126,7 @@ impl Parser {
     }
 }
 
-/// Returns whether the next word is the value of an option whose value is optional. A numeric option accepts negative numbers.
+/// Returns whether an option with an optional value takes the next word as its value. A numeric option accepts negative numbers.
 fn is_argument(option: Opt, next: &str) -> bool {
     let looks_like_an_option = next.starts_with('-') && next != "-" && next != "--";
     let is_number = matches!(option.kind, super::Kind::Integer | super::Kind::Long);

@@ -35,7 +35,7 @@ impl fmt::Display for Replica {
 pub(super) struct Assignment {
     /// The partitions in the order of the file, possibly with duplicates.
     partitions: Vec<(TopicPartition, Vec<NodeId>)>,
-    /// The log directories of replicas for which one is given.
+    /// The log directory of each replica for which the file specifies one.
     pub(super) log_dirs: BTreeMap<Replica, String>,
 }
 
@@ -118,7 +118,7 @@ pub(super) fn topics(text: &str) -> Result<Vec<String>, Thrown> {
     entries(&file, "topics")?.iter().map(topic).collect()
 }
 
-/// Returns the entries under this name, which may be missing.
+/// Returns the elements of the array field `name`, or an empty slice if the field is missing.
 fn entries<'a>(file: &'a Value, name: &str) -> Result<&'a [Value], Thrown> {
     let version = json::optional(file, "version")?.map_or(Ok(VERSION), json::integer)?;
     if version != VERSION {

@@ -1,7 +1,7 @@
 //! `--generate`: proposes an assignment for the partitions of some topics.
 //!
-//! Kafka's tool creates a new random assignment each time. Sapwood's tool leaves replicas where they are if the result is
-//! balanced, with the same planner as `sapwood cluster balance`. Like Kafka's tool, it ignores the sizes of partitions.
+//! Kafka's tool creates a new random assignment each time. Sapwood's tool uses the same planner as `sapwood cluster balance`, and
+//! leaves replicas where they are if the result is balanced. Like Kafka's tool, it ignores the sizes of partitions.
 
 use std::collections::BTreeSet;
 

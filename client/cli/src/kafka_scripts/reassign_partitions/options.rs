@@ -1,4 +1,4 @@
-//! The options of `kafka-reassign-partitions`, and those that are valid for each action.
+//! The options of `kafka-reassign-partitions`, and which of them each action accepts.
 
 use crate::kafka_scripts::{Kind, Opt, Parsed, Parser, Stop};
 

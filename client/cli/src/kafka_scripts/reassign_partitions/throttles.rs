@@ -100,7 +100,8 @@ fn copies(
     copies
 }
 
-/// Removes all throttles from the topics of these partitions. Also clears every broker, since the source brokers are no longer known.
+/// Removes all throttles from the topics of these partitions. Also removes the rate limits from every broker, since the
+/// source brokers are no longer known.
 pub(super) async fn clear(
     link: &Link,
     partitions: &Replicas,

@@ -1,4 +1,4 @@
-//! Selecting the topics on the command line.
+//! Selecting the topics that the command line specifies.
 
 use client::cluster::Wanted;
 use protocol::ids::TopicName;
@@ -40,7 +40,7 @@ pub(super) fn ensure_found(parsed: &Parsed, found: &[TopicName]) -> Result<(), T
     }
 }
 
-/// Converts a list of names or patterns to one regular expression for whole names.
+/// Converts a list of names or patterns to one regular expression, which must match the whole name.
 pub(in crate::kafka_scripts) fn include_list(text: &str) -> Result<Regex, Thrown> {
     let plain = text.trim().replace(',', "|").replace(' ', "");
     let plain = plain.trim_matches(['"', '\'']);

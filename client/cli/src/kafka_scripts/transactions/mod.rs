@@ -33,7 +33,7 @@ const KAFKA_COMMIT: &str = "1156b2752aaa28ea";
 
 fn run(words: Vec<String>) -> ExitCode {
     super::start(async move |screen| {
-        // This tool returns 1 even for help.
+        // This tool exits with code 1 even for `--help`.
         let Ok(parsed) = PARSER.parse(&words, screen) else { return 1 };
         if parsed.has(&VERSION) {
             screen.line(format!("{KAFKA_VERSION} (Commit:{KAFKA_COMMIT})"));

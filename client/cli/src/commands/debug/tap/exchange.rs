@@ -40,7 +40,7 @@ impl Exchange {
         ApiKey::try_from(self.key).map_or_else(|_| self.key.to_string(), |key| format!("{key:?}"))
     }
 
-    /// Prints one line for users.
+    /// Prints one human-readable line.
     pub(super) fn print(&self, out: &mut (dyn Write + Send)) -> io::Result<()> {
         let id = self.client_id.as_deref().unwrap_or("-");
         let api = format!("{} v{}", self.api_name(), self.version);

@@ -25,7 +25,7 @@ pub(super) struct Routes {
 }
 
 impl Routes {
-    /// Creates routes without listeners. All listeners will use this IP address.
+    /// Creates an empty set of routes. Listeners that are opened later bind to `ip`.
     pub(super) fn new(ip: IpAddr, exchanges: mpsc::Sender<Exchange>) -> Self {
         Self { ip, open: Mutex::default(), exchanges }
     }
@@ -35,7 +35,7 @@ impl Routes {
         &self.exchanges
     }
 
-    /// Returns the listener for a broker. If there is none yet, opens it on this port, or on any free one for port 0.
+    /// Returns the listener for a broker. If there is none yet, opens one on `port`, or on any free port if `port` is 0.
     pub(super) fn open(self: &Arc<Self>, broker: Address, port: u16) -> io::Result<SocketAddr> {
         let mut open = self.open.lock();
         if let Some(local) = open.get(&broker) {

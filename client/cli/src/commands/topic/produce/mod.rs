@@ -94,7 +94,8 @@ impl Produce {
             sent = self.send_all(&producer, &input, &mut deliveries, out) => (sent, Ok(())),
             _ = signals.next() => (Ok(()), Err(Failure::failed("stopped before the end of the input"))),
         };
-        // After an invalid record or a signal, the earlier records are still written and reported. A transaction is aborted instead.
+        // After an invalid record or a signal, the earlier records are still written and reported, unless they are part of a
+        // transaction. In that case, the transaction is aborted.
         let should_commit = sent.is_ok() && ended.is_ok();
         let finish = async {
             match is_transactional {
@@ -148,7 +149,7 @@ impl Produce {
         }
     }
 
-    /// Returns the producer options: this command's defaults, overridden by the profile, `--command-config`, `-X` and its arguments.
+    /// Returns the producer options. The profile, `--command-config`, `-X` and this command's flags override the command's defaults.
     fn options(&self) -> Result<ProducerOptions, Failure> {
         let timeout = self.brokers.timeout();
         let mut options = ProducerOptions {
@@ -171,7 +172,7 @@ impl Produce {
             options.idempotent = false;
         }
         if options.acks == Acks::Leader {
-            // Without idempotence, only a single request in flight preserves the order.
+            // Without idempotence, record order is only preserved if at most one request is in flight.
             options.in_flight_max = 1;
         }
         Ok(options)
