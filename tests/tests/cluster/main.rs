@@ -201,7 +201,7 @@ fn a_broker_can_be_drained_forgotten_and_added_again() {
 /// Regression test: the new broker got its share of replicas in alphabetical order, which left it with only the empty ones.
 #[tokio::test]
 async fn a_fourth_broker_gets_its_share_of_the_bytes() {
-    let mut cluster = Cluster::start(3).expect("three brokers");
+    let mut cluster = Cluster::with_controllers(3).expect("three brokers");
     let does = |cluster: &Cluster, words: &str| {
         let output = run_cli(cluster, &words.split(' ').collect::<Vec<_>>());
         assert_eq!(output.code, Some(0), "{words}: {output:?}");
