@@ -30,7 +30,7 @@ impl Draft {
         self.live.insert(id);
     }
 
-    /// Returns whether the broker is known to be alive now. A valid session is no proof: it lasts for seconds after a broker dies.
+    /// Returns whether the broker is known to be alive now. A valid session is not enough, since it outlasts a crash by seconds.
     pub(super) fn is_live(&self, id: NodeId) -> bool {
         self.live.contains(&id)
     }

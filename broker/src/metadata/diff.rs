@@ -1,7 +1,7 @@
 //! A diff: the changes between two images.
 //!
 //! The comparison skips everything that both images share, so its cost depends only on the changes. A diff is computed from the two images
-//! alone, however many records lie between them, so there is no separate change tracking that could diverge from the records.
+//! alone, regardless of the number of records between them. No separate change tracking is needed.
 
 use std::sync::Arc;
 

@@ -29,7 +29,7 @@ pub(super) fn stopping(why: &str) {
 ///
 /// Each notification proves that the timer has fired, and that a worker has run a newly spawned task. If all workers
 /// hang in handlers, no notification is sent, and the process is killed and restarted. Disks are not checked: a slow
-/// disk is no reason to kill a broker, since recovery would put even more load on that disk.
+/// disk must not get a broker killed, since recovery would put even more load on that disk.
 pub(super) fn watchdog() -> Option<JoinHandle<()>> {
     let limit = sd_notify::watchdog_enabled()?;
     Some(tokio::spawn(beat_every(limit / 3)))

@@ -301,7 +301,7 @@ pub fn cluster_of<D: Disk>(disk: &D, path: &Path) -> Option<ClusterId> {
 /// The reason for renaming a partition's directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Retire {
-    /// It is no longer needed. The files are removed in the background.
+    /// The directory is no longer needed. Its files are removed in the background.
     Delete,
     /// No topic claims it. It is kept for an operator to inspect, so that wrong metadata never destroys data.
     Stray,

@@ -66,7 +66,7 @@ fn zoned_ms(text: &str) -> Option<i64> {
 }
 
 fn civil_ms(text: &str) -> Option<i64> {
-    // The parser ignores a time zone name in brackets, and there is no time zone database to look it up in, so reject such input.
+    // Reject a time zone name in brackets: the parser would ignore it, and resolving it would require a time zone database.
     if text.contains('[') {
         return None;
     }
