@@ -63,7 +63,9 @@ impl Siege {
     /// Starts a broker with a hundred topics, and a group that has committed offsets for all of them.
     pub(crate) fn begin(attacker: Attacker) -> Self {
         // A single worker thread: with more of them, a long request would delay others only occasionally.
-        let environment = vec![("TOKIO_WORKER_THREADS", "1".into())];
+        // The allocator returns freed memory at once. Otherwise a request could reuse the memory of the previous one, and seem free.
+        let environment =
+            vec![("TOKIO_WORKER_THREADS", "1".into()), ("MIMALLOC_PURGE_DELAY", "0".into())];
         let guarded = (Ipv4Addr::LOCALHOST, free_port()).into();
         let broker = Sapwood::start_in(environment, |properties| guard(properties, guarded));
         let broker = broker.expect("a broker");

@@ -175,7 +175,7 @@ impl FetchContext {
                 .readable
                 .check(&key.0)
                 .and_then(|()| self.broker.find(&topics, key.0.as_ref(), key.1));
-            let outcome = self.read(&topics, hosted, &wanted, &mut pass);
+            let outcome = self.read(&topics, hosted, &wanted, &mut pass).map(Box::new);
             PartitionResult { key, outcome }
         });
         let results = results.collect();
@@ -277,7 +277,7 @@ impl FetchContext {
         let mut parked = Parked::default();
         self.responder.park(attempt.additions, signal.waker());
         for Records { hosted, offsets, .. } in
-            attempt.results.iter().filter_map(|result| result.outcome.as_ref().ok())
+            attempt.results.iter().filter_map(|result| result.outcome.as_deref().ok())
         {
             let (reader, waker) = (self.limits.reader, signal.waker());
             let place =

@@ -110,7 +110,11 @@ fn topic(key: &TopicKey, first: PartitionData) -> FetchableTopicResponse {
     }
 }
 
-fn partition(reader: Reader, index: i32, outcome: Result<Records, ErrorCode>) -> PartitionData {
+fn partition(
+    reader: Reader,
+    index: i32,
+    outcome: Result<Box<Records>, ErrorCode>,
+) -> PartitionData {
     let data = PartitionData::default().with_partition_index(index);
     let outcome = outcome.and_then(|mut records| {
         let aborted = records.aborted().map_err(|error| {

@@ -18,7 +18,8 @@ use crate::partition::Offsets;
 /// The result for one partition.
 pub(super) struct PartitionResult {
     pub(super) key: Key,
-    pub(super) outcome: Result<Records, ErrorCode>,
+    /// Boxed so that an error takes little memory: a request can name any number of partitions that do not exist.
+    pub(super) outcome: Result<Box<Records>, ErrorCode>,
 }
 
 /// The records of one partition, in memory or still to be read.
