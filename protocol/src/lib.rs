@@ -18,6 +18,7 @@ pub mod header;
 pub mod ids;
 mod layout;
 pub mod log_end;
+pub mod log_growth;
 pub mod lost_records;
 pub mod message;
 pub mod messages;

@@ -8,6 +8,7 @@ use cli::Failure;
 use cli::output::{Cell, Column, Listing, OutputArgs, OutputFormat, Page, counted};
 
 use super::config::labels::class;
+use super::config_warnings;
 use crate::config::catalogue::{self, Owner};
 use crate::config::{ConfigError, Entry, Problem, Report, Severity, Sources};
 use crate::server::load_checked;
@@ -86,7 +87,14 @@ impl CheckConfig {
     fn report(&self) -> Report {
         let overrides = self.overrides.clone();
         match Sources::of_process(self.file.as_deref(), overrides, self.lenient) {
-            Ok(sources) => load_checked(&sources).report,
+            Ok(sources) => {
+                let mut loaded = load_checked(&sources);
+                if loaded.report.is_startable() {
+                    let warnings = config_warnings::of(loaded.config());
+                    loaded.report.problems.splice(..0, warnings);
+                }
+                loaded.report
+            }
             Err(ConfigError { problems }) => Report { entries: Vec::new(), problems },
         }
     }

@@ -14,6 +14,7 @@
 mod check_config;
 mod completion;
 mod config;
+mod config_warnings;
 mod generate;
 pub mod install_shims;
 pub mod kafka_scripts;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use client::platform::is_loopback;
+use cli::warnings::Advertised;
 
 use super::cluster::Cluster;
 use super::layers::Layers;
@@ -127,15 +127,19 @@ impl BrokerConfig {
         let hosts: BTreeSet<&str> = cluster.controllers().map(|at| at.host.as_str()).collect();
         // If the quorum has only one host and this node is a controller, it may run on that host, so the cluster need not span machines.
         let is_spread = hosts.len() > 1 || !self.node.process_roles.controller;
-        if !is_spread || hosts.iter().all(|host| is_loopback(host)) {
+        if !is_spread {
             return;
         }
+        let is_unreachable = |host: &str| {
+            let peers = hosts.iter().map(ToString::to_string).collect();
+            Advertised { owner: String::new(), host: host.into(), peers }.warning().is_some()
+        };
         for listener in &cluster.listeners {
             // With `controller.quorum.voters`, the addresses of the controllers come from that key.
             let is_for_nodes = listener.name == cluster.inter_broker
                 || (listener.for_controllers && cluster.voters.is_empty());
             let advertised = listener.advertised.as_ref().filter(|_| is_for_nodes);
-            if let Some(address) = advertised.filter(|address| is_loopback(&address.host)) {
+            if let Some(address) = advertised.filter(|address| is_unreachable(&address.host)) {
                 reader.report(Problem::error(
                     format!("advertised.listeners={}://{address}", listener.name),
                     "the quorum names other hosts, and nodes there cannot reach a loopback address",

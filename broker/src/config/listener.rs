@@ -1,8 +1,10 @@
 //! A listener, resolved from the values in [`super::listeners`] and its security settings.
 
+use cli::warnings;
+
 use super::listeners::{HostPort, ListenerName, SecurityProtocol};
 use super::logins::Logins;
-use super::rows::Tls;
+use super::rows::{ClientAuth, Tls};
 
 /// A listener, with its settings combined from `listeners`, `advertised.listeners` and the other listener keys.
 #[derive(Clone, Debug, PartialEq)]
@@ -22,4 +24,17 @@ pub struct Listener {
     pub tls: Option<Tls>,
     /// The SASL settings, if the listener requires authentication.
     pub logins: Option<Logins>,
+}
+
+impl Listener {
+    /// Describes the listener for the rules of [`cli::warnings`].
+    pub fn facts(&self, has_authorizer: bool) -> warnings::Listener {
+        let client_auth = self.tls.as_ref().map(|tls| tls.ssl_client_auth);
+        warnings::Listener {
+            name: self.name.to_string(),
+            bind_host: self.bind.host.clone(),
+            authenticates: self.logins.is_some() || client_auth == Some(ClientAuth::Required),
+            has_authorizer,
+        }
+    }
 }

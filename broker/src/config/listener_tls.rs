@@ -1,7 +1,5 @@
 //! The TLS settings of listeners. Keys for a single listener take precedence over the keys for all listeners.
 
-use client::platform::is_loopback;
-
 use super::listener::Listener;
 use super::listeners::{ListenerName, SecurityProtocol};
 use super::problem::Problem;
@@ -43,9 +41,9 @@ pub(super) fn check(
 /// Rejects controller listeners that other machines can use without a certificate. With an authorizer, all their peers
 /// would be `User:ANONYMOUS`, so granting the nodes the permission that they need would grant it to everyone.
 pub(super) fn check_controllers(reader: &mut Reader<'_>, listeners: &[Listener]) {
-    for Listener { name, bind, tls, .. } in listeners.iter().filter(|one| one.for_controllers) {
-        let is_open = tls.as_ref().is_none_or(|tls| tls.ssl_client_auth != ClientAuth::Required);
-        if is_open && !is_loopback(&bind.host) {
+    for listener in listeners.iter().filter(|one| one.for_controllers) {
+        if listener.facts(true).warning().is_some() {
+            let Listener { name, bind, .. } = listener;
             let key = format!("listener.name.{}.ssl.client.auth", name.as_str().to_lowercase());
             reader.report(Problem::error(
                 format!("listeners={name}://{bind}"),

@@ -110,6 +110,13 @@ impl Broker {
         }
     }
 
+    /// Records the size of the logs in a log dir, from which their growth is estimated.
+    fn measure_logs(&self, log_dir: usize) {
+        let hosted = self.partitions.registry.partitions_in(log_dir);
+        let sizes = hosted.into_iter().filter_map(|one| Some(one.lock().ok()?.log().size_bytes()));
+        self.partitions.disk_space.record_size(log_dir, self.platform.clock.wall(), sizes.sum());
+    }
+
     /// Deletes the old segments of one partition: a leader applies the topic's retention, a follower deletes up to the
     /// start of the leader's log. While the clock cannot be trusted, nothing is deleted by age.
     fn retain(
@@ -178,7 +185,10 @@ async fn maintain(broker: &Arc<Broker>, log_dir: usize) {
             },
             // Everything that waits for the disk runs on threads that may block.
             _ = retention.tick() => {
-                blocking(broker, move |broker| broker.remove_old_segments(log_dir)).await;
+                blocking(broker, move |broker| {
+                    broker.remove_old_segments(log_dir);
+                    broker.measure_logs(log_dir);
+                }).await;
             }
             _ = cooling.tick() => blocking(broker, move |broker| broker.cool_logs(log_dir)).await,
             () = broker.partitions.logs.checkpoints_wanted(log_dir) => blocking(broker, move |broker| {

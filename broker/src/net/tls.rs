@@ -79,6 +79,11 @@ pub(crate) fn check(settings: &Tls) -> Result<CertificateDer<'static>, TlsError>
     chain.into_iter().flatten().next().ok_or(TlsError::NoCertificate)
 }
 
+/// Returns the time until the certificate chain of these settings expires, or zero if it has expired.
+pub(crate) fn remaining_validity(settings: &Tls) -> Option<std::time::Duration> {
+    Some(Expiry::of(&identity(settings).ok()??.chain)?.remaining())
+}
+
 fn files(settings: &Tls) -> Vec<PathBuf> {
     let files = [&settings.ssl_keystore_location, &settings.ssl_truststore_location];
     files.into_iter().flatten().map(PathBuf::from).collect()

@@ -13,10 +13,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use protocol::ids::TopicName;
+use protocol::ids::{TimestampMs, TopicName};
 use storage::disk::{AnyDisk, Disk, DiskFile, OpenMode};
 use tracing::{debug, info, warn};
 
+use super::growth::Growth;
 use crate::machine::Instant;
 
 /// The file that is written to check whether the disk responds.
@@ -56,6 +57,7 @@ struct LogDir {
     enough: AtomicBool,
     /// The start time of the write to [`PROBE_FILE`] that is in progress, if any.
     probe_started: Mutex<Option<Instant>>,
+    growth: Mutex<Growth>,
 }
 
 impl DiskSpace {
@@ -64,6 +66,7 @@ impl DiskSpace {
             path: path.clone(),
             enough: AtomicBool::new(true),
             probe_started: Mutex::default(),
+            growth: Mutex::default(),
         };
         Self { dirs: log_dirs.iter().map(dir).collect() }
     }
@@ -95,6 +98,16 @@ impl DiskSpace {
             debug!(log_dir = %dir.path.display(), %error, "a test write to the disk failed");
         }
         *dir.probe_started.lock() = None;
+    }
+
+    /// Records the total size of the logs in a log dir, just after retention has run.
+    pub(crate) fn record_size(&self, log_dir: usize, at: TimestampMs, bytes: u64) {
+        self.dirs[log_dir].growth.lock().record(at, bytes);
+    }
+
+    /// Returns the sustained growth of the logs in a log dir, or `None` if there is none or it is too early to tell.
+    pub(crate) fn growth_bytes_per_day(&self, log_dir: usize) -> Option<u64> {
+        self.dirs.get(log_dir)?.growth.lock().bytes_per_day()
     }
 
     /// Returns whether a log dir has free space for records.

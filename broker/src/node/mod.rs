@@ -19,6 +19,7 @@ pub(crate) mod fetch_sessions;
 pub(crate) mod flush_queue;
 pub(crate) mod following;
 pub(crate) mod groups;
+mod growth;
 pub(crate) mod hosted;
 pub(crate) mod isolation;
 pub(crate) mod leaderless;

@@ -1,6 +1,7 @@
 //! Checks the certificates of a configuration, at startup and for `check-config`.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use client::platform::{Connector, Tcp};
 use client::tls::check_host;
@@ -18,6 +19,13 @@ pub(crate) fn load_checked(sources: &Sources) -> Loaded {
         loaded.report.problems.splice(..0, problems);
     }
     loaded
+}
+
+/// Returns the name of each listener that uses TLS, with the time until its certificate expires.
+pub(crate) fn certificate_validity(config: &BrokerConfig) -> Vec<(&str, Duration)> {
+    let listeners = config.cluster.listeners.iter().map(|one| (one.name.as_str(), &one.tls));
+    let all = listeners.chain([("HTTP", &config.http_tls)]);
+    all.filter_map(|(name, tls)| Some((name, tls::remaining_validity(tls.as_ref()?)?))).collect()
 }
 
 fn problems(config: &BrokerConfig) -> Vec<Problem> {

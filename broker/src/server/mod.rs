@@ -33,7 +33,7 @@ pub mod start;
 mod supervisor;
 
 pub(crate) use bootstrap::BootstrapMetadata;
-pub(crate) use certificates::load_checked;
+pub(crate) use certificates::{certificate_validity, load_checked};
 pub use dev::DevOptions;
 pub use error::StartError;
 pub use listeners::StreamListener;

@@ -2,6 +2,7 @@
 //!
 //! - [`commands`]: Sapwood's own commands, with one file each;
 //! - [`kafka_scripts`]: `kafka-topics.sh` and similar tools, with the same output as Kafka's;
+//! - [`warnings`]: the rules behind the warnings of `doctor`, `check-config` and the web console;
 //! - the rest is shared by commands: arguments, output, failures.
 //!
 //! A command must start in about a millisecond. It uses one thread, one connection if possible, and only requests data
@@ -31,6 +32,7 @@ mod record_json;
 mod signals;
 pub mod terminal;
 mod unprinted;
+pub mod warnings;
 mod watch;
 pub mod yaml;
 

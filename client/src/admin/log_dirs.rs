@@ -7,6 +7,7 @@ use protocol::clock_skew::ClockSkew;
 use protocol::fields::text;
 use protocol::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use protocol::log_end::LogEnd;
+use protocol::log_growth::LogGrowth;
 use protocol::lost_records::LostRecords;
 use protocol::messages::alter_replica_log_dirs_request::{
     AlterReplicaLogDir, AlterReplicaLogDirTopic,
@@ -31,6 +32,8 @@ pub struct LogDir {
     pub total_bytes: Option<i64>,
     /// The free space on its file system.
     pub usable_bytes: Option<i64>,
+    /// The growth of its logs, if they grow. Only Sapwood reports it.
+    pub growth: Option<LogGrowth>,
     /// The partitions in it.
     pub partitions: Vec<LogDirPartition>,
 }
@@ -66,6 +69,11 @@ impl Admin {
         let view = self.cluster.refresh(Wanted::Brokers).await?;
         let each = view.brokers.keys().map(async |id| (*id, self.described(*id, None).await));
         Ok(join_all(each).await)
+    }
+
+    /// Describes one broker's log directories by path, with all their partitions.
+    pub async fn log_dirs_on(&self, broker: NodeId) -> Result<Each<String, LogDir>, Error> {
+        self.described(broker, None).await
     }
 
     /// Returns the sizes of these partitions on one broker. Leaves out those that are missing or in a failed directory.
@@ -136,14 +144,10 @@ impl Admin {
         Ok(each.collect())
     }
 
-    /// Returns each live broker, with its clock skew if its clock is wrong. Only Sapwood reports it.
-    pub async fn wrong_clocks(&self) -> Result<Each<NodeId, Option<ClockSkew>>, Error> {
-        let view = self.cluster.refresh(Wanted::Brokers).await?;
-        let each = view.brokers.keys().map(async |id| {
-            let response = self.describe_log_dirs(*id, Some(Vec::new())).await;
-            (*id, response.map(|response| ClockSkew::of(&response.unknown_tagged_fields)))
-        });
-        Ok(join_all(each).await)
+    /// Returns the clock skew of a broker, if its clock is wrong. Only Sapwood reports it.
+    pub async fn clock_skew(&self, broker: NodeId) -> Result<Option<ClockSkew>, Error> {
+        let response = self.describe_log_dirs(broker, Some(Vec::new())).await?;
+        Ok(ClockSkew::of(&response.unknown_tagged_fields))
     }
 
     async fn describe_log_dirs(
@@ -182,6 +186,7 @@ fn log_dir(id: NodeId, result: &DescribeLogDirsResult) -> Result<LogDir, Error> 
         path,
         total_bytes: known(result.total_bytes),
         usable_bytes: known(result.usable_bytes),
+        growth: LogGrowth::of(&result.unknown_tagged_fields),
         partitions: topics.flatten().collect(),
     })
 }

@@ -1,5 +1,6 @@
 //! DescribeLogDirs (key 35): returns the log dirs of this broker, with their partitions and free space (KIP-827). For
-//! Sapwood's own clients it adds the end of each log, the records that were lost, and the skew of the broker's clock.
+//! Sapwood's own clients it adds the end of each log, the records that were lost, the growth of each log dir, and the skew of the
+//! broker's clock.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -7,6 +8,7 @@ use std::sync::Arc;
 use protocol::clock_skew::ClockSkew;
 use protocol::ids::TopicName;
 use protocol::log_end::LogEnd;
+use protocol::log_growth::LogGrowth;
 use protocol::lost_records::LostRecords;
 use protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
 use protocol::messages::describe_log_dirs_response::{
@@ -61,7 +63,10 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
         let path = StrBytes::from_string(dir.path().display().to_string());
         let result = DescribeLogDirsResult::default().with_log_dir(path);
         let space = space(dir.path()).ok();
+        let growth = broker.partitions.disk_space.growth_bytes_per_day(number);
+        let growth = growth.map(|bytes_per_day| LogGrowth { bytes_per_day }.to_fields());
         let result = result
+            .with_unknown_tagged_fields(growth.unwrap_or_default())
             .with_total_bytes(space.map_or(-1, |space| to_i64(space.total)))
             .with_usable_bytes(space.map_or(-1, |space| to_i64(space.usable)));
         match dir.health().failure() {

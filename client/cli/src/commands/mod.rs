@@ -22,7 +22,7 @@ mod group;
 pub(crate) mod placement;
 mod profile;
 mod quota;
-mod topic;
+pub(crate) mod topic;
 mod txn;
 mod user;
 mod version;

@@ -112,3 +112,14 @@ fn plain(key: &'static str) -> &'static str {
 pub fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
+
+/// Keeps the first three names, and replaces the rest with a count.
+pub(crate) fn shortened(mut names: Vec<String>) -> Vec<String> {
+    const NAMED_MAX: usize = 3;
+    let more = names.len().saturating_sub(NAMED_MAX);
+    names.truncate(NAMED_MAX);
+    if more > 0 {
+        names.push(format!("and {more} more"));
+    }
+    names
+}

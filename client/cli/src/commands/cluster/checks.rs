@@ -1,28 +1,19 @@
 //! The health checks of a cluster.
 
-use std::collections::BTreeSet;
-use std::time::Duration;
-
 use client::admin::{Admin, LogDir, Quorum};
-use client::cluster::{Broker, ClusterView, Lane, Partition, Wanted};
+use client::cluster::{Partition, Topic, Wanted};
 use client::error::Error;
 use futures::future::join_all;
-use protocol::ids::{NodeId, TopicName};
-use tokio::time::timeout;
+use protocol::ids::NodeId;
 
-use crate::commands::topic::facts::{TopicConfigs, is_under_replicated};
+use super::survey::{self, Survey};
+use crate::commands::topic::facts::TopicConfigs;
+use crate::output::shortened;
 
-/// The maximum number of partitions to name. The others are only counted.
-const NAMED_MAX: usize = 3;
 /// A file system is nearly full if its free space is below both 1/20 of its size and `FREE_ENOUGH` bytes.
 const FREE_FRACTION_MIN: i64 = 20;
 /// A file system with this many free bytes never counts as nearly full: 5% of a large disk lasts for days.
 const FREE_ENOUGH: i64 = 10 << 30;
-
-/// The time after which a silent voter counts as down. Voters fetch several times per second.
-const VOTER_SILENT_MS: i64 = 3_000;
-/// The time after which a broker that does not respond counts as down. A health check must not hang on such a broker.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The result of a check.
 #[derive(Debug)]
@@ -39,108 +30,81 @@ impl Check {
     }
 }
 
-/// Runs all checks.
-pub(crate) async fn all(admin: &Admin) -> Result<Vec<Check>, Error> {
-    let (mut checks, responding) = check_cluster(admin).await?;
-    checks.push(disks(admin, &responding).await);
+/// Runs all checks, in the order from causes to symptoms.
+pub(crate) async fn all(admin: &Admin, survey: &Survey) -> Result<Vec<Check>, Error> {
+    let mut checks = of_nodes(survey);
+    checks.push(disks(admin, survey).await);
+    checks.extend(of_partitions(admin, survey).await?);
     Ok(checks)
 }
 
-/// Runs all checks except the disk check, for callers that examine the disks in more detail.
-pub(crate) async fn without_disks(admin: &Admin) -> Result<Vec<Check>, Error> {
-    Ok(check_cluster(admin).await?.0)
-}
-
-/// Runs all checks except the disk check. Also returns the brokers that respond.
-async fn check_cluster(admin: &Admin) -> Result<(Vec<Check>, Vec<NodeId>), Error> {
-    let view = admin.cluster().refresh(Wanted::All).await?;
-    let small = too_few_in_sync(admin, &view).await?;
-    let (controller, (brokers, responding), fenced) =
-        tokio::join!(controller(admin), brokers(admin, &view), fenced(admin));
-    let checks = vec![
-        controller,
-        brokers,
-        fenced,
-        Check {
-            name: "partitions have a leader",
-            problems: partitions(&view, |partition| partition.leader.is_none()),
-        },
-        Check { name: "replicas are in sync", problems: partitions(&view, is_under_replicated) },
-        Check { name: "acks=all writes are possible", problems: small },
-    ];
-    Ok((checks, responding))
-}
-
-async fn controller(admin: &Admin) -> Check {
-    let problem = match admin.active_controller().await {
-        Ok(Some(_)) => None,
-        Ok(None) => Some(
+/// Checks the controller and the brokers.
+pub(crate) fn of_nodes(survey: &Survey) -> Vec<Check> {
+    let controller = match &survey.controller {
+        Ok(Some(_)) => Vec::new(),
+        Ok(None) => vec![
             "no majority of the controllers responds: existing leaders continue to serve, but \
              topics cannot change and no leader can be elected"
                 .to_owned(),
-        ),
-        Err(error) => Some(error.to_string()),
-    };
-    Check { name: "a controller is active", problems: problem.into_iter().collect() }
-}
-
-/// Checks that each live broker responds at its advertised address. Also returns the brokers that respond.
-async fn brokers(admin: &Admin, view: &ClusterView) -> (Check, Vec<NodeId>) {
-    let probe = async |(id, broker): (&NodeId, &Broker)| {
-        let connecting = admin.cluster().node(*id, Lane::Ordinary);
-        match timeout(CONNECT_TIMEOUT, connecting).await {
-            Ok(Ok(_)) => Ok(*id),
-            Ok(Err(error)) => Err(error.to_string()),
-            Err(_) => Err(format!("broker {id} does not respond at {}", broker.address)),
-        }
-    };
-    let (mut responding, mut problems) = (Vec::new(), Vec::new());
-    for probed in join_all(view.brokers.iter().map(probe)).await {
-        match probed {
-            Ok(id) => responding.push(id),
-            Err(problem) => problems.push(problem),
-        }
-    }
-    (Check { name: "brokers respond", problems }, responding)
-}
-
-async fn fenced(admin: &Admin) -> Check {
-    let problems = match admin.describe_cluster().await {
-        Ok(cluster) => {
-            let fenced = cluster.brokers.iter().filter(|broker| broker.fenced);
-            fenced.map(|broker| format!("broker {} is registered, but fenced", broker.id)).collect()
-        }
+        ],
         Err(error) => vec![error.to_string()],
     };
-    Check { name: "no broker is fenced", problems }
+    let unreachable = survey.unreachable.values().map(|why| why.detail.clone()).collect();
+    let fenced = match &survey.fenced {
+        Ok(fenced) => fenced
+            .iter()
+            .map(|one| format!("broker {} is registered, but fenced", one.id))
+            .collect(),
+        Err(error) => vec![error.to_string()],
+    };
+    vec![
+        Check { name: "a controller is active", problems: controller },
+        Check { name: "brokers respond", problems: unreachable },
+        Check { name: "no broker is fenced", problems: fenced },
+    ]
 }
 
-/// Lists the partitions with a problem: the first ones by name, the others as a count.
-fn partitions(view: &ClusterView, is_affected: fn(&Partition) -> bool) -> Vec<String> {
-    let named = view.topics.values().flat_map(|topic| {
-        let affected = topic.partitions.iter().filter(|partition| is_affected(partition));
-        affected.map(|partition| format!("{}-{}", topic.name, partition.index))
-    });
-    shortened(named.collect())
-}
-
-async fn too_few_in_sync(admin: &Admin, view: &ClusterView) -> Result<Vec<String>, Error> {
-    // Only fetch the configurations of under-replicated topics. A topic with all replicas in sync meets its
-    // min.insync.replicas, because brokers cap that value at the replication factor.
-    let suspects: BTreeSet<&TopicName> = view
-        .topics
-        .values()
-        .filter(|topic| topic.partitions.iter().any(is_under_replicated))
+/// Checks the leaders and replicas of all partitions.
+pub(crate) async fn of_partitions(admin: &Admin, survey: &Survey) -> Result<Vec<Check>, Error> {
+    let factor = |topic: &Topic, partition: &Partition| {
+        survey.reassignments.replication_factor(&topic.name, partition.index, &partition.replicas)
+    };
+    let is_under_replicated =
+        |topic: &Topic, partition: &Partition| survey.in_sync(partition) < factor(topic, partition);
+    // Only fetch the configurations of under-replicated topics. The others meet any min.insync.replicas.
+    let topics = survey.view.topics.values();
+    let suspects: Vec<_> = topics
+        .filter(|topic| topic.partitions.iter().any(|one| is_under_replicated(topic, one)))
         .map(|topic| &topic.name)
         .collect();
-    let configs = TopicConfigs::of(admin, suspects.iter().copied()).await?;
+    let configs = TopicConfigs::of(admin, suspects.into_iter()).await?;
+    let rejects_writes = |topic: &Topic, partition: &Partition| {
+        let required = configs.required_in_sync(&topic.name, factor(topic, partition));
+        // A write waits for every in-sync replica, and only a controller can remove one that is down.
+        let awaited = required.max(partition.in_sync.len());
+        !survey.has_leader(partition) || survey.in_sync(partition) < awaited
+    };
+    let leaderless = partitions(survey, |_, partition| !survey.has_leader(partition));
+    Ok(vec![
+        Check { name: "partitions have a leader", problems: leaderless },
+        Check { name: "replicas are in sync", problems: partitions(survey, is_under_replicated) },
+        Check {
+            name: "acks=all writes are possible",
+            problems: partitions(survey, rejects_writes),
+        },
+    ])
+}
+
+/// Lists the partitions with a problem: the first ones by name, the others as a count. Internal topics come last.
+fn partitions(survey: &Survey, is_affected: impl Fn(&Topic, &Partition) -> bool) -> Vec<String> {
+    let mut topics: Vec<&Topic> = survey.view.topics.values().map(AsRef::as_ref).collect();
+    topics.sort_by_key(|topic| topic.internal);
     let mut named = Vec::new();
-    for topic in suspects.iter().filter_map(|name| view.topics.get(*name)) {
-        let wanted = configs.min_in_sync(&topic.name).unwrap_or(1);
-        let affected = topic.partitions.iter().filter(|partition| partition.in_sync.len() < wanted);
+    for topic in topics {
+        let affected = topic.partitions.iter().filter(|partition| is_affected(topic, partition));
         named.extend(affected.map(|partition| format!("{}-{}", topic.name, partition.index)));
     }
-    Ok(shortened(named))
+    shortened(named)
 }
 
 /// Checks that this broker can stop without affecting clients, for scripts that restart brokers one at a time.
@@ -148,18 +112,21 @@ pub(crate) async fn can_stop(admin: &Admin, id: NodeId) -> Result<Vec<Check>, Er
     let view = admin.cluster().refresh(Wanted::All).await?;
     let configs = TopicConfigs::of(admin, view.topics.keys()).await?;
     // A broker that has just failed may still be in the ISR.
-    let (_, responding) = brokers(admin, &view).await;
-    let stays = |other: &&NodeId| **other != id && responding.contains(other);
+    let unreachable = survey::unreachable(admin, &view).await;
+    let responds =
+        |other: &NodeId| view.brokers.contains_key(other) && !unreachable.contains_key(other);
+    let stays = |other: &&NodeId| **other != id && responds(other);
     let mut alone = Vec::new();
     let mut too_few = Vec::new();
     for topic in view.topics.values() {
-        let wanted = configs.min_in_sync(&topic.name).unwrap_or(1);
         for partition in topic.partitions.iter().filter(|one| one.in_sync.contains(&id)) {
+            // Replicas that are being added count here, which can only raise the requirement.
+            let required = configs.required_in_sync(&topic.name, partition.replicas.len());
             let left = partition.in_sync.iter().filter(stays).count();
             let name = format!("{}-{}", topic.name, partition.index);
             match left {
                 0 => alone.push(name),
-                _ if left < wanted.min(partition.replicas.len()) => too_few.push(name),
+                _ if left < required => too_few.push(name),
                 _ => {}
             }
         }
@@ -178,35 +145,25 @@ pub(crate) async fn can_stop(admin: &Admin, id: NodeId) -> Result<Vec<Check>, Er
 
 /// Checks that a majority of the voters remains if node `id` stops.
 fn controllers_left(quorum: &Quorum, id: NodeId) -> Check {
-    let heard = quorum.voters.iter().filter_map(|voter| voter.last_fetch);
-    let silent_before = heard.max().map_or(0, |last| last.get() - VOTER_SILENT_MS);
     let left = quorum.voters.iter().filter(|voter| {
-        let is_heard = voter.last_fetch.is_some_and(|last| last.get() >= silent_before);
-        voter.node != id && (is_heard || quorum.leader == Some(voter.node))
+        voter.node != id && (survey::is_heard(quorum, voter) || quorum.leader == Some(voter.node))
     });
     let (left, voters) = (left.count(), quorum.voters.len());
     let is_voter = quorum.voters.iter().any(|voter| voter.node == id);
     let problem = (is_voter && left <= voters / 2)
         .then(|| format!("{left} of {voters} voters would remain, which is not a majority"));
+    // Without a controller, no other broker could take over the partitions of a broker that is not a voter.
+    let problem =
+        problem.or_else(|| quorum.leader.is_none().then(|| "there is no active controller".into()));
     Check {
         name: "controllers keep a majority without it",
         problems: problem.into_iter().collect(),
     }
 }
 
-/// Keeps the first few names, and replaces the rest with a count.
-pub(crate) fn shortened(mut named: Vec<String>) -> Vec<String> {
-    let more = named.len().saturating_sub(NAMED_MAX);
-    named.truncate(NAMED_MAX);
-    if more > 0 {
-        named.push(format!("and {more} more"));
-    }
-    named
-}
-
-/// Checks that every log directory of these brokers works and has free space.
-async fn disks(admin: &Admin, brokers: &[NodeId]) -> Check {
-    let requests = brokers.iter().map(|broker| admin.log_dirs_with(*broker, &[]));
+/// Checks that every log directory of the responding brokers works and has free space.
+async fn disks(admin: &Admin, survey: &Survey) -> Check {
+    let requests = survey.responding().map(|broker| admin.log_dirs_with(broker.id, &[]));
     let problems = join_all(requests).await.into_iter().flat_map(|dirs| {
         let dirs = dirs.unwrap_or_else(|error| vec![(String::new(), Err(error))]);
         dirs.into_iter().filter_map(|(_, dir)| match dir {
@@ -242,6 +199,7 @@ mod tests {
             path: "/data".into(),
             total_bytes: Some(1000),
             usable_bytes: Some(usable),
+            growth: None,
             partitions: Vec::new(),
         };
         assert!(nearly_full(&dir(49)).is_some());

@@ -4,10 +4,12 @@ use std::io::Write;
 use std::ops::ControlFlow;
 
 use clap::Args;
-use client::admin::Admin;
+use client::cluster::Cluster;
 use protocol::ids::NodeId;
 
+use super::cause::Cause;
 use super::checks::{self, Check};
+use super::survey::{Survey, responsive_admin};
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs};
@@ -37,16 +39,16 @@ const COLUMNS: &[Column] = &[Column::text("check"), Column::text("ok"), Column::
 
 impl Health {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let admin = self.brokers.admin()?;
+        let cluster = self.brokers.cluster()?;
         if self.watch.is_on() {
             let check = async |out: &mut (dyn Write + Send)| {
-                let (_, failed) = self.check(&admin, out).await?;
+                let (_, failed) = self.check(&cluster, out).await?;
                 let is_enough = self.exit_when_healthy && failed == 0;
                 Ok(if is_enough { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
             };
             return self.watch.repeat(out, check).await;
         }
-        match self.check(&admin, out).await? {
+        match self.check(&cluster, out).await? {
             (_, 0) => Ok(()),
             (of, failed) => {
                 let what = match self.can_stop {
@@ -61,22 +63,31 @@ impl Health {
     /// Runs the checks once and prints them. Returns the number of checks and of failures.
     async fn check(
         &self,
-        admin: &Admin,
+        cluster: &Cluster,
         out: &mut (dyn Write + Send),
     ) -> Result<(usize, usize), Failure> {
-        let checks = match self.can_stop {
-            Some(id) => checks::can_stop(admin, NodeId(id)).await?,
-            None => checks::all(admin).await?,
+        // Each round has new connections, since an open connection does not show that its broker still responds.
+        let admin = responsive_admin(cluster).await;
+        let (cause, mut checks) = match self.can_stop {
+            Some(id) => (None, checks::can_stop(&admin, NodeId(id)).await?),
+            None => {
+                let survey = Survey::of(&admin).await?;
+                (Cause::of(&survey), checks::all(&admin, &survey).await?)
+            }
         };
+        checks.sort_by_key(Check::is_ok);
         if !self.quiet {
-            self.output.print(out, &listing(&checks))?;
+            self.output.print(out, &listing(cause, &checks))?;
         }
         Ok((checks.len(), checks.iter().filter(|check| !check.is_ok()).count()))
     }
 }
 
-fn listing(checks: &[Check]) -> Listing {
+fn listing(cause: Option<Cause>, checks: &[Check]) -> Listing {
     let mut listing = Listing::new(COLUMNS);
+    if let Some(Cause { detail, advice }) = cause {
+        listing.row(["cause".into(), false.into(), format!("{detail}: {advice}").into()]);
+    }
     for check in checks {
         let detail = check.problems.join("; ");
         listing.row([

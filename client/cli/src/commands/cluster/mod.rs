@@ -2,6 +2,7 @@
 
 mod api_versions;
 mod brokers;
+pub(crate) mod cause;
 pub(crate) mod checks;
 mod config;
 mod features;
@@ -10,6 +11,7 @@ mod info;
 mod logdirs;
 mod moves;
 mod quorum;
+pub(crate) mod survey;
 
 use std::io::Write;
 

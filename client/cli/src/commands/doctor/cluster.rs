@@ -1,14 +1,14 @@
 //! Checks the advertised addresses of the brokers and the health of the cluster.
 
-use client::admin::Admin;
-use client::cluster::{Broker, Cluster, Lane, Wanted};
+use client::cluster::{Broker, Cluster, Lane};
 use client::error::Kind;
-use client::platform::is_loopback;
 use protocol::messages::ApiKey;
 
 use super::finding::Finding;
-use super::{clocks, disks, replication, transactions};
-use crate::commands::cluster::checks;
+use super::{disks, risks, transactions};
+use crate::commands::cluster::cause::Cause;
+use crate::commands::cluster::checks::{self, Check};
+use crate::commands::cluster::survey::{Survey, Unreachable, responsive_admin};
 
 /// The APIs that producers and consumers need.
 const NEEDED: &[ApiKey] = &[
@@ -21,42 +21,52 @@ const NEEDED: &[ApiKey] = &[
     ApiKey::OffsetCommit,
 ];
 
-/// Checks each broker and the cluster's health.
-pub(super) async fn all(cluster: Cluster) -> Vec<Finding> {
-    let view = match cluster.refresh(Wanted::Brokers).await {
-        Ok(view) => view,
-        Err(error) => return vec![Finding::failed("cluster", &error)],
+/// Checks each broker and the cluster's health. Returns the cause of an outage, if there is one, and the other findings.
+pub(super) async fn all(cluster: &Cluster) -> (Option<Finding>, Vec<Finding>) {
+    let admin = responsive_admin(cluster).await;
+    let survey = match Survey::of(&admin).await {
+        Ok(survey) => survey,
+        Err(error) => return (None, vec![Finding::failed("cluster", &error)]),
     };
+    let cause = Cause::of(&survey)
+        .map(|Cause { detail, advice }| Finding::error("cause", detail, Some(advice)));
     let mut findings = Vec::new();
-    for broker in view.brokers.values() {
-        findings.push(advertised(&cluster, broker).await);
+    for broker in survey.view.brokers.values() {
+        findings.push(advertised(admin.cluster(), &survey, broker).await);
     }
-    let admin = Admin::new(cluster);
+    findings.extend(risks::of_connections(cluster.options(), &survey).await);
     // If the user is not authorized to inspect the cluster, report that only once, with advice.
-    if let Err(error) = admin.quorum().await
+    if let Err(error) = &survey.controller
         && error.kind() == Kind::Denied
     {
-        findings.push(Finding::failed("rights", &error));
-        return findings;
+        findings.push(Finding::failed("rights", error));
+        return (cause, findings);
     }
-    match checks::without_disks(&admin).await {
-        Ok(checks) => findings.extend(checks.into_iter().map(|check| match check.is_ok() {
-            true => Finding::ok(check.name, "yes"),
-            false => Finding::error(check.name, check.problems.join("; "), None),
-        })),
+    findings.extend(checks::of_nodes(&survey).into_iter().map(finding));
+    findings.extend(disks::all(&admin, &survey).await);
+    match checks::of_partitions(&admin, &survey).await {
+        Ok(checks) => findings.extend(checks.into_iter().map(finding)),
         Err(error) => findings.push(Finding::failed("health", &error)),
     }
-    // Ignore errors: the checks above already report unavailable metadata, and the user may not be authorized to read topic settings.
-    findings.extend(replication::all(&admin).await.unwrap_or_default());
-    findings.extend(disks::all(&admin).await);
-    findings.extend(clocks::all(&admin).await);
-    findings.push(transactions::hanging(&admin).await);
-    findings
+    findings.extend(risks::of_topics(&admin, &survey).await);
+    findings.extend(risks::of_brokers(&admin, &survey).await);
+    findings.push(transactions::hanging(&admin, &survey).await);
+    (cause, findings)
+}
+
+fn finding(Check { name, problems }: Check) -> Finding {
+    match problems.is_empty() {
+        true => Finding::ok(name, "yes"),
+        false => Finding::error(name, problems.join("; "), None),
+    }
 }
 
 /// Checks that a broker is reachable at its advertised address, and supports the APIs that are needed.
-async fn advertised(cluster: &Cluster, broker: &Broker) -> Finding {
+async fn advertised(cluster: &Cluster, survey: &Survey, broker: &Broker) -> Finding {
     let check = format!("broker {} at {}", broker.id, broker.address);
+    if let Some(Unreachable { detail, advice }) = survey.unreachable.get(&broker.id) {
+        return Finding::error(check, detail, advice.clone());
+    }
     let connection = match cluster.node(broker.id, Lane::Ordinary).await {
         Ok(connection) => connection,
         Err(error) => return Finding::failed(&check, &error),
@@ -67,15 +77,6 @@ async fn advertised(cluster: &Cluster, broker: &Broker) -> Finding {
     if !missing.is_empty() {
         let detail = format!("no common version of {}", missing.join(", "));
         return Finding::error(check, detail, Some("use Kafka 2.1 or newer".into()));
-    }
-    let bootstrap = cluster.options().bootstrap.iter();
-    if is_loopback(&broker.address.host) && bootstrap.clone().all(|given| !is_loopback(&given.host))
-    {
-        return Finding::warning(
-            check,
-            "it advertises a loopback address, which clients on other machines cannot reach",
-            format!("set advertised.listeners on broker {}", broker.id),
-        );
     }
     Finding::ok(check, "responds at its advertised address")
 }

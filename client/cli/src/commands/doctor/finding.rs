@@ -1,7 +1,9 @@
 //! The results of checks.
 
-/// The verdict of a check.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+use crate::warnings::Warning;
+
+/// The verdict of a check, in the order of severity.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Verdict {
     /// There is no problem.
     Ok,
@@ -59,5 +61,12 @@ impl Finding {
         advice: Option<String>,
     ) -> Self {
         Self { verdict: Verdict::Error, advice, ..Self::ok(check, detail) }
+    }
+}
+
+impl From<Warning> for Finding {
+    fn from(Warning { subject, detail, advice, is_critical }: Warning) -> Self {
+        let verdict = if is_critical { Verdict::Error } else { Verdict::Warning };
+        Self { check: subject, verdict, detail, advice: Some(advice) }
     }
 }

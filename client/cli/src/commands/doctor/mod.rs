@@ -1,17 +1,18 @@
 //! `sapwood doctor`: checks everything that a working cluster depends on, and reports problems.
 //!
-//! The checks run in this order: this machine's limits and disk, the host names and ports of the given brokers, their
-//! protocol, their advertised addresses, the health of the cluster, its replication, disk space, clocks and hanging transactions.
+//! It checks this machine's limits and disk, the host names, ports and protocol of the given brokers, the advertised addresses, the
+//! health of the cluster, the rules of [`crate::warnings`], and hanging transactions. It prints the cause of an outage first, then
+//! the other problems, the warnings, and the checks that passed.
 
-mod clocks;
 mod cluster;
 mod disks;
 mod finding;
 mod machine;
 mod network;
-mod replication;
+mod risks;
 mod transactions;
 
+use std::cmp::Reverse;
 use std::io::Write;
 use std::path::PathBuf;
 
@@ -44,8 +45,11 @@ impl Doctor {
             findings.extend(machine::disk(dir));
         }
         let cluster = self.brokers.cluster()?;
-        findings.extend(network::bootstrap(cluster.options()).await);
-        findings.extend(cluster::all(cluster).await);
+        let (addresses, (cause, others)) =
+            tokio::join!(network::bootstrap(cluster.options()), Box::pin(cluster::all(&cluster)));
+        findings.extend(addresses.into_iter().chain(others));
+        findings.sort_by_key(|finding| Reverse(finding.verdict));
+        findings.splice(..0, cause);
         let mut listing = Listing::new(COLUMNS);
         for finding in &findings {
             listing.row([

@@ -3,26 +3,19 @@
 use client::address::Address;
 use client::cluster::ClusterOptions;
 use client::connection::Connection;
+use futures::future::join_all;
 
 use super::finding::Finding;
-use crate::clock::now;
-
-/// The number of seconds in a day.
-const DAY: i64 = 24 * 60 * 60;
-
-/// The check warns if a certificate expires in fewer than this many days. The broker logs a similar warning.
-const SOON: i64 = 29;
+use super::risks::certificate;
+use crate::commands::cluster::survey::CONNECT_TIMEOUT;
 
 /// Checks each bootstrap address.
 pub(super) async fn bootstrap(options: &ClusterOptions) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    for address in &options.bootstrap {
-        findings.push(match unresolved(address).await {
-            Some(finding) => finding,
-            None => protocol(address, options).await,
-        });
-    }
-    findings
+    let check = async |address: &Address| match unresolved(address).await {
+        Some(finding) => finding,
+        None => protocol(address, options).await,
+    };
+    join_all(options.bootstrap.iter().map(check)).await
 }
 
 /// Returns a finding if the host name does not resolve.
@@ -41,17 +34,13 @@ async fn unresolved(address: &Address) -> Option<Finding> {
 /// Checks that a Kafka broker responds at this address.
 async fn protocol(address: &Address, options: &ClusterOptions) -> Finding {
     let check = format!("broker at {address}");
-    match Connection::connect(&*options.platform.connector, address, &options.connection).await {
+    let mut impatient = options.connection.clone();
+    impatient.connect_timeout = impatient.connect_timeout.min(CONNECT_TIMEOUT);
+    match Connection::connect(&*options.platform.connector, address, &impatient).await {
         Ok(connection) => {
             let apis = connection.versions().iter().count();
-            let ends = options.platform.connector.certificate_ends(address).await;
-            let left = ends.map(|ends| (ends.as_secs() as i64 - now().get() / 1000) / DAY);
-            match left.filter(|left| *left < SOON) {
-                Some(left) => Finding::warning(
-                    check,
-                    format!("its certificate expires in {left} days"),
-                    "replace the certificate file: the broker loads it without a restart",
-                ),
+            match certificate(options, address).await.and_then(|one| one.warning()) {
+                Some(warning) => warning.into(),
                 None => Finding::ok(check, format!("supports {apis} Kafka APIs")),
             }
         }

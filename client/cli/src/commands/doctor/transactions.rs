@@ -1,12 +1,12 @@
 //! Checks for hanging transactions: they block consumers that read committed records, and no client reports why.
 
 use client::admin::{Admin, open_transactions};
-use client::cluster::Wanted;
 use client::error::Error;
 use protocol::ids::TimestampMs;
 
 use super::finding::Finding;
 use crate::clock;
+use crate::commands::cluster::survey::Survey;
 
 const CHECK: &str = "hanging transactions";
 
@@ -14,8 +14,14 @@ const CHECK: &str = "hanging transactions";
 const IDLE_MS: i64 = 20 * 60 * 1000;
 
 /// Checks every partition.
-pub(super) async fn hanging(admin: &Admin) -> Finding {
-    match count(admin).await {
+pub(super) async fn hanging(admin: &Admin, survey: &Survey) -> Finding {
+    // The requests would be retried until they time out.
+    let mut partitions = survey.view.topics.values().flat_map(|topic| &topic.partitions);
+    if !survey.unreachable.is_empty() || partitions.any(|partition| partition.leader.is_none()) {
+        let detail = "not checked: some brokers or leaders are unavailable";
+        return Finding::warning(CHECK, detail, "run `sapwood doctor` again when they are back");
+    }
+    match count(admin, survey).await {
         Ok(0) => Finding::ok(CHECK, "none"),
         Ok(count) => {
             let detail = format!(
@@ -35,9 +41,8 @@ pub(super) async fn hanging(admin: &Admin) -> Finding {
     }
 }
 
-async fn count(admin: &Admin) -> Result<usize, Error> {
-    let view = admin.cluster().refresh(Wanted::All).await?;
-    let partitions = view.topics.values().flat_map(|topic| topic.topic_partitions());
+async fn count(admin: &Admin, survey: &Survey) -> Result<usize, Error> {
+    let partitions = survey.view.topics.values().flat_map(|topic| topic.topic_partitions());
     let producers = admin.describe_producers(partitions).await?;
     // Other checks report partitions that do not respond.
     let answered = producers.into_iter().filter_map(|(of, producers)| Some((of, producers.ok()?)));

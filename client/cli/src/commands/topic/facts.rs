@@ -1,12 +1,14 @@
 //! Topic information that several commands need and that the metadata does not include.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use client::admin::{Admin, ConfigEntry, Extent, LogDirPartition, Resource};
-use client::cluster::{Partition, Topic};
+use client::admin::{Admin, ConfigEntry, Extent, LogDirPartition, Reassignment, Resource};
+use client::cluster::Topic;
 use client::error::Error;
 use futures::future::join_all;
-use protocol::ids::{NodeId, TopicName, TopicPartition};
+use protocol::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
+use tokio::time::timeout;
 
 use crate::failure::Outcome;
 
@@ -46,6 +48,11 @@ impl TopicConfigs {
     pub(crate) fn min_in_sync(&self, topic: &TopicName) -> Option<usize> {
         let config = self.configs(topic).iter().find(|c| c.name == "min.insync.replicas")?;
         config.value.as_ref()?.parse().ok()
+    }
+
+    /// Returns the number of in-sync replicas that `acks=all` requires. Brokers cap `min.insync.replicas` at the replication factor.
+    pub(crate) fn required_in_sync(&self, topic: &TopicName, replication_factor: usize) -> usize {
+        self.min_in_sync(topic).unwrap_or(1).min(replication_factor)
     }
 }
 
@@ -111,7 +118,37 @@ pub(crate) async fn replicas(admin: &Admin, outcome: &mut Outcome) -> Result<Vec
     Ok(all)
 }
 
-/// Returns whether some replicas of a partition are not in sync.
-pub(crate) fn is_under_replicated(partition: &Partition) -> bool {
-    partition.in_sync.len() < partition.replicas.len()
+/// The reassignments in progress. The metadata lists the replicas that they add like any others.
+#[derive(Debug, Default)]
+pub(crate) struct Reassignments(BTreeMap<TopicPartition, Reassignment>);
+
+impl Reassignments {
+    /// Kafka forwards the request to the controller, and does not respond while there is none.
+    const TIMEOUT: Duration = Duration::from_secs(5);
+
+    /// Fetches the reassignments, unless every replica of interest is in sync. If the request fails, for example because the user is
+    /// not authorized, a replica that is being added counts as out of sync.
+    pub(crate) async fn unless(all_in_sync: bool, admin: &Admin) -> Self {
+        if all_in_sync {
+            return Self::default();
+        }
+        let listed = timeout(Self::TIMEOUT, admin.reassignments()).await;
+        Self(listed.ok().and_then(Result::ok).unwrap_or_default())
+    }
+
+    /// Returns the reassignment of a partition.
+    pub(crate) fn of(&self, topic: &TopicName, partition: PartitionIndex) -> Option<&Reassignment> {
+        self.0.get(&TopicPartition { topic: topic.clone(), partition })
+    }
+
+    /// Returns the number of `replicas` without those that are being added (KIP-352).
+    pub(crate) fn replication_factor(
+        &self,
+        topic: &TopicName,
+        partition: PartitionIndex,
+        replicas: &[NodeId],
+    ) -> usize {
+        let adding = self.of(topic, partition).map_or(&[][..], |moving| &moving.adding);
+        replicas.iter().filter(|replica| !adding.contains(replica)).count()
+    }
 }

@@ -5,11 +5,11 @@ use std::io::Write;
 
 use clap::Args;
 use client::admin::{Admin, ConfigSource};
-use client::cluster::{Topic, Wanted};
+use client::cluster::{Partition, Topic, Wanted};
 use protocol::ids::TopicName;
 use regex::Regex;
 
-use super::facts::{self, TopicConfigs};
+use super::facts::{self, Reassignments, TopicConfigs};
 use crate::brokers::BrokerArgs;
 use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs};
@@ -90,8 +90,17 @@ impl List {
         admin: &Admin,
         mut topics: Vec<&'a Topic>,
     ) -> Result<Vec<&'a Topic>, Failure> {
+        let mut partitions = topics.iter().flat_map(|topic| &topic.partitions);
+        let is_irrelevant = !(self.under_replicated || self.under_min_isr || self.at_min_isr)
+            || partitions.all(|partition| partition.in_sync.len() == partition.replicas.len());
+        let reassignments = Reassignments::unless(is_irrelevant, admin).await;
+        let factor = |topic: &Topic, partition: &Partition| {
+            reassignments.replication_factor(&topic.name, partition.index, &partition.replicas)
+        };
         if self.under_replicated {
-            topics.retain(|topic| topic.partitions.iter().any(facts::is_under_replicated));
+            topics.retain(|topic| {
+                topic.partitions.iter().any(|p| p.in_sync.len() < factor(topic, p))
+            });
         }
         if self.unavailable {
             topics.retain(|topic| topic.partitions.iter().any(|p| p.leader.is_none()));
@@ -106,11 +115,11 @@ impl List {
             topics.retain(|topic| own(&topic.name));
         }
         topics.retain(|topic| {
-            let Some(wanted) = settings.min_in_sync(&topic.name) else {
-                return !(self.under_min_isr || self.at_min_isr);
-            };
             let any = |test: fn(usize, usize) -> bool| {
-                topic.partitions.iter().any(|partition| test(partition.in_sync.len(), wanted))
+                topic.partitions.iter().any(|partition| {
+                    let wanted = settings.required_in_sync(&topic.name, factor(topic, partition));
+                    test(partition.in_sync.len(), wanted)
+                })
             };
             (!self.under_min_isr || any(|have, wanted| have < wanted))
                 && (!self.at_min_isr || any(|have, wanted| have == wanted))

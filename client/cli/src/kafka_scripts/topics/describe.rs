@@ -11,6 +11,7 @@ use super::options::{
     WITH_OVERRIDES,
 };
 use super::select;
+use crate::commands::topic::facts::Reassignments;
 use crate::kafka_scripts::java::{sized_order, string_hash};
 use crate::kafka_scripts::link::Link;
 use crate::kafka_scripts::{Parsed, Screen, Thrown, broker_ids, hash_map_order, uuid_error};
@@ -29,10 +30,13 @@ pub(super) async fn describe(
         None => by_name(parsed, link, screen).await?,
     };
     let configs = configs(link, &topics).await?;
+    let mut partitions = topics.iter().flat_map(|topic| &topic.partitions);
+    let all_in_sync = partitions.all(|one| one.in_sync.len() == one.replicas.len());
+    let reassignments = &Reassignments::unless(all_in_sync, &link.admin).await;
     let no_configs = Vec::new();
     for topic in &topics {
         let configs = configs.get(&topic.name).unwrap_or(&no_configs);
-        let printer = TopicPrinter { parsed, link, topic, configs };
+        let printer = TopicPrinter { parsed, link, topic, configs, reassignments };
         if printer.whole_topics() && !(parsed.has(WITH_OVERRIDES) && overrides(configs).is_empty())
         {
             screen.line(printer.topic_line());
@@ -109,6 +113,7 @@ struct TopicPrinter<'a> {
     link: &'a Link,
     topic: &'a TopicDescription,
     configs: &'a [ConfigEntry],
+    reassignments: &'a Reassignments,
 }
 
 impl TopicPrinter<'_> {
@@ -127,7 +132,7 @@ impl TopicPrinter<'_> {
             true => String::new(),
             false => format!("\tTopicId: {}", topic.id),
         };
-        let replicas = topic.partitions.first().map_or(0, |first| first.replicas.len());
+        let replicas = topic.partitions.first().map_or(0, |first| self.replication_factor(first));
         format!(
             "Topic: {}{id}\tPartitionCount: {}\tReplicationFactor: {replicas}\tConfigs: {}",
             topic.name,
@@ -141,13 +146,19 @@ impl TopicPrinter<'_> {
             Some(brokers) => broker_ids::joined(brokers),
             None => "N/A".into(),
         };
+        let moving = self.reassignments.of(&self.topic.name, partition.index).map(|moving| {
+            let [adding, removing] =
+                [&moving.adding, &moving.removing].map(|ids| broker_ids::joined(ids));
+            format!("\tAdding Replicas: {adding}\tRemoving Replicas: {removing}")
+        });
         format!(
-            "\tTopic: {}\tPartition: {}\tLeader: {}\tReplicas: {}\tIsr: {}\tElr: {}\tLastKnownElr: {}",
+            "\tTopic: {}\tPartition: {}\tLeader: {}\tReplicas: {}\tIsr: {}{}\tElr: {}\tLastKnownElr: {}",
             self.topic.name,
             partition.index,
             partition.leader.map_or_else(|| "none".into(), |leader| leader.to_string()),
             broker_ids::joined(&partition.replicas),
             broker_ids::joined(&partition.in_sync),
+            moving.unwrap_or_default(),
             eligible(&partition.eligible),
             eligible(&partition.last_known_eligible),
         )
@@ -158,12 +169,21 @@ impl TopicPrinter<'_> {
         let (in_sync, least) = (partition.in_sync.len(), self.min_in_sync());
         let alive = |id| self.link.admin.cluster().view().brokers.contains_key(&id);
         self.whole_topics()
-            || has(UNDER_REPLICATED) && partition.replicas.len() > in_sync
+            || has(UNDER_REPLICATED) && self.replication_factor(partition) > in_sync
             || has(UNAVAILABLE) && !partition.leader.is_some_and(alive)
             || has(UNDER_MIN_ISR) && (partition.leader.is_none() || in_sync < least)
             || has(AT_MIN_ISR) && in_sync == least
     }
 
+    fn replication_factor(&self, partition: &PartitionDescription) -> usize {
+        self.reassignments.replication_factor(
+            &self.topic.name,
+            partition.index,
+            &partition.replicas,
+        )
+    }
+
+    /// Kafka's script does not cap this value at the replication factor, although brokers do.
     fn min_in_sync(&self) -> usize {
         let entry = self.configs.iter().find(|entry| entry.name == "min.insync.replicas");
         entry.and_then(|entry| entry.value.as_ref()?.parse().ok()).unwrap_or(1)

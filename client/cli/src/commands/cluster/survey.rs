@@ -1,0 +1,162 @@
+//! The survey of a cluster: its metadata, compared with the brokers that actually respond.
+//!
+//! Only the active controller changes the metadata. Without one, a broker keeps describing the cluster as it was before the failure,
+//! with dead brokers as leaders and in-sync replicas. The survey then counts the brokers that do not respond as down.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::address::Address;
+use client::admin::{Admin, Quorum, QuorumReplica, RegisteredBroker};
+use client::cluster::{Broker, Cluster, ClusterView, Lane, Partition, Wanted};
+use client::connection::Connection;
+use client::error::Error;
+use futures::future::{join_all, select_ok};
+use protocol::ids::NodeId;
+use tokio::time::timeout;
+
+use crate::commands::topic::facts::Reassignments;
+
+/// The time after which a broker that does not respond counts as down. A health check must not hang on such a broker.
+pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+/// The time after which a silent voter counts as down. Voters fetch several times per second.
+const VOTER_SILENT_MS: i64 = 3_000;
+
+/// The state of a cluster.
+#[derive(Debug)]
+pub(crate) struct Survey {
+    pub(crate) view: Arc<ClusterView>,
+    /// The brokers that the metadata lists as live, but that do not respond.
+    pub(crate) unreachable: BTreeMap<NodeId, Unreachable>,
+    /// The registered brokers that are fenced.
+    pub(crate) fenced: Result<Vec<RegisteredBroker>, Error>,
+    /// The active controller, if there is one.
+    pub(crate) controller: Result<Option<NodeId>, Error>,
+    /// The voters of the quorum, if they are known.
+    pub(crate) voters: Vec<NodeId>,
+    pub(crate) reassignments: Reassignments,
+}
+
+/// The reason why a broker does not respond.
+#[derive(Debug)]
+pub(crate) struct Unreachable {
+    pub(crate) detail: String,
+    pub(crate) advice: Option<String>,
+}
+
+impl Survey {
+    /// Surveys the cluster. Fails only if no broker returns the metadata.
+    pub(crate) async fn of(admin: &Admin) -> Result<Self, Error> {
+        let view = admin.cluster().refresh(Wanted::All).await?;
+        let partitions = view.topics.values().flat_map(|topic| &topic.partitions);
+        let is_complete = partitions.into_iter().all(|one| one.in_sync.len() == one.replicas.len());
+        let (unreachable, reassignments) =
+            tokio::join!(unreachable(admin, &view), Reassignments::unless(is_complete, admin));
+        // The quorum is described last: it has had time to notice the brokers that did not respond.
+        let (described, quorum) = tokio::join!(admin.describe_cluster(), admin.quorum());
+        let fenced = described
+            .map(|cluster| cluster.brokers.into_iter().filter(|broker| broker.fenced).collect());
+        let voters = quorum.iter().flat_map(|quorum| &quorum.voters).map(|voter| voter.node);
+        let voters = voters.collect();
+        let mut survey =
+            Self { view, unreachable, fenced, controller: Ok(None), voters, reassignments };
+        survey.controller = match quorum {
+            Ok(quorum) => Ok(quorum.leader.filter(|_| survey.has_majority(&quorum))),
+            Err(Error::Unsupported { .. }) => Ok(survey.view.controller),
+            Err(error) => Err(error),
+        };
+        Ok(survey)
+    }
+
+    /// Returns the live brokers that respond.
+    pub(crate) fn responding(&self) -> impl Iterator<Item = &Broker> {
+        self.view.brokers.values().filter(|broker| !self.unreachable.contains_key(&broker.id))
+    }
+
+    /// Returns the brokers that are fenced or do not respond, with their addresses.
+    pub(crate) fn unavailable(&self) -> BTreeMap<NodeId, &Address> {
+        let live = self.view.brokers.values();
+        let silent = live.filter(|broker| self.unreachable.contains_key(&broker.id));
+        let fenced = self.fenced.iter().flatten().map(|broker| (broker.id, &broker.address));
+        silent.map(|broker| (broker.id, &broker.address)).chain(fenced).collect()
+    }
+
+    /// Returns the number of brokers, including those that are down.
+    pub(crate) fn broker_count(&self) -> usize {
+        let fenced = self.fenced.iter().flatten().map(|broker| &broker.id);
+        self.view.brokers.keys().chain(fenced).collect::<BTreeSet<_>>().len()
+    }
+
+    /// Returns whether the cluster is known to have no active controller.
+    pub(crate) fn lacks_controller(&self) -> bool {
+        matches!(self.controller, Ok(None))
+    }
+
+    /// Returns whether a partition has a leader that is not down.
+    pub(crate) fn has_leader(&self, partition: &Partition) -> bool {
+        partition.leader.is_some_and(|leader| !self.is_stale(leader))
+    }
+
+    /// Returns the number of in-sync replicas that are not down.
+    pub(crate) fn in_sync(&self, partition: &Partition) -> usize {
+        partition.in_sync.iter().filter(|replica| !self.is_stale(**replica)).count()
+    }
+
+    /// Returns whether a broker is down although the metadata lists it as live. With an active controller the metadata is current, and
+    /// the broker may only be unreachable from this machine.
+    fn is_stale(&self, broker: NodeId) -> bool {
+        self.lacks_controller() && self.unreachable.contains_key(&broker)
+    }
+
+    /// A node keeps naming a leader for some time after the majority has gone.
+    fn has_majority(&self, quorum: &Quorum) -> bool {
+        let unavailable = self.unavailable();
+        let is_up = |voter: &&QuorumReplica| {
+            !unavailable.contains_key(&voter.node) || is_heard(quorum, voter)
+        };
+        quorum.voters.iter().filter(is_up).count() > quorum.voters.len() / 2
+    }
+}
+
+/// Returns whether the leader of the quorum has recently heard from a voter.
+pub(super) fn is_heard(quorum: &Quorum, voter: &QuorumReplica) -> bool {
+    let newest = quorum.voters.iter().filter_map(|voter| voter.last_fetch).max();
+    let silent_ms = voter.last_fetch.zip(newest).map(|(last, newest)| newest.get() - last.get());
+    silent_ms.is_some_and(|silent_ms| silent_ms <= VOTER_SILENT_MS)
+}
+
+/// Connects to each live broker at its advertised address, and returns those that do not respond.
+pub(super) async fn unreachable(
+    admin: &Admin,
+    view: &ClusterView,
+) -> BTreeMap<NodeId, Unreachable> {
+    let probe = async |(id, broker): (&NodeId, &Broker)| {
+        let connecting = admin.cluster().node(*id, Lane::Ordinary);
+        let (detail, advice) = match timeout(CONNECT_TIMEOUT, connecting).await {
+            Ok(Ok(_)) => return None,
+            Ok(Err(error)) => (error.to_string(), error.advice()),
+            Err(_) => (format!("broker {id} does not respond at {}", broker.address), None),
+        };
+        Some((*id, Unreachable { detail, advice }))
+    };
+    join_all(view.brokers.iter().map(probe)).await.into_iter().flatten().collect()
+}
+
+/// Returns a new client that begins with the first bootstrap address to respond. A client tries the addresses in order, and would wait
+/// for each broker that hangs.
+pub(crate) async fn responsive_admin(cluster: &Cluster) -> Admin {
+    let mut options = cluster.options().clone();
+    if options.bootstrap.len() > 1 {
+        let given = cluster.options();
+        let attempts = given.bootstrap.iter().enumerate().map(|(at, address)| {
+            let connecting =
+                Connection::connect(&*given.platform.connector, address, &given.connection);
+            Box::pin(async move { connecting.await.map(|_| at) })
+        });
+        if let Ok((first, _)) = select_ok(attempts).await {
+            options.bootstrap.swap(0, first);
+        }
+    }
+    Admin::new(Cluster::lazily(options))
+}
