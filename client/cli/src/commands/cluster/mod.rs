@@ -10,6 +10,7 @@ mod health;
 mod info;
 mod logdirs;
 mod moves;
+mod plan;
 mod quorum;
 pub(crate) mod survey;
 
@@ -27,6 +28,8 @@ pub enum Cluster {
     Info(info::Info),
     /// Check the health of the cluster; exit with code 10 if there is a problem
     Health(health::Health),
+    /// Compute the disk, memory, network and partitions that each broker needs for a workload
+    Plan(plan::Plan),
     /// List the brokers
     Brokers(brokers::Brokers),
     /// List the API versions that brokers support
@@ -55,6 +58,7 @@ impl Cluster {
         match self {
             Self::Info(info) => info.run(out).await,
             Self::Health(health) => health.run(out).await,
+            Self::Plan(plan) => plan.run(out),
             Self::Brokers(brokers) => brokers.run(out).await,
             Self::ApiVersions(versions) => versions.run(out).await,
             Self::Config(config) => config.run(out).await,

@@ -1,0 +1,296 @@
+//! `sapwood cluster plan`: computes the resources that each broker needs for a workload. docs/capacity.md explains the figures.
+
+use std::io::Write;
+
+use clap::{Args, value_parser};
+
+use crate::args::DurationArg;
+use crate::failure::Failure;
+use crate::output::{Cell, Column, Listing, OutputArgs, counted, size};
+use crate::quantity::scaled;
+use crate::terminal::note;
+use crate::warnings::{Facts, Load, REPLICAS_PER_BROKER, Replication};
+
+const MIB: f64 = 1024.0 * 1024.0;
+/// The bytes that the batch format adds to a typical record.
+const RECORD_OVERHEAD_BYTES: f64 = 10.0;
+/// The write rate of a partition that one consumer can usually keep up with.
+const PARTITION_BYTES_PER_SECOND: f64 = 10.0 * MIB;
+/// The defaults of `segment.bytes` and `segment.ms`. Retention deletes whole segments, so a replica may keep one segment too many.
+const SEGMENT_BYTES: f64 = 1024.0 * MIB;
+const SEGMENT_SECONDS: f64 = 7.0 * 86_400.0;
+/// Keeps a fifth of each disk free.
+const DISK_HEADROOM: f64 = 1.25;
+/// Lets a broker that has been down catch up as fast as producers write.
+const NETWORK_HEADROOM: f64 = 2.0;
+/// The memory of the process: twice the default of `queued.max.request.bytes`.
+const PROCESS_BYTES: f64 = 256.0 * MIB;
+/// The memory of an idle replica: workload C4 of bench/RESULTS.md, rounded up.
+const REPLICA_BYTES: f64 = 6.0 * 1024.0;
+/// Consumers that lag by less than this time read from the page cache.
+const CACHED_SECONDS: f64 = 60.0;
+
+/// The arguments.
+#[derive(Debug, Args)]
+pub struct Plan {
+    /// Records that producers write per second, such as 5000 or 1.5M
+    #[arg(long, value_name = "RATE", value_parser = positive)]
+    records_per_second: f64,
+    /// Average size of a record's key, value and headers before compression, such as 200, 1KB or 1KiB
+    #[arg(long, value_name = "BYTES", value_parser = bytes)]
+    record_size: f64,
+    /// Time for which records are kept, such as 12h or 7d
+    #[arg(long, value_name = "TIME")]
+    retention: DurationArg,
+    /// Replication factor
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = value_parser!(u16).range(1..))]
+    replicas: u16,
+    /// Number of consumer groups, each of which reads every record
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    consumers: u16,
+    /// Number of brokers [default: the replication factor]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u16).range(1..))]
+    brokers: Option<u16>,
+    /// Size of the records before compression, divided by their size after it
+    #[arg(long, value_name = "RATIO", default_value = "1", value_parser = ratio)]
+    compression_ratio: f64,
+    /// Total number of partitions [default: one per 10 MiB/s, rounded up to a multiple of the brokers]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..))]
+    partitions: Option<u32>,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+const COLUMNS: &[Column] = &[
+    Column::text("quantity"),
+    Column::number("value"),
+    Column::text("unit").wide(),
+    Column::text("arithmetic"),
+];
+
+impl Plan {
+    pub(super) fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let brokers = self.brokers.unwrap_or(self.replicas);
+        if brokers < self.replicas {
+            let what = format!(
+                "{} replicas do not fit on {}",
+                self.replicas,
+                counted(brokers.into(), "broker")
+            );
+            return Err(Failure::usage(what).advise("raise --brokers, or lower --replicas"));
+        }
+        let mut sheet = Sheet::default();
+        let cluster = self.totals(&mut sheet, brokers);
+        let replicas = self.per_broker(&mut sheet, &cluster);
+        if sheet.steps.iter().any(|step| step.amount.value >= i64::MAX as f64) {
+            return Err(Failure::usage("the workload needs more than 8 EiB")
+                .advise("check --records-per-second, --record-size and --retention"));
+        }
+        self.output.print(out, &sheet.listing())?;
+        out.flush()?;
+        let facts = Facts {
+            brokers: brokers.into(),
+            defaults: Some(Replication { factor: self.replicas.into(), min_in_sync: None }),
+            loads: vec![Load { owner: "a broker".into(), replicas: replicas.value as usize }],
+            ..Facts::default()
+        };
+        for warning in facts.warnings() {
+            note(format!("warning: {}\n  try: {}", warning.detail, warning.advice));
+        }
+        Ok(())
+    }
+
+    /// Computes the figures of the whole cluster.
+    fn totals(&self, sheet: &mut Sheet, brokers: u16) -> Totals {
+        let Self {
+            records_per_second: rate, record_size, compression_ratio: ratio, replicas, ..
+        } = *self;
+        let write = sheet.step(
+            "write_rate",
+            Unit::Rate.of(rate * (record_size + RECORD_OVERHEAD_BYTES) / ratio),
+            format!("{rate} records/s × ({record_size} B + {RECORD_OVERHEAD_BYTES} B overhead) / {ratio} compression ratio"),
+        );
+        let (count, each) = (f64::from(brokers), Unit::Rate.of(PARTITION_BYTES_PER_SECOND));
+        let (partitions, arithmetic) = match self.partitions {
+            Some(given) => (given.into(), "given".to_owned()),
+            None => (
+                (write.value / each.value / count).ceil() * count,
+                format!(
+                    "{write} / {each}, rounded up to a multiple of {}",
+                    counted(brokers.into(), "broker")
+                ),
+            ),
+        };
+        let partitions = sheet.step("partitions", Unit::Count.of(partitions), arithmetic);
+        let seconds = self.retention.0.as_secs_f64();
+        let segment =
+            Unit::Bytes.of(SEGMENT_BYTES.min(write.value / partitions.value * SEGMENT_SECONDS));
+        let stored = sheet.step(
+            "stored",
+            Unit::Bytes
+                .of((write.value * seconds + partitions.value * segment.value)
+                    * f64::from(replicas)),
+            format!(
+                "({write} × {seconds} s + {partitions} segments × {segment}) × {}",
+                counted(replicas.into(), "replica")
+            ),
+        );
+        let (serving, arithmetic) = match brokers {
+            1 => (1, "a single broker has no headroom for a failure".to_owned()),
+            _ => (brokers - 1, format!("{brokers} brokers − 1 that has failed")),
+        };
+        let serving = sheet.step("serving_brokers", Unit::Count.of(serving.into()), arithmetic);
+        let storing = sheet.step(
+            "storing_brokers",
+            Unit::Count.of(serving.value.max(replicas.into())),
+            format!(
+                "max({serving} serving, {}): a broker stores a partition only once",
+                counted(replicas.into(), "replica")
+            ),
+        );
+        Totals { write, partitions, stored, serving, storing }
+    }
+
+    /// Computes the figures of one broker after another has failed. Returns its number of replicas.
+    fn per_broker(&self, sheet: &mut Sheet, totals: &Totals) -> Amount {
+        let Totals { write, partitions, stored, serving, storing } = *totals;
+        let (factor, consumers) = (f64::from(self.replicas), f64::from(self.consumers));
+        let copies = counted(self.replicas.into(), "replica");
+        let replicas = sheet.step(
+            "replicas_per_broker",
+            Unit::Count.of(partitions.value * factor / storing.value),
+            format!("{partitions} partitions × {copies} / {storing} storing (recommended: up to {REPLICAS_PER_BROKER})"),
+        );
+        sheet.step(
+            "disk_per_broker",
+            Unit::Bytes.of(stored.value / storing.value * DISK_HEADROOM),
+            format!("{stored} / {storing} storing × {DISK_HEADROOM} headroom"),
+        );
+        let inbound = sheet.step(
+            "inbound_per_broker",
+            Unit::Rate.of(write.value * factor / storing.value),
+            format!("{write} × {copies} / {storing} storing; also the write rate of its disks"),
+        );
+        let readers = [(self.consumers, "consumer"), (self.replicas - 1, "follower")];
+        let readers = readers.map(|(count, noun)| counted(count.into(), noun)).join(" + ");
+        let outbound = sheet.step(
+            "outbound_per_broker",
+            Unit::Rate.of(write.value * (consumers + factor - 1.0) / serving.value),
+            format!("{write} × ({readers}) / {serving} serving"),
+        );
+        sheet.step(
+            "network_per_broker",
+            Unit::Bits.of(inbound.value.max(outbound.value) * NETWORK_HEADROOM * 8.0),
+            format!("max({inbound}, {outbound}) × {NETWORK_HEADROOM} headroom × 8 bits"),
+        );
+        let [process, each] = [PROCESS_BYTES, REPLICA_BYTES].map(|bytes| Unit::Bytes.of(bytes));
+        sheet.step(
+            "memory_per_broker",
+            Unit::Bytes.of(process.value + replicas.value * each.value + inbound.value * CACHED_SECONDS),
+            format!("{process} + {replicas} × {each} per replica + {inbound} × {CACHED_SECONDS} s of page cache"),
+        );
+        replicas
+    }
+}
+
+/// The figures of the whole cluster.
+#[derive(Clone, Copy)]
+struct Totals {
+    /// The rate at which producers write, after compression.
+    write: Amount,
+    partitions: Amount,
+    /// The size of all replicas.
+    stored: Amount,
+    /// The brokers that lead partitions after one has failed.
+    serving: Amount,
+    /// The brokers that share the replicas after those of the failed broker have been moved.
+    storing: Amount,
+}
+
+/// The steps of the calculation.
+#[derive(Default)]
+struct Sheet {
+    steps: Vec<Step>,
+}
+
+struct Step {
+    quantity: &'static str,
+    amount: Amount,
+    arithmetic: String,
+}
+
+impl Sheet {
+    /// Records a step, and returns its result.
+    fn step(&mut self, quantity: &'static str, amount: Amount, arithmetic: String) -> Amount {
+        self.steps.push(Step { quantity, amount, arithmetic });
+        amount
+    }
+
+    fn listing(self) -> Listing {
+        let mut listing = Listing::new(COLUMNS);
+        for Step { quantity, amount, arithmetic } in self.steps {
+            let value = Cell::shown(amount.value as u64, amount.to_string());
+            listing.row([quantity.into(), value, amount.unit.name().into(), arithmetic.into()]);
+        }
+        listing
+    }
+}
+
+/// A whole number of units.
+#[derive(Clone, Copy)]
+struct Amount {
+    value: f64,
+    unit: Unit,
+}
+
+#[derive(Clone, Copy)]
+enum Unit {
+    Count,
+    Bytes,
+    /// Bytes per second.
+    Rate,
+    /// Bits per second, in which network links are sold.
+    Bits,
+}
+
+impl Unit {
+    fn of(self, value: f64) -> Amount {
+        Amount { value: value.ceil(), unit: self }
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Count => "count",
+            Self::Bytes => "bytes",
+            Self::Rate => "bytes/s",
+            Self::Bits => "bits/s",
+        }
+    }
+}
+
+impl std::fmt::Display for Amount {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self.unit {
+            Unit::Count => write!(f, "{}", self.value),
+            Unit::Bytes => f.write_str(&size(self.value as u64)),
+            Unit::Rate => write!(f, "{}/s", size(self.value as u64)),
+            Unit::Bits if self.value < 1e9 => write!(f, "{} Mbit/s", (self.value / 1e6).ceil()),
+            Unit::Bits => write!(f, "{:.1} Gbit/s", self.value / 1e9),
+        }
+    }
+}
+
+fn positive(text: &str) -> Result<f64, String> {
+    let number = scaled(text).filter(|number| number.is_finite() && *number > 0.0);
+    number.ok_or_else(|| "it must be a number greater than 0, such as 500, 20k or 1.5M".into())
+}
+
+fn bytes(text: &str) -> Result<f64, String> {
+    positive(text.strip_suffix('B').unwrap_or(text))
+        .map_err(|_| "it must be a size greater than 0, such as 200, 1KB or 1KiB".into())
+}
+
+fn ratio(text: &str) -> Result<f64, String> {
+    let ratio = text.parse().ok().filter(|ratio: &f64| ratio.is_finite() && *ratio >= 1.0);
+    ratio.ok_or_else(|| "it must be at least 1: use 4 if records shrink to a quarter".into())
+}
