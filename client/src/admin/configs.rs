@@ -17,7 +17,7 @@ use crate::connection::Connection;
 use crate::error::Error;
 pub use protocol::ConfigSource;
 use protocol::ids::NodeId;
-use protocol::{ConfigOperation, ConfigResourceKind};
+use protocol::{ConfigOperation, ConfigResourceKind, ErrorCode};
 
 /// A resource that has a configuration.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -174,7 +174,7 @@ impl Admin {
             .with_resources(vec![wire])
             .with_validate_only(validate_only);
         let request = &request;
-        self.on_controller(|connection| async move {
+        let send = |connection: Connection| async move {
             let response = connection.call(request).await?;
             for result in &response.responses {
                 Error::check(result.error_code, result.error_message.as_deref(), || {
@@ -182,8 +182,15 @@ impl Admin {
                 })?;
             }
             Ok(())
-        })
-        .await
+        };
+        let is_one_broker = matches!(resource, Resource::Broker(Some(_)));
+        match self.on_controller(send).await {
+            // Sapwood accepts the change on any broker, even while the changed one is down. Kafka requires that broker itself.
+            Err(error) if is_one_broker && error.code() == Some(ErrorCode::InvalidRequest) => {
+                send(self.connection_for(resource).await.map_err(|_| error)?).await
+            }
+            done => done,
+        }
     }
 
     /// Returns a connection to a broker that can describe a resource's configuration.

@@ -50,6 +50,24 @@ impl Admin {
         entity: &QuotaEntity,
         changes: &[(String, Option<f64>)],
     ) -> Result<(), Error> {
+        self.send_quotas(entity, changes, false).await
+    }
+
+    /// Checks that [`Admin::alter_quotas`] would succeed, without changing anything.
+    pub async fn validate_quotas(
+        &self,
+        entity: &QuotaEntity,
+        changes: &[(String, Option<f64>)],
+    ) -> Result<(), Error> {
+        self.send_quotas(entity, changes, true).await
+    }
+
+    async fn send_quotas(
+        &self,
+        entity: &QuotaEntity,
+        changes: &[(String, Option<f64>)],
+        validate_only: bool,
+    ) -> Result<(), Error> {
         let parts = entity.iter().map(|(kind, name)| {
             EntityData::default()
                 .with_entity_type(text(kind))
@@ -62,7 +80,9 @@ impl Admin {
                 .with_remove(value.is_none())
         });
         let entry = EntryData::default().with_entity(parts.collect()).with_ops(ops.collect());
-        let request = &AlterClientQuotasRequest::default().with_entries(vec![entry]);
+        let request = &AlterClientQuotasRequest::default()
+            .with_entries(vec![entry])
+            .with_validate_only(validate_only);
         self.on_controller(|connection| async move {
             let response = connection.call(request).await?;
             let doing = || "change a quota".to_owned();

@@ -152,6 +152,21 @@ impl Admin {
         count: i32,
         brokers: Option<&[Vec<NodeId>]>,
     ) -> Result<(), Error> {
+        self.send_partitions(topic, count, brokers, false).await
+    }
+
+    /// Checks that [`Admin::create_partitions`] would succeed, without changing anything.
+    pub async fn validate_partitions(&self, topic: &TopicName, count: i32) -> Result<(), Error> {
+        self.send_partitions(topic, count, None, true).await
+    }
+
+    async fn send_partitions(
+        &self,
+        topic: &TopicName,
+        count: i32,
+        brokers: Option<&[Vec<NodeId>]>,
+        validate_only: bool,
+    ) -> Result<(), Error> {
         let assigned = |brokers: &Vec<NodeId>| {
             let ids = brokers.iter().copied().map(broker_id).collect();
             CreatePartitionsAssignment::default().with_broker_ids(ids)
@@ -160,6 +175,7 @@ impl Admin {
         let more = CreatePartitionsTopic::default().with_name(text(topic).into()).with_count(count);
         let request = CreatePartitionsRequest::default()
             .with_topics(vec![more.with_assignments(assignments)])
+            .with_validate_only(validate_only)
             .with_timeout_ms(self.change_timeout_ms());
         let request = &request;
         self.on_controller(|connection| async move {
