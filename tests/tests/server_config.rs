@@ -1,6 +1,6 @@
 //! Runs `sapwood server check-config`, `config explain` and `config list`.
 
-use sapwood_tests::process::CmdOutput;
+use sapwood_tests::process::{CmdOutput, Sapwood, sapwood_command};
 use serde_json::Value;
 use std::fs;
 use std::path::PathBuf;
@@ -222,4 +222,101 @@ fn a_loopback_address_is_refused_if_nodes_on_other_hosts_need_it() {
         let outcome = (output.code, output.err.contains("cannot reach a loopback address"));
         assert_eq!(outcome, (Some(if is_refused { 2 } else { 0 }), is_refused), "{text}{output:?}");
     }
+}
+
+/// The Java package of Kafka's configuration providers.
+const PROVIDERS: &str = "org.apache.kafka.common.config.provider";
+
+/// Declares Kafka's three providers. They may read only the directory `@`, and variables that begin with `POD_`.
+fn with_providers(text: &str) -> File {
+    let file = File::with("");
+    let dir = file.path.parent().expect("a directory");
+    fs::create_dir(dir.join("secrets")).expect("a directory");
+    for (name, content) in [
+        ("secrets/all.properties", "three=3\nlist=hunter2,b\nloop=${env:POD_NONE}\n"),
+        ("secrets/word", "hunter2\n"),
+        ("outside", "key=hunter2\n"),
+    ] {
+        fs::write(dir.join(name), content).expect("a secret");
+    }
+    std::os::unix::fs::symlink("../outside", dir.join("secrets/link")).expect("a link");
+    let text = format!(
+        "config.providers=file, dir,env\n\
+         config.providers.file.class={PROVIDERS}.FileConfigProvider\n\
+         config.providers.file.param.allowed.paths=@\n\
+         config.providers.dir.class={PROVIDERS}.DirectoryConfigProvider\n\
+         config.providers.dir.param.allowed.paths=@\n\
+         config.providers.env.class={PROVIDERS}.EnvVarConfigProvider\n\
+         config.providers.env.param.allowlist.pattern=POD_.*\n{text}\n"
+    );
+    let secrets = dir.join("secrets").display().to_string();
+    fs::write(&file.path, text.replace('@', &secrets)).expect("write the configuration");
+    file
+}
+
+#[test]
+fn provided_values_are_checked_but_never_shown() {
+    for (line, code, told) in [
+        ("num.partitions=${file:@/all.properties:three}", 0, "all.properties:three}"),
+        ("broker.rack=a-${dir:@:word}-${file:@/all.properties:loop}", 0, ":word}-${file:"),
+        ("broker.rack=${vault:a:b}", 0, "provider is not in config.providers"),
+        ("num.partitions=${dir:@:word}", 2, "it must be a whole number"),
+        ("num.io.threads=${dir:@:word}", 2, "it must be a whole number"),
+        ("listeners=${file:@/all.properties:list}", 2, "has the wrong form"),
+        ("listener.name.plaintext.ssl.client.auth=${dir:@:word}", 2, "it must be one of"),
+        ("authorizer.class.name=${dir:@:word}", 2, "authorizer.class.name=${dir:"),
+        ("broker.rack=${file:@/all.properties:none}", 2, "has no key none"),
+        ("broker.rack=${dir:@:none}", 2, "No such file"),
+        ("broker.rack=${file:@/../outside:key}", 2, "is outside config.providers.file.param"),
+        ("broker.rack=${dir:@:link}", 2, "is outside config.providers.dir.param"),
+        ("broker.rack=${dir:@:../outside}", 2, "Write ${dir:DIRECTORY:FILE}"),
+        ("broker.rack=${env:PATH}", 2, "PATH does not match"),
+        ("broker.rack=${env:POD_NONE}", 2, "POD_NONE is not set"),
+        ("config.providers.file.param.allowed.path=/", 2, "unknown parameter"),
+        ("config.providers.env.class=com.example.Vault", 2, "cannot load the Java class"),
+        ("config.providers=vault", 2, "config.providers.vault.class"),
+        ("config.providers.dir.param.allowed.paths=\nbroker.rack=${dir:/dev:zero}", 2, "larger"),
+    ] {
+        let output = with_providers(line).check(&["-o", "json"]);
+        let printed = format!("{}{}", output.out, output.err);
+        assert_eq!(output.code, Some(code), "{line}: {}", json(&output)["problems"]);
+        assert!(printed.contains(told), "{line}: {}", json(&output)["problems"]);
+        assert!(!printed.to_lowercase().contains("hunter2"), "{line} reveals its value");
+    }
+}
+
+#[test]
+fn a_broker_uses_provided_values_and_clients_cannot_read_them() {
+    let environment = vec![("PARTITIONS", "7".into()), ("SECRET", "hunter2".into())];
+    let broker = Sapwood::start_in(environment, |properties| {
+        properties
+            .set("config.providers", "env")
+            .set("config.providers.env.class", &format!("{PROVIDERS}.EnvVarConfigProvider"))
+            .set("num.partitions", "${env:PARTITIONS}")
+            .set("ssl.provider", "${env:SECRET}");
+    })
+    .expect("a broker");
+    let client = with_providers("bootstrap.servers=${env:POD_BROKER}");
+    let run = |words: &str| {
+        let mut command = sapwood_command().expect("the binary");
+        command.args(words.split(' ')).arg("--command-config").arg(&client.path);
+        CmdOutput::by(command.env("POD_BROKER", broker.address().to_string())).expect("it runs")
+    };
+    let succeed = |words: &str| {
+        let output = run(words);
+        assert!(output.code == Some(0) && !output.err.contains("warning"), "{words}: {output:?}");
+        output
+    };
+    succeed("topic create provided");
+    assert_eq!(json(&succeed("topic list -o json"))[0]["partitions"], 7);
+
+    let describe = "cluster config list --broker 1 -o json";
+    let described = succeed(describe).out;
+    assert!(described.contains("ssl.provider") && !described.contains("hunter2"), "{described}");
+    succeed("cluster config set --broker 1 ssl.provider=${env:SECRET}");
+    let described = succeed(describe).out;
+    assert!(described.contains("${env:SECRET}") && !described.contains("hunter2"), "{described}");
+    assert_ne!(run("cluster config set --broker 1 config.providers=file").code, Some(0));
+    let log = fs::read_to_string(broker.properties().dir().join("broker.log")).expect("the log");
+    assert!(log.contains("ssl.provider=${env:SECRET}") && !log.contains("hunter2"), "{log}");
 }

@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use protocol::ConfigOperation;
 use protocol::error::ErrorCode;
+use protocol::{ConfigOperation, ConfigSource};
 
 use super::classify::{broker_keys, topic_keys};
 use super::describe::inherited_text;
@@ -166,6 +166,13 @@ pub fn apply(
         }
         ConfigOperation::Append | ConfigOperation::Subtract if row.kind != Kind::List => {
             return Err(AlterError::NotAList { key: key.into(), kind: row.kind.name() });
+        }
+        // The result would reveal the provided value.
+        ConfigOperation::Append | ConfigOperation::Subtract
+            if current.is_none() && layers.template(key, ConfigSource::Static).is_some() =>
+        {
+            let place = "with APPEND or SUBTRACT, because a configuration provider sets it";
+            return Err(AlterError::NotHere { key: key.into(), place });
         }
         ConfigOperation::Append | ConfigOperation::Subtract => {
             let now = current

@@ -2,6 +2,9 @@
 //!
 //! Clients rely on complete responses: Connect refuses to start without `cleanup.policy`, Quix Streams without `retention.ms`,
 //! and user interfaces show the whole list. So every key of a resource is included, whether it is set or not.
+//!
+//! A broker key whose value comes from a configuration provider is described as a secret. Topics and groups still show the values
+//! that they inherit from it, because clients need them.
 
 use protocol::ConfigSource;
 
@@ -147,8 +150,9 @@ fn broker_key(layers: &Layers, row: &'static Row) -> Described {
     synonyms.drain(..own.unwrap_or(synonyms.len()));
     let source = synonyms.first().map_or(ConfigSource::Default, |synonym| synonym.source);
     let value = layers.get(row.key).map(|(text, _)| text.trim()).or(row.default);
-    let value = value.filter(|_| !row.is_sensitive()).map(str::to_owned);
-    described(row, value, source, synonyms)
+    let is_sensitive = row.is_sensitive() || layers.template(row.key, source).is_some();
+    let value = value.filter(|_| !is_sensitive).map(str::to_owned);
+    Described { is_sensitive, ..described(row, value, source, synonyms) }
 }
 
 /// Returns all values of a broker key and its synonyms in order of precedence: by source, then the key before its synonyms.
@@ -164,6 +168,9 @@ fn all_values(layers: &Layers, key: &'static str) -> Vec<DescribedSynonym> {
                     .map(|((text, _), row)| shown(row, name.key, text, source)),
             );
         }
+    }
+    for provided in all.iter_mut().filter(|one| layers.template(one.name, one.source).is_some()) {
+        provided.value = None;
     }
     for row in names.iter().filter_map(|name| broker_rows().get(name.key)) {
         all.extend(row.default.map(|text| shown(row, row.key, text, ConfigSource::Default)));
@@ -213,7 +220,7 @@ mod tests {
         default: &[(&str, &str)],
         broker: &[(&str, &str)],
     ) -> Layers {
-        let setting = |text: &str| StaticValue { text: text.into(), origin: Origin::Override };
+        let setting = |text: &str| StaticValue::new(text, Origin::Override);
         let statics = statics.iter().map(|(key, value)| ((*key).into(), setting(value))).collect();
         Layers::new(statics, PathBuf::new()).with_dynamic(&map(default), &map(broker))
     }

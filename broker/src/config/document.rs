@@ -36,6 +36,9 @@ Each source takes precedence over those before it:
 Some settings have several keys with different units (`log.retention.ms`, `.minutes`, `.hours`). If more than one is set,
 the finest unit takes precedence, whatever its source.
 
+Values in the file, the environment and the command line can refer to
+[secrets in other files or variables](operating.md#configuration-providers).
+
 ## Support
 
 - **Supported**: the broker uses the key. These keys have a section of their own below.

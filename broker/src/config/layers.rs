@@ -35,10 +35,24 @@ impl fmt::Display for Origin {
 /// A static value and its source.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StaticValue {
-    /// The text as it was written.
+    /// The text, in which configuration providers have replaced the variables.
     pub text: String,
+    /// The text as it was written, if it contained such variables.
+    pub template: Option<String>,
     /// The source of the value.
     pub origin: Origin,
+}
+
+impl StaticValue {
+    /// Creates a value whose variables have not been replaced yet.
+    pub(super) fn new(text: impl Into<String>, origin: Origin) -> Self {
+        Self { text: text.into(), template: None, origin }
+    }
+
+    /// Returns the text as it was written, which reveals no provided value.
+    pub(super) fn as_written(&self) -> &str {
+        self.template.as_deref().unwrap_or(&self.text)
+    }
 }
 
 /// Keys and values that were altered at run time: for a topic, a broker, or the whole cluster.
@@ -103,6 +117,11 @@ impl Layers {
         let fixed =
             self.statics.get(key).map(|setting| (setting.text.as_str(), ConfigSource::Static));
         broker.into_iter().chain(default).chain(fixed)
+    }
+
+    /// Returns the value of this key in `source` as it was written, if it comes from a configuration provider.
+    pub(super) fn template(&self, key: &str, source: ConfigSource) -> Option<&str> {
+        self.statics.get(key).filter(|_| source == ConfigSource::Static)?.template.as_deref()
     }
 
     /// Returns the directory for logs if no key sets one.

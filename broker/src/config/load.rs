@@ -14,6 +14,7 @@ use super::classify::{KeyKind, broker_keys, classify};
 use super::environment;
 use super::layers::{Layers, Origin, StaticValue};
 use super::problem::{ConfigError, Problem, Severity};
+use super::provided;
 use super::row::{Class, Row};
 use super::rows::{Oauth, SECTIONS, Sasl, Tls};
 use super::settings::Settings;
@@ -24,7 +25,7 @@ use super::suggest;
 pub struct Sources {
     /// The path and content of the file.
     pub file: Option<(PathBuf, Vec<u8>)>,
-    /// The environment, of which only `KAFKA_*` and `SAPWOOD_*` variables are used.
+    /// The environment, in which `KAFKA_*` and `SAPWOOD_*` variables set keys. Configuration providers may read the others.
     pub environment: Vec<(String, String)>,
     /// `key=value` pairs from the command line. The last one for a key is used.
     pub overrides: Vec<String>,
@@ -79,7 +80,7 @@ pub fn data_directory(environment: &[(String, String)]) -> PathBuf {
 pub struct Entry {
     /// The name of the key.
     pub key: &'static str,
-    /// The effective value; `None` for null, `[hidden]` for a secret.
+    /// The effective value; `None` for null, `[hidden]` for a secret. A provided value is shown as it was written.
     pub value: Option<String>,
     /// The source of the value; `None` if it is the default.
     pub origin: Option<Origin>,
@@ -118,6 +119,14 @@ impl Loaded {
         &self.config
     }
 
+    /// Adds problems that were found in the files that the configuration names. They are reported first.
+    pub fn add_problems(&mut self, mut problems: Vec<Problem>) {
+        for problem in &mut problems {
+            provided::conceal(&self.layers, problem);
+        }
+        self.report.problems.splice(..0, problems);
+    }
+
     /// Returns the settings and the report, or all errors if the broker cannot start.
     pub fn into_settings(self) -> Result<(Settings, Report), ConfigError> {
         if self.report.is_startable() {
@@ -131,15 +140,13 @@ impl Loaded {
 /// Loads a broker's static configuration.
 pub fn load(sources: &Sources) -> Loaded {
     let mut problems = Vec::new();
-    let mut settings = BTreeMap::new();
-    for (key, setting) in written(sources, &mut problems) {
-        if is_applied(&key, &setting, sources.lenient, &mut problems) {
-            settings.insert(key, setting);
-        }
-    }
+    let mut settings = written(sources, &mut problems);
+    provided::resolve(&mut settings, &sources.environment, &mut problems);
+    settings.retain(|key, setting| is_applied(key, setting, sources.lenient, &mut problems));
     let layers = Layers::new(settings, sources.data_directory.clone());
     let (config, more) = BrokerConfig::read(&layers);
     problems.extend(more);
+    problems.extend(provided::unresolved(&layers, &config.node.config_providers));
     problems.sort_by_key(|problem| std::cmp::Reverse(problem.severity));
     let report = Report { entries: entries(&layers), problems };
     Loaded { layers, config, report }
@@ -154,14 +161,14 @@ fn written(sources: &Sources, problems: &mut Vec<Problem>) -> BTreeMap<String, S
         {
             if let Some(key) = environment::key(name, value) {
                 let origin = Origin::Environment(name.clone());
-                settings.insert(key, StaticValue { text: value.clone(), origin });
+                settings.insert(key, StaticValue::new(value, origin));
             }
         }
     }
     for text in &sources.overrides {
         match text.split_once('=') {
             Some((key, value)) if !key.trim().is_empty() => {
-                let setting = StaticValue { text: value.to_owned(), origin: Origin::Override };
+                let setting = StaticValue::new(value, Origin::Override);
                 settings.insert(key.trim().to_owned(), setting);
             }
             _ => problems.push(Problem::error(
@@ -193,7 +200,7 @@ fn from_file(
     };
     for property in properties {
         let origin = Origin::File(path.clone(), property.line);
-        let setting = StaticValue { text: property.value, origin };
+        let setting = StaticValue::new(property.value, origin);
         if let Some(earlier) = settings.insert(property.key.clone(), setting) {
             problems.push(
                 Problem::error(
@@ -254,7 +261,7 @@ fn is_for_listeners(row: &Row) -> bool {
 }
 
 fn check_support(row: &'static Row, setting: &StaticValue, problems: &mut Vec<Problem>) -> bool {
-    let hidden = if row.is_sensitive() { "[hidden]" } else { setting.text.trim() };
+    let hidden = if row.is_sensitive() { "[hidden]" } else { setting.as_written().trim() };
     let place = format!("{}={hidden} ({})", row.key, setting.origin);
     let is_default = row.default.is_some_and(|default| default == setting.text.trim());
     match row.class {
@@ -317,10 +324,11 @@ fn unknown(key: &str, setting: &StaticValue, place: String, lenient: bool) -> Pr
 
 fn entries(layers: &Layers) -> Vec<Entry> {
     let entry = |row: &Row| {
-        let value = layers.get(row.key).map(|(text, _)| text.trim()).or(row.default);
+        let setting = layers.statics().get(row.key);
+        let value = setting.map(|setting| setting.as_written().trim()).or(row.default);
         let shown =
             value.map(|text| if row.is_sensitive() { "[hidden]".into() } else { text.to_owned() });
-        let origin = layers.statics().get(row.key).map(|setting| setting.origin.clone());
+        let origin = setting.map(|setting| setting.origin.clone());
         Entry { key: row.key, value: shown, origin, class: row.class }
     };
     SECTIONS.iter().flat_map(|section| section.rows).map(entry).collect()

@@ -29,6 +29,7 @@ mod local_names;
 mod logins;
 mod per_address;
 mod problem;
+mod provided;
 mod quorum;
 mod reader;
 mod removed;

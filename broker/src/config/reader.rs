@@ -6,9 +6,13 @@ use protocol::ConfigSource;
 use super::layers::Layers;
 use super::listeners::ListenerName;
 use super::problem::Problem;
+use super::provided;
 use super::row::Row;
 use super::rows::broker_rows;
 use super::value::Value;
+
+/// The reason for rejecting a value from a configuration provider, if the exact reason would reveal it.
+const MALFORMED: &str = "the provided value has the wrong form";
 
 /// Reads the configuration of one broker. An invalid value is reported and replaced by its default, so that one pass finds all problems.
 #[derive(Debug)]
@@ -69,7 +73,19 @@ impl<'a> Reader<'a> {
         match self.written(key) {
             None => default_of::<T>(row),
             Some(text) => read::<T>(row, text).unwrap_or_else(|why| {
-                self.problems.push(invalid_value(row, text, &place(self.layers, key), &why));
+                let layers = self.layers;
+                let template = layers.get(key).and_then(|(_, source)| layers.template(key, source));
+                // A parser may quote a part of the value, whereas the row only describes the valid values.
+                let why = match template {
+                    Some(_) => row.accepts(text).err().unwrap_or_else(|| MALFORMED.into()),
+                    None => why,
+                };
+                self.report(invalid_value(
+                    row,
+                    template.unwrap_or(text),
+                    &place(layers, key),
+                    &why,
+                ));
                 default_of::<T>(row)
             }),
         }
@@ -86,7 +102,8 @@ impl<'a> Reader<'a> {
     }
 
     /// Reports a problem.
-    pub(super) fn report(&mut self, problem: Problem) {
+    pub(super) fn report(&mut self, mut problem: Problem) {
+        provided::conceal(self.layers, &mut problem);
         self.problems.push(problem);
     }
 

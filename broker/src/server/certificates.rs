@@ -16,7 +16,7 @@ pub(crate) fn load_checked(sources: &Sources) -> Loaded {
     let mut loaded = load(sources);
     if loaded.report.is_startable() {
         let problems = problems(loaded.config());
-        loaded.report.problems.splice(..0, problems);
+        loaded.add_problems(problems);
     }
     loaded
 }

@@ -153,7 +153,7 @@ impl From<InvalidSetting> for Failure {
     fn from(error: InvalidSetting) -> Self {
         let question = match &error {
             InvalidSetting::Unknown { nearest, .. } => nearest::question(nearest),
-            InvalidSetting::File { .. } | InvalidSetting::Value { .. } => None,
+            _ => None,
         };
         Self { advice: question, ..Self::usage(error.to_string()) }
     }

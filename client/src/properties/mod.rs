@@ -7,10 +7,12 @@
 //!
 //! Use [`parse`] for line numbers, and [`Properties`] to look up keys.
 
+mod providers;
 #[cfg(test)]
 mod round_trip;
 mod values;
 
+pub use providers::{ProviderError, Providers, Variable};
 pub use values::Properties;
 
 /// A key with its value, and the line on which it begins.

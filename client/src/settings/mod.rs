@@ -25,7 +25,7 @@ use std::path::Path;
 use crate::cluster::ClusterOptions;
 use crate::consumer::ConsumerOptions;
 use crate::producer::ProducerOptions;
-use crate::properties;
+use crate::properties::{self, ProviderError, Providers};
 pub use invalid_value::{Choice, Integer, InvalidValue, Unit, Width};
 use table::{Effect, Setting};
 
@@ -77,6 +77,9 @@ pub enum InvalidSetting {
         /// The reason.
         cause: InvalidValue,
     },
+    /// A configuration provider is invalid, or cannot resolve a variable.
+    #[error(transparent)]
+    Provider(#[from] ProviderError),
 }
 
 impl Settings {
@@ -87,8 +90,11 @@ impl Settings {
             |cause: String| InvalidSetting::File { path: path.display().to_string(), cause };
         let bytes = std::fs::read(path).map_err(|error| failed(error.to_string()))?;
         let all = properties::parse(&properties::decode(&bytes));
-        for property in all.map_err(|error| failed(error.to_string()))? {
-            match self.set(&property.key, property.value.trim()) {
+        let all = all.map_err(|error| failed(error.to_string()))?;
+        let all: Vec<_> = all.iter().map(|one| (one.key.as_str(), one.value.as_str())).collect();
+        let providers = Providers::new(all.iter().copied())?;
+        for (key, value) in all.into_iter().filter(|(key, _)| !key.starts_with(Providers::KEY)) {
+            match resolved(&providers, value, |value| self.set(key, value)) {
                 Err(InvalidSetting::Unknown { key, .. }) => self.unknown.push(key),
                 done => done?,
             }
@@ -101,10 +107,14 @@ impl Settings {
         kind: Kind,
         all: impl Iterator<Item = (&'a str, &'a str)>,
     ) -> Result<Self, InvalidSetting> {
+        let all: Vec<_> = all.collect();
+        let providers = Providers::new(all.iter().copied())?;
         let mut settings = Self::default();
+        let is_wanted =
+            |setting: &&Setting| setting.is_for(kind) || setting.name == "bootstrap.servers";
         for (key, value) in all {
-            if let Some(setting) = Setting::of_java(key).filter(|setting| setting.is_for(kind)) {
-                settings.keep(setting, value.trim())?;
+            if let Some(setting) = Setting::of_java(key).filter(is_wanted) {
+                resolved(&providers, value, |value| settings.keep(setting, value))?;
             }
         }
         Ok(settings)
@@ -182,6 +192,23 @@ impl Settings {
             }
         }
     }
+}
+
+/// Calls `set` with the value after its variables have been replaced. An error shows the variables, since their values may be secret.
+fn resolved(
+    providers: &Providers,
+    written: &str,
+    set: impl FnOnce(&str) -> Result<(), InvalidSetting>,
+) -> Result<(), InvalidSetting> {
+    let Some(value) = providers.resolve(written, |name| std::env::var(name).ok())? else {
+        return set(written.trim());
+    };
+    set(value.trim()).map_err(|error| match error {
+        InvalidSetting::Value { key, cause, .. } => {
+            InvalidSetting::Value { key, value: written.trim().into(), cause }
+        }
+        other => other,
+    })
 }
 
 #[cfg(test)]

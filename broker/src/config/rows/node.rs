@@ -1,6 +1,6 @@
 //! The identity of this process in its cluster.
 
-use super::reasons::{NO_JAVA_CLASSES, NO_JVM, NO_STARTUP_TIMEOUT, UNSTABLE};
+use super::reasons::{NO_JVM, NO_STARTUP_TIMEOUT, UNSTABLE};
 use crate::config::check::{Check, at_least};
 use crate::config::roles::Roles;
 use crate::config::row::{CLUSTER_WIDE, READ_ONLY, section};
@@ -34,6 +34,10 @@ section! {
 
     /// If true, the broker transfers leadership to other brokers before it shuts down.
     controlled_shutdown_enable: bool = "controlled.shutdown.enable", "true", Check::Any, READ_ONLY;
+    /// The names of the configuration providers, which replace variables such as `${file:/etc/secrets.properties:password}` in other
+    /// values when the broker starts. `config.providers.NAME.class` selects Kafka's `FileConfigProvider`, `DirectoryConfigProvider` or
+    /// `EnvVarConfigProvider`.
+    config_providers: Vec<String> = "config.providers", "", Check::Any, READ_ONLY;
 
     no_effect {
         /// The maximum time for a starting broker to register with the controller, in milliseconds.
@@ -46,8 +50,6 @@ section! {
         "server.max.startup.time.ms": Long = "9223372036854775807", at_least(0), READ_ONLY, NO_STARTUP_TIMEOUT;
     }
     refused {
-        /// Plug-ins that resolve variables in configuration values.
-        "config.providers": List = "", Check::Any, READ_ONLY, NO_JAVA_CLASSES;
         /// If true, unstable API versions are advertised.
         "unstable.api.versions.enable": Boolean = "false", Check::Any, READ_ONLY, UNSTABLE;
         /// If true, unstable feature levels can be used.

@@ -63,7 +63,7 @@ impl Link {
         config: &Properties,
     ) -> Result<Self, Thrown> {
         let known = settings(Kind::Cluster, config)?;
-        let servers = bootstrap.or_else(|| config.get("bootstrap.servers")).unwrap_or_default();
+        let servers = bootstrap.or_else(|| known.get("bootstrap.servers")).unwrap_or_default();
         let mut options =
             ClusterOptions { endpoint_type, ..ClusterOptions::new(addresses(servers)?) };
         options.operation_timeout = API_TIMEOUT;
