@@ -49,20 +49,23 @@ fn hosted(broker: &Broker, image: &Image, page: &mut Page) {
     let all = broker.partitions.registry.partitions();
     let mut leaders = 0;
     let mut lag = 0;
-    let (mut under_replicated, mut under_min, mut at_min) = (0, 0, 0);
+    let (mut under_replicated, mut reassigning, mut under_min, mut at_min) = (0, 0, 0, 0);
     for hosted in &all {
-        let Ok(leads) = partition(hosted, &mut lag, page) else { continue };
+        let known = image.partition(&hosted.id.topic, hosted.id.partition);
+        let adding = known.map_or(&[][..], |known| &known.reassignment.adding);
+        let Ok(leads) = partition(hosted, adding, &mut lag, page) else { continue };
         if !leads {
             continue;
         }
         leaders += 1;
-        let Some(known) = image.partition(&hosted.id.topic, hosted.id.partition) else { continue };
+        let Some(known) = known else { continue };
         let wanted =
             broker.partitions.registry.topics().by_id(hosted.topic_id).map_or(1, |topic| {
                 required_in_sync(topic.config.min_insync_replicas, known.settled_replicas())
             });
         let (is_under, is_at) = (known.isr.len() < wanted, known.isr.len() == wanted);
-        under_replicated += usize::from(known.isr.len() < known.replicas.len());
+        under_replicated += usize::from(known.is_under_replicated());
+        reassigning += usize::from(!known.reassignment.is_none());
         under_min += usize::from(is_under);
         at_min += usize::from(is_at);
         let labels: [&str; 2] = [&hosted.id.topic, &hosted.id.partition.to_string()];
@@ -73,13 +76,16 @@ fn hosted(broker: &Broker, image: &Image, page: &mut Page) {
     page.sample(&PARTITIONS, &[], all.len() as f64);
     page.sample(&LEADERS, &[], f64::from(leaders));
     page.sample(&UNDER_REPLICATED, &[], under_replicated as f64);
+    page.sample(&REASSIGNING, &[], reassigning as f64);
     page.sample(&UNDER_MIN_ISR, &[], under_min as f64);
     page.sample(&AT_MIN_ISR, &[], at_min as f64);
 }
 
-/// Adds the metrics of a partition. Returns whether this broker leads it, and raises `most_lag` to its largest follower lag.
+/// Adds the metrics of a partition. Returns whether this broker leads it, and raises `most_lag` to its largest follower lag. The
+/// replicas in `adding` are expected to lag.
 fn partition(
     hosted: &Hosted,
+    adding: &[NodeId],
     most_lag: &mut i64,
     page: &mut Page,
 ) -> Result<bool, protocol::ErrorCode> {
@@ -87,8 +93,10 @@ fn partition(
     let (offsets, leads) = (partition.offsets(), partition.leader().is_ok());
     let (size, segments) = (partition.log().size_bytes(), partition.log().segments().count());
     let lost = partition.log().lost();
-    for end in partition.leader().iter().flat_map(|leader| leader.replicas().ends()) {
-        *most_lag = (offsets.end.get() - end.get()).max(*most_lag);
+    for (id, end) in partition.leader().iter().flat_map(|leader| leader.replicas().ends()) {
+        if !adding.contains(&id) {
+            *most_lag = (offsets.end.get() - end.get()).max(*most_lag);
+        }
     }
     drop(partition);
     let labels: [&str; 2] = [&hosted.id.topic, &hosted.id.partition.to_string()];
@@ -148,7 +156,9 @@ fn cluster(broker: &Broker, image: &Image, page: &mut Page) {
     for broker in brokers.iter() {
         let address = broker.endpoints.first();
         let address = address.map_or_else(String::new, |at| format!("{}:{}", at.host, at.port));
-        page.sample(&BROKER_INFO, &[&broker.id.to_string(), &address], 1.0);
+        let id = broker.id.to_string();
+        page.sample(&BROKER_INFO, &[&id, &address], 1.0);
+        page.sample(&BROKER_FENCED, &[&id], f64::from(!brokers.is_active(broker.id)));
     }
 }
 
@@ -162,7 +172,7 @@ fn replicas(labels: &[&str], partition: &Partition, page: &mut Page) {
         (&PARTITION_LEADER_PREFERRED, f64::from(preferred)),
         (&PARTITION_REPLICAS, replicas as f64),
         (&PARTITION_IN_SYNC, in_sync as f64),
-        (&PARTITION_UNDER_REPLICATED, f64::from(in_sync < replicas)),
+        (&PARTITION_UNDER_REPLICATED, f64::from(partition.is_under_replicated())),
     ] {
         page.sample(row, labels, value);
     }
@@ -173,6 +183,7 @@ fn quorum(broker: &Broker, page: &mut Page) {
     let leads = quorum.leader == Some(broker.node_id);
     page.sample(&ACTIVE_CONTROLLER, &[], f64::from(leads));
     page.sample(&RAFT_LEADER, &[], f64::from(quorum.leader.map_or(-1, NodeId::get)));
+    page.sample(&RAFT_VOTERS, &[], quorum.voters.len() as f64);
     page.sample(&RAFT_EPOCH, &[], f64::from(quorum.epoch));
     page.sample(&RAFT_HIGH_WATERMARK, &[], quorum.high_watermark.get() as f64);
     let own = quorum.voters.iter().chain(&quorum.observers).find(|one| one.id == broker.node_id);
@@ -188,6 +199,7 @@ fn quorum(broker: &Broker, page: &mut Page) {
     };
     page.sample(&RAFT_STATE, &[state], 1.0);
     if leads {
+        page.sample(&RAFT_RESPONSIVE, &[], quorum.responsive_voters() as f64);
         page.sample(&RAFT_VOTE, &[], f64::from(broker.node_id.get()));
     }
 }

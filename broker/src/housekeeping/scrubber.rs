@@ -109,6 +109,7 @@ impl Scrubber {
                 info!(%partition, base, %source, "repaired a damaged segment from another replica");
             }
             Err(why) => {
+                self.broker.metrics.totals.failed_repairs.increment();
                 error!(
                     %partition, base, %why,
                     "cannot repair a damaged segment: its records are lost here. `sapwood log verify` shows which; the next round tries again"

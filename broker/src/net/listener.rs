@@ -24,6 +24,9 @@ use crate::telemetry::{Choice, ListenerMetrics};
 /// The pause after a failed accept (no descriptors left): retrying at once would only spin.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
+/// The interval at which an idle listener checks its certificate, so that the metric of its expiry follows a renewal.
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(5);
+
 /// Creates the handler for the requests of a connection.
 pub(crate) type HandlerFactory = Arc<dyn Fn(Peer) -> Box<dyn RequestHandler + Send> + Send + Sync>;
 
@@ -84,13 +87,15 @@ pub(crate) fn bind(address: SocketAddr, options: &SocketOptions) -> io::Result<T
 pub(crate) async fn accept(listener: TcpListener, shared: Shared) {
     let mut shutdown = shared.shutdown.clone();
     let connections = Connections::none();
-    let report_expiry = |tls: &ServerTls| shared.metrics.certificate_expiry.set(tls.ends());
-    shared.tls.iter().for_each(|tls| report_expiry(tls));
     loop {
+        if let Some(tls) = &shared.tls {
+            shared.metrics.certificate_expiry.set(tls.ends());
+        }
         let accepted = tokio::select! {
             biased;
             _ = shutdown.wait_for(|stop| *stop) => break,
             accepted = listener.accept() => accepted,
+            () = tokio::time::sleep(EXPIRY_INTERVAL), if shared.tls.is_some() => continue,
         };
         match accepted {
             Ok((stream, address)) => match stream.set_nodelay(true) {
@@ -98,7 +103,6 @@ pub(crate) async fn accept(listener: TcpListener, shared: Shared) {
                     let tls_principal = PrincipalCell::default();
                     if let Some(tls) = &shared.tls {
                         let stream = tls.secure(stream, Arc::clone(&tls_principal));
-                        report_expiry(tls);
                         spawn_connection(stream, address, tls_principal, &shared, &connections);
                     } else {
                         spawn_connection(stream, address, tls_principal, &shared, &connections);

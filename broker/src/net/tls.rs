@@ -50,8 +50,9 @@ impl ServerTls {
         Ok(Self { acceptor, rules: Arc::new(rules) })
     }
 
-    /// Returns the time at which the certificate expires, in seconds since the Unix epoch.
+    /// Returns the time at which the certificate expires, in seconds since the Unix epoch. Reloads the files if they have changed.
     pub(crate) fn ends(&self) -> i64 {
+        drop(self.acceptor.get());
         self.acceptor.ends().map_or(0, |ends| i64::try_from(ends.as_secs()).unwrap_or(i64::MAX))
     }
 

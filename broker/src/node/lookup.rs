@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use protocol::ErrorCode;
-use protocol::ids::{PartitionIndex, TopicId};
+use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicPartition};
 
 use super::Broker;
 use super::hosted::{Hosted, HostedTopic, Topics};
@@ -47,6 +47,13 @@ impl Broker {
             Some(leader) => leader == self.node_id && !is_served(topic, index),
         };
         partitions.filter(|partition| is_offline(*partition)).count()
+    }
+
+    /// Returns whether a reassignment is adding this replica to the partition.
+    pub(crate) fn is_adding_replica(&self, of: &TopicPartition, replica: NodeId) -> bool {
+        let image = self.image();
+        let partition = image.partition(&of.topic, of.partition);
+        partition.is_some_and(|partition| partition.reassignment.adding.contains(&replica))
     }
 
     /// Returns the error for a partition that this broker does not host.

@@ -174,9 +174,10 @@ impl Replicas {
         best.filter(|(end, _)| *end >= from).map(|(_, id)| id)
     }
 
-    /// Returns the last reported log end offset of each follower.
-    pub fn ends(&self) -> impl Iterator<Item = Offset> {
-        self.followers.values().map(|follower| follower.progress.end)
+    /// Returns the last reported log end offset of each follower that has fetched since the leadership began, or since it left the ISR.
+    pub fn ends(&self) -> impl Iterator<Item = (NodeId, Offset)> {
+        let fetching = self.followers.iter().filter(|(_, one)| one.broker_epoch.is_some());
+        fetching.map(|(id, follower)| (*id, follower.progress.end))
     }
 
     /// Returns the lowest log end offset of the replicas that count as in sync. `own` is the leader's.

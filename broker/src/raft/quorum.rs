@@ -90,10 +90,15 @@ impl QuorumInfo {
 
     /// Returns whether a majority of voters has recently responded to this node. Meaningful only on the leader.
     pub(super) fn is_followed(&self) -> bool {
+        self.responsive_voters() * 2 > self.voters.len()
+    }
+
+    /// Returns the number of voters that have recently responded to this node, including itself. Meaningful only on the leader.
+    pub fn responsive_voters(&self) -> usize {
         let answers = |voter: &&ReplicaInfo| {
             Some(voter.id) == self.leader || voter.heard_ago().is_some_and(|ago| ago <= SILENCE_MAX)
         };
-        self.voters.iter().filter(answers).count() * 2 > self.voters.len()
+        self.voters.iter().filter(answers).count()
     }
 
     /// Returns the current state. `before` is the previous one.

@@ -237,6 +237,7 @@ impl Fetcher {
             self.source.note(hosted.key());
         }
         if bytes > 0 {
+            self.count(hosted, bytes as u64);
             resume_at = self.held_back(hosted, bytes);
             if resume_at.is_none() {
                 self.source.note(hosted.key());
@@ -248,6 +249,14 @@ impl Fetcher {
             }
         }
         Ok(resume_at)
+    }
+
+    fn count(&self, hosted: &Hosted, bytes: u64) {
+        let totals = &self.broker.metrics.totals;
+        totals.replication_bytes_in.add(bytes);
+        if self.broker.is_adding_replica(&hosted.id, self.broker.node_id) {
+            totals.reassignment_bytes_in.add(bytes);
+        }
     }
 
     /// Truncates the log to remove the records that the leader does not have.

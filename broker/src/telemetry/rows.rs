@@ -3,20 +3,15 @@
 //! Names follow Prometheus' conventions: `sapwood_`, the thing that is measured, its base unit, and `_total` for counters.
 //! Aliases are the names that dashboards made for Kafka use.
 
-use std::sync::Arc;
-
 use super::choices::{CloseReason, RefuseReason};
 use super::counter::{Counter, Gauge, Sharded};
 use super::family::{ByApi, ByChoice, ByError, Metric};
 use super::foreign::FOREIGN;
 use super::histogram::Histogram;
 use super::page::Page;
-use super::registry::Registry;
 use super::row::{
-    Compat, MetricKind, MetricRow, counted, exporter, exporter_as, jmx, jmx_as, jmx_untyped,
-    observed,
+    MetricKind, MetricRow, counted, exporter, exporter_as, jmx, jmx_as, jmx_untyped, observed,
 };
-use super::software::Software;
 
 counted! {
     /// The counters of a topic, which all its partitions share.
@@ -26,17 +21,17 @@ counted! {
     records_in: Counter = "sapwood_topic_records_in_total", jmx("kafka_server_brokertopicmetrics_messagesin_total");
     /// Bytes of record batches appended by producers, as they are stored.
     bytes_in: Counter = "sapwood_topic_bytes_in_total", jmx("kafka_server_brokertopicmetrics_bytesin_total");
-    /// Bytes of record batches sent to consumers.
+    /// Bytes of record batches sent to consumers, excluding replication.
     bytes_out: Counter = "sapwood_topic_bytes_out_total", jmx("kafka_server_brokertopicmetrics_bytesout_total");
     /// Bytes of record batches that were rejected because they were too large.
     bytes_rejected: Counter = "sapwood_topic_bytes_rejected_total", jmx("kafka_server_brokertopicmetrics_bytesrejected_total");
     /// Produce requests, counted once per partition.
     produce_requests: Counter = "sapwood_topic_produce_requests_total", jmx("kafka_server_brokertopicmetrics_totalproducerequests_total");
-    /// Fetch requests from consumers, counted once per partition.
+    /// Fetch requests from consumers, counted once per partition. Unlike in Kafka, requests from followers are not counted.
     fetch_requests: Counter = "sapwood_topic_fetch_requests_total", jmx("kafka_server_brokertopicmetrics_totalfetchrequests_total");
     /// Produce requests that failed, counted once per partition.
     failed_produce_requests: Counter = "sapwood_topic_failed_produce_requests_total", jmx("kafka_server_brokertopicmetrics_failedproducerequests_total");
-    /// Fetch requests that failed, counted once per partition.
+    /// Fetch requests from consumers that failed, counted once per partition.
     failed_fetch_requests: Counter = "sapwood_topic_failed_fetch_requests_total", jmx("kafka_server_brokertopicmetrics_failedfetchrequests_total");
 }
 
@@ -91,15 +86,25 @@ counted! {
     disk_full_refusals: Counter = "sapwood_disk_full_refusals_total";
     /// Segments deleted by retention.
     segments_deleted: Counter = "sapwood_segments_deleted_total";
-    /// Segments that were found damaged on disk.
+    /// Segments that were found damaged on disk. A segment counts again in each round of verification until it is repaired.
     damaged_segments: Counter = "sapwood_damaged_segments_total";
     /// Damaged segments that were restored from another replica.
     repaired_segments: Counter = "sapwood_mended_segments_total";
+    /// Attempts to restore a damaged segment from another replica that failed.
+    failed_repairs: Counter = "sapwood_failed_segment_repairs_total";
+    /// Bytes of record batches that this broker copied from leaders.
+    replication_bytes_in: Sharded = "sapwood_replication_bytes_in_total", jmx("kafka_server_brokertopicmetrics_replicationbytesin_total");
+    /// Bytes of record batches that this broker sent to followers.
+    replication_bytes_out: Sharded = "sapwood_replication_bytes_out_total", jmx("kafka_server_brokertopicmetrics_replicationbytesout_total");
+    /// The part of `sapwood_replication_bytes_in_total` that was copied to replicas that a reassignment is adding.
+    reassignment_bytes_in: Counter = "sapwood_reassignment_bytes_in_total", jmx("kafka_server_brokertopicmetrics_reassignmentbytesin_total");
+    /// The part of `sapwood_replication_bytes_out_total` that was sent to replicas that a reassignment is adding.
+    reassignment_bytes_out: Counter = "sapwood_reassignment_bytes_out_total", jmx("kafka_server_brokertopicmetrics_reassignmentbytesout_total");
     /// The number of times that a partition led by this broker lost an in-sync replica.
     isr_shrinks: Counter = "sapwood_isr_shrinks_total", jmx("kafka_server_replicamanager_isrshrinks_total");
     /// The number of times that a partition led by this broker gained an in-sync replica.
     isr_expands: Counter = "sapwood_isr_expands_total", jmx("kafka_server_replicamanager_isrexpands_total");
-    /// The number of times that this broker became the leader of a partition without having all its records.
+    /// Unclean elections that this broker won: it was neither in sync nor an eligible leader replica (KIP-966), so records may be lost.
     unclean_elections: Counter = "sapwood_unclean_elections_total", jmx("kafka_controller_controllerstats_uncleanleaderelections_total");
     /// Rebalances of consumer groups: the number of generations that have begun.
     group_rebalances: Counter = "sapwood_group_rebalances_total";
@@ -110,16 +115,20 @@ observed! {
     BUILD_INFO: Gauge ["version"] = "sapwood_build_info";
     /// Series that are missing from this page because a metric had too many.
     DROPPED_SERIES: Gauge [] = "sapwood_dropped_series";
-    /// The state of the broker: 1 starting, 2 recovering, 3 running, 6 stopping, as in Kafka.
+    /// The state of the broker: 2 starting or recovering, 3 running, 6 stopping, as in Kafka.
     BROKER_STATE: Gauge [] = "sapwood_broker_state", jmx("kafka_server_kafkaserver_brokerstate");
 
     /// Partitions on this broker.
     PARTITIONS: Gauge [] = "sapwood_partitions", jmx("kafka_server_replicamanager_partitioncount");
     /// Partitions led by this broker.
     LEADERS: Gauge [] = "sapwood_leader_partitions", jmx("kafka_server_replicamanager_leadercount");
-    /// Partitions led by this broker that have replicas which are not in sync.
+    /// Partitions led by this broker that have fewer in-sync replicas than their replication factor. A reassignment does not raise the
+    /// replication factor until it completes (KIP-352).
     UNDER_REPLICATED: Gauge [] = "sapwood_under_replicated_partitions", jmx("kafka_server_replicamanager_underreplicatedpartitions");
-    /// The number of records by which followers lag behind this broker as the leader: the maximum over all partitions.
+    /// Partitions led by this broker that are being reassigned.
+    REASSIGNING: Gauge [] = "sapwood_reassigning_partitions", jmx("kafka_server_replicamanager_reassigningpartitions");
+    /// The largest lag of a follower in the partitions led by this broker, in records. Excludes replicas that a reassignment is adding,
+    /// and followers that have not fetched since the leader was elected or since they fell out of sync.
     FOLLOWER_LAG: Gauge [] = "sapwood_follower_lag_records";
     /// Partitions led by this broker that have fewer in-sync replicas than `min.insync.replicas` requires.
     UNDER_MIN_ISR: Gauge [] = "sapwood_under_min_isr_partitions", jmx("kafka_server_replicamanager_underminisrpartitioncount");
@@ -170,12 +179,14 @@ observed! {
     OFFLINE_PARTITIONS: Gauge [] = "sapwood_cluster_offline_partitions", jmx("kafka_controller_kafkacontroller_offlinepartitionscount");
     /// Partitions in the cluster that are not led by their preferred replica.
     PREFERRED_IMBALANCE: Gauge [] = "sapwood_cluster_preferred_replica_imbalance", jmx("kafka_controller_kafkacontroller_preferredreplicaimbalancecount");
-    /// Active brokers.
+    /// Brokers that are registered and not fenced.
     BROKERS: Gauge [] = "sapwood_cluster_brokers", jmx("kafka_controller_kafkacontroller_activebrokercount"), exporter("kafka_brokers");
-    /// Fenced brokers.
+    /// Brokers that are fenced: they are down, starting, or cut off from the active controller.
     FENCED_BROKERS: Gauge [] = "sapwood_cluster_fenced_brokers", jmx("kafka_controller_kafkacontroller_fencedbrokercount");
     /// A registered broker, with its address as a label; always 1.
     BROKER_INFO: Gauge ["id", "address"] = "sapwood_cluster_broker_info", exporter("kafka_broker_info");
+    /// 1 if a registered broker is fenced, otherwise 0.
+    BROKER_FENCED: Gauge ["id"] = "sapwood_cluster_broker_fenced";
     /// Partitions of a topic.
     TOPIC_PARTITIONS: Gauge ["topic"] = "sapwood_cluster_topic_partitions", exporter("kafka_topic_partitions");
     /// The ID of the broker that leads a partition; −1 if there is none.
@@ -186,11 +197,16 @@ observed! {
     PARTITION_REPLICAS: Gauge ["topic", "partition"] = "sapwood_partition_replicas", jmx("kafka_cluster_partition_replicascount"), exporter("kafka_topic_partition_replicas");
     /// In-sync replicas of a partition.
     PARTITION_IN_SYNC: Gauge ["topic", "partition"] = "sapwood_partition_in_sync_replicas", jmx("kafka_cluster_partition_insyncreplicascount"), exporter("kafka_topic_partition_in_sync_replica");
-    /// 1 if a partition has replicas that are not in sync, otherwise 0.
+    /// 1 if a partition has fewer in-sync replicas than its replication factor, otherwise 0.
     PARTITION_UNDER_REPLICATED: Gauge ["topic", "partition"] = "sapwood_partition_under_replicated", jmx("kafka_cluster_partition_underreplicated"), exporter("kafka_topic_partition_under_replicated_partition");
 
     /// The ID of the node that leads the metadata quorum; −1 if there is none.
     RAFT_LEADER: Gauge [] = "sapwood_raft_leader", jmx("kafka_server_raftmetrics_current_leader");
+    /// Controllers that vote in the metadata quorum.
+    RAFT_VOTERS: Gauge [] = "sapwood_raft_voters";
+    /// Voters that have responded to the active controller in the last two seconds, including itself. Only the active controller
+    /// reports this.
+    RAFT_RESPONSIVE: Gauge [] = "sapwood_raft_responsive_voters";
     /// The epoch of the metadata quorum.
     RAFT_EPOCH: Gauge [] = "sapwood_raft_epoch", jmx("kafka_server_raftmetrics_current_epoch");
     /// The end offset of the metadata log on this node.
@@ -207,11 +223,11 @@ observed! {
     /// The committed offset of a consumer group in a partition.
     GROUP_OFFSET: Gauge ["group", "topic", "partition"] = "sapwood_group_committed_offset", exporter_as("kafka_consumergroup_current_offset", &["consumergroup", "topic", "partition"]);
     /// The lag of a consumer group in a partition: the number of records from its committed offset to the high watermark, excluding those
-    /// that retention has deleted.
+    /// that retention has deleted. Only reported if the group's coordinator has a replica of the partition.
     GROUP_LAG: Gauge ["group", "topic", "partition"] = "sapwood_group_lag", exporter_as("kafka_consumergroup_lag", &["consumergroup", "topic", "partition"]);
     /// The sum of a consumer group's committed offsets in the partitions of a topic.
     GROUP_OFFSET_SUM: Gauge ["group", "topic"] = "sapwood_group_topic_committed_offset", exporter_as("kafka_consumergroup_current_offset_sum", &["consumergroup", "topic"]);
-    /// The total lag of a consumer group in all partitions of a topic.
+    /// The total lag of a consumer group in the partitions of a topic of which the group's coordinator has a replica.
     GROUP_LAG_SUM: Gauge ["group", "topic"] = "sapwood_group_topic_lag", exporter_as("kafka_consumergroup_lag_sum", &["consumergroup", "topic"]);
 
     /// Transactional IDs coordinated by this broker, by the state of their last transaction.
@@ -247,47 +263,6 @@ observed! {
     PROCESS_THREADS: Gauge [] = "process_threads";
 }
 
-/// All counted metrics.
-#[derive(Debug, Default)]
-pub struct Metrics {
-    /// The metrics of the whole broker.
-    pub totals: Totals,
-    /// The metrics of each topic. A partition gets its topic's handle once and keeps it.
-    pub topics: Registry<TopicMetrics>,
-    /// The metrics of each listener. A connection gets its listener's handle once and keeps it.
-    pub listeners: Registry<ListenerMetrics>,
-    /// The number of connections by client software.
-    pub software: Arc<Software>,
-}
-
-impl Metrics {
-    /// Removes a deleted topic. Its counts stay in the totals.
-    pub fn forget_topic(&self, name: &str) {
-        self.topics.remove(name, |unnamed, gone| unnamed.absorb(gone));
-    }
-
-    /// Returns the page of `/metrics`. `observe` adds the observed metrics.
-    pub fn page(&self, compat: &[Compat], observe: impl FnOnce(&mut Page)) -> String {
-        let mut page = Page::new(compat);
-        self.totals.write(&[], &mut page);
-        for (listener, metrics) in self.listeners.all() {
-            metrics.write(&[&listener], &mut page);
-        }
-        let sum = TopicMetrics::default();
-        sum.absorb(self.topics.unnamed());
-        for (topic, metrics) in self.topics.all() {
-            metrics.write(&[&topic], &mut page);
-            sum.absorb(&metrics);
-        }
-        // The JMX exporter also reports the sum over all topics, without the label.
-        page.aliases_only(|page| sum.write(&[], page));
-        self.software.write(&CLIENT_CONNECTIONS, &mut page);
-        page.sample(&BUILD_INFO, &[env!("CARGO_PKG_VERSION")], 1.0);
-        observe(&mut page);
-        page.finish(&DROPPED_SERIES)
-    }
-}
-
 /// Returns all rows, in the order of the document.
 pub fn all() -> impl Iterator<Item = &'static MetricRow> {
     Totals::ROWS
@@ -301,61 +276,8 @@ pub fn all() -> impl Iterator<Item = &'static MetricRow> {
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
-    use std::time::Duration;
-
-    use protocol::ApiKey;
-    use protocol::error::ErrorCode;
 
     use super::*;
-
-    fn lines(text: &str, start: &str) -> Vec<String> {
-        text.lines().filter(|line| line.starts_with(start)).map(str::to_owned).collect()
-    }
-
-    #[test]
-    fn topics_are_counted_by_name_and_in_the_sum_that_dashboards_expect() {
-        let metrics = Metrics::default();
-        metrics.topics.of("a").records_in.add(3);
-        metrics.topics.of("b").records_in.add(4);
-        metrics.forget_topic("b");
-        metrics.topics.of("b").records_in.add(1);
-        let page = metrics.page(Compat::ALL, |_| ());
-        assert_eq!(
-            lines(&page, "kafka_server_brokertopicmetrics_messagesin_total"),
-            [
-                "kafka_server_brokertopicmetrics_messagesin_total{topic=\"a\"} 3",
-                "kafka_server_brokertopicmetrics_messagesin_total{topic=\"b\"} 1",
-                "kafka_server_brokertopicmetrics_messagesin_total 8",
-            ]
-        );
-        assert_eq!(lines(&page, "sapwood_topic_records_in_total").len(), 2);
-    }
-
-    #[test]
-    fn apis_and_errors_are_only_reported_once_they_have_occurred() {
-        let metrics = Metrics::default();
-        metrics.totals.requests.of(ApiKey::Produce).increment();
-        metrics.totals.request_seconds.of(ApiKey::Produce).record(Duration::from_millis(1));
-        metrics.totals.errors.of(ErrorCode::NotLeaderOrFollower).increment();
-        let page = metrics.page(Compat::ALL, |_| ());
-        assert_eq!(
-            lines(&page, "sapwood_requests_total"),
-            ["sapwood_requests_total{api=\"Produce\"} 1"]
-        );
-        assert_eq!(
-            lines(&page, "kafka_network_requestmetrics_requests_total"),
-            ["kafka_network_requestmetrics_requests_total{request=\"Produce\"} 1"]
-        );
-        assert_eq!(
-            lines(&page, "sapwood_response_errors_total"),
-            ["sapwood_response_errors_total{error=\"NOT_LEADER_OR_FOLLOWER\"} 1"]
-        );
-        assert_eq!(
-            lines(&page, "sapwood_request_seconds_count"),
-            ["sapwood_request_seconds_count{api=\"Produce\"} 1"]
-        );
-        assert_eq!(lines(&page, "sapwood_request_seconds_bucket").len(), 22);
-    }
 
     #[test]
     fn metric_names_are_valid_and_unique() {

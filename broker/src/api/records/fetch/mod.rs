@@ -301,6 +301,9 @@ impl FetchContext {
 
     /// Counts the bytes sent, not the bytes read: a waiting fetch reads its partitions again whenever one of them advances.
     fn count(&self, attempt: &Attempt) {
+        if let Reader::Replica { id, .. } = self.limits.reader {
+            return self.count_replicated(id, attempt);
+        }
         for PartitionResult { key, outcome } in &attempt.results {
             match outcome {
                 Ok(records) => {
@@ -313,6 +316,17 @@ impl FetchContext {
                     topic.metrics.fetch_requests.increment();
                     topic.metrics.failed_fetch_requests.increment();
                 }
+            }
+        }
+    }
+
+    fn count_replicated(&self, follower: NodeId, attempt: &Attempt) {
+        let totals = &self.broker.metrics.totals;
+        let sent = attempt.results.iter().filter_map(|result| result.outcome.as_deref().ok());
+        for Records { hosted, bytes, .. } in sent.filter(|records| !records.bytes.is_empty()) {
+            totals.replication_bytes_out.add(bytes.len() as u64);
+            if self.broker.is_adding_replica(&hosted.id, follower) {
+                totals.reassignment_bytes_out.add(bytes.len() as u64);
             }
         }
     }

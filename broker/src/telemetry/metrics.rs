@@ -1,0 +1,111 @@
+//! The counted metrics of a broker, and the page that reports them.
+
+use std::sync::Arc;
+
+use super::page::Page;
+use super::registry::Registry;
+use super::row::Compat;
+use super::rows::{
+    BUILD_INFO, CLIENT_CONNECTIONS, DROPPED_SERIES, ListenerMetrics, TopicMetrics, Totals,
+};
+use super::software::Software;
+
+/// All counted metrics.
+#[derive(Debug, Default)]
+pub struct Metrics {
+    /// The metrics of the whole broker.
+    pub totals: Totals,
+    /// The metrics of each topic. A partition gets its topic's handle once and keeps it.
+    pub topics: Registry<TopicMetrics>,
+    /// The metrics of each listener. A connection gets its listener's handle once and keeps it.
+    pub listeners: Registry<ListenerMetrics>,
+    /// The number of connections by client software.
+    pub software: Arc<Software>,
+}
+
+impl Metrics {
+    /// Removes a deleted topic. Its counts stay in the totals.
+    pub fn forget_topic(&self, name: &str) {
+        self.topics.remove(name, |unnamed, gone| unnamed.absorb(gone));
+    }
+
+    /// Returns the page of `/metrics`. `observe` adds the observed metrics.
+    pub fn page(&self, compat: &[Compat], observe: impl FnOnce(&mut Page)) -> String {
+        let mut page = Page::new(compat);
+        self.totals.write(&[], &mut page);
+        for (listener, metrics) in self.listeners.all() {
+            metrics.write(&[&listener], &mut page);
+        }
+        let sum = TopicMetrics::default();
+        sum.absorb(self.topics.unnamed());
+        for (topic, metrics) in self.topics.all() {
+            metrics.write(&[&topic], &mut page);
+            sum.absorb(&metrics);
+        }
+        // The JMX exporter also reports the sum over all topics, without the label.
+        page.aliases_only(|page| sum.write(&[], page));
+        self.software.write(&CLIENT_CONNECTIONS, &mut page);
+        page.sample(&BUILD_INFO, &[env!("CARGO_PKG_VERSION")], 1.0);
+        observe(&mut page);
+        page.finish(&DROPPED_SERIES)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use protocol::ApiKey;
+    use protocol::error::ErrorCode;
+
+    use super::*;
+
+    fn lines(text: &str, start: &str) -> Vec<String> {
+        text.lines().filter(|line| line.starts_with(start)).map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn topics_are_counted_by_name_and_in_the_sum_that_dashboards_expect() {
+        let metrics = Metrics::default();
+        metrics.topics.of("a").records_in.add(3);
+        metrics.topics.of("b").records_in.add(4);
+        metrics.forget_topic("b");
+        metrics.topics.of("b").records_in.add(1);
+        let page = metrics.page(Compat::ALL, |_| ());
+        assert_eq!(
+            lines(&page, "kafka_server_brokertopicmetrics_messagesin_total"),
+            [
+                "kafka_server_brokertopicmetrics_messagesin_total{topic=\"a\"} 3",
+                "kafka_server_brokertopicmetrics_messagesin_total{topic=\"b\"} 1",
+                "kafka_server_brokertopicmetrics_messagesin_total 8",
+            ]
+        );
+        assert_eq!(lines(&page, "sapwood_topic_records_in_total").len(), 2);
+    }
+
+    #[test]
+    fn apis_and_errors_are_only_reported_once_they_have_occurred() {
+        let metrics = Metrics::default();
+        metrics.totals.requests.of(ApiKey::Produce).increment();
+        metrics.totals.request_seconds.of(ApiKey::Produce).record(Duration::from_millis(1));
+        metrics.totals.errors.of(ErrorCode::NotLeaderOrFollower).increment();
+        let page = metrics.page(Compat::ALL, |_| ());
+        assert_eq!(
+            lines(&page, "sapwood_requests_total"),
+            ["sapwood_requests_total{api=\"Produce\"} 1"]
+        );
+        assert_eq!(
+            lines(&page, "kafka_network_requestmetrics_requests_total"),
+            ["kafka_network_requestmetrics_requests_total{request=\"Produce\"} 1"]
+        );
+        assert_eq!(
+            lines(&page, "sapwood_response_errors_total"),
+            ["sapwood_response_errors_total{error=\"NOT_LEADER_OR_FOLLOWER\"} 1"]
+        );
+        assert_eq!(
+            lines(&page, "sapwood_request_seconds_count"),
+            ["sapwood_request_seconds_count{api=\"Produce\"} 1"]
+        );
+        assert_eq!(lines(&page, "sapwood_request_seconds_bucket").len(), 22);
+    }
+}
