@@ -9,6 +9,6 @@ rule_files:
 
 scrape_configs:
   - job_name: sapwood
-    # The http.listener of each broker. By default, it listens on the loopback address only.
+    # The http.listener of each broker and controller. By default, it listens on the loopback address only.
     static_configs:
       - targets: ["127.0.0.1:9644"]

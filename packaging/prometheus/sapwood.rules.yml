@@ -1,38 +1,82 @@
 # Alerts for Sapwood, as written by `sapwood generate alerts`. Their tests are in packaging/prometheus/sapwood.rules.test.yml.
 #
-# severity critical: act now, even at night. warning: act today.
+# Severity: critical means act now, even at night; warning means act today.
+# The job must be named sapwood, and must scrape every broker and controller. Targets with the same job, namespace and cluster
+# labels form a cluster; the last two are optional. An `unless` clause keeps a symptom silent while another alert names its cause.
 groups:
-  - name: sapwood
+  - name: sapwood-nodes
     rules:
-      - alert: SapwoodDown
-        expr: up{job="sapwood"} == 0
-        for: 1m
+      # Looks back an hour, because Kubernetes removes the targets of deleted pods.
+      - alert: SapwoodClusterDown
+        expr: |
+          group by (job, namespace, cluster) (max_over_time(up{job="sapwood"}[1h]))
+          unless on (job, namespace, cluster) up{job="sapwood"} == 1
+        for: 2m
         labels: {severity: critical}
         annotations:
-          summary: Broker {{ $labels.instance }} is down or unreachable
-          description: Prometheus has not been able to scrape http.listener of {{ $labels.instance }} for a minute. Check that the process is running, and read its last log lines (journalctl --unit sapwood).
+          summary: No node of the cluster responds
+          description: The cluster is down, or Prometheus cannot reach it or log in.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodclusterdown
+
+      - alert: SapwoodDown
+        expr: up{job="sapwood"} == 0 and on (job, namespace, cluster) up{job="sapwood"} == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Node {{ $labels.instance }} is down or unreachable
+          description: Prometheus has not been able to scrape it for five minutes.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwooddown
+
+      - alert: SapwoodBrokerFenced
+        expr: |
+          max by (job, namespace, cluster, id) (sapwood_cluster_broker_fenced == 1 and ignoring (id) sapwood_active_controller == 1)
+          unless on (job, namespace, cluster) (up{job="sapwood"} == 0 or sapwood_broker_state != 3)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Broker {{ $labels.id }} is missing from the cluster
+          description: The active controller does not hear from it, although all targets of Prometheus respond. Its pod may be gone, or the network may be split.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodbrokerfenced
 
       - alert: SapwoodNotServing
         expr: sapwood_broker_state != 3
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: Broker {{ $labels.instance }} is up, but does not serve clients
-          description: It has been in state {{ $value }} for ten minutes (1 starting, 2 recovering, 6 stopping). The recovery of many large logs takes a while. /readyz?verbose shows which check fails.
+          summary: Node {{ $labels.instance }} is running, but does not serve clients
+          description: It has been {{ if eq $value 6.0 }}stopping{{ else }}starting{{ end }} for ten minutes.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodnotserving
 
-      - alert: SapwoodLogDirOffline
-        expr: sapwood_log_dir_offline > 0
+      - alert: SapwoodRestarting
+        expr: changes(process_start_time_seconds{job="sapwood"}[30m]) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.instance }} keeps restarting
+          description: It has restarted {{ $value }} times in half an hour.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodrestarting
+
+      - alert: SapwoodNoController
+        expr: |
+          group by (job, namespace, cluster) (up{job="sapwood"} == 1)
+          unless on (job, namespace, cluster) sapwood_active_controller == 1
+        for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Log directory {{ $labels.directory }} on {{ $labels.instance }} is offline
-          description: A write or a sync has failed. Until the broker is restarted, requests for partitions that no other broker can lead fail with KAFKA_STORAGE_ERROR. Check the disk, then restart the broker.
+          summary: The cluster has no active controller
+          description: Partitions cannot get new leaders, and topics cannot change. Start a majority of the controllers.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodnocontroller
 
-      - alert: SapwoodRecordsLost
-        expr: sapwood_partition_lost_records > 0
-        labels: {severity: critical}
+      - alert: SapwoodQuorumAtRisk
+        expr: |
+          max by (job, namespace, cluster) (sapwood_raft_responsive_voters < sapwood_raft_voters
+            and (sapwood_raft_responsive_voters - 1) * 2 <= sapwood_raft_voters)
+          unless on (job, namespace, cluster) (up{job="sapwood"} == 0 or sapwood_cluster_fenced_brokers > 0 or sapwood_log_dirs_offline > 0)
+        for: 10m
+        labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.topic }}-{{ $labels.partition }} on {{ $labels.instance }} has lost {{ $value }} records"
-          description: Files of its log were truncated or removed while the broker was down. The broker's log names the offsets. In a cluster, the records are copied from other replicas that still have them. On a single broker, stop it and restore the partition's directory from a backup, or restart it to accept the loss.
+          summary: The controllers lose their majority if one more fails
+          description: Only {{ $value }} voters respond to the active controller.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodquorumatrisk
 
       - alert: SapwoodClockWrong
         expr: sapwood_clock_wrong > 0
@@ -40,132 +84,247 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The clock of {{ $labels.instance }} differs from those of the other nodes
-          description: Until it agrees with the majority, records on this node do not expire by age, and its disk may fill up. Correct the clock that is wrong, and keep all clocks synchronized (NTP).
+          description: Records on this node do not expire by age until its clock agrees with the majority, so its disk may fill up.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodclockwrong
 
+      - alert: SapwoodCertificateExpiresSoon
+        expr: min by (job, namespace, cluster) (sapwood_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 86400 >= 2 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A certificate expires in {{ $value | humanizeDuration }}
+          description: Replace its file. The node needs no restart.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodcertificateexpiressoon
+
+      - alert: SapwoodCertificateExpiresNow
+        expr: min by (job, namespace, cluster) (sapwood_certificate_expiry_timestamp_seconds > 0) - time() < 2 * 86400
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: A certificate {{ if lt $value 0.0 }}has expired{{ else }}expires in {{ $value | humanizeDuration }}{{ end }}
+          description: Clients and other nodes reject an expired certificate. Replace its file. The node needs no restart.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodcertificateexpiresnow
+
+  - name: sapwood-partitions
+    rules:
       - alert: SapwoodOfflinePartitions
-        expr: max by (job) (sapwood_cluster_offline_partitions) > 0
+        expr: max by (job, namespace, cluster) (sapwood_cluster_offline_partitions) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "Unavailable partitions: {{ $value }}"
-          description: Clients can neither write to them nor read from them. A broker or a log directory is offline, or a log could not be opened. The brokers' logs name the cause.
+          description: Clients can neither write to them nor read from them.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodofflinepartitions
 
       - alert: SapwoodUnderMinIsr
-        expr: sapwood_under_min_isr_partitions > 0
+        expr: sum by (job, namespace, cluster) (sapwood_under_min_isr_partitions) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "Partitions on {{ $labels.instance }} that reject acks=all: {{ $value }}"
-          description: They have fewer in-sync replicas than min.insync.replicas requires, so producers get NOT_ENOUGH_REPLICAS. Start the brokers that are missing.
+          summary: "Partitions that reject acks=all: {{ $value }}"
+          description: They have fewer in-sync replicas than min.insync.replicas requires.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodunderminisr
+
+      - alert: SapwoodUnderReplicated
+        expr: |
+          sum by (job, namespace, cluster) (sapwood_under_replicated_partitions) > 0
+          unless on (job, namespace, cluster) (up{job="sapwood"} == 0 or sapwood_cluster_fenced_brokers > 0 or sapwood_log_dirs_offline > 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Under-replicated partitions: {{ $value }}"
+          description: All brokers are running, but some replicas do not catch up.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodunderreplicated
+
+      # The lag must also exceed the records that the leader receives in a second.
+      - alert: SapwoodFollowerLag
+        expr: |
+          max by (job, namespace, cluster) (sapwood_follower_lag_records > 10000
+            > sum without (topic) (rate(sapwood_topic_records_in_total[5m])))
+          unless on (job, namespace, cluster) sapwood_under_replicated_partitions > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A follower is {{ $value | humanize }} records behind its leader
+          description: It is still in sync, so it delays consumers, and producers with acks=all.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodfollowerlag
+
+      - alert: SapwoodLeaderImbalance
+        expr: |
+          max by (job, namespace, cluster) (sapwood_cluster_preferred_replica_imbalance / sapwood_cluster_partitions) > 0.1
+          unless on (job, namespace, cluster) (up{job="sapwood"} == 0 or sapwood_cluster_fenced_brokers > 0 or sapwood_log_dirs_offline > 0)
+          unless on (job, namespace, cluster) (sapwood_under_replicated_partitions > 0 or sapwood_reassigning_partitions > 0)
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the partitions are not led by their preferred replica"
+          description: Some brokers do more than their share of the work.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodleaderimbalance
+
+      # A broker often wins such an election as soon as it starts, before Prometheus has seen its counter at zero.
+      - alert: SapwoodUncleanElection
+        expr: |
+          group by (job, namespace, cluster) (increase(sapwood_unclean_elections_total[1h]) > 0
+            or sapwood_unclean_elections_total > 0 and time() - process_start_time_seconds < 3600)
+        labels: {severity: critical}
+        annotations:
+          summary: An unclean leader election may have lost records
+          description: A replica that was not in sync has become a leader within the last hour.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwooduncleanelection
 
       - alert: SapwoodTransactionHangs
-        expr: sapwood_late_transaction_partitions > 0
+        expr: sum by (job, namespace, cluster) (sapwood_late_transaction_partitions) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Partitions on {{ $labels.instance }} with a hanging transaction: {{ $value }}"
-          description: Consumers with isolation.level=read_committed cannot read past it. `sapwood txn find-hanging` lists these transactions, with the command that aborts each of them.
+          summary: "Partitions with a hanging transaction: {{ $value }}"
+          description: Consumers with isolation.level=read_committed cannot read past it.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodtransactionhangs
 
-      - alert: SapwoodUnderReplicated
-        expr: sapwood_under_replicated_partitions > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "Under-replicated partitions on {{ $labels.instance }}: {{ $value }}"
-          description: Some of their replicas are not in sync. Another failure may make these partitions unavailable. Check that all brokers are running.
-
-      - alert: SapwoodNoController
-        expr: sum by (job) (sapwood_active_controller) < 1
-        for: 1m
+  - name: sapwood-disks
+    rules:
+      - alert: SapwoodLogDirOffline
+        expr: sapwood_log_dir_offline > 0
         labels: {severity: critical}
         annotations:
-          summary: No active controller
-          description: Topics cannot be created or changed, and no partition can get a new leader. Check that a majority of the controllers is running, and that they can reach each other.
+          summary: Log directory {{ $labels.directory }} on {{ $labels.instance }} is offline
+          description: A write or a sync has failed. Check the disk, then restart the broker.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodlogdiroffline
 
       - alert: SapwoodDiskNearlyFull
         expr: sapwood_log_dir_free_bytes / sapwood_log_dir_total_bytes < 0.05
-        for: 5m
+        for: 2m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.directory }} on {{ $labels.instance }} has only {{ $value | humanizePercentage }} free space"
-          description: Produce requests are refused when less than storage.min.free.bytes is free. Delete or trim topics, or lower their retention. `sapwood topic usage` shows the largest.
+          description: The broker refuses records when less than storage.min.free.bytes is free.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwooddisknearlyfull
 
+      # Ignores disks with plenty of room: every new topic grows until its retention takes effect.
       - alert: SapwoodDiskFullSoon
-        expr: predict_linear(sapwood_log_dir_free_bytes[6h], 24 * 3600) < 0
+        expr: |
+          sapwood_log_dir_free_bytes / sapwood_log_dir_total_bytes < 0.4 >= 0.05
+          and predict_linear(sapwood_log_dir_free_bytes[6h], 86400) < 0
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.directory }} on {{ $labels.instance }} will be full within a day"
-          description: This is a forecast from the last six hours. `sapwood topic usage` shows which topics use the space. Lower their retention, or add disk space.
+          description: This is a forecast from the last six hours. {{ $value | humanizePercentage }} of the disk is free.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwooddiskfullsoon
 
       - alert: SapwoodDiskFullRefusals
-        expr: increase(sapwood_disk_full_refusals_total[5m]) > 0
+        expr: |
+          increase(sapwood_disk_full_refusals_total[5m]) > 0
+          unless ignoring (directory) sapwood_log_dir_free_bytes / sapwood_log_dir_total_bytes < 0.05
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} refuses records because its disk is full"
-          description: "Producers get KAFKA_STORAGE_ERROR and retry. Free some space: `sapwood topic usage` shows which topics use it. No restart is needed."
+          description: Less than storage.min.free.bytes is free. Producers get KAFKA_STORAGE_ERROR and retry.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwooddiskfullrefusals
 
-      - alert: SapwoodFlushFailed
-        expr: increase(sapwood_flush_failures_total[10m]) > 0
+      - alert: SapwoodRecordsLost
+        expr: sum without (topic, partition) (sapwood_partition_lost_records) > 0
         labels: {severity: critical}
         annotations:
-          summary: A flush to disk failed on {{ $labels.instance }}
-          description: If the disk was full, the flush is retried. Otherwise, the log directory is offline until the broker is restarted. Check the disk first.
+          summary: "{{ $labels.instance }} has lost {{ $value }} records"
+          description: Files of its logs were truncated or removed while the broker was down.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodrecordslost
+
+      - alert: SapwoodSegmentDamaged
+        expr: |
+          increase(sapwood_damaged_segments_total[12h]) > 0
+          unless increase(sapwood_failed_segment_repairs_total[12h]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found a damaged segment"
+          description: The broker restores it from another replica, but the disk may be failing.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodsegmentdamaged
+
+      - alert: SapwoodSegmentRepairFailed
+        expr: increase(sapwood_failed_segment_repairs_total[12h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot repair a damaged segment"
+          description: No other replica has provided an intact copy, so its records may be lost.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodsegmentrepairfailed
 
       - alert: SapwoodFlushSlow
-        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(sapwood_flush_seconds_bucket[5m]))) > 1
+        expr: histogram_quantile(0.99, rate(sapwood_flush_seconds_bucket[5m])) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: Flushes to disk on {{ $labels.instance }} take {{ $value | humanizeDuration }} (p99)
           description: Produce requests with acks=all wait for a flush. The disk is slow, or busy with other work.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodflushslow
 
+  - name: sapwood-clients
+    rules:
       - alert: SapwoodProduceErrors
-        expr: sum by (job, instance) (rate(sapwood_topic_failed_produce_requests_total[5m])) / sum by (job, instance) (rate(sapwood_topic_produce_requests_total[5m])) > 0.01
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $value | humanizePercentage }} of produce requests to {{ $labels.instance }} fail"
-          description: sapwood_response_errors_total shows the errors, and sapwood_topic_failed_produce_requests_total the topics.
-
-      - alert: SapwoodFetchErrors
-        expr: sum by (job, instance) (rate(sapwood_topic_failed_fetch_requests_total[5m])) / sum by (job, instance) (rate(sapwood_topic_fetch_requests_total[5m])) > 0.01
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $value | humanizePercentage }} of fetch requests to {{ $labels.instance }} fail"
-          description: sapwood_response_errors_total shows the errors. OFFSET_OUT_OF_RANGE usually means that retention deleted records before a consumer had read them.
-
-      - alert: SapwoodProduceSlow
-        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(sapwood_request_seconds_bucket{api="Produce"}[5m]))) > 1
+        expr: |
+          sum by (job, namespace, cluster) (rate(sapwood_topic_failed_produce_requests_total[2m]))
+          / sum by (job, namespace, cluster) (rate(sapwood_topic_produce_requests_total[2m])) > 0.01
+          unless on (job, namespace, cluster) (sapwood_cluster_offline_partitions > 0 or sapwood_under_min_isr_partitions > 0)
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: Produce requests on {{ $labels.instance }} take {{ $value | humanizeDuration }} (p99)
-          description: Check how long flushes take (sapwood_flush_seconds), and how busy the network threads are (sapwood_network_threads_busy_seconds_total).
+          summary: "{{ $value | humanizePercentage }} of produce requests fail"
+          description: sapwood_response_errors_total shows the errors.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodproduceerrors
 
-      - alert: SapwoodGroupLagGrows
-        expr: min_over_time(sapwood_group_topic_lag[15m]) > 1000 and deriv(sapwood_group_topic_lag[15m]) > 0
-        for: 30m
+      - alert: SapwoodFetchErrors
+        expr: |
+          sum by (job, namespace, cluster) (rate(sapwood_topic_failed_fetch_requests_total[2m]))
+          / sum by (job, namespace, cluster) (rate(sapwood_topic_fetch_requests_total[2m])) > 0.01
+          unless on (job, namespace, cluster) (sapwood_cluster_offline_partitions > 0)
+        for: 10m
         labels: {severity: warning}
         annotations:
-          summary: Consumer group {{ $labels.group }} is falling behind in {{ $labels.topic }}
-          description: It is at least {{ $value }} records behind, and its lag keeps growing. `sapwood group describe` shows the lag of each partition and the member that reads it.
+          summary: "{{ $value | humanizePercentage }} of consumers' fetch requests fail"
+          description: sapwood_response_errors_total shows the errors.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodfetcherrors
 
-      - alert: SapwoodGroupStuck
-        expr: delta(sapwood_group_committed_offset[15m]) == 0 and min_over_time(sapwood_group_lag[15m]) > 0
+      - alert: SapwoodProduceSlow
+        expr: |
+          max by (job, namespace, cluster) (histogram_quantile(0.99, rate(sapwood_request_seconds_bucket{api="Produce"}[5m]))) > 1
+          unless on (job, namespace, cluster) histogram_quantile(0.99, rate(sapwood_flush_seconds_bucket[5m])) > 1
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: Consumer group {{ $labels.group }} is stuck in {{ $labels.topic }}-{{ $labels.partition }}
-          description: It has records to read, but its committed offset has not changed for half an hour. It has no members, or they keep failing at the same record.
+          summary: Produce requests take {{ $value | humanizeDuration }} (p99)
+          description: The disks are not the cause. Check the followers, the network threads and the quotas.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodproduceslow
 
-      - alert: SapwoodConnectionsRefused
-        expr: sum by (job, instance, listener, reason) (increase(sapwood_connections_refused_total[5m])) > 0
+      # Counts the partitions in which the group has not reached the high watermark of ten minutes ago, unless it reads 10% faster
+      # than producers write. It allows for ten offsets, because some clients do not commit past transaction markers. It does not
+      # use sapwood_group_lag, which lacks the partitions that are not on the coordinator.
+      - alert: SapwoodGroupLagging
+        expr: |
+          count by (job, namespace, cluster, group) (
+            max by (job, namespace, cluster, topic, partition) (sapwood_partition_high_watermark offset 10m)
+              - on (job, namespace, cluster, topic, partition) group_right ()
+            max by (job, namespace, cluster, group, topic, partition) (sapwood_group_committed_offset) > 10
+            unless
+            max by (job, namespace, cluster, group, topic, partition) (delta(sapwood_group_committed_offset[10m]))
+              > on (job, namespace, cluster, topic, partition) group_left ()
+            1.1 * max by (job, namespace, cluster, topic, partition) (delta(sapwood_partition_high_watermark[10m]))
+          )
+          and on (job, namespace, cluster, group) sapwood_group_members > 0
+        for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} refuses connections (limit: {{ $labels.reason }})"
-          description: "total: max.connections. address: max.connections.per.ip. rate: max.connection.creation.rate, or the quota of an address. descriptors: open files (LimitNOFILE, ulimit -n)."
+          summary: Consumer group {{ $labels.group }} is stuck or falling behind
+          description: "Partitions in which it is more than ten minutes behind and not catching up: {{ $value }}."
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodgrouplagging
+
+      - alert: SapwoodConnectionsRefused
+        expr: sum by (job, namespace, cluster, reason) (increase(sapwood_connections_refused_total[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Brokers refuse connections (limit: {{ $labels.reason }})"
+          description: Clients have kept reaching this limit for ten minutes.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodconnectionsrefused
 
       - alert: SapwoodMemoryForRequestsTaken
         expr: rate(sapwood_network_reads_paused_total[5m]) > 1
@@ -173,7 +332,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} delays clients because too many requests are in progress"
-          description: They take up all of queued.max.request.bytes. Raise this limit, or find out why requests are slow (sapwood_request_seconds).
+          description: They take up all of queued.max.request.bytes.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodmemoryforrequeststaken
 
       - alert: SapwoodFewFileDescriptorsLeft
         expr: process_open_fds{job="sapwood"} / process_max_fds{job="sapwood"} > 0.8
@@ -181,12 +341,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
-          description: Each connection and each partition in use needs one. When none are left, connections are refused. Raise LimitNOFILE (systemd) or ulimit -n.
+          description: The broker refuses connections when none are left.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodfewfiledescriptorsleft
 
       - alert: SapwoodSeriesDropped
-        expr: sapwood_dropped_series > 0
+        expr: max by (job, namespace, cluster) (sapwood_dropped_series) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The metrics page of {{ $labels.instance }} omits {{ $value }} series
-          description: A metric has more than 100,000 series. Dashboards and alerts do not see the omitted ones.
+          summary: A metrics page omits {{ $value }} series
+          description: A metric has too many series. Dashboards and alerts do not see the omitted ones.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodseriesdropped

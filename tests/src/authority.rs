@@ -2,10 +2,13 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, date_time_ymd};
 use tempfile::TempDir;
+
+use crate::process::wait;
 
 /// A certificate authority. Its files are deleted when it is dropped.
 #[derive(Debug)]
@@ -39,6 +42,14 @@ impl Authority {
     pub fn sign_for_the_past(&self, name: &str, hosts: &[&str]) -> Result<PathBuf> {
         let mut params = params(name, hosts)?;
         params.not_after = date_time_ymd(2020, 1, 1);
+        self.sign_these(name, &params)
+    }
+
+    /// Like [`Authority::sign`], but the certificate expires in this many days.
+    pub fn sign_for_days(&self, name: &str, hosts: &[&str], days: u64) -> Result<PathBuf> {
+        let mut params = params(name, hosts)?;
+        let now = date_time_ymd(1970, 1, 1) + Duration::from_millis(wait::wall_ms().try_into()?);
+        params.not_after = now + Duration::from_secs(days * 86_400);
         self.sign_these(name, &params)
     }
 

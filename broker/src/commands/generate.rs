@@ -38,9 +38,24 @@ pub struct OutputFile {
 /// The arguments of `prometheus-config`.
 #[derive(Clone, Debug, Args)]
 pub struct PrometheusConfig {
-    /// The address of a broker's `http.listener`, as Prometheus reaches it; may be repeated
+    /// The address of a node's `http.listener`, as Prometheus reaches it; repeat it for each broker and controller
     #[arg(long = "target", value_name = "HOST:PORT", default_value = TARGET)]
     targets: Vec<String>,
+    /// The value of the label `cluster`, which tells several clusters in one Prometheus apart
+    #[arg(long, value_name = "NAME")]
+    cluster: Option<String>,
+    /// Log in as this user, who needs Describe permission on the cluster
+    #[arg(long, requires = "password_file")]
+    user: Option<String>,
+    /// The file from which Prometheus reads the user's password
+    #[arg(long, value_name = "FILE", requires = "user")]
+    password_file: Option<String>,
+    /// Use HTTPS, and trust the certificate authorities of the system
+    #[arg(long)]
+    tls: bool,
+    /// Use HTTPS, and trust the certificate authority in this file
+    #[arg(long, value_name = "FILE")]
+    ca_file: Option<String>,
     #[command(flatten)]
     output: OutputFile,
 }
@@ -58,10 +73,29 @@ impl Generate {
 
 impl PrometheusConfig {
     fn text(&self) -> String {
-        let quoted: Vec<String> =
-            self.targets.iter().map(|target| format!("\"{}\"", target.replace('"', ""))).collect();
-        SCRAPES.replace(&format!("\"{TARGET}\""), &quoted.join(", "))
+        let targets: Vec<String> = self.targets.iter().map(|target| quoted(target)).collect();
+        // The file ends with the targets, so the first line below continues their entry, and the others continue the job.
+        let mut text = SCRAPES.replace(&quoted(TARGET), &targets.join(", "));
+        if let Some(cluster) = &self.cluster {
+            text += &format!("        labels: {{cluster: {}}}\n", quoted(cluster));
+        }
+        if let Some((user, file)) = self.user.as_ref().zip(self.password_file.as_ref()) {
+            let (user, file) = (quoted(user), quoted(file));
+            text += &format!("    basic_auth: {{username: {user}, password_file: {file}}}\n");
+        }
+        if self.tls || self.ca_file.is_some() {
+            text += "    scheme: https\n";
+        }
+        if let Some(file) = &self.ca_file {
+            text += &format!("    tls_config: {{ca_file: {}}}\n", quoted(file));
+        }
+        text
     }
+}
+
+/// Returns a quoted YAML string. Every JSON string is one.
+fn quoted(text: &str) -> String {
+    serde_json::Value::from(text).to_string()
 }
 
 impl OutputFile {
@@ -71,21 +105,5 @@ impl OutputFile {
             Some(path) => fs::write(path, text)
                 .map_err(|error| Failure::other(&format!("write {}", path.display()), &error)),
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn targets_replace_the_default() {
-        let output = OutputFile { file: None };
-        let config = |targets: &[&str]| PrometheusConfig {
-            targets: targets.iter().map(|target| (*target).to_owned()).collect(),
-            output: output.clone(),
-        };
-        assert_eq!(config(&[TARGET]).text(), SCRAPES);
-        assert!(config(&["a:1", "b:2"]).text().contains("targets: [\"a:1\", \"b:2\"]"));
     }
 }

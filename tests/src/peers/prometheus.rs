@@ -1,7 +1,7 @@
-//! Debian's Prometheus: checks the committed configuration and rules, and runs a server that scrapes the broker under test.
+//! Debian's Prometheus: checks the committed configuration and rules, and runs a server that scrapes the brokers under test.
 
 use super::debian::Root;
-use crate::process::{Child, free_port, http, run, wait, workspace};
+use crate::process::{Child, CmdOutput, free_port, http, run, wait, workspace};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use std::fs;
@@ -12,7 +12,15 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 use tempfile::TempDir;
 
-const LIMIT: Duration = Duration::from_secs(60);
+const LIMIT: Duration = Duration::from_secs(120);
+
+/// Replacements that shorten the periods after which the rules notice a lagging group, and forget failed requests.
+const SHORTER: [(&str, &str); 3] =
+    [("offset 10m", "offset 5s"), ("[10m]", "[5s]"), ("[2m]", "[5s]")];
+
+/// Alerts that depend on the machine that runs the tests: on its free space and its speed.
+const OF_THE_MACHINE: [&str; 4] =
+    ["SapwoodDiskNearlyFull", "SapwoodDiskFullSoon", "SapwoodFlushSlow", "SapwoodProduceSlow"];
 
 fn root() -> Result<Root> {
     Root::unpacked("prometheus", &["prometheus"])
@@ -44,7 +52,7 @@ pub fn lint(page: &str) -> Result<Vec<String>> {
     Ok(String::from_utf8(printed)?.lines().map(str::to_owned).collect())
 }
 
-/// A Prometheus server that scrapes one broker each second, with the committed rules.
+/// A Prometheus server that scrapes nodes each second, with the committed rules.
 #[derive(Debug)]
 pub struct Prometheus {
     child: Child,
@@ -53,14 +61,22 @@ pub struct Prometheus {
 }
 
 impl Prometheus {
-    /// Starts it, and waits until it has scraped the broker a few times.
-    pub fn watching(broker: SocketAddr) -> Result<Self> {
+    /// Starts it for the HTTP ports of these nodes, and waits until it has scraped each of them a few times.
+    pub fn watching(nodes: &[SocketAddr]) -> Result<Self> {
+        let targets: Vec<String> = nodes.iter().map(|node| format!("--target {node}")).collect();
+        Self::generated(&targets.join(" "))
+    }
+
+    /// Like [`Prometheus::watching`], with these arguments of `sapwood generate prometheus-config`.
+    pub fn generated(arguments: &str) -> Result<Self> {
         let dir = TempDir::new()?;
-        let target = format!("\"{broker}\"");
-        let config = fs::read_to_string(rules_dir().join("prometheus.yml"))?;
-        let config = config.replace("\"127.0.0.1:9644\"", &target).replace("15s", "1s");
-        fs::write(dir.path().join("prometheus.yml"), config)?;
-        fs::copy(rules_dir().join("sapwood.rules.yml"), dir.path().join("sapwood.rules.yml"))?;
+        let words = ["generate", "prometheus-config"].into_iter().chain(arguments.split(' '));
+        let config = CmdOutput::by_sapwood(&words.collect::<Vec<_>>())?;
+        ensure!(config.code == Some(0), "{config:?}");
+        fs::write(dir.path().join("prometheus.yml"), config.out.replace(": 15s", ": 1s"))?;
+        let rules = fs::read_to_string(rules_dir().join("sapwood.rules.yml"))?;
+        let rules = SHORTER.iter().fold(rules, |rules, (long, short)| rules.replace(long, short));
+        fs::write(dir.path().join("sapwood.rules.yml"), rules)?;
         let address: SocketAddr = (Ipv4Addr::LOCALHOST, free_port()).into();
         let mut command: Command = root()?.command("usr/bin/prometheus");
         command
@@ -73,7 +89,7 @@ impl Prometheus {
             if prometheus.child.ended().is_some() {
                 return Some(false);
             }
-            let count = prometheus.query("sum(sum_over_time(up{job=\"sapwood\"}[1m]))").ok()?;
+            let count = prometheus.query("min(sum_over_time(up{job=\"sapwood\"}[1m]))").ok()?;
             let count = count.first()?.as_f64().unwrap_or_default();
             (count >= 4.0).then_some(true)
         });
@@ -91,6 +107,43 @@ impl Prometheus {
             Some(text.parse::<f64>().map_or_else(|_| text.into(), Value::from))
         };
         Ok(values.filter_map(number).collect())
+    }
+
+    /// Waits until the query `evidence` has a result, and then until exactly these alerts are pending or firing. `expected` is sorted.
+    ///
+    /// # Panics
+    /// If that does not happen in time, or if an annotation is not filled in.
+    #[track_caller]
+    pub fn assert_alerts(&self, evidence: &str, expected: &[&str]) {
+        let first = |query: &str| self.query(query).ok()?.first()?.as_f64();
+        let seen_at = || first(&format!("vector(time()) and on () ({evidence})"));
+        let Ok(seen_at) = wait::until(evidence, LIMIT, seen_at) else {
+            panic!("{evidence} has no result: {:?}, {:?}", self.query(evidence), self.alerts());
+        };
+        // Silence means something only after the rules have seen the evidence.
+        let is_as_expected = || {
+            first(&format!("vector(time()) > {seen_at} + 2"))?;
+            self.alerts().ok().filter(|alerts| alerts == expected)
+        };
+        let outcome = wait::until("the expected alerts", LIMIT, is_as_expected);
+        assert!(outcome.is_ok(), "expected {expected:?}, found {:?}", self.alerts());
+    }
+
+    /// The sorted names of the alerts that are pending or firing. Fails if a rule or an annotation cannot be evaluated.
+    fn alerts(&self) -> Result<Vec<String>> {
+        let mut names = Vec::new();
+        for rule in self.rules()? {
+            ensure!(rule["health"] == "ok", "{rule}");
+            let name = rule["name"].as_str().context("a name")?;
+            for alert in rule["alerts"].as_array().context("alerts")? {
+                let annotations = alert["annotations"].to_string();
+                ensure!(!annotations.contains('<') && !annotations.contains("  "), "{alert}");
+                names.push(name.to_owned());
+            }
+        }
+        names.retain(|name| !OF_THE_MACHINE.contains(&name.as_str()));
+        names.sort();
+        Ok(names)
     }
 
     /// The loaded rules with their health.

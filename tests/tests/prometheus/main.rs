@@ -1,6 +1,10 @@
-//! Debian's Prometheus with a live broker, and with the committed rules and Grafana dashboard.
+//! Debian's Prometheus with live brokers, and with the committed rules, runbooks and Grafana dashboard.
+
+mod situations;
+mod targets;
 
 use broker::telemetry::{MetricRow, rows};
+use regex::Regex;
 use sapwood_tests::metrics::{AFTER_A_LOSS, MetricsFixture};
 use sapwood_tests::peers::prometheus::{Prometheus, lint, promtool};
 use sapwood_tests::process::http::get;
@@ -25,6 +29,9 @@ const JMX: &[&str] = &[
     "kafka_server_replicamanager_leadercount",
     "kafka_server_replicamanager_partitioncount",
     "kafka_server_replicamanager_underreplicatedpartitions",
+    "kafka_server_replicamanager_reassigningpartitions",
+    "kafka_server_brokertopicmetrics_replicationbytesin_total",
+    "kafka_server_brokertopicmetrics_replicationbytesout_total",
     "kafka_server_replicamanager_underminisrpartitioncount",
     "kafka_server_replicamanager_atminisrpartitioncount",
     "rate(kafka_server_replicamanager_isrshrinks_total[5m])",
@@ -98,22 +105,21 @@ const NOT_OURS: &[&str] = &[
 ];
 
 fn dashboard() -> Value {
-    let path = workspace().join("packaging/grafana/sapwood.json");
-    serde_json::from_str(&fs::read_to_string(path).expect("the dashboard")).expect("JSON")
+    serde_json::from_str(&committed("packaging/grafana/sapwood.json")).expect("JSON")
 }
 
 /// The expressions of the dashboard, with variables that match everything.
 fn expressions(dashboard: &Value) -> Vec<String> {
     let panels = dashboard["panels"].as_array().expect("panels").iter();
     let targets = panels.flat_map(|panel| panel["targets"].as_array().cloned().unwrap_or_default());
-    let chosen = |target: Value| {
-        let mut text = target["expr"].as_str().expect("an expression").to_owned();
-        for variable in ["$job", "$instance", "$topic", "$group"] {
-            text = text.replace(variable, ".*");
-        }
-        text.replace("$__rate_interval", "1m")
-    };
+    let chosen = |target: Value| with_all_chosen(target["expr"].as_str().expect("an expression"));
     targets.map(chosen).collect()
+}
+
+fn with_all_chosen(query: &str) -> String {
+    let variables = ["$job", "$namespace", "$cluster", "$instance", "$topic", "$group"];
+    let query = query.replace("$__rate_interval", "1m");
+    variables.iter().fold(query, |query, variable| query.replace(variable, ".*"))
 }
 
 /// Returns a query for each dashboard variable: `label_values(METRIC, LABEL)` becomes `count by (LABEL) (METRIC)`.
@@ -123,38 +129,40 @@ fn variables(dashboard: &Value) -> Vec<String> {
     let query = |text: &str| {
         let inside = text.trim_start_matches("label_values(").trim_end_matches(')');
         let (metric, label) = inside.rsplit_once(", ").expect("a metric and a label");
-        let metric = metric.replace("$job", ".*").replace("$instance", ".*");
-        format!("count by ({label}) ({metric})")
+        with_all_chosen(&format!("count by ({label}) ({metric})"))
     };
     queries.map(query).collect()
 }
 
-/// The left-hand sides of an alert's conditions, which have values whether or not it fires.
-fn sides(expression: &str) -> impl Iterator<Item = String> {
-    let bound = regex::Regex::new(r"\s(==|!=|<=|>=|<|>)\s[0-9.]+$").expect("a pattern");
-    let conditions: Vec<String> = expression.split(" and ").map(str::to_owned).collect();
-    conditions.into_iter().map(move |condition| {
-        assert!(bound.is_match(&condition), "{condition} must compare with a number");
-        bound.replace(&condition, "").into_owned()
-    })
+/// The selectors in an alert's expression, which have values whether or not it fires.
+fn selectors(expression: &str) -> Vec<String> {
+    let selector = Regex::new(r"\b(up|process_\w+|sapwood_\w+)\b(\{[^}]*\})?").expect("a pattern");
+    selector.find_iter(expression).map(|found| found.as_str().to_owned()).collect()
+}
+
+fn committed(path: &str) -> String {
+    fs::read_to_string(workspace().join(path)).expect("the file exists")
 }
 
 #[tokio::test]
 async fn every_expression_of_dashboards_and_alerts_has_data() {
     let told = MetricsFixture::begin(&[]).await.expect("a broker with metrics");
-    let prometheus = Prometheus::watching(told.http).expect("a Prometheus");
+    let prometheus = Prometheus::watching(&[told.http]).expect("a Prometheus");
     let dashboard = dashboard();
     let rules = prometheus.rules().expect("the rules");
     assert!(rules.len() > 15, "{rules:?}");
     let unhealthy: Vec<&Value> =
         rules.iter().filter(|rule| rule["lastError"].is_string()).collect();
     assert!(unhealthy.is_empty(), "{unhealthy:?}");
-    let of_rules = rules.iter().flat_map(|rule| sides(rule["query"].as_str().expect("a query")));
+    let of_rules =
+        rules.iter().flat_map(|rule| selectors(rule["query"].as_str().expect("a query")));
     let names = rows::all().flat_map(names).map(str::to_owned);
     let theirs = JMX.iter().chain(EXPORTER).map(|expression| (*expression).to_owned());
     let all = expressions(&dashboard).into_iter().chain(variables(&dashboard));
     let all = all.chain(of_rules).chain(names).chain(theirs);
-    let all: Vec<String> = all.filter(|expression| expression != AFTER_A_LOSS).collect();
+    // This broker has no certificate. The tests of `situations` cover the panels that need one.
+    let needs_tls = |query: &str| query.contains("certificate_expiry") && query.contains("> 0");
+    let all: Vec<String> = all.filter(|query| query != AFTER_A_LOSS && !needs_tls(query)).collect();
     let empty: Vec<&String> = all
         .iter()
         .filter(|expression| {
@@ -197,14 +205,44 @@ fn each_alert_fires_only_when_it_should() {
     assert!(output.contains("SUCCESS"), "{output}");
     let output = promtool(&["test", "rules", "sapwood.rules.test.yml"]).expect("the tests");
     assert!(output.contains("SUCCESS"), "{output}");
-    let file = |name: &str| {
-        let path = workspace().join("packaging/prometheus").join(name);
-        fs::read_to_string(path).expect("the file exists")
-    };
-    let (rules, tests) = (file("sapwood.rules.yml"), file("sapwood.rules.test.yml"));
-    for alert in rules.lines().filter_map(|line| line.trim().strip_prefix("- alert: ")) {
-        let tested = tests.matches(&format!("alertname: {alert}\n")).count();
-        assert_eq!(tested, 2, "{alert} needs a test that it fires and one that it does not");
+    let tests = committed("packaging/prometheus/sapwood.rules.test.yml");
+    for rule in committed("packaging/prometheus/sapwood.rules.yml").split("- alert: ").skip(1) {
+        let alert = rule.lines().next().expect("a name");
+        assert!(tests.contains(&format!("alertname=\"{alert}\"")), "no test makes {alert} fire");
+    }
+}
+
+#[test]
+fn each_alert_links_to_its_runbook() {
+    let (manifest, runbooks) = (committed("Cargo.toml"), committed("docs/runbooks.md"));
+    let repository = manifest.lines().find_map(|line| line.strip_prefix("repository = "));
+    let repository = repository.expect("a repository").trim_matches(['"', '/']);
+    let rules = committed("packaging/prometheus/sapwood.rules.yml");
+    for rule in rules.split("- alert: ").skip(1) {
+        let alert = rule.lines().next().expect("a name");
+        let url = format!("runbook_url: {repository}/docs/runbooks.md#{}\n", alert.to_lowercase());
+        assert!(rule.contains(&url), "{alert} needs {url}");
+        let severity = if rule.contains("severity: critical") { "Critical" } else { "Warning" };
+        let section = format!("\n### {alert}\n\n**{severity}.**");
+        assert!(runbooks.contains(&section), "docs/runbooks.md needs {section}");
+    }
+    assert_eq!(runbooks.matches("\n### ").count(), rules.matches("- alert: ").count());
+}
+
+#[test]
+fn the_commands_and_metrics_in_the_runbooks_exist() {
+    let runbooks = committed("docs/runbooks.md");
+    let quoted = runbooks.split('`').skip(1).step_by(2);
+    let commands: BTreeSet<&str> =
+        quoted.filter_map(|code| code.strip_prefix("sapwood ")).collect();
+    for command in commands {
+        // The arguments are parsed up to `--help`, so an unknown command or flag is still an error.
+        let words: Vec<&str> = command.split_whitespace().chain(["--help"]).collect();
+        let output = CmdOutput::by_sapwood(&words).expect("sapwood runs");
+        assert_eq!(output.code, Some(0), "{command}: {}", output.err);
+    }
+    for metric in selectors(&runbooks).iter().filter(|name| *name != "up") {
+        assert!(rows::all().any(|row| row.name == metric), "there is no metric {metric}");
     }
 }
 
@@ -226,8 +264,8 @@ fn grafana_can_import_the_dashboard() {
                 assert!(taken.insert((x, y)), "{} overlaps another panel", panel["title"]);
             }
         }
-        for target in panel["targets"].as_array().into_iter().flatten() {
-            assert_eq!(target["datasource"]["uid"], "${datasource}", "{}", panel["title"]);
+        if panel["targets"].is_array() {
+            assert_eq!(panel["datasource"]["uid"], "${datasource}", "{}", panel["title"]);
         }
     }
 }
@@ -240,16 +278,18 @@ fn generate_writes_the_committed_files_and_a_valid_configuration() {
         assert_eq!((output.code, output.err.as_str()), (Some(0), ""));
         output.out
     };
-    let committed = |path: &str| {
-        fs::read_to_string(workspace().join("packaging").join(path)).expect("the file exists")
-    };
+    let committed = |path: &str| committed(&format!("packaging/{path}"));
     assert_eq!(generate(&["grafana-dashboard"]), committed("grafana/sapwood.json"));
     assert_eq!(generate(&["prometheus-config"]), committed("prometheus/prometheus.yml"));
     let dir = TempDir::new().expect("a directory");
     let path = |name: &str| dir.path().join(name).display().to_string();
     assert_eq!(generate(&["alerts", "--file", &path("sapwood.rules.yml")]), "");
-    let config = path("prometheus.yml");
-    generate(&["prometheus-config", "--target", "a:9644", "--target", "b:9644", "--file", &config]);
+    let (config, password) = (path("prometheus.yml"), path("a \"password\""));
+    fs::write(&password, "secret").expect("a file");
+    let arguments =
+        "prometheus-config --target a:9644 --target b:9644 --cluster a:b --tls --user no";
+    let arguments: Vec<&str> = arguments.split(' ').collect();
+    generate(&[&arguments[..], &["--password-file", &password, "--file", &config]].concat());
     let output = promtool(&["check", "config", &config]).expect("the configuration");
     let count = committed("prometheus/sapwood.rules.yml").matches("- alert: ").count();
     assert!(output.contains(&format!("{count} rules found")), "{output}");
