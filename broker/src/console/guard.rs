@@ -44,21 +44,24 @@ pub(super) async fn require_local_host(
 pub(super) async fn require_login(
     State(console): State<Console>,
     Extension(from): Extension<SocketAddr>,
-    request: Request,
+    mut request: Request,
     next: Next,
 ) -> Response {
     let broker = console.broker().filter(|broker| broker.access.authorizer.is_some());
+    let mut rights = None;
     let may_see = broker.is_none_or(|broker| {
         let path = request.uri().path();
         let credentials = request.headers().get(header::AUTHORIZATION);
         credentials.and_then(user).is_some_and(|(user, password)| {
             // Checking a password hashes it, which takes a millisecond.
-            broker
-                .platform
-                .workers
-                .block_in_place_if(true, || may_see(broker, from, &user, &password, path))
+            let check = || may_see(broker, from, &user, &password, path);
+            rights = broker.platform.workers.block_in_place_if(true, check);
+            rights.is_some()
         })
     });
+    if let Some(rights) = rights {
+        request.extensions_mut().insert(rights);
+    }
     if may_see {
         return next.run(request).await;
     }
@@ -77,13 +80,19 @@ fn user(credentials: &HeaderValue) -> Option<(String, String)> {
     credentials.split_once(':').map(|(user, password)| (user.to_owned(), password.to_owned()))
 }
 
-fn may_see(broker: &Broker, from: SocketAddr, user: &str, password: &str, path: &str) -> bool {
+fn may_see(
+    broker: &Broker,
+    from: SocketAddr,
+    user: &str,
+    password: &str,
+    path: &str,
+) -> Option<Rights> {
     let (image, config) = (broker.image(), broker.config());
     let logins = config.cluster.listeners.iter().filter_map(|listener| listener.logins.as_ref());
     let client = |principal: &str| Client::new(principal.into(), from.ip(), "", Interface::Http);
     if !is_password(logins, image.users(), user, password) {
         broker.access.record_failed_login(&client(ANONYMOUS), "HTTP", "Basic", Some(user));
-        return false;
+        return None;
     }
     let rights = Rights::new(broker, || client(&format!("User:{user}")));
     let may = |operation, resource, name: &str| rights.require(operation, resource, name).is_ok();
@@ -91,5 +100,7 @@ fn may_see(broker: &Broker, from: SocketAddr, user: &str, password: &str, path: 
     let topic = path.strip_prefix("/topics/").and_then(|rest| rest.split('/').next());
     let may_read =
         |topic: &str| !topic.contains('%') && may(Operation::Read, ResourceType::Topic, topic);
-    may(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME) && topic.is_none_or(may_read)
+    let is_allowed =
+        may(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME) && topic.is_none_or(may_read);
+    is_allowed.then_some(rights)
 }

@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 /// The interval between samples.
 pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_secs(2);
 const SAMPLES_PER_POINT: u32 = 5;
@@ -30,12 +32,22 @@ pub(super) struct Counts {
 }
 
 /// The counters of [`Counts`], converted to rates per second.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Serialize)]
+#[serde(default)]
 pub(super) struct Rates {
     pub(super) records_in: f32,
     pub(super) bytes_in: f32,
     pub(super) bytes_out: f32,
     pub(super) requests: f32,
+}
+
+impl std::ops::AddAssign for Rates {
+    fn add_assign(&mut self, other: Self) {
+        self.records_in += other.records_in;
+        self.bytes_in += other.bytes_in;
+        self.bytes_out += other.bytes_out;
+        self.requests += other.requests;
+    }
 }
 
 impl Rates {
@@ -61,6 +73,18 @@ pub(super) struct Track {
 }
 
 impl Track {
+    /// Adds up the rates of several brokers over time. Each list is sorted oldest first, and ends now.
+    pub(super) fn sum<'a>(histories: impl IntoIterator<Item = &'a [Rates]>) -> Self {
+        let mut points = VecDeque::new();
+        for history in histories {
+            while points.len() < history.len().min(POINTS) {
+                points.push_front(Rates::default());
+            }
+            points.iter_mut().rev().zip(history.iter().rev()).for_each(|(sum, one)| *sum += *one);
+        }
+        Self { points, ..Self::default() }
+    }
+
     fn begin(counts: Counts) -> Self {
         Self { last: counts, drawn: counts, ..Self::default() }
     }
@@ -101,6 +125,11 @@ impl Track {
     /// Returns the current rates.
     pub(super) fn now(&self) -> Rates {
         self.now
+    }
+
+    /// Returns the rates of the last hour, oldest first.
+    pub(super) fn rates(&self) -> Vec<Rates> {
+        self.points.iter().copied().collect()
     }
 
     /// Returns one of the rates over the last hour, oldest first.
@@ -166,6 +195,12 @@ impl History {
     /// Returns the track of the whole broker.
     pub(super) fn all(&self) -> &Track {
         &self.all
+    }
+
+    /// Returns the current rates of the topics that have traffic.
+    pub(super) fn busy_topics(&self) -> BTreeMap<Arc<str>, Rates> {
+        let busy = self.topics.iter().filter(|(_, track)| track.now != Rates::default());
+        busy.map(|(name, track)| (Arc::clone(name), track.now)).collect()
     }
 
     /// Returns the track of a topic, if it had any traffic.

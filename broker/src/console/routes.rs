@@ -10,7 +10,7 @@ impl Console {
     pub(super) fn router(self) -> Router {
         Router::new()
             .route("/metrics", get(metrics::page))
-            .merge(pages::router())
+            .merge(pages::router(&self))
             .layer(middleware::from_fn_with_state(self.clone(), guard::require_login))
             .route("/healthz", get(health::live))
             .route("/readyz", get(health::ready))

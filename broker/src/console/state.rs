@@ -4,22 +4,30 @@ use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use client::platform::Connector;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 use tracing::info;
 
+use super::cached::Cached;
 use super::derived::Derived;
 use super::history::History;
-use super::sampler;
-use crate::machine::Instant;
+use super::observer::Observer;
+use super::startup::{Joining, MissingQuorum};
+use super::survey::Survey;
+use super::{events, sampler};
 use crate::node::Broker;
 use crate::platform::watch;
+use crate::raft::RaftHost;
 use crate::telemetry::Compat;
 
 /// The maximum number of browsers that tail topics at once. Each keeps a connection open, and the remaining connections must stay free for
 /// health checks and metrics scrapers.
 const TAILS_MAX: usize = 64;
+
+/// The maximum time that a page waits for the state of the cluster. Brokers that do not respond take less.
+pub(super) const SURVEY_WAIT: Duration = Duration::from_secs(20);
 
 /// The state behind the pages.
 #[derive(Clone, Debug)]
@@ -32,8 +40,11 @@ pub(crate) struct Console {
     pub(super) history: Arc<Mutex<History>>,
     /// True if the port can only be reached from this machine.
     pub(super) is_local: bool,
-    /// The time when the broker began to serve clients; set with `broker`.
-    pub(super) since: Arc<OnceLock<Instant>>,
+    pub(super) observer: Arc<Observer>,
+    surveys: Arc<Cached<Survey>>,
+    /// Empty until the metadata log is open.
+    joining: Arc<OnceLock<Joining>>,
+    missing_quorum: Arc<Cached<MissingQuorum>>,
     pub(super) derived: Arc<Derived>,
     /// Permits for browsers that follow a topic.
     pub(super) tails: Arc<Semaphore>,
@@ -57,34 +68,53 @@ impl Console {
         address: Option<SocketAddr>,
         stopping: watch::Receiver<bool>,
     ) -> Self {
+        let observer = Arc::new(Observer::new(address));
         Self {
             broker: Arc::default(),
             stopping,
             compat: compat.into(),
             derived: Arc::default(),
-            history: Arc::default(),
+            history: Arc::clone(&observer.history),
             is_local: address.is_none_or(|address| address.ip().is_loopback()),
-            since: Arc::default(),
+            observer,
+            surveys: Arc::default(),
+            joining: Arc::default(),
+            missing_quorum: Arc::default(),
             tails: Arc::new(Semaphore::new(TAILS_MAX)),
         }
     }
 
-    /// Records that the broker has begun to serve clients. Returns a task that samples its counters until it is aborted.
+    /// Records that the node has opened its metadata log, and is about to join its cluster.
+    pub(crate) fn joining(&self, host: &Arc<RaftHost>, connector: Arc<dyn Connector>) {
+        self.joining.get_or_init(|| Joining { host: Arc::clone(host), connector });
+    }
+
+    /// Records that the broker has begun to serve clients. Returns a task that records its history and events until it is aborted.
     pub(crate) fn opened(&self, broker: &Arc<Broker>) -> JoinHandle<()> {
-        let first = self.since.set(broker.platform.clock.instant()).is_ok()
+        let first = self.observer.since.set(broker.platform.clock.instant()).is_ok()
+            && broker.peers.reporter.set(self.observer.clone()).is_ok()
             && self.broker.set(Arc::clone(broker)).is_ok();
         assert!(first, "a broker starts once");
         if broker.access.authorizer.is_some() {
             info!("metrics and the console require a user with Describe permission on the cluster");
         }
-        tokio::spawn(sampler::run(Arc::clone(broker), Arc::clone(&self.history)))
+        let sampling = sampler::run(Arc::clone(broker), Arc::clone(&self.history));
+        let (broker, observer) = (Arc::clone(broker), Arc::clone(&self.observer));
+        tokio::spawn(async move {
+            tokio::join!(sampling, events::record(&broker, &observer.events));
+        })
     }
 
-    /// Returns the time since the broker began to serve clients.
-    pub(super) fn served_for(&self, broker: &Broker) -> Duration {
-        self.since
-            .get()
-            .map_or(Duration::ZERO, |since| broker.platform.clock.instant().since(*since))
+    /// Returns the state of the cluster; `None` if the broker is starting, or if the survey takes longer than `wait`.
+    pub(super) async fn survey(&self, wait: Duration) -> Option<Arc<Survey>> {
+        let broker = self.broker()?;
+        self.surveys.get(wait, || Survey::take(Arc::clone(broker))).await
+    }
+
+    /// Returns the quorum if the broker cannot start without it.
+    pub(super) async fn missing_quorum(&self) -> Option<Arc<MissingQuorum>> {
+        let joining = self.joining.get()?;
+        self.missing_quorum.get(SURVEY_WAIT, || joining.clone().missing_quorum()).await
     }
 
     pub(super) fn broker(&self) -> Option<&Arc<Broker>> {

@@ -14,6 +14,7 @@ use tracing::info;
 use super::audit::{Audit, Client, Event, LOGIN};
 use super::client_quotas::ClientQuotas;
 use super::log_limit::{ClientKey, LogLimit};
+use super::requesters::Requesters;
 use crate::auth::Authorizer;
 use crate::auth::delegation::TokenIndex;
 use crate::config::BrokerConfig;
@@ -36,6 +37,8 @@ pub(crate) struct Access {
     pub(crate) quotas: ClientQuotas,
     /// The delegation tokens, by their secrets.
     pub(crate) tokens: Mutex<TokenIndex>,
+    /// The principals that recently asked for changes.
+    pub(crate) requesters: Requesters,
     clock: Clock,
     reported: Mutex<Reported>,
 }
@@ -47,6 +50,7 @@ impl Access {
             audit: Audit::of(&config.audit),
             quotas: ClientQuotas::default(),
             tokens: Mutex::default(),
+            requesters: Requesters::default(),
             clock,
             reported: Mutex::new(Reported::new()),
         }
@@ -60,6 +64,9 @@ impl Access {
         (resource, name): (ResourceType, &str),
         is_allowed: bool,
     ) {
+        if is_allowed {
+            self.requesters.note(|| self.clock.instant(), client, operation, (resource, name));
+        }
         let (operation, resource) = (operation.name(), resource.name());
         self.audit(Event { client, operation, resource, name, is_allowed });
         let failure = (&client.principal, client.address, operation, resource, name);

@@ -34,6 +34,8 @@ pub(crate) mod producer_ids;
 pub(crate) mod recently_failed;
 pub(crate) mod removals;
 pub(crate) mod replication;
+pub(crate) mod reports;
+pub(crate) mod requesters;
 pub(crate) mod rights;
 pub(crate) mod signal;
 pub(crate) mod throttle;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -17,6 +17,7 @@ use tokio::time::timeout;
 use super::clock_check::ClockCheck;
 use super::isolation::IsolationDetector;
 use super::recently_failed::RecentlyFailed;
+use super::reports::Reporter;
 use crate::config::{BrokerConfig, Settings};
 use crate::partition::Silence;
 use crate::platform::{Clock, Platform};
@@ -41,6 +42,8 @@ pub(crate) struct Peers {
     pub(crate) isolation: IsolationDetector,
     /// Compares this node's clock with those of the others.
     pub(crate) clock_check: Arc<ClockCheck>,
+    /// Answers the questions of other brokers' consoles. Empty in a simulation.
+    pub(crate) reporter: OnceLock<Arc<dyn Reporter>>,
     /// One connection for each broker and API that was used recently. Responses are sent in order, and the response to adding partitions
     /// to a transaction may wait until markers are written. Sending those markers on the same connection would deadlock.
     connections: Mutex<BTreeMap<(NodeId, i16), Arc<Connection>>>,
@@ -63,6 +66,7 @@ impl Peers {
             recently_failed: RecentlyFailed::default(),
             isolation: IsolationDetector::default(),
             clock_check: Arc::default(),
+            reporter: OnceLock::new(),
             connections: Mutex::default(),
             reached: Mutex::default(),
             node_id: settings.load().broker().cluster.node_id,

@@ -10,11 +10,12 @@ use crate::net::tls::ServerTls;
 use crate::platform::watch;
 use crate::telemetry::Compat;
 
-/// Starts the HTTP port and the Graphite reporter, if they are configured. Returns `None` if neither is.
+/// Starts the HTTP port and the Graphite reporter, if they are configured. The console exists even without them, because it
+/// reports to the consoles of the other brokers.
 pub(super) async fn serve_console(
     config: &BrokerConfig,
     shutdown: &watch::Sender<bool>,
-) -> Result<Option<(Console, Option<SocketAddr>)>, StartError> {
+) -> Result<(Console, Option<SocketAddr>), StartError> {
     let telemetry = &config.telemetry;
     let failed = |error| StartError::Bind {
         listener: "http.listener".to_owned(),
@@ -31,19 +32,15 @@ pub(super) async fn serve_console(
         .map(Arc::new);
     let bound = console::bind(&telemetry.http_listener, tls).await.map_err(failed)?;
     let address = bound.as_ref().map(console::Bound::address);
-    let graphite = graphite(config);
-    if bound.is_none() && graphite.is_none() {
-        return Ok(None);
-    }
     let compat = Compat::named(&telemetry.metrics_compat);
     let console = Console::new(&compat, address, shutdown.subscribe());
     if let Some(bound) = bound {
         bound.serve(console.clone());
     }
-    if let Some(graphite) = graphite {
+    if let Some(graphite) = graphite(config) {
         graphite.start(console.clone());
     }
-    Ok(Some((console, address)))
+    Ok((console, address))
 }
 
 fn graphite(config: &BrokerConfig) -> Option<Graphite> {

@@ -25,7 +25,7 @@ pub(super) struct Running {
     /// Other controllers are served until this node's controller has stopped.
     for_controllers: watch::Sender<bool>,
     /// The task that records the data for the console's pages.
-    console: Option<JoinHandle<()>>,
+    console: JoinHandle<()>,
 }
 
 impl Running {
@@ -36,11 +36,13 @@ impl Running {
         // Bind first, so that a second broker with the same port fails before it touches the log dirs.
         let bound = bind_all(&config).await?;
         let shutdown = watch::Sender::new(false);
-        let console = monitoring::serve_console(&config, &shutdown).await?;
+        let (console, http_address) = monitoring::serve_console(&config, &shutdown).await?;
         let is_for_controllers = |bound: &Bound| bound.listener.for_controllers;
         let (for_controllers, bound): (Vec<_>, Vec<_>) =
             bound.into_iter().partition(is_for_controllers);
+        let connector = platform.connector.clone();
         let node = OpenedNode::open(platform, settings, endpoints(&for_controllers)).await?;
+        console.joining(node.controller(), connector);
         let last = watch::Sender::new(false);
         // Announce the client listeners, or the controller listeners if the node has no client listeners.
         let announced = if bound.is_empty() { &for_controllers } else { &bound };
@@ -48,9 +50,8 @@ impl Running {
         let addresses = announced.iter().map(address).collect();
         serve_controllers(&node, for_controllers, &last);
         let node = node.join(endpoints(&bound)).await?;
-        let http_address = console.as_ref().and_then(|(_, address)| *address);
         // Started before clients are served, so that the console includes all requests. Until then, connections wait in the backlog.
-        let console = console.map(|(console, _)| console.opened(&node.broker));
+        let console = console.opened(&node.broker);
         node.enter().await;
         let listeners = serve_clients(&node.broker, bound, &shutdown);
         info!(node_id = node.broker.node_id.get(), cluster_id = %node.broker.cluster_id, http = http_address.map(tracing::field::display), took = ?clock.instant().0, "the broker is ready");
@@ -90,10 +91,8 @@ impl Running {
         for listener in self.listeners {
             let _ = tokio::time::timeout_at(drained, listener).await;
         }
-        if let Some(console) = self.console {
-            console.abort();
-            let _ = console.await;
-        }
+        self.console.abort();
+        let _ = self.console.await;
         self.node.stop().await;
         self.for_controllers.send_replace(true);
     }

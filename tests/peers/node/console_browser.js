@@ -5,16 +5,15 @@
 // tail. Screenshots are saved in DIR.
 "use strict";
 const { chromium } = require("playwright-core");
-const { AxeBuilder } = require("@axe-core/playwright");
 const path = require("node:path");
 const assert = require("node:assert");
+const { SIZES, faultsOf } = require("./console_checks.js");
 
 const [address, topic, group, dir] = process.argv.slice(2);
-const SIZES = { desk: { width: 1280, height: 900 }, phone: { width: 390, height: 844 } };
 const PAGES = {
   overview: "/", topics: "/topics?sort=size&internal=1", topic: `/topics/${encodeURIComponent(topic)}`, groups: "/groups",
   group: `/groups/${encodeURIComponent(group)}`, brokers: "/brokers", transactions: "/transactions",
-  missing: "/topics/never",
+  broker: "/brokers/1", events: "/events", missing: "/topics/never",
 };
 
 async function look(browser, scheme, size, faults) {
@@ -32,10 +31,7 @@ async function look(browser, scheme, size, faults) {
   for (const [name, at] of Object.entries(PAGES)) {
     const answer = await page.goto(address + at, { waitUntil: "load" });
     if (answer.status() !== (name === "missing" ? 404 : 200)) complain(`status ${answer.status()}`);
-    const wide = await page.evaluate(() => document.documentElement.scrollWidth - window.innerWidth);
-    if (wide > 0) complain(`wider than the window by ${wide} pixels`);
-    const { violations } = await new AxeBuilder({ page }).withTags(["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"]).analyze();
-    for (const violation of violations) complain(`${violation.id}: ${violation.help}: ${violation.nodes[0].html}`);
+    (await faultsOf(page)).forEach(complain);
     await page.screenshot({ path: path.join(dir, `${name}-${scheme}-${size}.png`), fullPage: true });
   }
   await context.close();

@@ -1,5 +1,6 @@
 //! Clusters of three broker processes that die and are restarted, while librdkafka writes and reads.
 
+mod console;
 mod copies;
 mod deletions;
 mod identity;

@@ -1,10 +1,12 @@
 //! DescribeLogDirs (key 35): returns the log dirs of this broker, with their partitions and free space (KIP-827). For
 //! Sapwood's own clients it adds the end of each log, the records that were lost, the growth of each log dir, and the skew of the
-//! broker's clock.
+//! broker's clock. It also carries the [reports](crate::node::reports) that brokers give to each other.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use bytes::Bytes;
+use protocol::acl::CLUSTER_NAME;
 use protocol::clock_skew::ClockSkew;
 use protocol::ids::TopicName;
 use protocol::log_end::LogEnd;
@@ -22,6 +24,7 @@ use crate::node::Broker;
 use crate::node::disk_space::space;
 use crate::node::hosted::Hosted;
 use crate::node::moves::PendingMove;
+use crate::node::reports::REPORT_TAG;
 
 impl Api for DescribeLogDirsRequest {
     const VERSIONS: RangeInclusive<i16> = 1..=5;
@@ -40,6 +43,9 @@ impl Api for DescribeLogDirsRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeLogDirsResponse> {
+        if let Some(question) = request.unknown_tagged_fields.get(&REPORT_TAG) {
+            return report(&call, question.clone());
+        }
         let broker = Arc::clone(call.broker);
         // Querying the free space of a file system may wait for the disk.
         Stage::waiting(async move {
@@ -48,6 +54,21 @@ impl Api for DescribeLogDirsRequest {
             described.await.expect("describing log dirs does not panic")
         })
     }
+}
+
+/// Answers another broker's question. Answers name topics and groups, so the permission to describe the cluster is not enough.
+fn report(call: &Call<'_>, question: Bytes) -> Stage<DescribeLogDirsResponse> {
+    let allowed =
+        call.rights.require(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME);
+    if let Err(denial) = allowed {
+        let rejection = Rejection::new(call.version(), denial.code(), &denial);
+        return DescribeLogDirsRequest::default().refuse(&rejection);
+    }
+    let answer = Arc::clone(call.broker).report(question);
+    Stage::waiting(async move {
+        let fields = answer.await.map(|answer| (REPORT_TAG, answer));
+        DescribeLogDirsResponse::default().with_unknown_tagged_fields(fields.into_iter().collect())
+    })
 }
 
 fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> DescribeLogDirsResponse {

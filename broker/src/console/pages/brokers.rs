@@ -1,6 +1,5 @@
 //! `/brokers`: the brokers and controllers of the cluster, and partitions with problems.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::extract::State;
@@ -8,154 +7,151 @@ use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use protocol::ids::NodeId;
 
-use super::layout::{in_path, layout, scrolling_table, starting};
+use super::layout::{in_path, layout, scrolling_table};
 use super::numbers;
-use crate::console::state::Console;
-use crate::metadata::{self, Image};
-use crate::raft::{QuorumInfo, ReplicaInfo};
+use super::viewer::Viewer;
+use super::widgets::{badge, fullness, health, or_dash, overloaded, size};
+use crate::console::condition::Troubled;
+use crate::console::report::Report;
+use crate::console::state::{Console, SURVEY_WAIT};
+use crate::console::survey::{Member, Status, Survey};
+use crate::raft::ReplicaInfo;
 
 /// The maximum number of partitions that are listed by name.
-const NAMED_MAX: usize = 20;
+const NAMED_MAX: usize = 50;
 
-pub(super) async fn page(State(console): State<Console>) -> Response {
-    let Some(broker) = console.broker() else { return starting() };
-    let quorum = broker.controller.describe_quorum().await;
-    let image = broker.image();
+pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Response {
+    let Some(survey) = console.survey(SURVEY_WAIT).await else { return overloaded() };
     let content = html! {
         h1 { "Brokers" }
-        @if quorum.leader.is_none() {
-            p.notice { strong.bad { "No controller is active." }
-                " Leaders keep serving, but nothing can be created or changed, and no leader can be elected, until a majority of the controllers is up." }
-        }
-        (brokers(&image, broker.node_id))
-        h2 { "Partitions with problems" }
-        (troubled(&image))
+        (table(&survey))
         h2 { "Controllers" }
-        (controllers(&quorum))
+        (controllers(&survey))
+        h2 { "Partitions with problems" }
+        (troubled(&survey, &viewer, None))
         h2 { "On the command line" }
-        pre.command { "sapwood cluster health\nsapwood cluster health --can-stop " (broker.node_id) }
+        pre.command { "sapwood cluster health\nsapwood cluster health --can-stop " (survey.here) }
     };
     layout("Brokers", "/brokers", &content).into_response()
 }
 
-/// The numbers of partitions that a broker leads and replicates.
-#[derive(Clone, Copy, Default)]
-struct Share {
-    leads: usize,
-    replicas: usize,
-    /// The number of replicas that are not in sync.
-    behind: usize,
-}
-
-fn shares(image: &Image) -> BTreeMap<NodeId, Share> {
-    let mut shares: BTreeMap<NodeId, Share> = BTreeMap::new();
-    for partition in image.topics().iter().flat_map(|topic| &topic.partitions) {
-        for replica in &*partition.replicas {
-            let share = shares.entry(*replica).or_default();
-            share.replicas += 1;
-            share.leads += usize::from(partition.leader == Some(*replica));
-            share.behind += usize::from(!partition.isr.contains(replica));
-        }
-    }
-    shares
-}
-
-fn brokers(image: &Image, here: NodeId) -> Markup {
-    let shares = shares(image);
-    let share = |id| shares.get(&id).copied().unwrap_or_default();
+/// Renders the load of all brokers side by side.
+pub(super) fn table(survey: &Survey) -> Markup {
     let head = html! {
-        th.number scope="col" { "Broker" }
+        th scope="col" { "Broker" }
         th scope="col" { "State" }
-        th.wide scope="col" { "Address" }
-        th.wide scope="col" { "Rack" }
-        th.number scope="col" { "Leads" }
-        th.number scope="col" { "Replicas" }
-        th.number scope="col" { "Not in sync" }
+        th.number scope="col" { "Leaders" }
+        th.number.wide scope="col" { "Replicas" }
+        th.number scope="col" { "In" }
+        th.number.wide scope="col" { "Out" }
+        th.number.wide scope="col" { "Connections" }
+        th.number.wide scope="col" { "Stored" }
+        th.number.wide scope="col" { "Disk used" }
     };
     let body = html! {
-        @for broker in image.brokers().iter() {
-            @let share = share(broker.id);
+        @for member in &survey.members {
+            @let report = member.report.as_ref();
+            @let disks = report.and_then(|report| report.usage.as_ref()).into_iter().flat_map(|usage| usage.disks.values());
             tr {
-                td.number { (broker.id) }
-                td { (state(broker)) @if broker.id == here { span.quiet { " (this one)" } } }
-                td.wide { code { (address(broker)) } }
-                td.wide { (broker.rack.as_deref().unwrap_or("–")) }
-                td.number { (numbers::whole(share.leads as u64)) }
-                td.number { (numbers::whole(share.replicas as u64)) }
-                td.number {
-                    @if share.behind == 0 { "0" } @else { span.bad { (numbers::whole(share.behind as u64)) } }
+                td {
+                    a href={ "/brokers/" (member.id) } { "Broker\u{a0}" (member.id) }
+                    small.wide { (member.address) @if let Some(rack) = &member.rack { ", rack " (rack) } }
                 }
+                td { (status(survey, member)) }
+                td.number { (numbers::whole(member.leaders as u64)) }
+                td.number.wide {
+                    (numbers::whole(member.replicas as u64))
+                    @if member.behind > 0 { small.bad { (numbers::whole(member.behind as u64)) " not in sync" } }
+                }
+                td.number { (or_dash(report.map(|report| numbers::bytes_per_second(report.rates.bytes_in)))) }
+                td.number.wide { (or_dash(report.map(|report| numbers::bytes_per_second(report.rates.bytes_out)))) }
+                td.number.wide { (or_dash(report.map(|report| numbers::whole(report.connections)))) }
+                td.number.wide { (size(report.and_then(Report::stored_bytes))) }
+                td.number.wide { (fullness(disks.copied().min_by_key(|disk| disk.free_bytes))) }
             }
         }
     };
     scrolling_table("Brokers", &head, &body)
 }
 
-fn state(broker: &metadata::Broker) -> Markup {
-    match broker {
-        metadata::Broker { shutting_down: true, .. } => html! { "stopping" },
-        metadata::Broker { fenced: true, .. } => html! { span.bad { "fenced" } },
-        metadata::Broker { read_only: true, .. } => {
-            html! { span.bad { "unreachable, or cannot write" } }
-        }
-        _ => html! { span.well { "up" } },
-    }
+/// Renders the status of a broker.
+pub(super) fn status(survey: &Survey, member: &Member) -> Markup {
+    let status = match member.status {
+        Status::Up => badge("good", "up"),
+        Status::Stopping => badge("planned", "stopping"),
+        Status::ReadOnly => badge("degraded", "read-only"),
+        Status::Fenced => badge("degraded", "fenced"),
+        Status::Silent => badge("degraded", "not responding"),
+        Status::Down if survey.is_cut_off => badge("degraded", "unreachable"),
+        Status::Down => badge("critical", "down"),
+    };
+    html! { (status) @if survey.controller == Some(member.id) { " " (badge("planned", "controller")) } }
 }
 
-fn address(broker: &metadata::Broker) -> String {
-    let at = broker.endpoints.first();
-    at.map(|at| format!("{}:{}", at.host, at.port)).unwrap_or_default()
-}
-
-/// Lists partitions without a leader first, then those with replicas that are not in sync.
-fn troubled(image: &Image) -> Markup {
-    let all =
-        || image.topics().iter().flat_map(|topic| topic.numbered().map(move |of| (topic, of)));
-    let offline = all().filter(|(_, (_, partition))| partition.leader.is_none());
-    let behind = all().filter(|(_, (_, partition))| {
-        partition.leader.is_some() && partition.isr.len() < partition.replicas.len()
-    });
-    let mut troubled: Vec<_> = offline.chain(behind).collect();
-    let more = troubled.len().saturating_sub(NAMED_MAX);
-    troubled.truncate(NAMED_MAX);
-    html! {
-        @if troubled.is_empty() {
-            p { "None: all partitions have a leader, and all replicas are in sync." }
-        } @else {
-            ul {
-                @for (topic, (index, partition)) in &troubled {
-                    li {
-                        a href={ "/topics/" (in_path(&topic.name)) } { (topic.name) "-" (index) } ": "
-                        @if partition.leader.is_none() { span.bad { "no leader" } } @else {
-                            (partition.isr.len()) " of " (partition.replicas.len()) " replicas in sync"
-                        }
-                    }
-                }
+/// Lists the troubled partitions, or only those that a broker affects. Those that reject writes come first.
+pub(super) fn troubled(survey: &Survey, viewer: &Viewer, blamed: Option<NodeId>) -> Markup {
+    let is_listed = |one: &&Troubled| blamed.is_none_or(|id| one.blamed.contains(&id));
+    let all: Vec<&Troubled> = survey.troubled.iter().filter(is_listed).collect();
+    let shown = all.iter().filter(|one| viewer.may_name_topic(&one.id.topic)).take(NAMED_MAX);
+    let shown: Vec<_> = shown
+        .filter_map(|one| Some((one, survey.image.partition(&one.id.topic, one.id.partition)?)))
+        .collect();
+    let nodes = |ids: &[NodeId]| {
+        html! {
+            @for (at, id) in ids.iter().enumerate() {
+                @if at > 0 { ", " }
+                @if survey.is_down(*id) { span.bad { (id) "\u{a0}(down)" } } @else { (id) }
             }
-            @if more > 0 { p.quiet { "and " (numbers::whole(more as u64)) " more" } }
+            @if ids.is_empty() { "none" }
         }
+    };
+    let head = html! {
+        th scope="col" { "Partition" }
+        th scope="col" { "Problem" }
+        th scope="col" { "Leader" }
+        th.wide scope="col" { "Replicas" }
+        th.wide scope="col" { "In sync" }
+    };
+    let body = html! {
+        @for (one, partition) in &shown {
+            tr {
+                td.name { a href={ "/topics/" (in_path(&one.id.topic)) } { (one.id) } }
+                td { (health(Some(one.condition))) }
+                td { (nodes(partition.leader.as_slice())) }
+                td.wide { (nodes(&partition.replicas)) }
+                td.wide { (nodes(&partition.isr)) }
+            }
+        }
+    };
+    html! {
+        @if all.is_empty() { p.quiet { "None." } }
+        @if !shown.is_empty() { (scrolling_table("Partitions with problems", &head, &body)) }
+        @if all.len() > shown.len() { p.quiet { (numbers::whole((all.len() - shown.len()) as u64)) " not shown" } }
     }
 }
 
 /// Lists the members of the metadata quorum, as reported by its leader.
-fn controllers(quorum: &QuorumInfo) -> Markup {
+fn controllers(survey: &Survey) -> Markup {
+    let quorum = &survey.quorum;
     let voters = quorum
         .voters
         .iter()
-        .map(|one| (one, if quorum.leader == Some(one.id) { "active" } else { "voter" }));
+        .map(|one| (one, if survey.controller == Some(one.id) { "active" } else { "voter" }));
     let observers = quorum.observers.iter().map(|one| (one, "observer"));
     let end = quorum.voters.iter().map(|one| one.log_end_offset.get()).max().unwrap_or_default();
     let head = html! {
-        th.number scope="col" { "Node" }
+        th scope="col" { "Node" }
         th scope="col" { "Role" }
         th.number scope="col" { "Lag" }
         th.number scope="col" { "Last contact" }
     };
+    let status_of =
+        |id| html! { @if let Some(member) = survey.member(id) { (status(survey, member)) } };
     let body = html! {
         @for (one, part) in voters.chain(observers) {
             tr {
-                td.number { (one.id) }
-                td { (part) }
+                td { (one.id) }
+                td { (part) @if survey.is_down(one.id) { " " (status_of(one.id)) } }
                 td.number { (behind(one, end)) }
                 td.number { (heard(one, quorum.leader)) }
             }

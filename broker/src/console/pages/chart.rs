@@ -20,6 +20,12 @@ const HEIGHT: f32 = 100.0;
 /// The minimum number of points. The chart of a new broker starts with a few minutes and grows to an hour.
 const SHORTEST: usize = 30;
 
+/// Draws the charts of bytes, records and requests, for a broker or for the cluster.
+pub(super) fn load(track: &Track) -> Markup {
+    let requests = [Line { name: "all", points: track.points(|rates| rates.requests) }];
+    html! { div.charts { (throughput(track)) (chart("Requests", &requests, numbers::per_second)) } }
+}
+
 /// Draws the charts of bytes and records, for the broker or for a topic.
 pub(super) fn throughput(track: &Track) -> Markup {
     let traffic = [
@@ -54,16 +60,17 @@ pub(super) fn chart(title: &str, lines: &[Line], unit: fn(f32) -> String) -> Mar
                 }
             }
             div.plot {
-                span.top { (unit(top)) }
+                div.scale aria-hidden="true" { span { @if top > 0.0 { (unit(top)) } } span { "0" } }
                 svg viewBox={ "0 0 " (width) " 100" } preserveAspectRatio="none" role="img"
                     aria-label={ (title) " over the last " (minutes) " minutes; now " (newest.join(", ")) "; at most " (unit(top)) } {
+                    @if let Some(line) = lines.first() { path.area d=(area(&line.points, top, count)) {} }
+                    path.grid d={ "M0 1H" (width) "M0 50H" (width) "M0 99H" (width) } {}
                     @for (number, line) in lines.iter().enumerate() {
-                        @if number == 0 { path.area d=(area(&line.points, top, count)) {} }
                         path class={ "line line-" (number) } d=(path(&line.points, top, count)) {}
                     }
                 }
+                div.axis aria-hidden="true" { span { (minutes) " min ago" } span { "now" } }
             }
-            div.axis aria-hidden="true" { span { (minutes) " min ago" } span { "now" } }
         }
     }
 }

@@ -4,10 +4,15 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use maud::{DOCTYPE, Markup, html};
 
+tokio::task_local! {
+    /// The banner of the page that is being rendered. It is empty while the cluster is healthy.
+    pub(super) static BANNER: Markup;
+}
+
 /// Wraps `content` in the page layout. `here` is the path of the active menu entry.
 pub(super) fn layout(title: &str, here: &str, content: &Markup) -> Markup {
     let entry = |path: &str, name: &str| {
-        html! { a href=(path) aria-current=[(here == path).then_some("page")] { (name) } }
+        html! { a href=(path) aria-current=[(here == path).then_some("page")] { (icon(path)) (name) } }
     };
     html! {
         (DOCTYPE)
@@ -30,14 +35,32 @@ pub(super) fn layout(title: &str, here: &str, content: &Markup) -> Markup {
                         (entry("/groups", "Groups"))
                         (entry("/transactions", "Transactions"))
                         (entry("/brokers", "Brokers"))
-                        a href="/metrics" { "Metrics" }
+                        (entry("/events", "Events"))
+                        (entry("/metrics", "Metrics"))
                     }
                 }
-                main id="content" { (content) }
+                main id="content" { (BANNER.try_with(Markup::clone).unwrap_or_default()) (content) }
                 footer { "Sapwood " (env!("CARGO_PKG_VERSION")) ". This console is read-only." }
             }
         }
     }
+}
+
+/// Draws the icon of a menu entry.
+fn icon(path: &str) -> Markup {
+    let outline = match path {
+        "/" => "M4 4h7v9H4zM15 4h5v5h-5zM15 13h5v7h-5zM4 17h7v3H4z",
+        "/topics" => "M12 3l9 5-9 5-9-5zM3 12l9 5 9-5M3 16l9 5 9-5",
+        "/groups" => {
+            "M9 4a3.5 3.5 0 100 7 3.5 3.5 0 000-7zM3 20a6 6 0 0112 0M16 4.5a3.5 3.5 0 010 6M18 15a6 6 0 013 5"
+        }
+        "/transactions" => "M4 8h16l-4-4M20 16H4l4 4",
+        "/brokers" => "M4 4h16v6H4zM4 14h16v6H4zM8 7h.01M8 17h.01",
+        "/events" => "M12 3a9 9 0 100 18 9 9 0 000-18zM12 7v5l3 3",
+        "/metrics" => "M3 12h4l3-8 4 16 3-8h4",
+        _ => "M12 3l8 3v6c0 4-3 8-8 9-5-1-8-5-8-9V6z",
+    };
+    html! { svg viewBox="0 0 24 24" aria-hidden="true" { path d=(outline) {} } }
 }
 
 /// Renders a table that scrolls sideways on narrow screens. `head` holds the header cells, and `body` the rows.
@@ -62,7 +85,7 @@ pub(super) fn starting() -> Response {
 pub(super) fn missing(what: &str, name: &str, list: &str) -> Response {
     let content = html! {
         h1 { "No such " (what) }
-        p { "There is no " (what) " named " code { (name) } " here." }
+        p { "There is no " (what) " named " code { (name) } "." }
         p { a href=(list) { "All " (what) "s" } }
     };
     (StatusCode::NOT_FOUND, layout("Not found", list, &content)).into_response()

@@ -3,8 +3,12 @@
 //! Each request renders the whole page on the server. Pages work without JavaScript and load nothing from other hosts. There is
 //! one optional script, which updates a topic's newest records. All pages are read-only.
 
+mod broker;
 mod brokers;
 mod chart;
+mod diagnosis;
+mod events;
+mod findings;
 mod group;
 mod groups;
 mod layout;
@@ -14,6 +18,10 @@ mod tail;
 mod topic;
 mod topics;
 mod transactions;
+mod viewer;
+mod warnings;
+mod widgets;
+mod words;
 
 use axum::Router;
 use axum::http::{HeaderValue, header};
@@ -28,16 +36,19 @@ const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; i
                       base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 
 /// Returns the routes of all pages.
-pub(super) fn router() -> Router<Console> {
+pub(super) fn router(console: &Console) -> Router<Console> {
     Router::new()
         .route("/", get(overview::page))
         .route("/topics", get(topics::page))
         .route("/topics/{topic}", get(topic::page))
         .route("/topics/{topic}/tail", get(tail::stream))
         .route("/brokers", get(brokers::page))
+        .route("/brokers/{id}", get(broker::page))
+        .route("/events", get(events::page))
         .route("/groups", get(groups::page))
         .route("/groups/{group}", get(group::page))
         .route("/transactions", get(transactions::page))
+        .route_layer(middleware::from_fn_with_state(console.clone(), findings::with_banner))
         .route("/style.css", file("text/css; charset=utf-8", include_str!("style.css")))
         .route("/tail.js", file("text/javascript; charset=utf-8", include_str!("tail.js")))
         .route("/icon.svg", file("image/svg+xml", include_str!("icon.svg")))

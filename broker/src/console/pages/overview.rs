@@ -1,154 +1,132 @@
-//! `/`: an overview of the broker.
-
-use std::sync::Arc;
+//! `/`: the state of the whole cluster, beginning with the cause of any problem.
 
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 
-use super::chart::{Line, chart, throughput};
-use super::layout::{layout, starting};
-use super::{groups, numbers, topics};
-use crate::console::groups as coordinated;
-use crate::console::state::Console;
-use crate::console::transactions::blocking_transactions;
-use crate::node::Broker;
-use crate::node::disk_space::space;
+use super::diagnosis::{Finding, Severity, diagnose};
+use super::layout::{in_path, layout, scrolling_table, starting};
+use super::viewer::Viewer;
+use super::widgets::{overloaded, tile};
+use super::words::count;
+use super::{brokers, chart, findings, numbers, topics, warnings};
+use crate::console::history::{Rates, Track};
+use crate::console::lag::{self, GroupLag};
+use crate::console::observer::{Question, answers};
+use crate::console::report::Report;
+use crate::console::state::{Console, SURVEY_WAIT};
+use crate::console::survey::{Status, Survey};
 
 /// The maximum number of topics and of groups in the overview. Their own pages show all of them.
-const SHOWN: usize = 10;
+const SHOWN: usize = 8;
 
-pub(super) async fn page(State(console): State<Console>) -> Response {
+pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Response {
     let Some(broker) = console.broker() else { return starting() };
-    let all_groups = coordinated::survey(broker).await;
-    let listed = topics::survey(broker, &console.history.lock());
-    let mut busiest: Vec<_> = listed.iter().filter(|topic| !topic.is_internal).collect();
-    busiest
-        .sort_by(|a, b| b.rates.bytes_in.total_cmp(&a.rates.bytes_in).then(b.bytes.cmp(&a.bytes)));
-    busiest.truncate(SHOWN);
-    let mut behind: Vec<_> = all_groups.iter().map(|group| (group, group.lag())).collect();
-    behind.sort_by_key(|(_, lag)| std::cmp::Reverse(*lag));
-    behind.truncate(SHOWN);
+    let (survey, lags) = tokio::join!(console.survey(SURVEY_WAIT), answers(broker, &Question::Lag));
+    let Some(survey) = survey else { return overloaded() };
+    let found = diagnose(&survey, &|topic| viewer.may_name_topic(topic));
+    let mut groups = lag::combine(&lags);
+    groups.retain(|group| viewer.may_name_group(&group.id));
+    let history = Track::sum(survey.reports().map(|report| &report.history[..]));
     let content = html! {
-        h1 { "Broker " (broker.node_id) }
-        (warnings(broker))
-        (tiles(&console, broker, &listed))
-        (charts(&console))
+        div.title {
+            h1 { "Cluster overview" }
+            p.quiet { code { (broker.cluster_id) } ", as seen by node " (survey.here) }
+        }
+        (verdict(&survey, &found))
+        (warnings::section(broker, &survey, &viewer))
+        (tiles(&survey))
+        (chart::load(&history))
+        h2 { "Brokers" }
+        (brokers::table(&survey))
         h2 { "Busiest topics" }
-        @if busiest.is_empty() {
-            p { "There are no topics yet. Create one:" }
-            pre.command { "sapwood topic create apache_logs -p 8" }
-        } @else {
-            (topics::table(&busiest, None))
-            p { a href="/topics" { "All " (listed.len()) " topics" } }
-        }
+        (busiest(&survey, &viewer))
         h2 { "Groups with the most lag" }
-        @if behind.is_empty() {
-            p.quiet { "This broker coordinates no consumer groups." }
-        } @else {
-            (groups::table(&behind))
-        }
-        h2 { "This broker" }
-        (facts(&console, broker))
+        (lagging(&groups[..groups.len().min(SHOWN)]))
     };
     layout("Overview", "/", &content).into_response()
 }
 
-/// Renders the warnings for the operator.
-fn warnings(broker: &Broker) -> Markup {
-    let image = broker.image();
-    let partitions = || image.topics().iter().flat_map(|topic| &topic.partitions);
-    let offline = broker.offline_partitions(&image);
-    let short =
-        partitions().filter(|partition| partition.isr.len() < partition.replicas.len()).count();
-    let hanging = blocking_transactions(broker).iter().filter(|one| one.is_late(broker)).count();
-    let (logs, disk_space) = (&broker.partitions.logs, &broker.partitions.disk_space);
-    let failed = logs.dirs().filter(|dir| dir.health().failure().is_some());
-    let full = logs.dirs().enumerate().filter(|(number, _)| !disk_space.has_space(*number));
+fn verdict(survey: &Survey, found: &[Finding]) -> Markup {
     html! {
-        @for dir in failed {
-            p.notice { strong.bad { "A log dir has failed: " } code { (dir.path().display()) }
-                ". Its partitions are offline until the broker is restarted; check the disk first." }
-        }
-        @for (_, dir) in full {
-            p.notice { strong.bad { "Low disk space: " } code { (dir.path().display()) }
-                ". Produce requests are refused until there is more than " code { "storage.min.free.bytes" } "." }
-        }
-        @if offline > 0 {
-            p.notice { strong.bad { (offline) " partitions are offline." }
-                " They have no leader, or their logs could not be opened: see the broker's log." }
-        }
-        @if hanging > 0 {
-            p.notice { strong.bad { "There are hanging transactions in " (hanging) " partitions." }
-                " They block read_committed consumers. " a href="/transactions" { "Show transactions" } }
-        }
-        @if short > 0 {
-            p.notice { strong.bad { (short) " partitions have replicas that are not in sync." } " " a href="/brokers" { "Show brokers and partitions" } }
-        }
-    }
-}
-
-fn tiles(console: &Console, broker: &Broker, listed: &[topics::Listed]) -> Markup {
-    let now = console.history.lock().all().now();
-    let connections: i64 =
-        broker.metrics.listeners.all().iter().map(|(_, metrics)| metrics.connections.get()).sum();
-    let bytes: u64 = listed.iter().map(|topic| topic.bytes).sum();
-    let partitions: usize = listed.iter().map(|topic| topic.partitions).sum();
-    let tile = |name: &str, value: String| html! { div { dt { (name) } dd { (value) } } };
-    html! {
-        dl.tiles {
-            (tile("Records in", numbers::per_second(now.records_in)))
-            (tile("In", numbers::bytes_per_second(now.bytes_in)))
-            (tile("Out", numbers::bytes_per_second(now.bytes_out)))
-            (tile("Requests", numbers::per_second(now.requests)))
-            (tile("Connections", numbers::whole(connections)))
-            (tile("Topics", numbers::whole(listed.len() as u64)))
-            (tile("Partitions", numbers::whole(partitions as u64)))
-            (tile("Stored", numbers::bytes(bytes as f64)))
-        }
-    }
-}
-
-fn charts(console: &Console) -> Markup {
-    let history = console.history.lock();
-    let track = history.all();
-    let requests = [Line { name: "all", points: track.points(|rates| rates.requests) }];
-    html! {
-        div.charts {
-            (throughput(track))
-            (chart("Requests", &requests, numbers::per_second))
-        }
-    }
-}
-
-fn facts(console: &Console, broker: &Arc<Broker>) -> Markup {
-    let image = broker.image();
-    let quorum = broker.controller.quorum();
-    let brokers = image.brokers().active().count();
-    let endpoints = image.brokers().get(broker.node_id).map(|known| {
-        let each = known.endpoints.iter();
-        let each = each.map(|at| format!("{}://{}:{}", at.listener, at.host, at.port));
-        each.collect::<Vec<_>>().join(", ")
-    });
-    html! {
-        dl.facts {
-            dt { "Cluster" } dd { code { (broker.cluster_id) } ", " a href="/brokers" { (brokers) @if brokers == 1 { " broker" } @else { " brokers" } } }
-            dt { "Controller" } dd { (quorum.leader.map_or_else(|| "none".to_owned(), |leader| format!("node {leader}"))) }
-            dt { "Clients connect to" } dd { code { (endpoints.unwrap_or_default()) } }
-            dt { "Uptime" } dd { (numbers::duration(console.served_for(broker))) }
-            @for dir in broker.partitions.logs.dirs() {
-                dt { "Log dir" }
-                dd { code { (dir.path().display()) } " " (disk_space(dir.path())) }
+        @if found.iter().all(|finding| finding.severity == Severity::Notice) {
+            section.finding.good {
+                h2 { "The cluster is healthy." }
+                p {
+                    @match survey.members.len() {
+                        1 => "The broker is up",
+                        _ => "All brokers are up",
+                    }
+                    ", and every partition accepts reads and writes."
+                }
             }
         }
+        @for finding in found { (findings::card(finding)) }
     }
 }
 
-fn disk_space(path: &std::path::Path) -> Markup {
-    let Ok(space) = space(path) else { return html! { span.bad { "cannot be read" } } };
-    let used = space.total.saturating_sub(space.usable);
+fn tiles(survey: &Survey) -> Markup {
+    let mut rates = Rates::default();
+    survey.reports().for_each(|report| rates += report.rates);
+    let connections: i64 = survey.reports().map(|report| report.connections).sum();
+    let stored: u64 = survey.reports().filter_map(Report::stored_bytes).sum();
+    let up = survey.members.iter().filter(|member| member.status == Status::Up).count();
     html! {
-        meter min="0" max=(space.total) high=(space.total / 10 * 9) value=(used) { (numbers::bytes(used as f64)) }
-        " " (numbers::bytes(space.usable as f64)) " free of " (numbers::bytes(space.total as f64))
+        dl.tiles {
+            (tile("Brokers up", format!("{up} of {}", survey.members.len())))
+            (tile("Topics", numbers::whole(survey.image.topics().len() as u64)))
+            (tile("Partitions", numbers::whole(survey.partitions as u64)))
+            (tile("Stored", numbers::bytes(stored as f64)))
+            (tile("In", numbers::bytes_per_second(rates.bytes_in)))
+            (tile("Out", numbers::bytes_per_second(rates.bytes_out)))
+            (tile("Records in", numbers::per_second(rates.records_in)))
+            (tile("Connections", numbers::whole(connections)))
+        }
     }
+}
+
+fn busiest(survey: &Survey, viewer: &Viewer) -> Markup {
+    let listed = topics::list(survey, viewer);
+    let mut busiest: Vec<_> = listed.iter().filter(|topic| !topic.name.is_internal()).collect();
+    let all = count(busiest.len(), "topic");
+    busiest
+        .sort_by(|a, b| b.rates.bytes_in.total_cmp(&a.rates.bytes_in).then(b.bytes.cmp(&a.bytes)));
+    html! {
+        @if busiest.is_empty() {
+            p { "There are no topics to show. Create one:" }
+            pre.command { "sapwood topic create apache_logs -p 8" }
+        } @else {
+            (topics::table(&busiest[..busiest.len().min(SHOWN)], None))
+            @if busiest.len() > SHOWN { p { a href="/topics" { "Show all " (all) } } }
+        }
+    }
+}
+
+fn lagging(groups: &[GroupLag]) -> Markup {
+    if groups.is_empty() {
+        return html! { p.quiet { "No broker reports a consumer group." } };
+    }
+    let head = html! {
+        th scope="col" { "Group" }
+        th scope="col" { "State" }
+        th.number.wide scope="col" { "Members" }
+        th.number scope="col" { "Lag" }
+    };
+    let body = html! {
+        @for group in groups {
+            tr {
+                td.name { a href={ "/groups/" (in_path(&group.id)) } { (group.id) } }
+                td { (group.state) }
+                td.number.wide { (group.members) }
+                td.number {
+                    @match (group.uncounted.is_empty(), group.lag) {
+                        (true, lag) => (numbers::whole(lag)),
+                        (false, 0) => "unknown",
+                        (false, lag) => { "at least " (numbers::whole(lag)) }
+                    }
+                }
+            }
+        }
+    };
+    scrolling_table("Groups with the most lag", &head, &body)
 }

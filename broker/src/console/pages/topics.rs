@@ -1,4 +1,6 @@
-//! `/topics`: the topics of the cluster, with their traffic and their size on this broker.
+//! `/topics`: the topics of the cluster, with their health, their size and their traffic.
+
+use std::collections::BTreeMap;
 
 use axum::extract::{Query, State};
 use axum::response::{IntoResponse, Response};
@@ -6,21 +8,29 @@ use maud::{Markup, html};
 use protocol::ids::TopicName;
 use serde::Deserialize;
 
-use super::layout::{in_path, layout, scrolling_table, starting};
-use super::numbers;
-use crate::console::history::{History, Rates};
-use crate::console::state::Console;
-use crate::node::Broker;
+use super::layout::{in_path, layout, scrolling_table};
+use super::viewer::Viewer;
+use super::widgets::{health, or_dash, overloaded, size};
+use super::{numbers, words};
+use crate::console::condition::Condition;
+use crate::console::history::Rates;
+use crate::console::state::{Console, SURVEY_WAIT};
+use crate::console::survey::{Member, Survey};
+
+/// The maximum number of rows. The filter and the order reach the others.
+const ROWS_MAX: usize = 1_000;
 
 /// A row in the list of topics.
 pub(super) struct Listed {
     pub(super) name: TopicName,
-    pub(super) is_internal: bool,
-    pub(super) partitions: usize,
-    /// The number of readable records on this broker.
-    pub(super) records: i64,
-    /// The size of its logs on this broker.
-    pub(super) bytes: u64,
+    /// The worst condition among its partitions.
+    condition: Option<Condition>,
+    partitions: usize,
+    replicas: usize,
+    /// The number of readable records; `None` if no broker with a replica has reported.
+    records: Option<i64>,
+    /// The size of all its replicas.
+    pub(super) bytes: Option<u64>,
     pub(super) rates: Rates,
 }
 
@@ -40,6 +50,7 @@ pub(super) struct Params {
 pub(super) enum Sort {
     #[default]
     Name,
+    Health,
     Partitions,
     Records,
     Size,
@@ -50,41 +61,46 @@ pub(super) enum Sort {
     Unknown,
 }
 
-/// Returns all topics, sorted by name.
-pub(super) fn survey(broker: &Broker, history: &History) -> Vec<Listed> {
-    let (image, topics) = (broker.image(), broker.partitions.registry.topics());
-    let listed = image.topics().iter().map(|topic| {
-        let hosted = topics.by_id(topic.id);
-        let (mut records, mut bytes) = (0, 0);
-        for hosted in hosted.into_iter().flat_map(|hosted| hosted.partitions.iter().flatten()) {
-            let Ok(partition) = hosted.lock() else { continue };
-            let offsets = partition.offsets();
-            records += offsets.high_watermark.get() - offsets.start.get();
-            bytes += partition.log().size_bytes();
-        }
-        let rates = history.topic(&topic.name).map(|track| track.now()).unwrap_or_default();
+/// Returns the topics that the viewer may see, sorted by name.
+pub(super) fn list(survey: &Survey, viewer: &Viewer) -> Vec<Listed> {
+    let mut worst = BTreeMap::new();
+    for troubled in &survey.troubled {
+        worst.entry(&troubled.id.topic).or_insert(troubled.condition);
+    }
+    let visible = survey.image.topics().iter().filter(|topic| viewer.may_name_topic(&topic.name));
+    let listed = visible.map(|topic| {
+        let (name, mut rates) = (topic.name.as_str(), Rates::default());
+        survey.reports().filter_map(|of| of.topic_rates.get(name)).for_each(|one| rates += *one);
+        let usages = || survey.reports().filter_map(|of| of.usage.as_ref()?.topics.get(name));
         Listed {
             name: topic.name.clone(),
-            is_internal: topic.name.is_internal(),
+            condition: worst.get(&topic.name).copied(),
             partitions: topic.partitions.len(),
-            records,
-            bytes,
+            replicas: topic.replication_factor(),
+            records: usages().map(|usage| usage.records).reduce(i64::saturating_add),
+            bytes: usages().map(|usage| usage.bytes).reduce(u64::saturating_add),
             rates,
         }
     });
     listed.collect()
 }
 
-pub(super) async fn page(State(console): State<Console>, Query(params): Query<Params>) -> Response {
-    let Some(broker) = console.broker() else { return starting() };
-    let all = survey(broker, &console.history.lock());
+pub(super) async fn page(
+    State(console): State<Console>,
+    Query(params): Query<Params>,
+    viewer: Viewer,
+) -> Response {
+    let Some(survey) = console.survey(SURVEY_WAIT).await else { return overloaded() };
+    let all = list(&survey, &viewer);
     let wants_internal = params.internal.is_some();
     let mut shown: Vec<&Listed> = all
         .iter()
-        .filter(|topic| wants_internal || !topic.is_internal)
+        .filter(|topic| wants_internal || !topic.name.is_internal())
         .filter(|topic| topic.name.contains(&params.q))
         .collect();
     order(&mut shown, params.sort);
+    let is_unknown = |of: &&Member| of.report.as_ref().is_none_or(|report| report.usage.is_none());
+    let unknown: Vec<_> = survey.members.iter().filter(is_unknown).map(|of| of.id).collect();
     let content = html! {
         h1 { "Topics" }
         form.filter method="get" {
@@ -95,19 +111,25 @@ pub(super) async fn page(State(console): State<Console>, Query(params): Query<Pa
         @if shown.is_empty() {
             p { "No topic matches. " a href="/topics?internal=1" { "Show all " (all.len()) } }
         } @else {
-            (table(&shown, Some(&params)))
-            @if broker.image().brokers().len() > 1 {
-                p.quiet { "Records, sizes and traffic are those on broker " (broker.node_id) "." }
+            (table(&shown[..shown.len().min(ROWS_MAX)], Some(&params)))
+            p.quiet {
+                @if shown.len() > ROWS_MAX { "The first " (numbers::whole(ROWS_MAX as u64)) " of " }
+                (words::count(shown.len(), "topic")) ". Sizes include all replicas."
+                @if !unknown.is_empty() {
+                    " The figures leave out " (words::agree(unknown.len(), "broker ", "brokers "))
+                    (words::list(&unknown, "and")) ", which gave no report."
+                }
             }
         }
     };
     layout("Topics", "/topics", &content).into_response()
 }
 
-/// Sorts the topics: in ascending order by name, or in descending order by a numeric column.
+/// Sorts the topics: in ascending order by name, the least healthy first, or in descending order by a numeric column.
 fn order(topics: &mut [&Listed], by: Sort) {
     match by {
         Sort::Name | Sort::Unknown => topics.sort_by(|a, b| a.name.cmp(&b.name)),
+        Sort::Health => topics.sort_by_key(|topic| (topic.condition.is_none(), topic.condition)),
         Sort::Partitions => topics.sort_by_key(|topic| std::cmp::Reverse(topic.partitions)),
         Sort::Records => topics.sort_by_key(|topic| std::cmp::Reverse(topic.records)),
         Sort::Size => topics.sort_by_key(|topic| std::cmp::Reverse(topic.bytes)),
@@ -132,20 +154,24 @@ pub(super) fn table(topics: &[&Listed], params: Option<&Params>) -> Markup {
     };
     let head = html! {
         (heading("Topic", "name", Sort::Name, ""))
-        (heading("Partitions", "partitions", Sort::Partitions, "number"))
+        (heading("Health", "health", Sort::Health, ""))
+        (heading("Partitions", "partitions", Sort::Partitions, "number wide"))
+        th.number.wide scope="col" { "Replicas" }
         (heading("Records", "records", Sort::Records, "number wide"))
         (heading("Size", "size", Sort::Size, "number"))
-        (heading("In", "in", Sort::In, "number"))
+        (heading("In", "in", Sort::In, "number wide"))
         (heading("Out", "out", Sort::Out, "number wide"))
     };
     let body = html! {
         @for topic in topics {
             tr {
-                td { a href={ "/topics/" (in_path(&topic.name)) } { (topic.name) } }
-                td.number { (topic.partitions) }
-                td.number.wide { (numbers::whole(topic.records)) }
-                td.number { (numbers::bytes(topic.bytes as f64)) }
-                td.number { (numbers::bytes_per_second(topic.rates.bytes_in)) }
+                td.name { a href={ "/topics/" (in_path(&topic.name)) } { (topic.name) } }
+                td { (health(topic.condition)) }
+                td.number.wide { (numbers::whole(topic.partitions as u64)) }
+                td.number.wide { (topic.replicas) }
+                td.number.wide { (or_dash(topic.records.map(numbers::whole))) }
+                td.number { (size(topic.bytes)) }
+                td.number.wide { (numbers::bytes_per_second(topic.rates.bytes_in)) }
                 td.number.wide { (numbers::bytes_per_second(topic.rates.bytes_out)) }
             }
         }

@@ -1,0 +1,185 @@
+//! Changes: the differences between two images of the metadata, in an operator's terms.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use protocol::ids::{NodeId, TopicName, TopicPartition};
+
+use crate::config::{Target, alter};
+use crate::metadata::{
+    Broker, ConfigResource, ConfigValues, Diff, Image, Partition, ResourceKind, TopicDiff,
+};
+
+/// The maximum number of characters that are kept of a configuration value.
+const VALUE_CHARS_MAX: usize = 120;
+
+/// A change in the cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Change {
+    Broker(NodeId, BrokerChange),
+    /// This node has a new active controller, or has none.
+    Controller(Option<NodeId>),
+    TopicCreated {
+        name: TopicName,
+        partitions: usize,
+        replicas: usize,
+    },
+    TopicDeleted(TopicName),
+    /// A topic has grown to this number of partitions.
+    TopicGrown(TopicName, usize),
+    /// The keys have these new values; `None` if they were reset.
+    Configured(ConfigResource, Vec<(Arc<str>, Option<String>)>),
+    /// The same has happened to some partitions.
+    Partitions(PartitionChange),
+}
+
+/// A change to a broker.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum BrokerChange {
+    Joined,
+    Restarted,
+    Stopping,
+    Fenced,
+    Unfenced,
+    ReadOnly,
+    Writable,
+    Removed,
+}
+
+/// A change to a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum PartitionChange {
+    MoveBegan,
+    /// Another broker has taken over from this leader.
+    LeaderMoved(NodeId),
+    LeaderLost,
+    /// The partition has a leader again.
+    LeaderFound,
+    LeftIsr(NodeId),
+    JoinedIsr(NodeId),
+    MoveEnded,
+}
+
+/// The changes between two images.
+#[derive(Debug, Default)]
+pub(super) struct Changes {
+    pub(super) general: Vec<Change>,
+    pub(super) partitions: Vec<(PartitionChange, TopicPartition)>,
+}
+
+impl Changes {
+    pub(super) fn between(old: &Image, new: &Image) -> Self {
+        let (diff, mut changes) = (Diff::between(old, new), Self::default());
+        for id in &diff.brokers {
+            let found = of_broker(old.brokers().get(*id), new.brokers().get(*id));
+            changes.general.extend(found.into_iter().map(|change| Change::Broker(*id, change)));
+        }
+        diff.topics.iter().for_each(|topic| changes.add_topic(topic, old, new));
+        // The configuration that comes or goes with a topic is not a change of its own.
+        let id = |image: &Image, name: &TopicName| image.topic(name).map(|topic| topic.id);
+        let has_lasted = |name: TopicName| id(old, &name) == id(new, &name);
+        let remaining = diff.configs.iter().filter(|of| of.as_topic().is_none_or(has_lasted));
+        changes.general.extend(remaining.map(|resource| configured(resource, old, new)));
+        changes
+    }
+
+    fn add_topic(&mut self, diff: &TopicDiff, old: &Image, new: &Image) {
+        match diff {
+            TopicDiff::Removed { name, .. } => {
+                self.general.push(Change::TopicDeleted(name.clone()))
+            }
+            TopicDiff::Added { name, .. } => {
+                self.general.extend(new.topic(name).map(|topic| Change::TopicCreated {
+                    name: name.clone(),
+                    partitions: topic.partitions.len(),
+                    replicas: topic.replication_factor(),
+                }));
+            }
+            TopicDiff::Changed { name, partitions, .. } => {
+                let (Some(was), Some(is)) = (old.topic(name), new.topic(name)) else { return };
+                if is.partitions.len() > was.partitions.len() {
+                    self.general.push(Change::TopicGrown(name.clone(), is.partitions.len()));
+                }
+                for index in partitions {
+                    let Some((was, is)) = was.partition(*index).zip(is.partition(*index)) else {
+                        continue;
+                    };
+                    let id = TopicPartition { topic: name.clone(), partition: *index };
+                    self.partitions.extend(of_partition(was, is).map(|one| (one, id.clone())));
+                }
+            }
+        }
+    }
+}
+
+fn of_broker(was: Option<&Arc<Broker>>, is: Option<&Arc<Broker>>) -> Vec<BrokerChange> {
+    let Some(is) = is else { return vec![BrokerChange::Removed] };
+    let Some(was) = was else { return vec![BrokerChange::Joined] };
+    let all = [
+        (was.incarnation != is.incarnation, BrokerChange::Restarted),
+        (!was.shutting_down && is.shutting_down, BrokerChange::Stopping),
+        (!was.fenced && is.fenced, BrokerChange::Fenced),
+        (was.fenced && !is.fenced, BrokerChange::Unfenced),
+        (!was.read_only && is.read_only, BrokerChange::ReadOnly),
+        (was.read_only && !is.read_only && !is.fenced, BrokerChange::Writable),
+    ];
+    all.into_iter().filter_map(|(has_happened, change)| has_happened.then_some(change)).collect()
+}
+
+fn of_partition(was: &Partition, is: &Partition) -> impl Iterator<Item = PartitionChange> {
+    let leader = match (was.leader, is.leader) {
+        (Some(from), Some(to)) if from != to => Some(PartitionChange::LeaderMoved(from)),
+        (Some(_), None) => Some(PartitionChange::LeaderLost),
+        (None, Some(_)) => Some(PartitionChange::LeaderFound),
+        _ => None,
+    };
+    let is_moving = |partition: &Partition| !partition.reassignment.is_none();
+    let moved = match (is_moving(was), is_moving(is)) {
+        (false, true) => Some(PartitionChange::MoveBegan),
+        (true, false) => Some(PartitionChange::MoveEnded),
+        (false, false) if was.replicas != is.replicas => Some(PartitionChange::MoveEnded),
+        _ => None,
+    };
+    // A replica that a reassignment has removed has not fallen behind.
+    let left = was.isr.iter().filter(|id| !is.isr.contains(id) && is.replicas.contains(id));
+    let joined = is.isr.iter().filter(|id| !was.isr.contains(id));
+    let isr = left.copied().map(PartitionChange::LeftIsr);
+    isr.chain(joined.copied().map(PartitionChange::JoinedIsr)).chain(leader).chain(moved)
+}
+
+fn configured(resource: &ConfigResource, old: &Image, new: &Image) -> Change {
+    let nothing = ConfigValues::new();
+    let [was, is] = [old, new].map(|image| image.configs().of(resource).map_or(&nothing, |of| of));
+    let keys: BTreeSet<_> = was.keys().chain(is.keys()).collect();
+    let changed = keys.into_iter().filter(|key| was.get(*key) != is.get(*key));
+    let value = |key: &Arc<str>| is.get(key).map(|value| shown(resource.kind, key, value));
+    Change::Configured(resource.clone(), changed.map(|key| (Arc::clone(key), value(key))).collect())
+}
+
+/// Returns a value for display. The value of an unknown key is hidden too, because it may be a secret.
+fn shown(kind: ResourceKind, key: &str, value: &str) -> String {
+    let target = match kind {
+        ResourceKind::Topic => Target::Topic,
+        ResourceKind::Broker => Target::Broker,
+        ResourceKind::Group => Target::Group,
+        ResourceKind::ClientMetrics => Target::ClientMetrics,
+    };
+    match value.char_indices().nth(VALUE_CHARS_MAX) {
+        _ if !alter::row(target, key).is_ok_and(|row| !row.is_sensitive()) => "[hidden]".to_owned(),
+        Some((end, _)) => format!("{}…", &value[..end]),
+        None => value.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn secrets_and_values_of_unknown_keys_are_hidden() {
+        assert_eq!(shown(ResourceKind::Topic, "retention.ms", "5"), "5");
+        for key in ["ssl.key.password", "listener.name.a.plain.sasl.jaas.config", "new.key"] {
+            assert_eq!(shown(ResourceKind::Broker, key, "secret"), "[hidden]", "{key}");
+        }
+    }
+}

@@ -1,0 +1,173 @@
+//! The observer: keeps this broker's history and events, and answers the questions of all consoles in the cluster.
+
+use std::net::SocketAddr;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::{BoxFuture, join_all};
+use parking_lot::Mutex;
+use protocol::ids::NodeId;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
+
+use super::cached::Cached;
+use super::events::Events;
+use super::history::History;
+use super::lag::LagReport;
+use super::report::{LogDir, Report, Usage};
+use crate::machine::Instant;
+use crate::node::Broker;
+use crate::node::clock_check::Skew;
+use crate::node::reports::{Reporter, Unreachable};
+
+/// The time that a broker waits for its own disks and coordinators before it answers without them.
+const MEASURE_WAIT: Duration = Duration::from_millis(800);
+
+/// The time that a broker may take to answer.
+const ANSWER_WAIT: Duration = Duration::from_secs(2);
+
+/// The time that a fenced broker may take. It is probably down, and should not slow down every page.
+const FENCED_WAIT: Duration = Duration::from_millis(300);
+
+/// See the module documentation.
+#[derive(Debug, Default)]
+pub(super) struct Observer {
+    pub(super) history: Arc<Mutex<History>>,
+    pub(super) events: Mutex<Events>,
+    /// The time when the broker began to serve clients.
+    pub(super) since: OnceLock<Instant>,
+    http: Option<SocketAddr>,
+    usage: Cached<Usage>,
+    lag: Cached<LagReport>,
+}
+
+/// A question to a broker.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub(super) enum Question {
+    /// Asks for its [`Report`].
+    Report,
+    /// Asks for its [`LagReport`].
+    Lag,
+    /// Asks for the recent requests for changes, each with its age in milliseconds.
+    Requesters,
+}
+
+/// A broker's reaction to a question.
+#[derive(Debug)]
+pub(super) enum Answer<T> {
+    Given(T),
+    /// The broker is up, but runs an older release or has refused the question.
+    Withheld,
+    /// The broker did not respond in time.
+    Silence,
+}
+
+impl<T> Answer<T> {
+    pub(super) fn given(self) -> Option<T> {
+        match self {
+            Self::Given(answer) => Some(answer),
+            Self::Withheld | Self::Silence => None,
+        }
+    }
+}
+
+/// Asks all registered brokers at once, including this one.
+pub(super) async fn ask_all<T: DeserializeOwned>(
+    broker: &Arc<Broker>,
+    question: &Question,
+) -> Vec<(NodeId, Answer<T>)> {
+    let question = encode(question).unwrap_or_default();
+    let ask = |(id, is_fenced): (NodeId, bool)| {
+        let (broker, question) = (Arc::clone(broker), question.clone());
+        async move {
+            let wait = if is_fenced { FENCED_WAIT } else { ANSWER_WAIT };
+            let answer = match id == broker.node_id {
+                true => Ok(Ok(broker.report(question).await)),
+                false => timeout(wait, Box::pin(broker.ask_for_report(id, question))).await,
+            };
+            let Ok(json) = answer.unwrap_or(Err(Unreachable)) else { return (id, Answer::Silence) };
+            let answer = json.and_then(|json| serde_json::from_slice(&json).ok());
+            (id, answer.map_or(Answer::Withheld, Answer::Given))
+        }
+    };
+    let all: Vec<_> = broker.image().brokers().iter().map(|one| (one.id, one.fenced)).collect();
+    join_all(all.into_iter().map(ask)).await
+}
+
+/// Asks all brokers, and returns the answers that they give.
+pub(super) async fn answers<T: DeserializeOwned>(
+    broker: &Arc<Broker>,
+    question: &Question,
+) -> Vec<T> {
+    ask_all(broker, question).await.into_iter().filter_map(|(_, answer)| answer.given()).collect()
+}
+
+fn encode(value: &impl Serialize) -> Option<Bytes> {
+    serde_json::to_vec(value).ok().map(Bytes::from)
+}
+
+impl Reporter for Observer {
+    fn answer(
+        self: Arc<Self>,
+        broker: Arc<Broker>,
+        question: Bytes,
+    ) -> BoxFuture<'static, Option<Bytes>> {
+        Box::pin(async move {
+            match serde_json::from_slice(&question).ok()? {
+                Question::Report => encode(&self.report(&broker).await),
+                Question::Lag => {
+                    encode(&self.lag.get(MEASURE_WAIT, || LagReport::of(broker)).await?)
+                }
+                Question::Requesters => {
+                    let all = broker.access.requesters.all().into_iter();
+                    let now = broker.platform.clock.instant();
+                    let aged = all.map(|(at, request)| (now.since(at).as_millis() as u64, request));
+                    encode(&aged.collect::<Vec<_>>())
+                }
+            }
+        })
+    }
+}
+
+impl Observer {
+    /// Creates the observer of a broker whose HTTP port has this address.
+    pub(super) fn new(http: Option<SocketAddr>) -> Self {
+        Self { http, ..Self::default() }
+    }
+
+    async fn report(&self, broker: &Arc<Broker>) -> Report {
+        let measured = Arc::clone(broker);
+        let measure =
+            move || async move { measured.blocking(|broker| Usage::measure(broker)).await.ok() };
+        let usage = self.usage.get(MEASURE_WAIT, measure).await;
+        let (now, listeners) = (broker.platform.clock.now(), broker.metrics.listeners.all());
+        let certificates =
+            listeners.iter().map(|(name, of)| (Arc::clone(name), of.certificate_expiry.get()));
+        let (config, has_authorizer) = (broker.config(), broker.access.authorizer.is_some());
+        let facts = config.cluster.listeners.iter().map(|listener| listener.facts(has_authorizer));
+        let open = facts.filter(|of| !of.authenticates).map(|of| (of.name, of.bind_host));
+        let fenced_since = self.events.lock().fenced_since();
+        let history = self.history.lock();
+        Report {
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            uptime_seconds: self.since.get().map_or(0, |since| now.instant.since(*since).as_secs()),
+            http: self.http,
+            is_https: config.telemetry.http_listener.is_secure,
+            is_active_controller: broker.controller.is_leader(),
+            clock_ahead_ms: broker.peers.clock_check.skew(now).map_or(0, Skew::ahead_ms),
+            is_clock_wrong: broker.peers.clock_check.wrong_by(now).is_some(),
+            has_authorizer,
+            open_listeners: open.collect(),
+            connections: listeners.iter().map(|(_, listener)| listener.connections.get()).sum(),
+            certificates: certificates.filter(|(_, expiry)| *expiry > 0).collect(),
+            fenced_since,
+            rates: history.all().now(),
+            history: history.all().rates(),
+            topic_rates: history.busy_topics(),
+            log_dirs: LogDir::all(broker),
+            usage,
+        }
+    }
+}

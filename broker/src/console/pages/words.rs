@@ -1,0 +1,64 @@
+//! Formats counts, lists and times for use in sentences.
+
+use std::fmt::Display;
+
+use jiff::Timestamp;
+use protocol::ids::{TimestampMs, TopicPartition};
+
+use super::numbers;
+
+/// The maximum number of topics, and of partitions in each, that a sentence names.
+const TOPICS_MAX: usize = 4;
+const PARTITIONS_MAX: usize = 6;
+
+/// Formats a count with its noun: "1 broker", "2 brokers".
+pub(super) fn count(number: usize, noun: &str) -> String {
+    format!("{} {noun}{}", numbers::whole(number as u64), agree(number, "", "s"))
+}
+
+/// Returns the form of a word that agrees with a count.
+pub(super) const fn agree<'a>(number: usize, singular: &'a str, plural: &'a str) -> &'a str {
+    if number == 1 { singular } else { plural }
+}
+
+/// Joins items with commas, and with `conjunction` before the last one.
+pub(super) fn list(items: impl IntoIterator<Item = impl Display>, conjunction: &str) -> String {
+    let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
+    match items.split_last() {
+        Some((last, others)) if !others.is_empty() => {
+            format!("{} {conjunction} {last}", others.join(", "))
+        }
+        _ => items.concat(),
+    }
+}
+
+/// Names the first of `total` partitions: "orders-0, -1, logs-3 and 7 more". Returns `None` if there is none to name.
+pub(super) fn partitions<'a>(
+    known: impl IntoIterator<Item = &'a TopicPartition>,
+    total: usize,
+) -> Option<String> {
+    let known: Vec<_> = known.into_iter().collect();
+    let mut names = Vec::new();
+    for topic in known.chunk_by(|a, b| a.topic == b.topic).take(TOPICS_MAX) {
+        names.push(topic[0].to_string());
+        names.extend(
+            topic.iter().take(PARTITIONS_MAX).skip(1).map(|id| format!("-{}", id.partition)),
+        );
+    }
+    match total.saturating_sub(names.len()) {
+        _ if names.is_empty() => None,
+        0 => Some(names.join(", ")),
+        more => Some(format!("{} and {} more", names.join(", "), numbers::whole(more as u64))),
+    }
+}
+
+/// Formats a time in UTC, with `strftime`'s notation.
+pub(super) fn utc(at: TimestampMs, format: &str) -> String {
+    Timestamp::from_millisecond(at.get()).unwrap_or_default().strftime(format).to_string()
+}
+
+/// Formats a time to the minute. The date is left out if it is today's.
+pub(super) fn time(at: TimestampMs, now: TimestampMs) -> String {
+    let is_today = utc(at, "%F") == utc(now, "%F");
+    utc(at, if is_today { "%H:%M\u{a0}UTC" } else { "%F %H:%M\u{a0}UTC" })
+}
