@@ -16,6 +16,7 @@ pub mod frame;
 pub mod guard;
 pub mod header;
 pub mod ids;
+pub mod impersonation;
 mod layout;
 pub mod log_end;
 pub mod log_growth;

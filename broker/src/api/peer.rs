@@ -5,6 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use protocol::impersonation::Impersonation;
+
 use crate::auth::{ListenerAuth, Login, PrincipalCell};
 use crate::node::audit::{ANONYMOUS, Client, Interface};
 use crate::telemetry::SoftwareGuard;
@@ -81,6 +83,8 @@ pub(crate) struct Peer {
     tls_principal: PrincipalCell,
     /// The principal that SASL has authenticated, for the fair scheduler.
     user: PrincipalCell,
+    /// The principal that a super user has switched the connection to.
+    impersonated: Option<Arc<str>>,
 }
 
 impl Peer {
@@ -100,15 +104,31 @@ impl Peer {
             is_follower: false,
             tls_principal,
             user: PrincipalCell::default(),
+            impersonated: None,
         }
     }
 
-    /// Returns the principal to authorize: the SASL principal, or else the one from the certificate.
+    /// Returns the principal to authorize: the impersonated one, the SASL principal, or else the one from the certificate.
     pub(crate) fn principal(&self) -> Arc<str> {
+        if let Some(principal) = &self.impersonated {
+            return Arc::clone(principal);
+        }
         match &self.login {
             Login::Authenticated { session, .. } => Arc::clone(&session.principal),
             _ => self.tls_principal.get().map_or_else(|| ANONYMOUS.into(), Arc::clone),
         }
+    }
+
+    /// Returns whether the connection may still be switched to another user: it has completed its login, and has not been switched yet.
+    /// Before the login its principal is anonymous, and that principal may be a super user for the sake of another listener.
+    pub(super) fn can_impersonate(&self) -> bool {
+        self.login.is_accepted() && self.impersonated.is_none()
+    }
+
+    /// Authorizes, meters and audits all later requests as those of `user`.
+    pub(super) fn impersonate(&mut self, user: &Impersonation) {
+        self.impersonated = Some(user.principal.as_str().into());
+        self.address.set_ip(user.address);
     }
 
     /// Returns the peer as the sender of a request, for authorization and the audit log.

@@ -65,6 +65,11 @@ impl Authorizer {
         is_allowed || (!has_acl && self.allows_without_acl)
     }
 
+    /// Returns whether the principal is in `super.users`.
+    pub fn is_super_user(&self, principal: &str) -> bool {
+        self.super_users.contains(principal)
+    }
+
     /// Returns whether `requester` may send inter-node messages, which can change any metadata. That requires an explicit permission: a
     /// starting node has not loaded the ACLs yet, so `allow.everyone.if.no.acl.found` would let everyone in.
     pub fn allows_node(&self, acls: &Acls, requester: Requester<'_>) -> bool {

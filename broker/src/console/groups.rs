@@ -1,17 +1,16 @@
-//! The consumer groups that this broker coordinates, with their members and offsets.
+//! The consumer groups that this broker coordinates, with their offsets.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future;
-use protocol::consumer::Assignment;
 use protocol::ids::{Offset, PartitionIndex, TopicName};
 use tokio::time::timeout;
 
-use crate::group::consumer::{ConsumerGroupState, TopicIdPartition};
+use super::consumers::between;
+use crate::group::consumer::ConsumerGroupState;
 use crate::group::{
-    DescribeConsumers, DescribeGroup, DescribedConsumer, DescribedConsumerGroup, DescribedGroup,
-    DescribedMember, FetchedPartition, GroupId, GroupState, InstanceId, ListGroups, MemberId,
+    DescribeConsumers, DescribeGroup, FetchedPartition, GroupId, GroupState, ListGroups,
     OffsetFetch, OffsetFetchReply,
 };
 use crate::node::Broker;
@@ -27,9 +26,8 @@ pub(super) struct Group {
     pub(super) id: GroupId,
     /// Kafka's name of the state.
     pub(super) state: &'static str,
-    /// The name of the assignor.
-    pub(super) assignor: Arc<str>,
-    pub(super) members: Vec<Member>,
+    /// The number of members.
+    pub(super) members: usize,
     pub(super) positions: Vec<Position>,
 }
 
@@ -38,30 +36,6 @@ impl Group {
     pub(super) fn lag(&self) -> i64 {
         self.positions.iter().filter_map(|position| position.lag).sum()
     }
-
-    /// Returns the lag in one topic; `None` if the group has no offsets there.
-    pub(super) fn lag_in(&self, topic: &TopicName) -> Option<i64> {
-        let mut there =
-            self.positions.iter().filter(|position| position.topic == *topic).peekable();
-        there.peek()?;
-        Some(there.filter_map(|position| position.lag).sum())
-    }
-
-    /// Returns the number of topics in which the group has offsets.
-    pub(super) fn topics(&self) -> usize {
-        self.positions.chunk_by(|a, b| a.topic == b.topic).count()
-    }
-}
-
-/// A member of a classic or consumer group.
-#[derive(Debug)]
-pub(super) struct Member {
-    pub(super) id: MemberId,
-    pub(super) instance_id: Option<InstanceId>,
-    pub(super) client_id: Arc<str>,
-    pub(super) client_host: Arc<str>,
-    /// The assigned partitions; `None` if the assignment cannot be decoded.
-    pub(super) reads: Option<Vec<String>>,
 }
 
 /// The committed offset of a group in a partition.
@@ -70,8 +44,6 @@ pub(super) struct Position {
     pub(super) topic: TopicName,
     pub(super) partition: PartitionIndex,
     pub(super) committed: Offset,
-    /// The high watermark of the partition; `None` if it is on another broker.
-    pub(super) end: Option<Offset>,
     /// The number of records after the committed offset; `None` if the partition is on another broker.
     pub(super) lag: Option<i64>,
 }
@@ -90,7 +62,7 @@ pub(super) async fn survey(broker: &Arc<Broker>) -> Vec<Group> {
 }
 
 /// Returns a group; `None` if it does not exist, or if its coordinator is gone or does not respond in time.
-pub(super) fn group(broker: &Broker, id: GroupId) -> impl Future<Output = Option<Group>> {
+fn group(broker: &Broker, id: GroupId) -> impl Future<Output = Option<Group>> {
     let groups = &broker.coordinators.groups;
     let classic = groups.ask(DescribeGroup { group: id.clone() });
     let consumers = groups.ask(DescribeConsumers { group: id.clone() });
@@ -100,52 +72,13 @@ pub(super) fn group(broker: &Broker, id: GroupId) -> impl Future<Output = Option
         timeout(COORDINATOR_TIMEOUT, future::join3(classic, consumers, groups.ask(fetch)));
     async move {
         let (classic, consumers, fetched) = replies.await.ok()?;
-        let positions = positions(broker, fetched);
-        of_classic(&id, classic)
-            .or_else(|| of_consumers(broker, &id, consumers))
-            .map(|group| Group { positions, ..group })
-    }
-}
-
-fn of_classic(id: &GroupId, group: DescribedGroup) -> Option<Group> {
-    let member = |member: DescribedMember| {
-        let reads = match member.assignment.is_empty() {
-            true => Some(Vec::new()),
-            false => Assignment::decode(&member.assignment)
-                .ok()
-                .map(|assignment| assignment.partitions.iter().map(ToString::to_string).collect()),
+        let (state, members) = match (classic.state, consumers.state) {
+            (GroupState::Dead, ConsumerGroupState::Dead) => return None,
+            (GroupState::Dead, state) => (state.name(), consumers.members.len()),
+            (state, _) => (state.name(), classic.members.len()),
         };
-        let DescribedMember { member_id: id, instance_id, client_id, client_host, .. } = member;
-        Member { id, instance_id, client_id, client_host, reads }
-    };
-    (group.state != GroupState::Dead).then(|| Group {
-        id: id.clone(),
-        state: group.state.name(),
-        assignor: group.protocol,
-        members: group.members.into_iter().map(member).collect(),
-        positions: Vec::new(),
-    })
-}
-
-fn of_consumers(broker: &Broker, id: &GroupId, group: DescribedConsumerGroup) -> Option<Group> {
-    let image = broker.image();
-    let place = |(topic, partition): &TopicIdPartition| {
-        Some(format!("{}-{partition}", image.topics().by_id(*topic)?.name))
-    };
-    let member = |member: DescribedConsumer| Member {
-        id: member.id,
-        instance_id: member.subscription.instance_id,
-        client_id: member.subscription.client_id,
-        client_host: member.subscription.client_host,
-        reads: Some(member.current.assigned.keys().filter_map(place).collect()),
-    };
-    (group.state != ConsumerGroupState::Dead).then(|| Group {
-        id: id.clone(),
-        state: group.state.name(),
-        assignor: group.assignor.into(),
-        members: group.members.into_iter().map(member).collect(),
-        positions: Vec::new(),
-    })
+        Some(Group { id, state, members, positions: positions(broker, fetched) })
+    }
 }
 
 fn positions(broker: &Broker, fetched: OffsetFetchReply) -> Vec<Position> {
@@ -162,9 +95,6 @@ fn position(broker: &Broker, topic: &TopicName, kept: &FetchedPartition) -> Posi
     let topics = broker.partitions.registry.topics();
     let hosted = topics.by_name(topic).and_then(|topic| topic.partition(kept.partition));
     let offsets = hosted.and_then(|hosted| Some(hosted.lock().ok()?.offsets()));
-    // Do not count records that retention has deleted. A committed offset can also be past the end of the log.
-    let lag =
-        offsets.map(|log| (log.high_watermark.get() - kept.offset.max(log.start).get()).max(0));
-    let end = offsets.map(|log| log.high_watermark);
-    Position { topic: topic.clone(), partition: kept.partition, committed: kept.offset, end, lag }
+    let lag = offsets.map(|log| between(kept.offset, (log.start, log.high_watermark)));
+    Position { topic: topic.clone(), partition: kept.partition, committed: kept.offset, lag }
 }

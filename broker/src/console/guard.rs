@@ -1,12 +1,13 @@
 //! Access control for the HTTP port.
 //!
-//! If access control lists are enabled, clients use basic authentication (RFC 7617). Their user needs `DESCRIBE` on `CLUSTER`, and
-//! `READ` on a topic to see its records. Health checks need no login, because supervisors have no credentials.
+//! If access control lists are enabled, clients use basic authentication (RFC 7617), and their user needs `DESCRIBE` on `CLUSTER`.
+//! The brokers check all other permissions, because pages send their requests as that user ([`super::sessions`]). Health checks
+//! need no login, because supervisors have no credentials.
 
 use std::net::SocketAddr;
 
 use axum::extract::{Extension, Request, State};
-use axum::http::{HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use base64::Engine;
@@ -14,12 +15,52 @@ use base64::engine::general_purpose::STANDARD;
 use client::address::Address;
 use client::platform::is_loopback;
 use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
+use protocol::impersonation::Impersonation;
 
 use super::state::Console;
 use crate::auth::is_password;
+use crate::config::SecurityProtocol;
 use crate::node::Broker;
 use crate::node::audit::{ANONYMOUS, Client, Interface};
 use crate::node::rights::Rights;
+
+/// The extent to which the console acts on behalf of its visitors.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Mode {
+    /// Visitors can read and make changes, within their ACLs.
+    ReadWrite,
+    /// Visitors can only read, for this reason.
+    ReadOnly(&'static str),
+    /// The console sends no requests for visitors, because they would bypass the authentication or encryption of a listener.
+    Closed,
+}
+
+impl Mode {
+    pub(super) fn of(console: &Console, broker: &Broker) -> Self {
+        let config = broker.config();
+        let is_exposed = !console.is_local && broker.access.authorizer.is_none();
+        // The console reaches all brokers, so the listeners of all of them count.
+        let image = broker.image();
+        let advertised = image.brokers().iter().flat_map(|one| one.endpoints.iter());
+        let own = config.cluster.listeners.iter().filter(|one| !one.for_controllers);
+        let mut protocols =
+            advertised.map(|one| one.security_protocol).chain(own.map(|one| one.protocol as i16));
+        let is_secured = protocols.any(|protocol| protocol != SecurityProtocol::Plaintext as i16);
+        match config.telemetry.http_console_mode.as_str() {
+            _ if is_exposed && is_secured => Self::Closed,
+            "read-only" => Self::ReadOnly("This console is read-only (http.console.mode)."),
+            "auto" if is_exposed => Self::ReadOnly(
+                "This console is read-only, because it is open to the network without a login. \
+                 To make changes, enable access control lists, or set http.console.mode=read-write.",
+            ),
+            "auto" if is_secured && broker.access.authorizer.is_none() => Self::ReadOnly(
+                "This console is read-only, because it has no login while a listener uses TLS or SASL. \
+                 To make changes, enable access control lists, or set http.console.mode=read-write.",
+            ),
+            _ => Self::ReadWrite,
+        }
+    }
+}
 
 /// Prevents DNS rebinding. A loopback port is meant for local clients, but a malicious site could resolve its host name to that address,
 /// and the browser would allow access. Browsers always send the site's name in the `Host` header, so this rejects requests that name
@@ -40,53 +81,51 @@ pub(super) async fn require_local_host(
     next.run(request).await
 }
 
-/// Rejects requests whose user may not see the page.
+/// Rejects requests whose user may not use the console. Other requests get their user attached, as an [`Impersonation`].
 pub(super) async fn require_login(
     State(console): State<Console>,
     Extension(from): Extension<SocketAddr>,
     mut request: Request,
     next: Next,
 ) -> Response {
-    let broker = console.broker().filter(|broker| broker.access.authorizer.is_some());
-    let mut rights = None;
-    let may_see = broker.is_none_or(|broker| {
-        let path = request.uri().path();
-        let credentials = request.headers().get(header::AUTHORIZATION);
-        credentials.and_then(user).is_some_and(|(user, password)| {
-            // Checking a password hashes it, which takes a millisecond.
-            let check = || may_see(broker, from, &user, &password, path);
-            rights = broker.platform.workers.block_in_place_if(true, check);
-            rights.is_some()
-        })
-    });
-    if let Some(rights) = rights {
+    let Some(broker) = console.broker() else {
+        // A broker that is starting has no users to check, and no data to show. It may finish starting before the handler runs, though.
+        let response = next.run(request).await;
+        return match console.broker().is_some_and(|broker| broker.access.authorizer.is_some()) {
+            true => ask_for_login(),
+            false => response,
+        };
+    };
+    let mut principal = ANONYMOUS.to_owned();
+    if broker.access.authorizer.is_some() {
+        let Some((user, password)) = credentials(request.headers()) else { return ask_for_login() };
+        // Checking a password hashes it, which takes a millisecond.
+        let log_in = || log_in(broker, from, &user, &password);
+        let Some(rights) = broker.platform.workers.block_in_place_if(true, log_in) else {
+            return ask_for_login();
+        };
+        principal = rights.principal().expect("an authorizer checks the rights").to_owned();
         request.extensions_mut().insert(rights);
     }
-    if may_see {
-        return next.run(request).await;
-    }
-    let mut response =
-        (StatusCode::UNAUTHORIZED, "log in as a user with Describe permission on the cluster\n")
-            .into_response();
-    let ask = HeaderValue::from_static("Basic realm=\"sapwood\", charset=\"UTF-8\"");
-    response.headers_mut().insert(header::WWW_AUTHENTICATE, ask);
-    response
+    request.extensions_mut().insert(Impersonation { principal, address: from.ip() });
+    next.run(request).await
+}
+
+fn ask_for_login() -> Response {
+    let ask = [(header::WWW_AUTHENTICATE, "Basic realm=\"sapwood\", charset=\"UTF-8\"")];
+    let text = "log in as a user with Describe permission on the cluster\n";
+    (StatusCode::UNAUTHORIZED, ask, text).into_response()
 }
 
 /// Parses the user and password from a `Basic …` header.
-fn user(credentials: &HeaderValue) -> Option<(String, String)> {
-    let credentials = STANDARD.decode(credentials.to_str().ok()?.strip_prefix("Basic ")?).ok()?;
-    let credentials = String::from_utf8(credentials).ok()?;
+fn credentials(headers: &HeaderMap) -> Option<(String, String)> {
+    let encoded = headers.get(header::AUTHORIZATION)?.to_str().ok()?.strip_prefix("Basic ")?;
+    let credentials = String::from_utf8(STANDARD.decode(encoded).ok()?).ok()?;
     credentials.split_once(':').map(|(user, password)| (user.to_owned(), password.to_owned()))
 }
 
-fn may_see(
-    broker: &Broker,
-    from: SocketAddr,
-    user: &str,
-    password: &str,
-    path: &str,
-) -> Option<Rights> {
+/// Returns the user's rights, if the password is right and the user may use the console.
+fn log_in(broker: &Broker, from: SocketAddr, user: &str, password: &str) -> Option<Rights> {
     let (image, config) = (broker.image(), broker.config());
     let logins = config.cluster.listeners.iter().filter_map(|listener| listener.logins.as_ref());
     let client = |principal: &str| Client::new(principal.into(), from.ip(), "", Interface::Http);
@@ -95,12 +134,19 @@ fn may_see(
         return None;
     }
     let rights = Rights::new(broker, || client(&format!("User:{user}")));
-    let may = |operation, resource, name: &str| rights.require(operation, resource, name).is_ok();
-    // Topic names never need percent-encoding. Reject it, because the page would decode the name and show a topic that was not checked.
-    let topic = path.strip_prefix("/topics/").and_then(|rest| rest.split('/').next());
-    let may_read =
-        |topic: &str| !topic.contains('%') && may(Operation::Read, ResourceType::Topic, topic);
-    let is_allowed =
-        may(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME) && topic.is_none_or(may_read);
-    is_allowed.then_some(rights)
+    rights.require(Operation::Describe, ResourceType::Cluster, CLUSTER_NAME).ok()?;
+    Some(rights)
+}
+
+/// Returns whether a browser has sent the request on behalf of another site. Browsers send `Sec-Fetch-Site` only to HTTPS and loopback
+/// addresses, and `Origin` to all. A request with neither does not come from a current browser, and the form's token decides alone.
+pub(super) fn is_cross_site(headers: &HeaderMap) -> bool {
+    let text = |name: &str| headers.get(name).map(|value| value.to_str().unwrap_or_default());
+    match (text("sec-fetch-site"), text("origin")) {
+        (Some(site), _) => site != "same-origin",
+        (None, Some(origin)) => {
+            origin.split_once("://").is_none_or(|(_, host)| Some(host) != text("host"))
+        }
+        (None, None) => false,
+    }
 }

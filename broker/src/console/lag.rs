@@ -42,7 +42,7 @@ impl LagReport {
     pub(super) async fn of(broker: Arc<Broker>) -> Option<Self> {
         let mut groups = groups::survey(&broker).await;
         let report = broker.blocking(move |broker| {
-            groups.sort_by_cached_key(|group| Reverse((group.lag(), group.members.len())));
+            groups.sort_by_cached_key(|group| Reverse((group.lag(), group.members)));
             let groups = groups.iter().take(GROUPS_MAX).map(GroupLag::of).collect();
             let mut report = Self { groups, logs: BTreeMap::new() };
             for hosted in broker.partitions.registry.partitions() {
@@ -65,7 +65,7 @@ impl GroupLag {
         Self {
             id: group.id.to_string(),
             state: group.state.to_owned(),
-            members: group.members.len(),
+            members: group.members,
             lag: group.lag(),
             uncounted: uncounted.collect(),
         }

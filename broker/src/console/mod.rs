@@ -1,12 +1,15 @@
 //! The HTTP port: metrics, health checks, and the web console.
 //!
 //! The port is bound before the log directories are opened, so that a supervisor can follow a long recovery. The broker does not depend on
-//! it: the console only reads the broker's state, holds locks briefly, and serves a limited number of connections. It listens on the
-//! loopback address by default, because it requires no authentication unless access control lists are enabled ([`guard`]).
+//! it: the console holds locks briefly, serves a limited number of connections, and makes changes only as a Kafka client ([`sessions`]).
+//! It listens on the loopback address by default, because it requires no login unless access control lists are enabled ([`guard`]).
 
+mod avro;
 mod cached;
 mod changes;
 mod condition;
+mod consumers;
+mod decode;
 mod derived;
 mod events;
 mod graphite;
@@ -14,9 +17,10 @@ mod groups;
 mod guard;
 mod health;
 mod history;
+mod inquiry;
 mod lag;
+mod lag_history;
 mod metrics;
-mod newest;
 mod observe;
 mod observer;
 mod pages;
@@ -24,8 +28,11 @@ mod port;
 mod report;
 mod routes;
 mod sampler;
+mod search;
+mod sessions;
 mod startup;
 mod state;
+mod submissions;
 mod survey;
 mod transactions;
 

@@ -218,7 +218,7 @@ pub(super) fn groups(groups: &[Group], page: &mut Page) {
     let mut states: BTreeMap<&str, usize> = BTreeMap::new();
     for group in groups {
         *states.entry(group.state).or_default() += 1;
-        page.sample(&GROUP_MEMBERS, &[&group.id], group.members.len() as f64);
+        page.sample(&GROUP_MEMBERS, &[&group.id], group.members as f64);
         let mut by_topic: BTreeMap<&str, (i64, Option<i64>)> = BTreeMap::new();
         for position in &group.positions {
             let labels = [&*group.id, &*position.topic, &*position.partition.to_string()];

@@ -16,6 +16,7 @@ use super::cached::Cached;
 use super::events::Events;
 use super::history::History;
 use super::lag::LagReport;
+use super::lag_history::LagHistory;
 use super::report::{LogDir, Report, Usage};
 use crate::machine::Instant;
 use crate::node::Broker;
@@ -36,6 +37,7 @@ const FENCED_WAIT: Duration = Duration::from_millis(300);
 pub(super) struct Observer {
     pub(super) history: Arc<Mutex<History>>,
     pub(super) events: Mutex<Events>,
+    pub(super) lag_history: Mutex<LagHistory>,
     /// The time when the broker began to serve clients.
     pub(super) since: OnceLock<Instant>,
     http: Option<SocketAddr>,
@@ -50,6 +52,8 @@ pub(super) enum Question {
     Report,
     /// Asks for its [`LagReport`].
     Lag,
+    /// Asks for its samples of the lag of this group.
+    LagHistory(String),
     /// Asks for the recent requests for changes, each with its age in milliseconds.
     Requesters,
 }
@@ -120,6 +124,7 @@ impl Reporter for Observer {
                 Question::Lag => {
                     encode(&self.lag.get(MEASURE_WAIT, || LagReport::of(broker)).await?)
                 }
+                Question::LagHistory(group) => encode(&self.lag_history.lock().of(&group)),
                 Question::Requesters => {
                     let all = broker.access.requesters.all().into_iter();
                     let now = broker.platform.clock.instant();

@@ -14,7 +14,9 @@ use super::cached::Cached;
 use super::derived::Derived;
 use super::history::History;
 use super::observer::Observer;
+use super::sessions::Sessions;
 use super::startup::{Joining, MissingQuorum};
+use super::submissions::Submissions;
 use super::survey::Survey;
 use super::{events, sampler};
 use crate::node::Broker;
@@ -48,6 +50,8 @@ pub(crate) struct Console {
     pub(super) derived: Arc<Derived>,
     /// Permits for browsers that follow a topic.
     pub(super) tails: Arc<Semaphore>,
+    pub(super) sessions: Arc<Sessions>,
+    pub(super) submissions: Arc<Submissions>,
 }
 
 /// The state of the broker. The numeric values match Kafka's `BrokerState`.
@@ -81,6 +85,8 @@ impl Console {
             joining: Arc::default(),
             missing_quorum: Arc::default(),
             tails: Arc::new(Semaphore::new(TAILS_MAX)),
+            sessions: Arc::default(),
+            submissions: Arc::default(),
         }
     }
 
@@ -101,7 +107,8 @@ impl Console {
         let sampling = sampler::run(Arc::clone(broker), Arc::clone(&self.history));
         let (broker, observer) = (Arc::clone(broker), Arc::clone(&self.observer));
         tokio::spawn(async move {
-            tokio::join!(sampling, events::record(&broker, &observer.events));
+            let lag = sampler::run_for_lag(&broker, &observer);
+            tokio::join!(sampling, lag, events::record(&broker, &observer.events));
         })
     }
 

@@ -14,23 +14,16 @@ use super::groups::COORDINATOR_TIMEOUT;
 use crate::node::Broker;
 use crate::node::groups::in_turn;
 use crate::node::hosted::Hosted;
-use crate::txn::{
-    DescribeTransaction, Described, ListTransactions, State, Transaction, TransactionalId,
-};
+use crate::txn::ListTransactions;
 
 /// An open transaction counts as hanging once it has been idle for the maximum transaction timeout plus this time, as in Kafka.
 const GRACE: Duration = Duration::from_secs(5 * 60);
-
-/// The maximum number of transactions that are described individually.
-const DESCRIBED_MAX: usize = 500;
 
 /// The transactional ids that this broker coordinates.
 #[derive(Debug, Default)]
 pub(super) struct Coordinated {
     /// The number of ids in each state, keyed by Kafka's name for the state.
     pub(super) states: BTreeMap<&'static str, usize>,
-    /// The ids with an open transaction, up to [`DESCRIBED_MAX`].
-    pub(super) open: Vec<(TransactionalId, Transaction)>,
 }
 
 /// Queries all coordinators. Those that do not respond in time are left out.
@@ -38,24 +31,9 @@ pub(super) async fn coordinated(broker: &Arc<Broker>) -> Coordinated {
     let asked = broker.coordinators.transactions.ask_all(&ListTransactions::default());
     let listed = timeout(COORDINATOR_TIMEOUT, in_turn(asked)).await.unwrap_or_default();
     let mut found = Coordinated::default();
-    let mut open = Vec::new();
-    for (id, _, state) in listed.into_iter().flat_map(|listed| listed.transactions) {
+    for (_, _, state) in listed.into_iter().flat_map(|listed| listed.transactions) {
         *found.states.entry(state.name()).or_default() += 1;
-        if matches!(state, State::Ongoing | State::Preparing(_)) {
-            open.push(id);
-        }
     }
-    open.truncate(DESCRIBED_MAX);
-    // Send all requests first, then wait for the replies one by one.
-    let asked: Vec<_> = open
-        .into_iter()
-        .map(|id| broker.coordinators.transactions.ask(DescribeTransaction { id }))
-        .collect();
-    let described = timeout(COORDINATOR_TIMEOUT, in_turn(asked)).await.unwrap_or_default();
-    found.open = described
-        .into_iter()
-        .filter_map(|one: Described| Some((one.id, one.found.ok()?)))
-        .collect();
     found
 }
 

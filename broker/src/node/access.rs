@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use protocol::acl::{Operation, ResourceType};
 use tracing::info;
 
-use super::audit::{Audit, Client, Event, LOGIN};
+use super::audit::{ANONYMOUS, Audit, Client, Event, IMPERSONATE, LOGIN, SUBMIT};
 use super::client_quotas::ClientQuotas;
 use super::log_limit::{ClientKey, LogLimit};
 use super::requesters::Requesters;
@@ -68,7 +68,31 @@ impl Access {
             self.requesters.note(|| self.clock.instant(), client, operation, (resource, name));
         }
         let (operation, resource) = (operation.name(), resource.name());
-        self.audit(Event { client, operation, resource, name, is_allowed });
+        self.record(Event { client, operation, resource, name, is_allowed });
+    }
+
+    /// Returns whether `principal` may continue as `other`. Without an authorizer there are no super users, and no permissions to gain,
+    /// so a client may give up its name, but none may take the name of another.
+    pub(crate) fn may_impersonate(&self, principal: &str, other: &str) -> bool {
+        match &self.authorizer {
+            Some(authorizer) => authorizer.is_super_user(principal),
+            None => other == ANONYMOUS,
+        }
+    }
+
+    /// Records an attempt to continue as another user. `name` has that user's principal and address.
+    pub(crate) fn record_impersonation(&self, client: &Client, name: &str, is_allowed: bool) {
+        self.record(Event { client, operation: IMPERSONATE, resource: "USER", name, is_allowed });
+    }
+
+    /// Records that the console has accepted or refused a form. `name` is the path that the form was sent to.
+    pub(crate) fn record_form(&self, client: &Client, name: &str, is_allowed: bool) {
+        self.record(Event { client, operation: SUBMIT, resource: "FORM", name, is_allowed });
+    }
+
+    fn record(&self, event: Event<'_>) {
+        self.audit(event);
+        let Event { client, operation, resource, name, is_allowed } = event;
         let failure = (&client.principal, client.address, operation, resource, name);
         if !is_allowed && self.is_unreported(client, failure) {
             info!(

@@ -26,8 +26,14 @@ const WAITING_MAX: usize = 10_000;
 /// The maximum time that a stopping broker waits for the last lines.
 const LAST_WAIT: Duration = Duration::from_secs(2);
 
-/// The operation name for logins, which are always logged.
+/// The operation name for logins.
 pub(crate) const LOGIN: &str = "LOGIN";
+/// The operation name for a connection that continues as another user.
+pub(super) const IMPERSONATE: &str = "IMPERSONATE";
+/// The operation name for a form that is sent to the console.
+pub(super) const SUBMIT: &str = "SUBMIT";
+/// The operations that are logged regardless of `audit.log.allowed`.
+const ALWAYS_LOGGED: [&str; 3] = [LOGIN, IMPERSONATE, SUBMIT];
 
 #[derive(Debug)]
 pub(crate) struct Audit {
@@ -144,7 +150,8 @@ impl Audit {
     /// Logs an operation if it was denied, or if the configuration asks for it.
     pub(crate) fn note(&self, now: Now, event: Event<'_>) {
         let is_wanted = |one: &String| one == "ALL" || one == event.operation;
-        if event.is_allowed && event.operation != LOGIN && !self.allowed.iter().any(is_wanted) {
+        let is_optional = event.is_allowed && !ALWAYS_LOGGED.contains(&event.operation);
+        if is_optional && !self.allowed.iter().any(is_wanted) {
             return;
         }
         let is_due = event.is_allowed || self.denied.lock().admit(event.client.key(), now.instant);

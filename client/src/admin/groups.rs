@@ -79,7 +79,8 @@ impl Admin {
         Ok(groups)
     }
 
-    async fn list_groups_of(&self, id: NodeId) -> Result<Vec<ListedGroup>, Error> {
+    /// Lists the groups that one broker coordinates.
+    pub async fn list_groups_of(&self, id: NodeId) -> Result<Vec<ListedGroup>, Error> {
         self.cluster
             .retrying(|| async {
                 let connection = self.cluster.node(id, Lane::Ordinary).await?;

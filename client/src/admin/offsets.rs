@@ -61,7 +61,7 @@ impl Admin {
     /// Returns all committed offsets of a group. A group that does not exist has none.
     pub async fn committed_offsets(&self, group: &str) -> Result<GroupOffsets, Error> {
         self.cluster
-            .on_coordinator(CoordinatorType::Group, group, async |_, connection| {
+            .on_coordinator(CoordinatorType::Group, group, |_, connection| async move {
                 offsets::fetch_all(&connection, group).await
             })
             .await

@@ -82,7 +82,8 @@ impl Admin {
         Ok(transactions)
     }
 
-    async fn list_transactions_of(
+    /// Lists the transactional ids that one broker coordinates.
+    pub async fn list_transactions_of(
         &self,
         id: NodeId,
         filter: &TransactionFilter,
@@ -122,7 +123,8 @@ impl Admin {
         stream::iter(describing).buffered(CONCURRENT_MAX).collect().await
     }
 
-    async fn describe_transaction(&self, id: &str) -> Result<TransactionDescription, Error> {
+    /// Describes one transactional id.
+    pub async fn describe_transaction(&self, id: &str) -> Result<TransactionDescription, Error> {
         let request =
             &DescribeTransactionsRequest::default().with_transactional_ids(vec![text(id).into()]);
         let doing = || format!("describe transactional id \"{id}\"");

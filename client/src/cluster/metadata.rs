@@ -113,7 +113,9 @@ impl Cluster {
         let view = Arc::new(current.updated(&response, *wanted == Wanted::All));
         *current = Arc::clone(&view);
         drop(current);
-        self.shared.nodes.lock().identify_bootstrap(&view);
+        if !self.options().keeps_bootstrap {
+            self.shared.nodes.lock().identify_bootstrap(&view);
+        }
         Ok((view, response))
     }
 }

@@ -50,6 +50,8 @@ pub enum EndpointType {
 pub struct ClusterOptions {
     /// The addresses to try first (`bootstrap.servers`, or `bootstrap.controllers`), in this order.
     pub bootstrap: Vec<Address>,
+    /// True if requests that any broker can answer keep their own connection to the bootstrap address.
+    pub keeps_bootstrap: bool,
     /// The kind of node at these addresses.
     pub endpoint_type: EndpointType,
     /// Options for each connection.
@@ -67,6 +69,7 @@ impl ClusterOptions {
     pub fn new(bootstrap: Vec<Address>) -> Self {
         Self {
             bootstrap,
+            keeps_bootstrap: false,
             endpoint_type: EndpointType::Brokers,
             connection: ConnectionOptions::default(),
             operation_timeout: Duration::from_secs(60),

@@ -9,6 +9,7 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use protocol::impersonation::Impersonation;
 use protocol::messages::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::{ApiKey, ErrorCode, StrBytes};
 
@@ -115,6 +116,23 @@ pub(super) async fn negotiate(connection: &Connection) -> Result<Versions, Error
     let features = response.finalized_features.iter();
     let features = features.map(|one| (one.name.to_string(), one.max_version_level)).collect();
     Ok(Versions { ranges, features })
+}
+
+/// Switches the connection to the user in its options, if there is one. Fails unless the broker confirms the switch: a broker that
+/// ignores the request would leave the connection with the permissions of its login.
+pub(super) async fn impersonate(connection: &Connection) -> Result<(), Error> {
+    let Some(user) = &connection.shared.options.impersonation else { return Ok(()) };
+    let request =
+        ApiVersionsRequest { unknown_tagged_fields: user.to_fields(), ..api_versions_request() };
+    let response = connection.call(&request).await?;
+    let address = connection.address().clone();
+    let is_denied = response.error_code == ErrorCode::ClusterAuthorizationFailed.code();
+    let why = is_denied.then_some("the principal of the connection is not in super.users");
+    Error::check(response.error_code, why, || format!("act as {} at {address}", user.principal))?;
+    if Impersonation::of(&response.unknown_tagged_fields).as_ref() == Some(user) {
+        return Ok(());
+    }
+    Err(Error::Unsupported { address, what: "it cannot act on behalf of another user".into() })
 }
 
 /// Returns the version for the second attempt: the highest one below `refused` that the broker supports.

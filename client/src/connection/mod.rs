@@ -31,6 +31,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use protocol::StrBytes;
+use protocol::impersonation::Impersonation;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
@@ -61,6 +62,8 @@ pub struct ConnectionOptions {
     pub frame_bytes_max: usize,
     /// The credentials, if the broker requires authentication.
     pub login: Option<Login>,
+    /// The user to continue as after the login. Only Sapwood supports this, for super users.
+    pub impersonation: Option<Impersonation>,
 }
 
 impl Default for ConnectionOptions {
@@ -72,6 +75,7 @@ impl Default for ConnectionOptions {
             in_flight_bytes_max: 32 << 20,
             frame_bytes_max: 256 << 20,
             login: None,
+            impersonation: None,
         }
     }
 }
@@ -159,6 +163,7 @@ impl Connection {
             connection.replace_at =
                 lifetime.map(|lifetime| Instant::now() + lifetime.mul_f64(USABLE_LIFETIME));
         }
+        handshake::impersonate(&connection).await?;
         Ok(connection)
     }
 

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::collections::VecDeque;
+use std::ops::Range;
 
 use bytes::Bytes;
 use protocol::batch::{Batches, RecordBatch, Records, TimestampType, batches};
@@ -31,7 +32,13 @@ pub(super) struct CompletedFetch {
     pub(super) epoch: LeaderEpoch,
     /// The epoch of the leader that returned this fetch.
     pub(super) leader: LeaderEpoch,
+    /// The maximum size of a batch after decompression.
+    pub(super) unpacked_bytes_max: usize,
+    /// The number of headers after which those of a record are ignored.
+    pub(super) headers_max: usize,
     batches: Batches,
+    /// The offsets of the last batch that was taken from `batches`.
+    pub(super) batch: Range<Offset>,
     open: Option<OpenBatch>,
     check_crcs: bool,
     /// Aborted transactions that begin later, ordered by first offset.
@@ -64,7 +71,10 @@ impl CompletedFetch {
             next,
             epoch: LeaderEpoch::NONE,
             leader: LeaderEpoch::NONE,
+            unpacked_bytes_max: RecordBatch::UNPACKED_LEN_MAX,
+            headers_max: usize::MAX,
             batches: batches(bytes),
+            batch: next..next,
             open: None,
             check_crcs,
             aborted: aborted.into(),
@@ -102,11 +112,18 @@ impl CompletedFetch {
         }
     }
 
+    /// Skips the rest of the batch for which [`CompletedFetch::take`] has failed.
+    pub(super) fn skip_batch(&mut self) {
+        self.open = None;
+        self.next = self.next.max(self.batch.end);
+    }
+
     /// Opens a batch, unless all of it must be skipped.
     fn open(&mut self, batch: &RecordBatch) -> Result<(), Error> {
         let header = batch.header();
         let end = header.last_offset().next();
         self.epoch = header.partition_leader_epoch;
+        self.batch = header.base_offset..end;
         if end <= self.next {
             return Ok(());
         }
@@ -117,9 +134,10 @@ impl CompletedFetch {
             self.next = end;
             return Ok(());
         }
-        let records = batch.records().map_err(|error| damaged(&self.partition, &error))?;
+        let records = batch.records_within(self.unpacked_bytes_max);
+        let records = records.map_err(|error| damaged(&self.partition, &error))?;
         self.open = Some(OpenBatch {
-            records,
+            records: records.with_headers_max(self.headers_max),
             end,
             epoch: self.epoch,
             timestamp_type: batch.header().timestamp_type(),

@@ -31,7 +31,7 @@ use crate::error::Error;
 use crate::wire::millis;
 
 /// The last version that uses topic names. Later ones use topic ids.
-const BY_NAME_MAX: i16 = 12;
+pub(super) const BY_NAME_MAX: i16 = 12;
 
 pub(super) struct Fetcher {
     cluster: Cluster,

@@ -22,6 +22,7 @@ mod group_metadata;
 mod initial_positions;
 mod messages;
 mod options;
+mod peek;
 mod pending_request;
 mod positions;
 mod rebalance;
@@ -47,6 +48,7 @@ use subscription::Subscribed;
 pub use assignors::Assignor;
 pub use group_metadata::GroupMetadata;
 pub use options::{ConsumerOptions, Isolation};
+pub use peek::Peek;
 pub use rebalance::{NoopListener, RebalanceListener};
 pub use record::Record;
 

@@ -188,6 +188,7 @@ pub struct Records {
     base_offset: Offset,
     base_timestamp: TimestampMs,
     log_append_time: Option<TimestampMs>,
+    headers_max: usize,
 }
 
 impl Records {
@@ -202,7 +203,13 @@ impl Records {
             base_offset: header.base_offset,
             base_timestamp: header.base_timestamp,
             log_append_time: append_time.then_some(header.max_timestamp),
+            headers_max: usize::MAX,
         }
+    }
+
+    /// Ignores the headers of a record beyond this number. A header of two bytes takes 64 bytes once it is decoded.
+    pub fn with_headers_max(self, headers_max: usize) -> Self {
+        Self { headers_max, ..self }
     }
 
     fn take(&mut self) -> Result<Record, RecordProblem> {
@@ -222,7 +229,7 @@ impl Records {
         let offset = self.base_offset.0.checked_add(i64::from(raw.offset_delta));
         let timestamp = self.base_timestamp.0.checked_add(raw.timestamp_delta);
         let share = |slice: &[u8]| self.data.slice_ref(slice);
-        let headers = raw.headers().map(|header| {
+        let headers = raw.headers().take(self.headers_max).map(|header| {
             header.map(|(key, value)| Header { key: share(key), value: value.map(share) })
         });
         Ok(Record {

@@ -56,6 +56,13 @@ pub fn put(address: SocketAddr, path: &str, json: &str) -> Result<Answer> {
     ask(address, &format!("PUT {path}"), &headers, json)
 }
 
+/// Sends a `POST` request with the fields of a form, and with additional headers like [`request_with`].
+pub fn post(address: SocketAddr, path: &str, headers: &str, fields: &str) -> Result<Answer> {
+    let kind = "content-type: application/x-www-form-urlencoded";
+    let headers = format!("{headers}{kind}\r\ncontent-length: {}\r\n", fields.len());
+    ask(address, &format!("POST {path}"), &headers, fields)
+}
+
 fn ask(address: SocketAddr, what: &str, headers: &str, body: &str) -> Result<Answer> {
     let mut stream = TcpStream::connect_timeout(&address, TIMEOUT)?;
     stream.set_read_timeout(Some(TIMEOUT))?;

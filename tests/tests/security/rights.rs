@@ -251,14 +251,14 @@ fn the_console_and_metrics_require_describe_on_the_cluster() {
         let found = ["", "ada:known", "ada:other", "bob:known"].map(|login| status(path, login));
         assert_eq!(found, [401, 200, 401, 401], "{path}");
     }
-    assert_eq!(status("/topics/secret", "ada:known"), 401);
+    assert_eq!(status("/topics/secret", "ada:known"), 403);
     // A user who may read all topics but one must not reach the denied topic by spelling the path differently.
     operator(&open, &["acl", "create", "--allow", "ada", "--operation", "read", "--topic", "*"]);
     operator(
         &open,
         &["acl", "create", "--deny", "ada", "--operation", "read", "--topic", "secret"],
     );
-    let spelt = ["/topics/secret", "/topics/%73ecret", "/topics/%73ecret/tail"];
-    assert_eq!(spelt.map(|path| status(path, "ada:known")), [401; 3]);
+    let spelt = ["/topics/secret/records", "/topics/%73ecret/records", "/topics/%73ecret/tail"];
+    assert_eq!(spelt.map(|path| status(path, "ada:known")), [403; 3]);
     assert_eq!((status("/healthz", ""), status("/readyz", "")), (200, 200));
 }

@@ -6,9 +6,13 @@
 //!
 //! Since version 5 a client names the cluster and node that it expects (KIP-1242). If they do not match this broker, the client
 //! is told to rebootstrap, because the address now belongs to a different broker and the client's metadata does not apply here.
+//!
+//! The web console adds a tagged field with which a super user's connection continues as another user
+//! (docs/decisions/console-acts-as-the-user.md).
 
 use protocol::ApiKey;
 use protocol::ids::NodeId;
+use protocol::impersonation::Impersonation;
 use protocol::messages::api_versions_response::{
     ApiVersion, FinalizedFeatureKey, SupportedFeatureKey,
 };
@@ -17,6 +21,7 @@ use protocol::messages::{ApiVersionsRequest, ApiVersionsResponse};
 use crate::api::peer::EndpointType;
 use crate::api::prelude::*;
 use crate::metadata::KNOWN_FEATURES;
+use crate::node::audit::Interface;
 use crate::raft::RaftHost;
 
 /// The maximum length of the name or version of a client's software.
@@ -43,13 +48,36 @@ impl Api for ApiVersionsRequest {
             let software = &call.broker.metrics.software;
             call.peer.software = Some(software.track(&call.peer.listener, name, version));
         }
-        let response = ApiVersionsResponse::default()
+        let mut response = ApiVersionsResponse::default()
             .with_api_keys(advertised(call.peer.endpoint_type).collect());
+        if let Some(user) = Impersonation::of(&request.unknown_tagged_fields) {
+            if !may_impersonate(&call, &user) {
+                return refused(ErrorCode::ClusterAuthorizationFailed);
+            }
+            call.peer.impersonate(&user);
+            response.unknown_tagged_fields = user.to_fields();
+        }
         match call.version() {
             0..=2 => Stage::Ready(response),
             _ => Stage::Ready(with_features(response, &call.broker.controller)),
         }
     }
+}
+
+/// Decides whether the connection may continue as `user`, and records the decision.
+fn may_impersonate(call: &Call<'_>, user: &Impersonation) -> bool {
+    let (access, peer) = (&call.broker.access, &call.peer);
+    let client = peer.client(call.client_id(), Interface::Api(ApiKey::ApiVersions));
+    // Without an authorizer, only the listener tells brokers from clients, which could otherwise shed their quotas and their names.
+    let is_trusted = access.authorizer.is_some()
+        || *peer.listener == *call.broker.config().cluster.inter_broker.as_str();
+    let is_allowed = is_trusted
+        && peer.endpoint_type == EndpointType::Brokers
+        && peer.can_impersonate()
+        && access.may_impersonate(&client.principal, &user.principal);
+    let name = format!("{} from {}", user.principal, user.address);
+    access.record_impersonation(&client, &name, is_allowed);
+    is_allowed
 }
 
 fn refused(code: ErrorCode) -> Stage<ApiVersionsResponse> {

@@ -12,9 +12,13 @@ section! {
 
     /// The address for metrics, health checks and web pages, as `host:port` or `https://host:port`; empty to disable the listener. HTTPS
     /// uses the certificate in `ssl.keystore.location` or `listener.name.http.ssl.keystore.location`. Without `authorizer.class.name`, the
-    /// listener requires no authentication: anyone who can reach it can read all topics. If the default port is in use, the broker logs a
-    /// warning and starts without this listener. Sapwood-specific.
+    /// listener requires no authentication: anyone who can reach it can [read all topics](page.md#who-can-see-it). If the default port is
+    /// in use, the broker logs a warning and starts without this listener. Sapwood-specific.
     http_listener: HttpListener = "http.listener", "127.0.0.1:9644", Check::Any, READ_ONLY;
+    /// Controls whether the web console can make changes: `read-only`, `read-write`, or `auto`, which allows changes if users must log in
+    /// (`authorizer.class.name`) or if `http.listener` is a loopback address and no listener uses TLS or SASL. ACLs apply in every
+    /// mode. Sapwood-specific.
+    http_console_mode: String = "http.console.mode", "auto", Check::OneOf(&["auto", "read-only", "read-write"]), READ_ONLY;
     /// The sets of additional metric names that existing dashboards use: `jmx` for the JMX exporter with Strimzi's rules, `exporter` for
     /// kafka_exporter. Sapwood-specific.
     metrics_compat: Vec<String> = "metrics.compat", "jmx,exporter", Check::Among(&["jmx", "exporter"]), READ_ONLY;

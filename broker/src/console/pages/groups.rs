@@ -1,49 +1,66 @@
-//! `/groups`: the consumer groups that this broker coordinates.
+//! `/groups`: the consumer groups of the cluster.
 
-use axum::extract::State;
-use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
+use protocol::acl::{Operation, ResourceType};
 
-use super::layout::{in_path, layout, scrolling_table, starting};
+use super::controls::badge;
+use super::layout::{in_path, scrolling_table};
 use super::numbers;
-use crate::console::groups::{self, Group};
-use crate::console::state::Console;
+use super::visit::{Refusal, Visit, with_notes};
+use crate::console::consumers::{self, GroupLag};
 
-pub(super) async fn page(State(console): State<Console>) -> Response {
-    let Some(broker) = console.broker() else { return starting() };
-    let all = groups::survey(broker).await;
-    let shown: Vec<(&Group, i64)> = all.iter().map(|group| (group, group.lag())).collect();
+pub(super) async fn page(visit: Visit) -> Result<Markup, Refusal> {
+    let inquiry = visit.inquire().await?;
+    let part = visit.fields.text("q").trim();
+    let is_wanted = |group: &str| {
+        group.contains(part) && visit.may(Operation::Describe, ResourceType::Group, group)
+    };
+    let groups = consumers::groups(&inquiry, None, is_wanted).await;
     let content = html! {
         h1 { "Consumer groups" }
-        @if shown.is_empty() {
-            p { "This broker coordinates no consumer groups. A group is created by its first consumer:" }
+        form.filter method="get" action="/groups" role="search" {
+            input type="search" name="q" value=(part) placeholder="Part of a name" aria-label="Part of a name";
+            button { "Filter" }
+        }
+        @if !groups.is_empty() {
+            (table(&groups))
+        } @else if part.is_empty() {
+            p { "There are no consumer groups to show. A group is created by its first consumer:" }
             pre.command { "sapwood topic consume TOPIC -g GROUP" }
         } @else {
-            (table(&shown))
+            p.quiet { "No group has a name that contains " code { (part) } "." }
         }
     };
-    layout("Groups", "/groups", &content).into_response()
+    Ok(with_notes(&inquiry, "Groups", "/groups", &content))
 }
 
 /// Renders a table of groups, each with its lag.
-pub(super) fn table(groups: &[(&Group, i64)]) -> Markup {
+pub(super) fn table(groups: &[GroupLag]) -> Markup {
     let head = html! {
         th scope="col" { "Group" }
         th scope="col" { "State" }
-        th.number scope="col" { "Members" }
-        th.number.wide scope="col" { "Topics" }
+        th.number.wide scope="col" { "Members" }
+        th.wide scope="col" { "Topics" }
+        th.number.wide scope="col" { "Coordinator" }
         th.number scope="col" { "Lag" }
     };
     let body = html! {
-        @for (group, lag) in groups {
+        @for group in groups {
+            @let (description, topics) = (&group.description, group.topics());
             tr {
-                td { a href={ "/groups/" (in_path(&group.id)) } { (group.id) } }
-                td { (group.state) }
-                td.number { (group.members.len()) }
-                td.number.wide { (group.topics()) }
-                td.number { (numbers::whole(*lag)) }
+                td.name { a href={ "/groups/" (in_path(&description.group)) } { (description.group) } }
+                td { (badge(&description.state)) }
+                td.number.wide { (description.members.len()) }
+                td.wide { @match topics[..] { [topic] => (topic), _ => { (topics.len()) " topics" } } }
+                td.number.wide { (description.coordinator) }
+                td.number { (lag(group)) }
             }
         }
     };
     scrolling_table("Consumer groups", &head, &body)
+}
+
+/// Formats the lag of a group, as a lower bound if it is unknown in some partitions.
+pub(super) fn lag(group: &GroupLag) -> String {
+    format!("{}{}", if group.is_complete() { "" } else { "≥\u{a0}" }, numbers::whole(group.lag()))
 }

@@ -7,6 +7,8 @@ use maud::{DOCTYPE, Markup, html};
 tokio::task_local! {
     /// The banner of the page that is being rendered. It is empty while the cluster is healthy.
     pub(super) static BANNER: Markup;
+    /// The result of the form that has redirected to the page.
+    pub(super) static RESULT: Markup;
 }
 
 /// Wraps `content` in the page layout. `here` is the path of the active menu entry.
@@ -23,6 +25,7 @@ pub(super) fn layout(title: &str, here: &str, content: &Markup) -> Markup {
                 meta name="color-scheme" content="light dark";
                 title { (title) " · Sapwood" }
                 link rel="stylesheet" href="/style.css";
+                link rel="stylesheet" href="/forms.css";
                 link rel="icon" href="/icon.svg" type="image/svg+xml";
             }
             body {
@@ -36,11 +39,13 @@ pub(super) fn layout(title: &str, here: &str, content: &Markup) -> Markup {
                         (entry("/transactions", "Transactions"))
                         (entry("/brokers", "Brokers"))
                         (entry("/events", "Events"))
+                        (entry("/access", "Access"))
+                        (entry("/settings", "Settings"))
                         (entry("/metrics", "Metrics"))
                     }
                 }
-                main id="content" { (BANNER.try_with(Markup::clone).unwrap_or_default()) (content) }
-                footer { "Sapwood " (env!("CARGO_PKG_VERSION")) ". This console is read-only." }
+                main id="content" { (BANNER.try_with(Markup::clone).unwrap_or_default()) (RESULT.try_with(Markup::clone).unwrap_or_default()) (content) }
+                footer { "Sapwood " (env!("CARGO_PKG_VERSION")) }
             }
         }
     }
@@ -57,6 +62,9 @@ fn icon(path: &str) -> Markup {
         "/transactions" => "M4 8h16l-4-4M20 16H4l4 4",
         "/brokers" => "M4 4h16v6H4zM4 14h16v6H4zM8 7h.01M8 17h.01",
         "/events" => "M12 3a9 9 0 100 18 9 9 0 000-18zM12 7v5l3 3",
+        "/settings" => {
+            "M4 7h9M17 7h3M4 17h3M11 17h9M15 5a2 2 0 100 4 2 2 0 000-4zM9 15a2 2 0 100 4 2 2 0 000-4z"
+        }
         "/metrics" => "M3 12h4l3-8 4 16 3-8h4",
         _ => "M12 3l8 3v6c0 4-3 8-8 9-5-1-8-5-8-9V6z",
     };

@@ -1,24 +1,35 @@
 //! The web pages of the broker.
 //!
 //! Each request renders the whole page on the server. Pages work without JavaScript and load nothing from other hosts. There is
-//! one optional script, which updates a topic's newest records. All pages are read-only.
+//! one optional script, which updates a topic's newest records. Pages with forms start from a [`visit::Visit`].
 
+mod access;
 mod broker;
 mod brokers;
 mod chart;
+mod controls;
 mod diagnosis;
 mod events;
 mod findings;
+mod form;
 mod group;
 mod groups;
 mod layout;
+mod new_topic;
 mod numbers;
 mod overview;
+mod record_query;
+mod records;
+mod reset;
+mod send;
+mod settings;
 mod tail;
 mod topic;
+mod topic_changes;
 mod topics;
 mod transactions;
 mod viewer;
+mod visit;
 mod warnings;
 mod widgets;
 mod words;
@@ -27,7 +38,7 @@ use axum::Router;
 use axum::http::{HeaderValue, header};
 use axum::middleware;
 use axum::response::Response;
-use axum::routing::{MethodRouter, get};
+use axum::routing::{MethodRouter, get, post};
 
 use super::state::Console;
 
@@ -48,11 +59,31 @@ pub(super) fn router(console: &Console) -> Router<Console> {
         .route("/groups", get(groups::page))
         .route("/groups/{group}", get(group::page))
         .route("/transactions", get(transactions::page))
+        .merge(forms())
+        .route_layer(middleware::from_fn_with_state(console.clone(), form::with_result))
         .route_layer(middleware::from_fn_with_state(console.clone(), findings::with_banner))
+        .route("/forms.css", file("text/css; charset=utf-8", include_str!("forms.css")))
         .route("/style.css", file("text/css; charset=utf-8", include_str!("style.css")))
         .route("/tail.js", file("text/javascript; charset=utf-8", include_str!("tail.js")))
         .route("/icon.svg", file("image/svg+xml", include_str!("icon.svg")))
         .layer(middleware::map_response(add_security_headers))
+}
+
+/// Returns the routes of the pages with forms, and of the changes that they make.
+fn forms() -> Router<Console> {
+    Router::new()
+        .route("/new-topic", get(new_topic::page).post(new_topic::create))
+        .route("/topics/{topic}/records", get(records::page))
+        .route("/topics/{topic}/records/{partition}/{offset}", get(records::one))
+        .route("/topics/{topic}/send", get(send::page).post(send::send))
+        .route("/topics/{topic}/settings", get(settings::of_topic).post(settings::change_topic))
+        .route("/topics/{topic}/partitions", post(topic_changes::add_partitions))
+        .route("/topics/{topic}/leader", post(topic_changes::move_leader))
+        .route("/topics/{topic}/delete", post(topic_changes::delete))
+        .route("/groups/{group}/reset", get(reset::page).post(reset::apply))
+        .route("/groups/{group}/delete", post(group::delete))
+        .route("/settings", get(settings::of_broker).post(settings::change_broker))
+        .route("/access", get(access::page))
 }
 
 /// Serves an embedded file. Browsers revalidate it on each visit, so that a new version of the broker takes effect at once.
@@ -66,7 +97,8 @@ async fn add_security_headers(mut response: Response) -> Response {
     let headers = response.headers_mut();
     headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-    headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
+    // With `no-referrer`, browsers would send `Origin: null` with the console's own forms.
+    headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("same-origin"));
     headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
     response
 }

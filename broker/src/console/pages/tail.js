@@ -11,26 +11,30 @@
   const state = document.querySelector("[data-tail-state]");
   let source = null;
   let shown = table.dataset.shown;
+  let skipped = 0;
   let isResting = false;
 
-  const cell = (row, text, name) => {
-    const cell = row.insertCell();
-    cell.className = name;
-    if (text === null) {
-      cell.append(Object.assign(document.createElement("i"), { textContent: "null" }));
-    } else {
-      cell.textContent = text;
-    }
+  const add = (parent, tag, properties) => parent.appendChild(Object.assign(document.createElement(tag), properties));
+
+  const cell = (row, text, className) => {
+    const cell = add(row, "td", { className, textContent: text });
+    if (text === null) add(cell, "i", { className: "quiet", textContent: "null" });
+    return cell;
   };
 
   const show = (record) => {
     const row = body.insertRow(0);
     row.className = "new";
     cell(row, record.time, "time");
-    cell(row, String(record.partition), "number");
-    cell(row, String(record.offset), "number");
+    cell(row, String(record.partition), "number").dataset.label = "partition";
+    const offset = cell(row, "", "number");
+    offset.dataset.label = "offset";
+    const href = `${table.dataset.base}/${record.partition}/${record.offset}?${table.dataset.format}`;
+    add(offset, "a", { className: "cell", href, textContent: record.offset });
     cell(row, record.key, "data");
-    cell(row, record.value, "data");
+    const notes = add(cell(row, record.value, "data"), "div", { className: "notes" });
+    for (const [name, value] of record.headers) add(notes, "span", { className: "state", textContent: `${name}: ${value}` });
+    if (record.remark.startsWith("not ")) add(notes, "span", { className: "state poor", textContent: record.remark });
     while (body.rows.length > ROWS_MAX) body.deleteRow(-1);
   };
 
@@ -44,7 +48,7 @@
 
   const start = () => {
     const from = shown.length <= SHOWN_MAX ? shown : "";
-    source = new EventSource(`${table.dataset.tail}?from=${from}`);
+    source = new EventSource(`${table.dataset.tail}from=${from}`);
     button.textContent = "Pause";
     button.setAttribute("aria-pressed", "true");
     state.textContent = "following";
@@ -52,7 +56,10 @@
       const news = JSON.parse(event.data);
       news.records.forEach(show);
       shown = event.lastEventId;
-      state.textContent = news.passed_over > 0 ? `following; ${news.passed_over} skipped` : "following";
+      skipped += news.passed_over;
+      const text = ["following", ...(skipped > 0 ? [`${skipped} offsets skipped`] : []), ...news.notes].join("; ");
+      // A screen reader announces every assignment.
+      if (state.textContent !== text) state.textContent = text;
     };
     source.onerror = () => {
       if (source && source.readyState === EventSource.CLOSED) stop("the broker closed the connection");

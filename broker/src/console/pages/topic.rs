@@ -1,143 +1,136 @@
-//! `/topics/{topic}`: the partitions, consumer groups, configuration and newest records of a topic.
+//! `/topics/{topic}`: the partitions, consumer groups and newest records of a topic.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
 
-use axum::extract::{Path, State};
-use axum::response::{IntoResponse, Response};
+use axum::extract::Path;
+use client::admin::Isolation;
+use client::cluster::{Partition, Topic};
+use futures::future::join4;
 use maud::{Markup, html};
-use protocol::ids::NodeId;
+use protocol::acl::{Operation, ResourceType};
+use protocol::ids::{NodeId, Offset, TopicPartition};
 
 use super::chart::throughput;
-use super::groups::table as group_table;
-use super::layout::{in_path, layout, missing, scrolling_table, starting};
-use super::numbers;
-use crate::console::groups::{self, Group};
-use crate::console::history::{History, TOPICS_MAX};
-use crate::console::newest::{self, DisplayRecord, Positions};
-use crate::console::state::Console;
-use crate::metadata::Topic;
-use crate::node::Broker;
+use super::controls::tabs;
+use super::layout::scrolling_table;
+use super::visit::{Refusal, Visit, with_notes};
+use super::{groups, numbers, records, topic_changes};
+use crate::console::consumers;
+use crate::console::inquiry::Inquiry;
 
 /// The number of records to show.
-const RECORDS: usize = 50;
+const RECORDS: usize = 10;
 
-pub(super) async fn page(State(console): State<Console>, Path(name): Path<String>) -> Response {
-    let Some(broker) = console.broker() else { return starting() };
-    let image = broker.image();
-    let Some(topic) = image.topic(&name) else { return missing("topic", &name, "/topics") };
-    let (records, shown) = records(broker, topic).await;
-    let readers = groups::survey(broker).await;
-    let readers: Vec<(&Group, i64)> =
-        readers.iter().filter_map(|group| Some((group, group.lag_in(&topic.name)?))).collect();
+type Extents = BTreeMap<TopicPartition, (Offset, Offset)>;
+type Sizes = BTreeMap<TopicPartition, i64>;
+
+pub(super) async fn page(Path(name): Path<String>, visit: Visit) -> Result<Markup, Refusal> {
+    let inquiry = visit.inquire().await?;
+    let topic = inquiry.topic(&name).await?;
+    let all: Vec<TopicPartition> = topic.topic_partitions().collect();
+    let may_see = |group: &str| visit.may(Operation::Describe, ResourceType::Group, group);
+    let (extents, sizes, newest, readers) = Box::pin(join4(
+        inquiry.extents(&all, Isolation::ReadUncommitted),
+        sizes(&inquiry, &all),
+        records::newest(&visit, &inquiry, &topic, RECORDS),
+        consumers::groups(&inquiry, Some(&topic.name), may_see),
+    ))
+    .await;
     let content = html! {
-        h1 { (topic.name) }
-        (facts(broker, topic))
-        (charts(&topic.name, &console.history.lock()))
+        (heading(&name, "Overview"))
+        (tiles(&topic, &extents, &sizes))
+        (charts(&visit, &name))
         h2 { "Partitions" }
-        (partitions(broker, topic))
+        (partitions(&topic, &extents, &sizes))
+        (topic_changes::partition_forms(&visit, &topic))
         h2 { "Consumer groups" }
-        (consumers(&readers))
+        @if readers.is_empty() {
+            p.quiet { "No group has committed offsets for this topic." }
+        } @else {
+            (groups::table(&readers))
+        }
         h2 { "Newest records" }
-        (newest_records(topic, &records, &shown))
+        (newest)
         h2 { "On the command line" }
-        pre.command { "sapwood topic consume " (topic.name) " -o end\nsapwood topic describe " (topic.name) " -p -c" }
-        script src="/tail.js" defer {}
+        pre.command { "sapwood topic consume " (name) " -o end\nsapwood topic describe " (name) " -p -c" }
+        p.quiet { "Topic id: " code { (topic.id) } }
     };
-    layout(&topic.name, "/topics", &content).into_response()
+    Ok(with_notes(&inquiry, &name, "/topics", &content))
 }
 
-/// Returns the newest records, and the offsets from which the page follows new records. May block on the disk.
-async fn records(broker: &Arc<Broker>, topic: &Topic) -> (Vec<DisplayRecord>, Positions) {
-    let Some(hosted) = broker.partitions.registry.topics().by_id(topic.id).cloned() else {
-        return Default::default();
-    };
-    let read = move || {
-        let ends = Positions::ends(&hosted);
-        (newest::newest(&hosted, &ends, RECORDS), ends)
-    };
-    tokio::task::spawn_blocking(read).await.unwrap_or_default()
+/// Renders the name of a topic, and the links to its pages. `here` is the label of the current one.
+pub(super) fn heading(name: &str, here: &str) -> Markup {
+    let pages =
+        [("", "Overview"), ("/records", "Records"), ("/send", "Send"), ("/settings", "Settings")];
+    let pages = pages.map(|(path, label)| (format!("/topics/{name}{path}"), label.to_owned()));
+    html! { h1 { (name) } (tabs(&pages, here)) }
 }
 
-fn facts(broker: &Broker, topic: &Topic) -> Markup {
-    let image = broker.image();
-    let set = image.configs().of_topic(&topic.name);
+/// Returns the size of each partition on its leader.
+async fn sizes(inquiry: &Inquiry, all: &[TopicPartition]) -> Sizes {
+    let led = inquiry.by_leader(all);
+    let requests = led.iter().map(|(leader, led)| inquiry.admin.sizes_on(*leader, led)).collect();
+    inquiry.get_all(requests).await.into_iter().flatten().collect()
+}
+
+fn tiles(topic: &Topic, extents: &Extents, sizes: &Sizes) -> Markup {
+    let records: i64 = extents.values().map(|(start, end)| end.get() - start.get()).sum();
+    let count = topic.partitions.len();
+    let at_least = |known: usize| if known < count { "≥\u{a0}" } else { "" };
+    let in_sync =
+        topic.partitions.iter().filter(|one| one.in_sync.len() == one.replicas.len()).count();
     html! {
-        dl.facts {
-            dt { "Id" } dd { code { (topic.id) } }
-            dt { "Replication factor" } dd { (topic.replication_factor()) }
-            dt { "Configuration" }
-            dd {
-                @match set {
-                    Some(values) if !values.is_empty() => {
-                        @for (at, (key, value)) in values.iter().enumerate() {
-                            @if at > 0 { ", " }
-                            code { (key) "=" (value) }
-                        }
-                    }
-                    _ => span.quiet { "broker defaults only" }
-                }
-            }
+        dl.tiles {
+            div { dt { "Records" } dd { (at_least(extents.len())) (numbers::whole(records)) } }
+            div { dt { "Size without replicas" } dd { (at_least(sizes.len())) (numbers::bytes(sizes.values().sum::<i64>() as f64)) } }
+            div { dt { "Partitions" } dd { (numbers::whole(count as u64)) } }
+            div { dt { "Fully in sync" } dd.bad[in_sync < count] { (numbers::whole(in_sync as u64)) } }
+            div { dt { "Replication factor" } dd { (topic.partitions.iter().map(|one| one.replicas.len()).min().unwrap_or(0)) } }
         }
     }
 }
 
-fn charts(name: &str, history: &History) -> Markup {
-    let Some(track) = history.topic(name).filter(|track| track.has_points()) else {
-        return html! { p.quiet { "No chart yet: charts begin with the first traffic, for at most " (TOPICS_MAX) " topics." } };
-    };
-    html! { div.charts { (throughput(track)) } }
+fn charts(visit: &Visit, name: &str) -> Markup {
+    let history = visit.console.history.lock();
+    html! {
+        @if let Some(track) = history.topic(name).filter(|track| track.has_points()) {
+            h2 { "Traffic on broker " (visit.broker.node_id) }
+            div.charts { (throughput(track)) }
+        }
+    }
 }
 
 /// Renders a table of partitions. Its bars show how evenly they are filled.
-fn partitions(broker: &Broker, topic: &Topic) -> Markup {
-    let topics = broker.partitions.registry.topics();
-    let hosted = |index| topics.by_id(topic.id).and_then(|topic| topic.partition(index));
-    let rows: Vec<_> = topic
-        .numbered()
-        .map(|(index, partition)| {
-            let here = hosted(index).and_then(|hosted| {
-                let held = hosted.lock().ok()?;
-                Some((held.offsets(), held.log().size_bytes(), held.log().segments().count()))
-            });
-            (index, partition, here)
-        })
-        .collect();
-    let largest =
-        rows.iter().filter_map(|(.., here)| here.map(|(_, bytes, _)| bytes)).max().unwrap_or(0);
-    let nodes = |ids: &[NodeId]| ids.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ");
+fn partitions(topic: &Topic, extents: &Extents, sizes: &Sizes) -> Markup {
+    let largest = sizes.values().copied().max().unwrap_or(0).max(1);
     let head = html! {
-        th.number scope="col" { "#" }
+        th.number scope="col" { "Partition" }
         th.number scope="col" { "Leader" }
-        th.wide scope="col" { "Replicas" }
-        th.wide scope="col" { "In sync" }
-        th.number scope="col" { "Start offset" }
+        th scope="col" { "Replicas" }
+        th.number.wide scope="col" { "Start offset" }
         th.number scope="col" { "End offset" }
-        th.number.wide scope="col" { "Segments" }
         th.number scope="col" { "Size" }
         th.wide scope="col" { span.quiet { "relative size" } }
     };
     let body = html! {
-        @for (index, partition, here) in &rows {
+        @for (of, partition) in topic.topic_partitions().zip(&topic.partitions) {
             tr {
-                td.number { (index) }
+                td.number { a.cell href={ "/topics/" (topic.name) "/records?partition=" (of.partition) } { (of.partition) } }
                 td.number { @match partition.leader { Some(leader) => (leader), None => span.bad { "none" } } }
-                td.wide { (nodes(&partition.replicas)) }
-                td.wide { (nodes(&partition.isr)) }
-                @match here {
-                    Some((offsets, bytes, segments)) => {
-                        td.number { (numbers::whole(offsets.start.get())) }
-                        td.number { (numbers::whole(offsets.high_watermark.get())) }
-                        td.number.wide { (segments) }
+                td { (replicas(partition)) }
+                @match extents.get(&of) {
+                    Some((start, end)) => {
+                        td.number.wide { (numbers::whole(start.get())) }
+                        td.number { (numbers::whole(end.get())) }
+                    }
+                    None => { td.number.wide { "–" } td.number { "–" } }
+                }
+                @match sizes.get(&of) {
+                    Some(bytes) => {
                         td.number { (numbers::bytes(*bytes as f64)) }
-                        td.wide { meter min="0" max=(largest.max(1)) value=(bytes) { (numbers::bytes(*bytes as f64)) } }
+                        td.wide { meter min="0" max=(largest) value=(bytes) { (numbers::bytes(*bytes as f64)) } }
                     }
-                    None => td colspan="5" {
-                        @if partition.leader == Some(broker.node_id) {
-                            span.bad { "not open: see the broker's log" }
-                        } @else {
-                            span.quiet { "on another broker" }
-                        }
-                    }
+                    None => { td.number { "–" } td.wide {} }
                 }
             }
         }
@@ -145,57 +138,12 @@ fn partitions(broker: &Broker, topic: &Topic) -> Markup {
     scrolling_table("Partitions", &head, &body)
 }
 
-fn consumers(readers: &[(&Group, i64)]) -> Markup {
-    if readers.is_empty() {
-        return html! { p.quiet { "No group has committed offsets for this topic." } };
-    }
-    group_table(readers)
-}
-
-fn newest_records(topic: &Topic, records: &[DisplayRecord], shown: &Positions) -> Markup {
-    let tail = format!("/topics/{}/tail", in_path(&topic.name));
+fn replicas(partition: &Partition) -> Markup {
+    let is_in_sync = |id: &NodeId| partition.in_sync.contains(id);
     html! {
-        div.bar {
-            button type="button" data-tail hidden aria-pressed="false" { "Follow" }
-            span.quiet data-tail-state aria-live="polite" { "the newest " (records.len()) "; times in UTC" }
+        @for id in &partition.replicas {
+            @if is_in_sync(id) { span.state { (id) } } @else { span.state.poor { (id) " out of sync" } }
+            " "
         }
-        div.scroll tabindex="0" role="region" aria-label="Newest records" {
-            table.records data-tail=(tail) data-shown=(shown) {
-                thead { tr {
-                    th scope="col" { "Time" }
-                    th.number scope="col" { "Partition" }
-                    th.number scope="col" { "Offset" }
-                    th scope="col" { "Key" }
-                    th scope="col" { "Value" }
-                } }
-                tbody {
-                    @for record in records {
-                        tr {
-                            td.time { (record.time) }
-                            td.number { (record.partition) }
-                            td.number { (record.offset) }
-                            td.data { (data(record.key.as_deref())) }
-                            td.data {
-                                (data(record.value.as_deref()))
-                                @if !record.headers.is_empty() {
-                                    div.quiet {
-                                        @for (name, value) in &record.headers {
-                                            (name) ": " (value.as_deref().unwrap_or("null")) " "
-                                        }
-                                    }
-                                }
-                            }
-                        }
-                    }
-                }
-            }
-        }
-    }
-}
-
-fn data(text: Option<&str>) -> Markup {
-    match text {
-        Some(text) => html! { (text) },
-        None => html! { i { "null" } },
     }
 }

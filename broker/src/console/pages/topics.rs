@@ -102,7 +102,7 @@ pub(super) async fn page(
     let is_unknown = |of: &&Member| of.report.as_ref().is_none_or(|report| report.usage.is_none());
     let unknown: Vec<_> = survey.members.iter().filter(is_unknown).map(|of| of.id).collect();
     let content = html! {
-        h1 { "Topics" }
+        div.title { h1 { "Topics" } a.button.primary href="/new-topic" { "Create a topic" } }
         form.filter method="get" {
             input type="search" name="q" value=(params.q) placeholder="Part of a name" aria-label="Part of a name";
             label { input type="checkbox" name="internal" value="1" checked[wants_internal]; " include internal topics" }

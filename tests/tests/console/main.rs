@@ -1,5 +1,10 @@
 //! The broker's web pages in a real browser: headless Chromium from Debian.
 
+mod changes;
+mod records;
+mod rights;
+mod visitor;
+
 use std::io::{BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::path::Path;

@@ -1,0 +1,93 @@
+//! A single fetch from one partition, for tools that jump around in a log and need neither a position nor a group.
+
+use std::time::Duration;
+
+use protocol::Isolation;
+use protocol::ids::{Offset, ProducerId, TopicPartition};
+use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+use protocol::messages::{ApiKey, BrokerId, FetchRequest};
+
+use super::completed_fetch::{Aborted, CompletedFetch};
+use super::fetch::BY_NAME_MAX;
+use super::record::Record;
+use crate::cluster::{Cluster, Lane};
+use crate::error::Error;
+use crate::wire::by_topic;
+
+/// The committed records that one fetch returned, decoded as they are read. A batch that cannot be decoded yields one error, and the
+/// iteration continues with the next batch.
+#[derive(Debug)]
+pub struct Peek {
+    fetched: CompletedFetch,
+    bytes: usize,
+}
+
+impl Peek {
+    /// The maximum size of a batch after decompression.
+    pub const UNPACKED_BYTES_MAX: usize = 16 << 20;
+    /// The maximum number of headers that are returned with a record.
+    const HEADERS_MAX: usize = 100;
+
+    /// Fetches up to `bytes_max` from the partition's leader, without waiting for new records. A larger first batch is returned anyway.
+    pub async fn fetch(
+        cluster: &Cluster,
+        of: &TopicPartition,
+        from: Offset,
+        bytes_max: i32,
+    ) -> Result<Self, Error> {
+        let partition = FetchPartition::default()
+            .with_partition(of.partition.get())
+            .with_fetch_offset(from.get())
+            .with_partition_max_bytes(bytes_max);
+        let topics = by_topic([(of, partition)].into_iter(), |name, partitions| {
+            FetchTopic::default().with_topic(name).with_partitions(partitions)
+        });
+        let request = FetchRequest::default()
+            .with_replica_id(BrokerId(-1))
+            .with_max_bytes(bytes_max)
+            .with_isolation_level(Isolation::ReadCommitted.code())
+            .with_topics(topics);
+        let connection = cluster.node(cluster.leader_of(of).await?, Lane::Fetch).await?;
+        let version =
+            connection.versions().pick_up_to(ApiKey::Fetch, BY_NAME_MAX, connection.address())?;
+        let response = connection.send(&request, version, Duration::ZERO).await?.await?;
+        let doing = || format!("read records of {of}");
+        Error::check(response.error_code, None, doing)?;
+        let mut partitions = response.responses.into_iter().flat_map(|topic| topic.partitions);
+        let data = partitions.next().unwrap_or_default();
+        Error::check(data.error_code, None, doing)?;
+        let aborted = data.aborted_transactions.iter().flatten().map(|aborted| Aborted {
+            producer: ProducerId(aborted.producer_id.0),
+            first: Offset(aborted.first_offset),
+        });
+        let records = data.records.unwrap_or_default();
+        let bytes = records.len();
+        let mut fetched = CompletedFetch::new(of.clone(), from, records, aborted.collect(), true);
+        fetched.unpacked_bytes_max = Self::UNPACKED_BYTES_MAX;
+        fetched.headers_max = Self::HEADERS_MAX;
+        Ok(Self { fetched, bytes })
+    }
+
+    /// Returns the size of the fetched batches.
+    pub fn fetched_bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Returns the first offset of the batch that the last record or error came from.
+    pub fn batch_offset(&self) -> Offset {
+        self.fetched.batch.start
+    }
+
+    /// Returns the offset after everything that the iteration has returned or skipped.
+    pub fn next_offset(&self) -> Offset {
+        self.fetched.next
+    }
+}
+
+impl Iterator for Peek {
+    type Item = Result<Record, Error>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        self.fetched.take().inspect_err(|_| self.fetched.skip_batch()).transpose()
+    }
+}

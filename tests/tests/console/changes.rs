@@ -1,0 +1,152 @@
+//! The pages and forms of a cluster, used through a broker that has neither the partitions nor the coordinators.
+
+use client::admin::{Committed, CommittedOffset, NewTopic};
+use client::producer::Record;
+use protocol::ids::{NodeId, Offset, TopicName};
+use sapwood_tests::member::Member;
+use sapwood_tests::peers::browser_script;
+use sapwood_tests::process::{signal, target_dir};
+use sapwood_tests::test_client::{TestClient, partition};
+
+use super::visitor::{Visitor, assert_fails, between, cluster};
+
+/// Creates `orders` with 10 records on broker 2 and 10 on broker 3. The group `py` has read 4 of each.
+async fn orders(client: &TestClient) -> TopicName {
+    let assignment = vec![vec![NodeId(2)], vec![NodeId(3)]];
+    let topic = NewTopic { assignment, ..NewTopic::new("orders") };
+    let topic = client.create(topic.config("min.insync.replicas", "1")).await.expect("a topic");
+    let record = |number: i32| {
+        let value = format!(r#"{{"order":{number},"item":"oak plank","price":12.50,"paid":true}}"#);
+        let record = Record::new(topic.clone(), value).key(format!("customer-{}", number % 3));
+        record.header("source", "shop").partition(partition(&topic, number % 2).partition)
+    };
+    client.write((0..20).map(record)).await.expect("records are written");
+    let read = |index| (partition(&topic, index), CommittedOffset::at(Offset(4)));
+    let offsets = Committed::from([read(0), read(1)]);
+    client.admin().commit_offsets("py", &offsets).await.expect("offsets are committed");
+    topic
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn any_broker_shows_and_changes_the_whole_cluster() {
+    let (mut cluster, visitors) = cluster();
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = orders(&client).await;
+    for visitor in &visitors {
+        visitor.sees("/groups/py", "State Empty Lag 12 Members 0");
+        visitor.sees("/groups", "py Empty 0 orders");
+        visitor.sees("/topics/orders", "Records 20 Size");
+    }
+    let visitor = &visitors[0];
+    visitor.sees("/topics/orders", "py Empty 0 orders");
+    change_a_topic(visitor);
+    change_broker_settings(visitor);
+    reset_and_delete_a_group(visitor, &client, &topic).await;
+
+    let coin = Record::new(topic.clone(), "a coin").partition(partition(&topic, 0).partition);
+    let _undecided = client.leave_open("undecided", coin).await.expect("a transaction");
+    visitor.sees("/transactions", "orders-0 10 undecided");
+
+    cluster.brokers[2].kill();
+    let page = visitor.sees("/topics/orders/records", "10 shown of 10 scanned");
+    assert!(page.contains("This page is incomplete. Broker 3 "), "{page}");
+    cluster.brokers[1].kill();
+    visitor.sees("/topics/orders", "This page is incomplete. Broker 2 ");
+    visitor.sees("/groups", "This page is incomplete. Broker 2 ");
+}
+
+fn change_a_topic(visitor: &Visitor) {
+    let new = [("name", "fresh"), ("partitions", "1"), ("settings", "retention.ms=60000\r\n")];
+    assert_eq!(visitor.submit("/new-topic", &new), Ok("Created topic fresh.".into()));
+    assert_fails(visitor.submit("/new-topic", &new), "TOPIC_ALREADY_EXISTS");
+    let settings = "/topics/fresh/settings";
+    visitor.sees(settings, "retention.ms 60000 topic");
+    let set = |value| visitor.submit(settings, &[("key", "retention.ms"), ("value", value)]);
+    assert_fails(set("soon"), "INVALID_CONFIG");
+    set("90000").expect("a change");
+    visitor.sees(settings, "retention.ms 90000 topic");
+    visitor.submit(settings, &[("key", "retention.ms"), ("reset", "1")]).expect("a reset");
+    visitor.sees(settings, "retention.ms 604800000");
+
+    visitor.submit("/topics/fresh/partitions", &[("count", "2")]).expect("another partition");
+    visitor.sees("/topics/fresh", "Partitions 2 Fully in sync 2");
+    let lead = |id| visitor.submit("/topics/fresh/leader", &[("partition", "0"), ("leader", id)]);
+    for id in ["2", "3"] {
+        lead(id).expect("another leader");
+        visitor.sees("/topics/fresh", &format!("relative size 0 {id} {id} "));
+    }
+    assert_fails(lead("7"), "Broker 7 has no in-sync replica of fresh-0");
+
+    let delete = |typed| visitor.submit("/topics/fresh/delete", &[("confirm", typed)]);
+    assert_fails(delete("yes"), "Nothing was deleted");
+    assert_eq!(delete("fresh"), Ok("Deleted topic fresh.".into()));
+    assert_eq!(visitor.get("/topics/fresh").status, 404);
+}
+
+fn change_broker_settings(visitor: &Visitor) {
+    let set = |broker, value| {
+        let fields = [("broker", broker), ("key", "log.retention.bytes"), ("value", value)];
+        visitor.submit("/settings", &fields).expect("a change");
+    };
+    visitor.sees("/settings", "log.retention.bytes not set");
+    set("", "5000000000");
+    set("3", "7000000000");
+    visitor.sees("/settings?broker=2", "log.retention.bytes 5000000000 all brokers");
+    visitor.sees("/settings?broker=3", "log.retention.bytes 7000000000 broker");
+}
+
+async fn reset_and_delete_a_group(visitor: &Visitor, client: &TestClient, topic: &TopicName) {
+    let preview = |query: &str| {
+        let page = visitor.complete(&format!("/groups/py/reset?{query}"));
+        between(&page, "name=\"offsets\" value=\"", "\"").remove(0)
+    };
+    assert_eq!(preview("to=end&partition=1"), "orders:1:10");
+    assert_eq!(preview("to=shift&number=-1"), "orders:0:3,orders:1:3");
+    assert_eq!(preview("to=offset&number=99"), "orders:0:10,orders:1:10");
+    assert_eq!(preview("to=time&time=2001-01-01T00:00"), "orders:0:0,orders:1:0");
+    visitor.sees("/groups/py", "Lag 12 ");
+    let offsets = preview("to=start");
+    let reset = || visitor.submit("/groups/py/reset", &[("offsets", &offsets)]);
+    reset().expect("a reset");
+    visitor.sees("/groups/py", "Lag 20 ");
+
+    let member = Member::join(client, topic, Member::options("py"));
+    visitor.sees("/groups/py", "orders-0 orders-1");
+    assert_fails(reset(), "The group has active members");
+    let delete = || visitor.submit("/groups/py/delete", &[("confirm", "py")]);
+    assert_fails(delete(), "NON_EMPTY_GROUP");
+    member.close().await.expect("the member leaves");
+    assert_eq!(delete(), Ok("Deleted group py.".into()));
+    assert_eq!(visitor.get("/groups/py").status, 404);
+}
+
+/// A stopped process accepts connections but never answers, like a machine that has lost power.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for the time limits of pages and forms"]
+async fn silent_brokers_give_partial_pages_and_failed_forms_instead_of_hanging() {
+    let (cluster, [visitor, ..]) = cluster();
+    orders(&TestClient::to(cluster.brokers[0].address())).await;
+    visitor.complete("/topics/orders");
+    cluster.brokers[1..].iter().for_each(|broker| signal::freeze(broker.pid()));
+    for path in ["/topics/orders", "/topics/orders/records", "/groups", "/transactions"] {
+        visitor.sees(path, "This page is incomplete. Broker 2 does not answer");
+    }
+    assert_fails(visitor.submit("/new-topic", &[("name", "late")]), "may still take effect");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: checks twelve pages twice in a browser"]
+async fn the_forms_work_in_a_browser() {
+    let (cluster, [visitor, ..]) = cluster();
+    let client = TestClient::to(cluster.brokers[0].address());
+    orders(&client).await;
+    let quota = [("producer_byte_rate".to_owned(), Some(1_048_576.0))];
+    let user = vec![("user".to_owned(), Some("ada".to_owned()))];
+    client.admin().alter_quotas(&user, &quota).await.expect("a quota");
+    visitor.sees("/groups/py", "Lag over time");
+    let pictures = target_dir().join("console");
+    std::fs::create_dir_all(&pictures).expect("a directory for pictures");
+    let mut node = browser_script("console_forms.js").expect("a browser");
+    node.arg(format!("http://{}", visitor.address)).arg(pictures);
+    assert!(node.status().expect("node runs").success(), "see the output of the browser");
+}

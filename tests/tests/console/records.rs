@@ -1,0 +1,115 @@
+//! Searching, decoding and sending records.
+
+use client::admin::NewTopic;
+use client::producer::{ProducerOptions, Record};
+use protocol::batch::Compression;
+use protocol::ids::{PartitionIndex, TimestampMs, TopicName};
+use sapwood_tests::process::Sapwood;
+use sapwood_tests::test_client::TestClient;
+
+use super::visitor::{Visitor, assert_fails, between, escape, text};
+
+async fn start(partitions: i32) -> (Sapwood, TestClient, TopicName, Visitor) {
+    let visitor = Visitor::of_free_port();
+    let broker = Sapwood::start_with(|properties| {
+        properties.set("http.listener", &visitor.address.to_string());
+        properties.set("log.retention.ms", "-1");
+    });
+    let broker = broker.expect("a broker");
+    let client = TestClient::to(broker.address());
+    let topic = client.create(NewTopic::new("t").partitions(partitions)).await.expect("a topic");
+    (broker, client, topic, visitor)
+}
+
+/// Follows a search through all its pages. Returns the numbers in the values, and the number of pages that were cut short.
+fn search(visitor: &Visitor, query: &str) -> (Vec<i32>, usize) {
+    let (mut numbers, mut cut_short) = (Vec::new(), 0);
+    let mut next = Some(format!("/topics/t/records?{query}"));
+    while let Some(path) = next {
+        let page = visitor.complete(&path);
+        numbers
+            .extend(between(&page, ">n=", ";").iter().map(|n| n.parse::<i32>().expect("a number")));
+        cut_short += usize::from(page.contains("The search stopped"));
+        next =
+            between(&page, "rel=\"next\" href=\"", "\"").pop().map(|to| to.replace("&amp;", "&"));
+    }
+    (numbers, cut_short)
+}
+
+#[tokio::test]
+async fn a_search_pages_through_every_committed_match_once() {
+    let (_broker, client, topic, visitor) = start(3).await;
+    let record = |n: i32| {
+        let record = Record::new(topic.clone(), format!("n={n};")).key(format!("k{}", n % 10));
+        record.partition(PartitionIndex(n % 3)).timestamp(TimestampMs(i64::from(n) * 1000))
+    };
+    client.write((0..50).map(record)).await.expect("records are written");
+    let aborted = client.leave_open("aborted", record(999)).await.expect("a transaction");
+    aborted.abort_transaction().await.expect("it is aborted");
+    client.write((50..100).map(record)).await.expect("records are written");
+    let _open = client.leave_open("open", record(998)).await.expect("a transaction");
+    visitor.sees("/topics/t/records?partition=0", "n=99;");
+
+    let found = |query| search(&visitor, query).0;
+    assert_eq!(found("limit=17"), Vec::from_iter((0..100).rev()));
+    assert_eq!(found("limit=17&order=oldest"), Vec::from_iter(0..100));
+    assert_eq!(found("limit=2&key=k7"), [97, 87, 77, 67, 57, 47, 37, 27, 17, 7]);
+    assert_eq!(found("key=k7&value=n%3D7&order=oldest"), [7, 77]);
+    assert_eq!(found("partition=1&offset=2"), [7, 4, 1]);
+    assert_eq!(found("partition=1&offset=31&order=oldest"), [94, 97]);
+    assert_eq!(found("time=1970-01-01T00:00:03"), [3, 2, 1, 0]);
+    assert_eq!(found("time=1970-01-01T00:01:37&order=oldest"), [97, 98, 99]);
+    visitor.sees("/topics/t/records?partition=3", "The partitions of t are 0 to 2.");
+    visitor.sees("/topics/t/records?offset=x", "needs a whole number");
+}
+
+#[tokio::test]
+async fn a_sent_record_can_be_shown_in_every_format() {
+    let (_broker, _client, _topic, visitor) = start(1).await;
+    let send = |format, value| {
+        let fields = [("key", "k"), ("format", format), ("value", value), ("headers", "a=b")];
+        visitor.submit("/topics/t/send", &fields)
+    };
+    assert_eq!(
+        send("json", "{\"id\":1}"),
+        Ok("Wrote the record to partition 0 at offset 0.".into())
+    );
+    send("hex", "00 00000007 06616461").expect("an Avro datum with Confluent's framing");
+    send("null", "").expect("a tombstone");
+    assert_fails(send("json", "{"), "The value is not JSON");
+    assert_fails(send("hex", "0"), "pairs of hexadecimal digits");
+
+    visitor.sees("/topics/t/records", "2 k null a: b");
+    visitor.sees("/topics/t/records/0/0", "Value JSON { \"id\": 1 } Headers a b");
+    visitor.sees("/topics/t/records/0/0?format=hex", "0000 7b 22 69 64 22 3a 31 7d {\"id\":1}");
+    let schema = r#"{"type":"record","name":"User","fields":[{"name":"name","type":"string"}]}"#;
+    let page =
+        visitor.sees(&format!("/topics/t/records?schema={}", escape(schema)), "\"name\": \"ada\"");
+    assert!(page.contains("not Avro: "), "{page}");
+    visitor.sees("/topics/t/records?schema=7", "A part of the schema has no \"type\".");
+    assert_eq!(visitor.get("/topics/t/records/0/3").status, 404);
+}
+
+#[tokio::test]
+#[ignore = "slow: writes and scans more than the budget of a search"]
+async fn a_search_says_when_it_stops_and_skips_only_oversized_batches() {
+    let (_broker, client, topic, visitor) = start(1).await;
+    let record = |n: i32, bytes| Record::new(topic.clone(), format!("n={n};{}", " ".repeat(bytes)));
+    client.write((0..100).map(|n| record(n, 900_000))).await.expect("records are written");
+    for order in ["newest", "oldest"] {
+        let (numbers, cut_short) = search(&visitor, &format!("value=0%3B&order={order}"));
+        assert_eq!((numbers.len(), cut_short > 0), (10, true), "{order}: {numbers:?}");
+    }
+
+    let options = ProducerOptions {
+        compression: Compression::Zstd,
+        request_bytes: 32 << 20,
+        ..ProducerOptions::default()
+    };
+    let producer = client.producer(options).expect("a producer");
+    for (n, bytes) in [(100, 17 << 20), (101, 0)] {
+        producer.write(record(n, bytes)).await.expect("the record is written");
+    }
+    let page = visitor.sees("/topics/t/records?limit=2", "n=99;");
+    assert!(page.contains("n=101;") && page.contains("The batch is left out."), "{}", text(&page));
+}

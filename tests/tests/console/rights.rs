@@ -1,0 +1,237 @@
+//! The console has the permissions of its user, and no other site can use them.
+
+use std::fs;
+use std::net::SocketAddr;
+
+use client::connection::{Connection, ConnectionOptions};
+use client::platform::Tcp;
+use protocol::ErrorCode;
+use protocol::impersonation::Impersonation;
+use protocol::messages::{ApiVersionsRequest, DescribeAclsRequest};
+use sapwood_tests::process::{CmdOutput, Properties, Sapwood, free_port, wait};
+use sapwood_tests::raw_client::RawClient;
+use serde_json::Value;
+
+use super::visitor::{LIMIT, Visitor, assert_fails};
+
+const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"broker\" \
+                     password=\"theirs\" user_broker=\"theirs\" user_ada=\"hers\";";
+
+/// Adds a listener with SASL, which the broker uses itself. Returns its address.
+fn add_logins(properties: &mut Properties) -> SocketAddr {
+    let address = SocketAddr::from(([127, 0, 0, 1], free_port()));
+    for key in ["listeners", "advertised.listeners"] {
+        let listeners = format!("{},SASL_PLAINTEXT://{address}", properties.get(key));
+        properties.set(key, &listeners);
+    }
+    let map = properties.get("listener.security.protocol.map");
+    properties
+        .set("listener.security.protocol.map", &format!("{map},SASL_PLAINTEXT:SASL_PLAINTEXT"))
+        .set("inter.broker.listener.name", "SASL_PLAINTEXT")
+        .set("sasl.enabled.mechanisms", "PLAIN")
+        .set("sasl.mechanism.inter.broker.protocol", "PLAIN")
+        .set("listener.name.sasl_plaintext.plain.sasl.jaas.config", PLAIN);
+    address
+}
+
+/// A broker with ACLs and an audit log. Clients of its first listener may do everything.
+struct Secured {
+    broker: Sapwood,
+    sasl: SocketAddr,
+    console: Visitor,
+    dir: tempfile::TempDir,
+}
+
+impl Secured {
+    fn start() -> Self {
+        let (console, dir) = (Visitor::of_free_port(), tempfile::tempdir().expect("a directory"));
+        let mut sasl = None;
+        let broker = Sapwood::start_with(|properties| {
+            sasl = Some(add_logins(properties));
+            properties
+                .set(
+                    "authorizer.class.name",
+                    "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                )
+                .set("super.users", "User:ANONYMOUS;User:broker")
+                .set("audit.log.file", &dir.path().join("audit.log").display().to_string())
+                .set("http.listener", &console.address.to_string());
+        });
+        Self { broker: broker.expect("a broker"), sasl: sasl.expect("a listener"), console, dir }
+    }
+
+    fn run(&self, command: &str) {
+        let address = self.broker.address().to_string();
+        let arguments: Vec<&str> = ["-b", &address].into_iter().chain(command.split(' ')).collect();
+        let output = CmdOutput::by_sapwood(&arguments).expect("sapwood runs");
+        assert_eq!(output.code, Some(0), "{output:?}");
+    }
+
+    /// Waits for a line in the audit log, given as its principal, address, operation, name and result.
+    fn audited(&self, wanted: &str) {
+        let log = || fs::read_to_string(self.dir.path().join("audit.log")).unwrap_or_default();
+        let is_wanted = |line: Value| {
+            let parts = ["principal", "address", "operation", "name", "allowed"];
+            parts.map(|part| line[part].to_string()).join(" ").replace('"', "") == wanted
+        };
+        let has_line = || log().lines().flat_map(serde_json::from_str).any(is_wanted).then_some(());
+        wait::until(wanted, LIMIT, has_line).unwrap_or_else(|error| panic!("{error}: {}", log()));
+    }
+}
+
+#[test]
+fn a_user_sees_and_changes_only_what_the_acls_allow() {
+    let secured = Secured::start();
+    let (root, ada) =
+        (secured.console.logged_in("broker:theirs"), secured.console.logged_in("ada:hers"));
+    for topic in ["logs", "listed", "secret"] {
+        root.submit("/new-topic", &[("name", topic)]).expect("a topic");
+        let value = format!("a record of {topic}");
+        root.submit(&format!("/topics/{topic}/send"), &[("value", &value)]).expect("a record");
+    }
+    for group in ["ours", "theirs"] {
+        let offsets = [("offsets", "logs:0:0,secret:0:0")];
+        root.submit(&format!("/groups/{group}/reset"), &offsets).expect("a group");
+    }
+    for permission in [
+        "describe --cluster",
+        "read --topic logs",
+        "describe --topic listed",
+        "describe --group ours",
+        "create --topic hers",
+    ] {
+        secured.run(&format!("acl create --allow ada --operation {permission}"));
+    }
+    secured.run("user create bob --password his");
+
+    ada.sees("/topics/logs", "a record of logs");
+    assert!(!ada.sees("/topics/listed", "needs the permission READ").contains("a record of"));
+    for path in
+        ["/topics/secret", "/topics/listed/records/0/0", "/topics/listed/tail", "/groups/theirs"]
+    {
+        assert_eq!(ada.get(path).status, 403, "{path}");
+    }
+    assert!(!ada.sees("/groups", "ours Empty 0 logs").contains("theirs"));
+    let access = ada.sees("/access", "User:ada ALLOW READ TOPIC logs");
+    assert!(access.contains("bob SCRAM") && access.contains("Cannot list the quotas"), "{access}");
+
+    assert_eq!(ada.submit("/new-topic", &[("name", "hers")]), Ok("Created topic hers.".into()));
+    for (path, fields) in [
+        ("/new-topic", [("name", "his"), ("", "")]),
+        ("/topics/logs/delete", [("confirm", "logs"), ("", "")]),
+        ("/topics/logs/send", [("value", "forged"), ("", "")]),
+        ("/topics/logs/partitions", [("count", "9"), ("", "")]),
+        ("/topics/logs/leader", [("partition", "0"), ("leader", "1")]),
+        ("/topics/logs/settings", [("key", "retention.ms"), ("value", "1")]),
+        ("/settings", [("key", "log.retention.ms"), ("value", "1")]),
+        ("/groups/ours/reset", [("offsets", "logs:0:1"), ("", "")]),
+        ("/groups/ours/delete", [("confirm", "ours"), ("", "")]),
+    ] {
+        assert_fails(ada.submit(path, &fields), "AUTHORIZATION_FAILED");
+    }
+    secured.audited("User:broker 127.0.0.1 IMPERSONATE User:ada from 127.0.0.1 true");
+    secured.audited("User:ada 127.0.0.1 CREATE hers true");
+    secured.audited("User:ada 127.0.0.1 DELETE logs false");
+    secured.audited("User:broker 127.0.0.1 SUBMIT /topics/logs/send true");
+
+    forged_forms_are_refused(&root, &ada.token());
+    secured.audited("User:broker 127.0.0.1 SUBMIT /topics/logs/delete false");
+}
+
+fn forged_forms_are_refused(root: &Visitor, other_token: &str) {
+    let (path, token) = ("/topics/logs/delete", root.token());
+    let status =
+        |visitor: &Visitor, token| visitor.post(path, token, &[("confirm", "logs")]).status;
+    assert_eq!([status(root, ""), status(root, other_token)], [403, 403]);
+    for header in [
+        "sec-fetch-site: cross-site",
+        "sec-fetch-site: same-site",
+        "origin: http://127.0.0.1:1",
+        "origin: null",
+    ] {
+        assert_eq!(status(&root.with_header(header), &token), 403, "{header}");
+    }
+    assert_eq!(root.get(&format!("{path}?token={token}&confirm=logs")).status, 405);
+    assert_eq!(root.post(path, &"x".repeat(1 << 20), &[]).status, 413);
+    root.sees("/topics/logs", "a record of logs");
+    assert_eq!(status(&root.with_header(&format!("origin: http://{}", root.address)), &token), 303);
+    assert_eq!(root.get("/topics/logs").status, 404);
+}
+
+/// Asks to continue as a user from 10.1.2.3. Returns whether the broker has confirmed it.
+fn impersonates(client: &mut RawClient, principal: &str) -> bool {
+    let user = Impersonation { principal: principal.into(), address: [10, 1, 2, 3].into() };
+    let request =
+        ApiVersionsRequest { unknown_tagged_fields: user.to_fields(), ..Default::default() };
+    let request =
+        request.with_client_software_name("t".into()).with_client_software_version("1".into());
+    let response = client.ask(4, &request);
+    let is_confirmed = Impersonation::of(&response.unknown_tagged_fields) == Some(user);
+    assert_eq!(is_confirmed, response.error_code == 0);
+    is_confirmed
+}
+
+#[test]
+fn only_a_super_user_can_switch_a_connection_to_another_user_and_only_once() {
+    let secured = Secured::start();
+    let is_denied = |client: &mut RawClient| {
+        let any =
+            DescribeAclsRequest::default().with_resource_type_filter(1).with_pattern_type_filter(1);
+        let response = client.ask(3, &any.with_operation(1).with_permission_type(1));
+        response.error_code == ErrorCode::ClusterAuthorizationFailed.code()
+    };
+    let mut ada = RawClient::log_in(secured.sasl, "ada", "hers");
+    assert!(!impersonates(&mut ada, "User:broker") && is_denied(&mut ada));
+    secured.audited("User:ada 127.0.0.1 IMPERSONATE User:broker from 10.1.2.3 false");
+    // The anonymous principal is a super user here, and a client has that principal until it logs in.
+    assert!(!impersonates(&mut RawClient::connect(secured.sasl), "User:broker"));
+
+    let mut root = RawClient::log_in(secured.sasl, "broker", "theirs");
+    assert!(!is_denied(&mut root));
+    assert!(impersonates(&mut root, "User:ada") && is_denied(&mut root));
+    assert!(!impersonates(&mut root, "User:broker") && is_denied(&mut root));
+    secured.audited("User:ada 10.1.2.3 DESCRIBE kafka-cluster false");
+}
+
+/// The broker ignores a field of this size, as an older broker ignores every such field.
+#[tokio::test]
+async fn a_client_gives_up_a_connection_whose_switch_is_not_confirmed() {
+    let broker = Sapwood::start().expect("a broker");
+    let user = Impersonation { principal: "x".repeat(2000), address: [10, 1, 2, 3].into() };
+    let options = ConnectionOptions { impersonation: Some(user), ..ConnectionOptions::default() };
+    let address = broker.address().to_string().parse().expect("an address");
+    let error = Connection::connect(&Tcp, &address, &options).await.expect_err("no confirmation");
+    assert!(error.to_string().contains("cannot act on behalf of another user"), "{error}");
+}
+
+#[test]
+fn without_a_login_an_open_port_makes_no_changes_and_bypasses_no_listener() {
+    let start = |host: &str, mode: &str, has_sasl: bool| {
+        let visitor = Visitor::of_free_port();
+        let broker = Sapwood::start_with(|properties| {
+            properties.set("http.listener", &format!("{host}:{}", visitor.address.port()));
+            properties.set("http.console.mode", mode);
+            has_sasl.then(|| add_logins(properties));
+        });
+        (broker.expect("a broker"), visitor)
+    };
+    for (host, mode, has_sasl) in
+        [("0.0.0.0", "auto", false), ("127.0.0.1", "auto", true), ("127.0.0.1", "read-only", false)]
+    {
+        let (_broker, visitor) = start(host, mode, has_sasl);
+        visitor.sees("/new-topic", "This console is read-only");
+        let answer = visitor.post("/new-topic", "", &[("name", "t")]);
+        assert!(answer.status == 403 && answer.body.contains("read-only"), "{answer:?}");
+    }
+    let (broker, visitor) = start("0.0.0.0", "read-write", false);
+    visitor.submit("/new-topic", &[("name", "t")]).expect("a topic");
+    assert!(!impersonates(&mut RawClient::connect(broker.address()), "User:ada"));
+
+    let (broker, visitor) = start("0.0.0.0", "read-write", true);
+    assert!(!impersonates(&mut RawClient::connect(broker.address()), "User:ANONYMOUS"));
+    for path in ["/topics/t", "/topics/t/records", "/topics/t/tail", "/new-topic", "/access"] {
+        visitor.sees(path, "would bypass the TLS or SASL");
+    }
+    assert!(visitor.post("/new-topic", "", &[]).body.contains("would bypass"));
+    assert_eq!(visitor.get("/metrics").status, 200);
+}
