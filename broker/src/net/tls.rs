@@ -86,7 +86,11 @@ pub(crate) fn remaining_validity(settings: &Tls) -> Option<std::time::Duration> 
 }
 
 fn files(settings: &Tls) -> Vec<PathBuf> {
-    let files = [&settings.ssl_keystore_location, &settings.ssl_truststore_location];
+    let files = [
+        &settings.ssl_keystore_location,
+        &settings.ssl_key_location,
+        &settings.ssl_truststore_location,
+    ];
     files.into_iter().flatten().map(PathBuf::from).collect()
 }
 
@@ -152,7 +156,8 @@ fn identity(settings: &Tls) -> Result<Option<Identity>, TlsError> {
     let Some(chain) = Store::of(chain, settings.ssl_keystore_location.as_deref())? else {
         return Ok(None);
     };
-    let key = Store::of(text(settings.ssl_keystore_key.as_ref()), None)?;
+    let key =
+        Store::of(text(settings.ssl_keystore_key.as_ref()), settings.ssl_key_location.as_deref())?;
     let passwords = Passwords {
         store: text(settings.ssl_keystore_password.as_ref()),
         key: text(settings.ssl_key_password.as_ref()),

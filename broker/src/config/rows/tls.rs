@@ -35,6 +35,9 @@ section! {
     ssl_keystore_certificate_chain: Option<Secret> = "ssl.keystore.certificate.chain", null, Check::Any, READ_ONLY;
     /// This node's private key as PEM text, instead of a file.
     ssl_keystore_key: Option<Secret> = "ssl.keystore.key", null, Check::Any, READ_ONLY;
+    /// The PEM file with this node's private key, if `ssl.keystore.location` has only the certificate chain, as in a TLS Secret of
+    /// Kubernetes. Sapwood-specific.
+    ssl_key_location: Option<String> = "ssl.key.location", null, Check::Any, READ_ONLY;
     /// The password of the private key, if the key has its own password.
     ssl_key_password: Option<Secret> = "ssl.key.password", null, Check::Any, READ_ONLY;
     /// The file with the trusted CA certificates: PEM, PKCS12 or JKS. If it is not set, the CA certificates of the system are trusted.
