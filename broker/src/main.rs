@@ -5,7 +5,9 @@ use std::process::ExitCode;
 use broker::commands::install_shims::InstallShims;
 use broker::commands::kafka_scripts;
 use broker::commands::log::LogCommand;
-use broker::commands::{CheckConfig, Completion, ConfigCommand, Generate, Manual, Probe, Secure};
+use broker::commands::{
+    CheckConfig, Completion, ConfigCommand, Generate, Kubernetes, Manual, Probe, Secure,
+};
 use broker::server::{DevOptions, start};
 use clap::{CommandFactory, FromArgMatches, Parser};
 use clap_complete::CompleteEnv;
@@ -63,6 +65,9 @@ enum Command {
     /// Write a Grafana dashboard, alert rules, or a Prometheus configuration
     #[command(subcommand)]
     Generate(Generate),
+    /// Commands that the pods of the Helm chart run
+    #[command(subcommand, hide = true)]
+    Kubernetes(Kubernetes),
     /// Print a shell completion script
     Completion(Completion),
     /// Print the manual, or write a page for each command
@@ -129,6 +134,7 @@ fn sapwood() -> ExitCode {
         Command::Bench(command) => command.run(),
         Command::InstallShims(command) => command.run(),
         Command::Generate(generate) => generate.run(),
+        Command::Kubernetes(command) => command.run(),
     }
 }
 

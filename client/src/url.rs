@@ -10,7 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::client::conn::http1;
-use hyper::{Request, Uri};
+use hyper::{Request, Response, Uri};
 use hyper_util::rt::TokioIo;
 
 use crate::address::Address;
@@ -85,11 +85,6 @@ impl Url {
 }
 
 async fn ask(uri: &Uri, form: Option<Form<'_>>) -> io::Result<Bytes> {
-    let late = || io::Error::new(io::ErrorKind::TimedOut, "no response within ten seconds");
-    tokio::time::timeout(TIMEOUT, exchange(uri, form)).await.map_err(|_| late())?
-}
-
-async fn exchange(uri: &Uri, form: Option<Form<'_>>) -> io::Result<Bytes> {
     let is_secure = uri.scheme_str() == Some("https");
     let connector: Arc<dyn Connector> = match is_secure {
         true => Arc::new(TlsOptions::default().over(Arc::new(Tcp)).map_err(io::Error::other)?),
@@ -97,10 +92,6 @@ async fn exchange(uri: &Uri, form: Option<Form<'_>>) -> io::Result<Bytes> {
     };
     let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
     let port = uri.port_u16().unwrap_or(if is_secure { 443 } else { 80 });
-    let stream = connector.connect(&Address::new(host, port)).await?;
-    let stream = TokioIo::new(tokio::io::join(stream.reader, stream.writer));
-    let (mut sender, connection) = http1::handshake(stream).await.map_err(io::Error::other)?;
-    let driven = tokio::spawn(connection);
     let path = uri.path_and_query().map_or("/", |path| path.as_str());
     let authority = uri.authority().map_or(host, |authority| authority.as_str());
     let mut request = Request::builder().uri(path).header("host", authority);
@@ -111,16 +102,33 @@ async fn exchange(uri: &Uri, form: Option<Form<'_>>) -> io::Result<Bytes> {
             .header("content-type", "application/x-www-form-urlencoded");
     }
     let body = form.map_or(Bytes::new(), |form| Bytes::copy_from_slice(form.body.as_bytes()));
-    let request = request.body(Full::new(body)).map_err(io::Error::other)?;
-    let response = sender.send_request(request).await.map_err(io::Error::other)?;
-    let status = response.status();
-    let body = Limited::new(response.into_body(), BYTES_MAX).collect().await;
-    driven.abort();
-    let body = body.map_err(io::Error::other)?.to_bytes();
-    match status.is_success() {
-        true => Ok(body),
-        false => Err(io::Error::other(format!("the server returned {status}"))),
+    let request = request.body(body).map_err(io::Error::other)?;
+    let response = exchange(&*connector, &Address::new(host, port), request).await?;
+    match response.status() {
+        status if status.is_success() => Ok(response.into_body()),
+        status => Err(io::Error::other(format!("the server returned {status}"))),
     }
+}
+
+/// Sends an HTTP request on a new connection, and returns the response. Both its size and the time to wait for it are limited.
+pub async fn exchange(
+    connector: &dyn Connector,
+    address: &Address,
+    request: Request<Bytes>,
+) -> io::Result<Response<Bytes>> {
+    let response = async {
+        let stream = connector.connect(address).await?;
+        let stream = TokioIo::new(tokio::io::join(stream.reader, stream.writer));
+        let (mut sender, connection) = http1::handshake(stream).await.map_err(io::Error::other)?;
+        let driven = tokio::spawn(connection);
+        let response = sender.send_request(request.map(Full::new)).await;
+        let (head, body) = response.map_err(io::Error::other)?.into_parts();
+        let body = Limited::new(body, BYTES_MAX).collect().await;
+        driven.abort();
+        Ok(Response::from_parts(head, body.map_err(io::Error::other)?.to_bytes()))
+    };
+    let late = || io::Error::new(io::ErrorKind::TimedOut, "no response within ten seconds");
+    tokio::time::timeout(TIMEOUT, response).await.map_err(|_| late())?
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@
 //! - [`CheckConfig`] and [`ConfigCommand`]: `sapwood server check-config` and `sapwood server config explain|list`.
 //! - [`Probe`]: `sapwood server probe`, the health check of a container.
 //! - [`Secure`]: `sapwood server secure`, which creates certificates and the configuration of a broker on a public network.
+//! - [`Kubernetes`]: `sapwood kubernetes`, the parts of the Helm chart that need a program.
 //! - [`Generate`]: `sapwood generate`, which writes a dashboard, alert rules and a configuration for Prometheus.
 //! - [`Completion`] and [`Manual`]: `sapwood completion` and `sapwood man`, generated from the definition of the command line.
 
@@ -18,6 +19,7 @@ mod config_warnings;
 mod generate;
 pub mod install_shims;
 pub mod kafka_scripts;
+mod kubernetes;
 pub mod log;
 mod man;
 mod probe;
@@ -33,6 +35,7 @@ pub use check_config::CheckConfig;
 pub use completion::Completion;
 pub use config::ConfigCommand;
 pub use generate::Generate;
+pub use kubernetes::Kubernetes;
 pub use man::Manual;
 pub use probe::Probe;
 pub use secure::Secure;

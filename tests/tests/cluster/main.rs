@@ -1,9 +1,11 @@
 //! Clusters of three broker processes that die and are restarted, while librdkafka writes and reads.
 
+mod chart;
 mod console;
 mod copies;
 mod deletions;
 mod identity;
+mod kubernetes;
 mod procedures;
 mod producer_ids;
 mod reassignments;

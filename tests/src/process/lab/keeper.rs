@@ -29,14 +29,14 @@ rm -rf "$1"
 
 /// The keeper process, with its directory and namespaces.
 #[derive(Debug)]
-pub(super) struct Keeper {
+pub(crate) struct Keeper {
     process: Child,
     dir: PathBuf,
     place: Place,
 }
 
 impl Keeper {
-    pub(super) fn start() -> Result<Self> {
+    pub(crate) fn start() -> Result<Self> {
         let dir = tempfile::Builder::new().prefix("sapwood-lab-").tempdir();
         let dir = dir.context("a directory for the laboratory")?.keep();
         let mut process = Command::new("unshare")
@@ -55,11 +55,11 @@ impl Keeper {
     }
 
     /// The laboratory's directory. File systems that are mounted there are visible only inside the laboratory.
-    pub(super) fn dir(&self) -> &Path {
+    pub(crate) fn dir(&self) -> &Path {
         &self.dir
     }
 
-    pub(super) fn place(&self) -> &Place {
+    pub(crate) fn place(&self) -> &Place {
         &self.place
     }
 }

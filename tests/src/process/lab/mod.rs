@@ -16,6 +16,7 @@ mod network;
 mod place;
 
 pub use disk::Disk;
+pub(crate) use keeper::Keeper;
 pub use machine::Machine;
 pub use network::{Host, Network, Way, between};
 pub use place::Place;
@@ -24,7 +25,6 @@ use std::process::Command;
 
 use anyhow::{Result, anyhow, ensure};
 
-use self::keeper::Keeper;
 use self::machine::{Bare, CONTROLLERS};
 use super::loop_fs::may_mount;
 use super::{CmdOutput, Properties, binary};

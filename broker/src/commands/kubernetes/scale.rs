@@ -1,0 +1,160 @@
+//! `sapwood kubernetes pre-upgrade` and `post-upgrade`: the hooks that move partitions when the number of brokers changes.
+//!
+//! Both derive their work from the state of the cluster, so the next upgrade completes the work of an interrupted one.
+
+use std::io;
+
+use clap::Args;
+use cli::Failure;
+use client::cluster::{ClusterView, Partition};
+use protocol::ids::NodeId;
+use serde_json::{Value, json};
+
+use super::POLL_INTERVAL;
+use super::api::{Api, Object};
+use super::cluster::{Cluster, has_replicas};
+
+/// The annotation of the StatefulSet with the values that all nodes must agree on, and that a rolling update therefore cannot change.
+const FIXED: &str = "sapwood/fixed-values";
+/// The annotation of the Lease with the number of brokers at the end of the last upgrade.
+const BROKERS: &str = "sapwood/brokers";
+
+/// The arguments of `pre-upgrade`.
+#[derive(Debug, Args)]
+pub struct PreUpgrade {
+    /// Number of brokers after the upgrade
+    #[arg(long, value_name = "N")]
+    replicas: u16,
+    /// Values that must be the same as in the running release
+    #[arg(long, value_name = "TEXT")]
+    fixed_values: String,
+    #[command(flatten)]
+    cluster: Cluster,
+}
+
+/// The arguments of `post-upgrade`.
+#[derive(Debug, Args)]
+pub struct PostUpgrade {
+    /// Number of brokers after the upgrade
+    #[arg(long, value_name = "N")]
+    replicas: u16,
+    /// Move partitions to new brokers
+    #[arg(long)]
+    balance: bool,
+    #[command(flatten)]
+    cluster: Cluster,
+}
+
+impl PreUpgrade {
+    pub(super) async fn run(self) -> Result<(), Failure> {
+        let set = Api::of_this_pod()?.find(Object::StatefulSet(&self.cluster.name)).await?;
+        let running = set["metadata"]["annotations"][FIXED].as_str();
+        if let Some(running) = running.filter(|running| *running != self.fixed_values) {
+            return Err(Failure::usage(format!("cannot upgrade to {}", self.fixed_values))
+                .because(format!("the cluster was installed with {running}"))
+                .advise("keep these values, or install a new cluster"));
+        }
+        // Any other upgrade must work while the cluster is down, because it may be the repair.
+        if has_surplus(&set, self.replicas) {
+            check_replication_factors(&*self.cluster.view().await?, self.replicas)?;
+            drain_surplus(&self.cluster, self.replicas).await?;
+        }
+        Ok(())
+    }
+}
+
+impl PostUpgrade {
+    pub(super) async fn run(self) -> Result<(), Failure> {
+        let (api, cluster) = (Api::of_this_pod()?, &self.cluster);
+        // The guard keeps a pod until it is empty, and the other hook may have been disabled.
+        if has_surplus(&api.get(Object::StatefulSet(&cluster.name)).await?, self.replicas) {
+            drain_surplus(cluster, self.replicas).await?;
+        }
+        self.wait_for_pods(&api).await?;
+        for id in drain_surplus(cluster, self.replicas).await? {
+            while cluster.view().await?.brokers.contains_key(&id) {
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+            cluster.run(&format!("forget {id} --yes"), &mut io::stdout()).await?;
+        }
+        let lease = api.get(Object::Lease(&cluster.name)).await?;
+        let before = lease["metadata"]["annotations"][BROKERS].as_str();
+        let before = before.and_then(|count| count.parse::<u16>().ok());
+        if self.balance && before.is_some_and(|before| before < self.replicas) {
+            cluster.run("balance --yes --wait", &mut io::stdout()).await?;
+        }
+        let patch = json!({"metadata": {"annotations": {BROKERS: self.replicas.to_string()}}});
+        api.patch(Object::Lease(&cluster.name), &patch).await
+    }
+
+    /// Waits until exactly the wanted pods exist, and all of them are up to date and ready.
+    async fn wait_for_pods(&self, api: &Api) -> Result<(), Failure> {
+        let mut reported = None;
+        loop {
+            let set = api.get(Object::StatefulSet(&self.cluster.name)).await?;
+            if set["spec"]["replicas"] != self.replicas {
+                return Err(Failure::failed("the StatefulSet has been scaled since this upgrade"));
+            }
+            let counts = ["replicas", "updatedReplicas", "readyReplicas"]
+                .map(|count| set["status"][count].as_u64().unwrap_or(0));
+            let is_current = set["status"]["observedGeneration"] == set["metadata"]["generation"];
+            if is_current && counts == [u64::from(self.replicas); 3] {
+                return Ok(());
+            }
+            if reported.replace(counts) != Some(counts) {
+                let ([pods, updated, ready], wanted) = (counts, self.replicas);
+                println!(
+                    "waiting for {wanted} pods: {pods} exist, {updated} updated, {ready} ready"
+                );
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+}
+
+/// Returns whether a StatefulSet wants more than this many pods, or still has more.
+fn has_surplus(set: &Value, replicas: u16) -> bool {
+    ["spec", "status"].iter().any(|part| set[part]["replicas"].as_u64() > Some(replicas.into()))
+}
+
+/// Refuses a number of brokers that is too small for a topic, before any partition has moved.
+fn check_replication_factors(view: &ClusterView, brokers: u16) -> Result<(), Failure> {
+    // During a move, a partition lists its old and its new replicas, but the new ones are not in sync yet.
+    let is_too_wide = |partition: &Partition| partition.in_sync.len() > brokers.into();
+    let topic = view.topics.values().find(|topic| topic.partitions.iter().any(is_too_wide));
+    match topic.map(|topic| &topic.name) {
+        Some(name) => Err(Failure::usage(format!("cannot scale down to {brokers} brokers"))
+            .because(format!("topic {name} has more replicas than that"))
+            .advise(format!("sapwood topic alter {name} --replicas {brokers}"))),
+        None => Ok(()),
+    }
+}
+
+/// Moves all partitions to the first `replicas` brokers, and returns the other brokers.
+async fn drain_surplus(cluster: &Cluster, replicas: u16) -> Result<Vec<NodeId>, Failure> {
+    let registered = cluster.admin()?.describe_cluster().await?.brokers;
+    let surplus: Vec<NodeId> = registered
+        .iter()
+        .map(|broker| broker.id)
+        .filter(|id| id.get() >= replicas.into())
+        .collect();
+    let view = cluster.view().await?;
+    if !surplus.iter().any(|id| has_replicas(&view, *id)) {
+        return Ok(surplus);
+    }
+    for id in &surplus {
+        // The cordons keep these brokers from receiving each other's partitions. Without them, the check below still applies.
+        if let Err(failure) = cluster.run(&format!("cordon {id}"), &mut io::stdout()).await {
+            eprintln!("{failure}");
+        }
+    }
+    for id in &surplus {
+        cluster.run(&format!("drain {id} --yes --wait"), &mut io::stdout()).await?;
+    }
+    let view = cluster.view().await?;
+    match surplus.iter().find(|id| has_replicas(&view, **id)) {
+        Some(id) => Err(Failure::failed(format!("broker {id} has received new partitions"))
+            .advise("repeat the upgrade, or remove one broker at a time")),
+        None => Ok(surplus),
+    }
+}

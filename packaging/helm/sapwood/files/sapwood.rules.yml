@@ -1,0 +1,1 @@
+../../../prometheus/sapwood.rules.yml

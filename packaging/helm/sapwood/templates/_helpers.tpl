@@ -1,0 +1,127 @@
+{{- define "sapwood.name" -}}
+{{- .Values.fullnameOverride | default (ternary .Release.Name (printf "%s-sapwood" .Release.Name) (contains "sapwood" .Release.Name)) -}}
+{{- end }}
+
+{{/* The domain below which each broker has its pod's name. */}}
+{{- define "sapwood.domain" -}}
+{{ include "sapwood.name" . }}-brokers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{/* Takes (list $ COMPONENT). */}}
+{{- define "sapwood.selector" -}}
+app.kubernetes.io/name: sapwood
+app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
+app.kubernetes.io/component: {{ last . }}
+{{- end }}
+
+{{/* The name, namespace and labels of an object. Takes (list $ SUFFIX). */}}
+{{- define "sapwood.metadata" -}}
+name: {{ include "sapwood.name" (first .) }}{{ last . }}
+namespace: {{ (first .).Release.Namespace | quote }}
+{{ include "sapwood.labels" (first .) }}
+{{- end }}
+
+{{- define "sapwood.labels" -}}
+labels:
+  app.kubernetes.io/name: sapwood
+  app.kubernetes.io/instance: {{ .Release.Name | quote }}
+  app.kubernetes.io/version: {{ .Chart.AppVersion | replace "+" "_" | quote }}
+  app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}
+
+{{/* The name of an object outside of namespaces. Neither part can contain a dot, so releases cannot collide. */}}
+{{- define "sapwood.globalName" -}}
+{{ include "sapwood.name" . }}.{{ .Release.Namespace }}
+{{- end }}
+
+{{- define "sapwood.hasGuard" -}}
+{{ if and .Values.guard.enabled (gt (int .Values.controllers) 1) }}true{{ end }}
+{{- end }}
+
+{{- define "sapwood.fixedValues" -}}
+controllers={{ .Values.controllers }}, security.enabled={{ .Values.security.enabled }}, clusterDomain={{ .Values.clusterDomain }}
+{{- end }}
+
+{{- define "sapwood.tlsSecret" -}}
+{{ .Values.security.tls.secretName | default (printf "%s-tls" (include "sapwood.name" .)) }}
+{{- end }}
+
+{{- define "sapwood.adminSecret" -}}
+{{ .Values.security.adminSecret | default (printf "%s-admin" (include "sapwood.name" .)) }}
+{{- end }}
+
+{{/* The hosts that the brokers' certificate must name, separated by spaces. */}}
+{{- define "sapwood.hosts" -}}
+{{- $name := include "sapwood.name" . -}}
+{{- $service := printf "%s.%s" $name .Release.Namespace -}}
+*.{{ include "sapwood.domain" . }} {{ $name }} {{ $service }} {{ $service }}.svc {{ $service }}.svc.{{ .Values.clusterDomain }}
+{{- with .Values.external.domain }} *.{{ . }}{{ end }}
+{{- end }}
+
+{{/* The fields that all pods share. */}}
+{{- define "sapwood.pod" -}}
+# Kubernetes would describe a Service named sapwood in variables such as SAPWOOD_PORT, which the broker reads as its configuration.
+enableServiceLinks: false
+securityContext: {{ toJson .Values.podSecurityContext }}
+imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
+nodeSelector: {{ toJson .Values.nodeSelector }}
+tolerations: {{ toJson .Values.tolerations }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ . }}
+{{- end }}
+{{- end }}
+
+{{/* The fields that all containers share. */}}
+{{- define "sapwood.container" -}}
+image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/* The fields of a container that connects to the brokers as a super user. It ends with the list of mounts. */}}
+{{- define "sapwood.tool" -}}
+{{ include "sapwood.container" . }}
+resources: {{ toJson .Values.toolResources }}
+volumeMounts:
+  - {name: config, mountPath: /etc/sapwood/config, readOnly: true}
+  {{- if .Values.security.enabled }}
+  - {name: tls, mountPath: /etc/sapwood/tls, readOnly: true}
+  {{- end }}
+{{- end }}
+
+{{/* Takes (list $ OPTIONAL). The pre-upgrade hook must start even if the upgrade would create the Secret. */}}
+{{- define "sapwood.volumes" -}}
+- {name: config, configMap: {name: {{ include "sapwood.name" (first .) }}}}
+{{- if (first .).Values.security.enabled }}
+- name: tls
+  secret:
+    secretName: {{ include "sapwood.tlsSecret" (first .) }}
+    optional: {{ last . }}
+    items: [{key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}, {key: ca.crt, path: ca.crt}]
+{{- end }}
+{{- end }}
+
+{{/*
+The data of a TLS Secret from the chart's own authority. Upgrades keep the authority, and keep the certificate while its hosts are
+the same. Takes (list $ SECRET COMMON-NAME HOSTS).
+*/}}
+{{- define "sapwood.certificate" -}}
+{{- $hosts := index . 3 -}}
+{{- $data := (lookup "v1" "Secret" (first .).Release.Namespace (index . 1)).data | default dict -}}
+{{- if ne (get $data "hosts") (b64enc $hosts) -}}
+  {{- $ca := "" -}}
+  {{- if hasKey $data "ca.key" -}}
+    {{- $ca = buildCustomCert (get $data "ca.crt") (get $data "ca.key") -}}
+  {{- else -}}
+    {{- $ca = genCA (printf "%s authority" (index . 1)) 3650 -}}
+  {{- end -}}
+  {{- $signed := genSignedCert (index . 2) nil (concat (splitList " " $hosts)) 3650 $ca -}}
+  {{- $data = dict "hosts" (b64enc $hosts) "ca.crt" (b64enc $ca.Cert) "ca.key" (b64enc $ca.Key) -}}
+  {{- $data = merge $data (dict "tls.crt" (b64enc $signed.Cert) "tls.key" (b64enc $signed.Key)) -}}
+{{- end -}}
+{{ toJson $data }}
+{{- end }}

@@ -1,0 +1,61 @@
+{{/*
+The configuration of a broker. It does not depend on `replicas`, so scaling restarts nothing. `sapwood kubernetes prepare` adds
+node.id and broker.rack, and replaces each %{…}. Takes (list $ IS-CONTROLLER).
+*/}}
+{{- define "sapwood.properties" -}}
+{{- $isController := last . }}
+{{- with first . }}
+{{- $name := include "sapwood.name" . }}
+{{- $domain := include "sapwood.domain" . }}
+{{- $host := printf "%%{pod}.%s" $domain }}
+{{- $listeners := list "INTERNAL://:9091" "CLIENT://:9092" }}
+{{- $advertised := list (printf "INTERNAL://%s:9091" $host) (printf "CLIENT://%s:9092" $host) }}
+{{- if $isController }}
+  {{- $listeners = append $listeners "CONTROLLER://:9093" }}
+  {{- $advertised = append $advertised (printf "CONTROLLER://%s:9093" $host) }}
+{{- end }}
+{{- if ne .Values.external.type "none" }}
+  {{- $isNodePort := eq .Values.external.type "NodePort" }}
+  {{- $outside := ternary "%{node-address}" "%{load-balancer}" $isNodePort }}
+  {{- with .Values.external.domain }}{{ $outside = printf "%%{pod}.%s" . }}{{ end }}
+  {{- $listeners = append $listeners "EXTERNAL://:9094" }}
+  {{- $advertised = append $advertised (printf "EXTERNAL://%s:%v" $outside (ternary "%{node-port}" .Values.external.port $isNodePort)) }}
+{{- end }}
+{{- $voters := list }}
+{{- range until (int .Values.controllers) }}
+  {{- $voters = append $voters (printf "%d@%s-%d.%s:9093" . $name . $domain) }}
+{{- end }}
+{{- $isSecured := .Values.security.enabled }}
+{{- $nodes := ternary "SSL" "PLAINTEXT" $isSecured }}
+{{- $clients := ternary "SASL_SSL" "PLAINTEXT" $isSecured }}
+{{- $config := dict }}
+{{- if gt (int .Values.controllers) 1 }}
+  {{- $config = dict "default.replication.factor" 3 "min.insync.replicas" 2 }}
+{{- end }}
+{{- if $isSecured }}
+  {{- $_ := set $config "sasl.enabled.mechanisms" "SCRAM-SHA-512,SCRAM-SHA-256" }}
+{{- end -}}
+process.roles={{ ternary "broker,controller" "broker" $isController }}
+controller.quorum.voters={{ join "," $voters }}
+controller.listener.names=CONTROLLER
+inter.broker.listener.name=INTERNAL
+listeners={{ join "," $listeners }}
+advertised.listeners={{ join "," $advertised }}
+listener.security.protocol.map=INTERNAL:{{ $nodes }},CONTROLLER:{{ $nodes }},CLIENT:{{ $clients }},EXTERNAL:{{ $clients }}
+http.listener={{ if $isSecured }}https://{{ end }}0.0.0.0:9644
+log.dirs=/var/lib/sapwood/data
+{{- if $isSecured }}
+ssl.keystore.location=/etc/sapwood/tls/tls.crt
+ssl.key.location=/etc/sapwood/tls/tls.key
+ssl.truststore.location=/etc/sapwood/tls/ca.crt
+listener.name.internal.ssl.client.auth=required
+listener.name.controller.ssl.client.auth=required
+authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+{{- $subject := .Values.security.tls.subject | default (printf "CN=%s" (include "sapwood.globalName" .)) }}
+super.users={{ concat (list "User:admin" (printf "User:%s" $subject)) .Values.security.superUsers | join ";" | replace `\` `\\` }}
+{{- end }}
+{{- range $key, $value := mergeOverwrite $config .Values.config }}
+{{ $key }}={{ ternary $value (toJson $value) (kindIs "string" $value) | replace `\` `\\` | replace "\n" `\n` }}
+{{- end }}
+{{- end }}
+{{- end }}

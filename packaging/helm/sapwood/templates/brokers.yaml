@@ -1,0 +1,166 @@
+{{- $name := include "sapwood.name" . }}
+{{- $selector := include "sapwood.selector" (list . "broker") | fromYaml }}
+{{- $scheme := ternary "HTTPS" "HTTP" .Values.security.enabled }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "sapwood.metadata" (list . "") | nindent 2 }}
+  annotations:
+    sapwood/fixed-values: {{ include "sapwood.fixedValues" . | quote }}
+spec:
+  replicas: {{ .Values.replicas }}
+  serviceName: {{ $name }}-brokers
+  # No broker is ready before the controllers have found each other.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {{ toJson $selector }}
+  template:
+    metadata:
+      labels: {{ merge (dict) $selector .Values.podLabels | toJson }}
+      annotations:
+        sapwood/config-checksum: {{ include "sapwood.properties" (list . true) | sha256sum | quote }}
+        kubectl.kubernetes.io/default-container: broker
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+    spec:
+      {{- include "sapwood.pod" . | nindent 6 }}
+      serviceAccountName: {{ $name }}
+      # Only the init container gets a token.
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      affinity:
+        {{- with .Values.nodeAffinity }}
+        nodeAffinity: {{ toJson . }}
+        {{- end }}
+        podAntiAffinity:
+          {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $selector) | toJson }}
+          {{- if eq .Values.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution: [{{ $term }}]
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {{ $term }}}]
+          {{- end }}
+      {{- with .Values.rackLabel }}
+      topologySpreadConstraints:
+        - topologyKey: {{ . }}
+          maxSkew: 1
+          whenUnsatisfiable: {{ ternary "DoNotSchedule" "ScheduleAnyway" (eq $.Values.zoneSpread "required") }}
+          labelSelector: {matchLabels: {{ toJson $selector }}}
+      {{- end }}
+      initContainers:
+        - name: prepare
+          {{- include "sapwood.container" . | nindent 10 }}
+          args:
+            - kubernetes
+            - prepare
+            - --pod=$(POD)
+            - --node=$(NODE)
+            - --controllers={{ .Values.controllers }}
+            {{- with .Values.rackLabel }}
+            - --rack-label={{ . }}
+            {{- end }}
+            - --templates=/etc/sapwood/config
+            - --output=/run/sapwood/server.properties
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+          resources: {{ toJson .Values.resources }}
+          volumeMounts:
+            - {name: config, mountPath: /etc/sapwood/config, readOnly: true}
+            - {name: prepared, mountPath: /run/sapwood}
+            - {name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+      containers:
+        - name: broker
+          {{- include "sapwood.container" . | nindent 10 }}
+          args: [server, start, --config, /run/sapwood/server.properties]
+          env: {{ toJson .Values.extraEnv }}
+          ports:
+            - {name: internal, containerPort: 9091}
+            - {name: client, containerPort: 9092}
+            - {name: controller, containerPort: 9093}
+            {{- if ne .Values.external.type "none" }}
+            - {name: external, containerPort: 9094}
+            {{- end }}
+            - {name: http, containerPort: 9644}
+          startupProbe:
+            httpGet: {path: /startupz, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: {{ div .Values.startupSeconds 2 }}
+          readinessProbe:
+            httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          livenessProbe:
+            httpGet: {path: /healthz, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          resources: {{ toJson .Values.resources }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/sapwood}
+            - {name: config, mountPath: /etc/sapwood/config, readOnly: true}
+            - {name: prepared, mountPath: /run/sapwood, readOnly: true}
+            {{- if .Values.security.enabled }}
+            - {name: tls, mountPath: /etc/sapwood/tls, readOnly: true}
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      volumes:
+        {{- include "sapwood.volumes" (list . false) | nindent 8 }}
+        - {name: prepared, emptyDir: {}}
+        - name: account
+          projected:
+            sources:
+              - serviceAccountToken: {path: token}
+              - configMap: {name: kube-root-ca.crt}
+              - downwardAPI: {items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: {{ .Values.storage.size | quote }}}}
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "sapwood.metadata" (list . "-brokers") | nindent 2 }}
+spec:
+  clusterIP: None
+  # The controllers must find each other before any of them is ready.
+  publishNotReadyAddresses: true
+  selector: {{ toJson $selector }}
+  ports:
+    - {name: internal, port: 9091}
+    - {name: client, port: 9092}
+    - {name: controller, port: 9093}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "sapwood.metadata" (list . "") | nindent 2 }}
+spec:
+  selector: {{ toJson $selector }}
+  ports:
+    - {name: client, port: 9092}
+    - {name: http, port: 9644}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  {{- include "sapwood.metadata" (list . "") | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  # A broken pod must not block the maintenance of its node.
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {{ toJson $selector }}

@@ -1,0 +1,26 @@
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "sapwood.metadata" (list . "") | nindent 2 }}
+data:
+  controller.properties: |
+    {{- include "sapwood.properties" (list . true) | nindent 4 }}
+  broker.properties: |
+    {{- include "sapwood.properties" (list . false) | nindent 4 }}
+  # The guards and the jobs use the brokers' certificate, so they work before any user exists.
+  client.properties: |
+    {{- $servers := list }}
+    {{- range until (int .Values.controllers) }}
+      {{- $servers = append $servers (printf "%s-%d.%s:9091" (include "sapwood.name" $) . (include "sapwood.domain" $)) }}
+    {{- end }}
+    bootstrap.servers={{ join "," $servers }}
+    {{- if .Values.security.enabled }}
+    security.protocol=SSL
+    ssl.certificate.location=/etc/sapwood/tls/tls.crt
+    ssl.key.location=/etc/sapwood/tls/tls.key
+    ssl.truststore.location=/etc/sapwood/tls/ca.crt
+    {{- end }}
+  {{- with include "sapwood.clusterFile" . }}
+  cluster.yaml: |
+    {{- . | nindent 4 }}
+  {{- end }}

@@ -1,0 +1,41 @@
+{{- if .Values.security.enabled }}
+{{- $name := include "sapwood.name" . }}
+{{- $tls := .Values.security.tls }}
+{{- $generated := dict "admin" (not .Values.security.adminSecret) "metrics" .Values.monitoring.podMonitor }}
+{{- range $user, $isGenerated := $generated }}
+{{- if $isGenerated }}
+{{- $existing := lookup "v1" "Secret" $.Release.Namespace (printf "%s-%s" $name $user) }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "sapwood.metadata" (list $ (printf "-%s" $user)) | nindent 2 }}
+type: kubernetes.io/basic-auth
+data:
+  username: {{ b64enc $user }}
+  password: {{ dig "data" "password" (randAlphaNum 32 | b64enc) $existing }}
+{{- end }}
+{{- end }}
+{{- if $tls.issuerRef }}
+---
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  {{- include "sapwood.metadata" (list . "") | nindent 2 }}
+spec:
+  secretName: {{ include "sapwood.tlsSecret" . }}
+  issuerRef: {{ toJson $tls.issuerRef }}
+  commonName: {{ include "sapwood.globalName" . }}
+  dnsNames: {{ include "sapwood.hosts" . | splitList " " | toJson }}
+  usages: [digital signature, server auth, client auth]
+  privateKey: {algorithm: ECDSA, rotationPolicy: Always}
+{{- else if not $tls.secretName }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "sapwood.metadata" (list . "-tls") | nindent 2 }}
+type: kubernetes.io/tls
+data: {{ include "sapwood.certificate" (list . (include "sapwood.tlsSecret" .) (include "sapwood.globalName" .) (include "sapwood.hosts" .)) }}
+{{- end }}
+{{- end }}

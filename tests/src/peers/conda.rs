@@ -1,0 +1,22 @@
+//! Programs from conda-forge, installed into cargo's target directory by `micromamba`.
+
+use super::install;
+use crate::process::ran;
+use anyhow::{Context, Result};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+const LIMIT: Duration = Duration::from_secs(900);
+
+/// Installs these packages, such as `etcd=3.4`, with their dependencies. Returns a directory that has their programs in `bin`.
+pub fn environment(name: &str, packages: &[&str]) -> Result<PathBuf> {
+    let create = |dir: &Path| {
+        let mut micromamba = Command::new("micromamba");
+        micromamba.args(["create", "--yes", "--quiet", "--override-channels"]);
+        micromamba.args(["--channel", "conda-forge", "--prefix"]).arg(dir.join("environment"));
+        let created = ran("micromamba create", micromamba.args(packages), LIMIT);
+        created.map(drop).context("this test needs micromamba (https://mamba.readthedocs.io)")
+    };
+    Ok(install::once(name, &packages.join(" "), create)?.join("environment"))
+}

@@ -1,0 +1,123 @@
+//! Helm, and a Kubernetes cluster of one node that runs real pods in namespaces of its own (`tests/peers/kubernetes/`).
+
+use std::path::PathBuf;
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::{Result, anyhow, ensure};
+
+use super::conda;
+use super::debian::Root;
+use crate::process::lab::Keeper;
+use crate::process::{Child, binary, ran, run, wait, workspace};
+
+const LIMIT: Duration = Duration::from_secs(400);
+
+const CONDA_PACKAGES: &[&str] =
+    &["kubernetes-server=1.34", "kubernetes-client=1.34", "etcd", "coredns"];
+const DEBIAN_PACKAGES: &str = "containerd runc containernetworking-plugins nftables libnftables1 libnftnl11 libmnl0 libjansson4 \
+                               libxtables12 libedit2";
+
+/// Returns the path of `helm`.
+pub fn helm() -> Result<PathBuf> {
+    Ok(conda::environment("helm", &["kubernetes-helm=4"])?.join("bin/helm"))
+}
+
+/// A running cluster. Its node has the address 10.88.0.1, the zone `north`, and the image `sapwood.test/sapwood:test`.
+#[derive(Debug)]
+pub struct Kubernetes {
+    _script: Child,
+    /// The directories with `kubectl`, `helm`, `nft` and `sapwood`, followed by those of the system.
+    path: String,
+    keeper: Keeper,
+}
+
+impl Kubernetes {
+    /// Starts a cluster. Prints that the test is skipped and returns `None` if the system does not allow namespaces.
+    pub fn start_or_skip(test: &str) -> Option<Self> {
+        let mut probe = Command::new("unshare");
+        if let Err(why) = ran("unshare", probe.args(["--net", "--mount", "true"]), LIMIT) {
+            eprintln!("SKIPPED {test}: it needs root and namespaces: {why:#}");
+            return None;
+        }
+        Some(Self::start().unwrap_or_else(|error| panic!("{test}: {error:#}")))
+    }
+
+    fn start() -> Result<Self> {
+        let conda = conda::environment("kubernetes", CONDA_PACKAGES)?;
+        let packages: Vec<&str> = DEBIAN_PACKAGES.split_whitespace().collect();
+        let debian = Root::unpacked("containerd", &packages)?.path("");
+        let (helm, sapwood, keeper) = (helm()?, binary()?, Keeper::start()?);
+        let dir = keeper.dir();
+        let mut command = Command::new("unshare");
+        command
+            .args(["--mount", "--pid", "--uts", "--ipc", "--fork", "--kill-child", "--mount-proc"])
+            .arg(workspace().join("tests/peers/kubernetes/cluster.sh"))
+            .args([dir, &conda, &debian, sapwood]);
+        let log = dir.join("cluster.log");
+        let mut script = keeper.place().run(|| Child::start("Kubernetes", &mut command, &log))?;
+        let is_ready = |script: &Child| script.output().ends_with("ready\n");
+        let _ = wait::until("Kubernetes", LIMIT, || {
+            (is_ready(&script) || script.ended().is_some()).then_some(())
+        });
+        ensure!(is_ready(&script), "Kubernetes did not start\n{}", script.output_tail());
+        let dirs = [
+            dir.join("bin"),
+            conda.join("bin"),
+            helm.with_file_name(""),
+            sapwood.with_file_name(""),
+        ];
+        let path = dirs.map(|dir| format!("{}:", dir.display())).concat() + &std::env::var("PATH")?;
+        Ok(Self { _script: script, path, keeper })
+    }
+
+    /// Runs shell commands on the node, in a scratch directory. `$CHART` is the path of the chart. The error has their output.
+    pub fn try_shell(&self, script: &str) -> Result<String> {
+        let dir = self.keeper.dir();
+        let mut shell = Command::new("bash");
+        shell.args(["-ec", script]).current_dir(dir).env_clear().env("PATH", &self.path);
+        shell.env("HOME", dir).env("KUBECONFIG", dir.join("kubeconfig"));
+        shell.env("CHART", workspace().join("packaging/helm/sapwood"));
+        match self.keeper.place().run(|| run(script, &mut shell, LIMIT))? {
+            (status, output) if status.success() => Ok(output),
+            (_, output) => Err(anyhow!(output)),
+        }
+    }
+
+    /// Runs commands that must succeed, and returns their output.
+    #[track_caller]
+    pub fn shell(&self, script: &str) -> String {
+        match self.try_shell(script) {
+            Ok(output) => output,
+            Err(output) => panic!("failed: {script}\n{output}"),
+        }
+    }
+
+    /// Runs commands that must fail with this text in their output.
+    #[track_caller]
+    pub fn refuses(&self, script: &str, reason: &str) {
+        let output = self.try_shell(script).expect_err(script).to_string();
+        assert!(output.contains(reason), "{script}: expected {reason:?} in\n{output}");
+    }
+
+    /// Repeats commands until they succeed, and returns their output.
+    #[track_caller]
+    pub fn eventually(&self, script: &str) -> String {
+        let attempt =
+            || self.try_shell(script).inspect_err(|_| wait::pause(Duration::from_secs(1)));
+        match wait::until(script, LIMIT / 2, || attempt().ok()) {
+            Ok(output) => output,
+            Err(_) => self.shell(script),
+        }
+    }
+}
+
+impl Drop for Kubernetes {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            let state = "kubectl get pods --all-namespaces; kubectl get events | tail -n 20
+                kubectl logs --selector app.kubernetes.io/name=sapwood --all-containers --ignore-errors --prefix --tail 15 --max-log-requests 20";
+            println!("{}", self.try_shell(state).unwrap_or_else(|output| output.to_string()));
+        }
+    }
+}

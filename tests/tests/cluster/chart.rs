@@ -1,0 +1,103 @@
+//! The Helm chart without a cluster: its values, and the configurations that it renders.
+
+use std::fs;
+use std::process::Command;
+use std::time::Duration;
+
+use sapwood_tests::authority::Authority;
+use sapwood_tests::peers::helm;
+use sapwood_tests::process::{ran, run, sapwood_command, workspace};
+
+const LIMIT: Duration = Duration::from_secs(120);
+
+/// Runs a Helm command on the chart, and returns whether it succeeded, and its output.
+fn helm_with(command: &str, values: &str) -> (bool, String) {
+    let mut helm = Command::new(helm().expect("Helm"));
+    helm.args(command.split(' ')).arg(workspace().join("packaging/helm/sapwood"));
+    let (status, output) = run("helm", helm.args(["--set", values]), LIMIT).expect("Helm runs");
+    (status.success(), output)
+}
+
+/// Returns a file of the rendered ConfigMap.
+fn file_in(rendered: &str, name: &str) -> String {
+    let (_, rest) = rendered.split_once(&format!("  {name}: |\n")).expect(name);
+    rest.lines().map_while(|line| line.strip_prefix("    ")).flat_map(|line| [line, "\n"]).collect()
+}
+
+#[test]
+fn the_chart_renders_valid_configurations() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let authority = Authority::new("authority").expect("an authority");
+    let both = authority.sign("sapwood.default", &["*.sapwood-brokers.default.svc.cluster.local"]);
+    let both = fs::read_to_string(both.expect("a certificate")).expect("a file");
+    let (key, certificate) = both.split_at(both.find("-----BEGIN CERT").expect("a certificate"));
+    fs::write(dir.path().join("tls.key"), key).expect("a file");
+    fs::write(dir.path().join("tls.crt"), certificate).expect("a file");
+    fs::copy(authority.certificate(), dir.path().join("ca.crt")).expect("a file");
+    let sapwood = |arguments: &str| {
+        let mut command = sapwood_command().expect("the binary");
+        command.current_dir(&dir).args(arguments.split(' '));
+        ran("sapwood", &mut command, LIMIT).expect(arguments)
+    };
+    // Without a guard, Helm does not spend time on generating keys.
+    let quick = "guard.enabled=false,external.allowUnauthenticated=true";
+    let secured = format!(
+        "{quick},security.enabled=true,security.tls.issuerRef.name=ours,external.domain=example.org"
+    );
+    for values in [
+        r"config.log\.retention\.ms=86400000000".to_owned(),
+        "replicas=1,controllers=1".to_owned(),
+        format!("{quick},replicas=7,controllers=5,external.type=NodePort,antiAffinity=required"),
+        format!("{quick},external.type=LoadBalancer,rackLabel="),
+        format!("{secured},external.type=TLSRoute,external.parentRefs[0].name=gateway"),
+        format!(
+            "{secured},monitoring.podMonitor=true,monitoring.prometheusRule=true,monitoring.dashboard=true"
+        ),
+    ] {
+        let (is_ok, output) = helm_with("lint --strict", &values);
+        assert!(is_ok, "{values}\n{output}");
+        let (is_ok, rendered) = helm_with("template sapwood --namespace default", &values);
+        assert!(is_ok, "{values}\n{rendered}");
+        for (name, pod) in [("controller.properties", 0), ("broker.properties", 6)] {
+            // These replacements stand for the pod's volumes and for the API server.
+            let template = file_in(&rendered, name)
+                .replace("/etc/sapwood/tls", ".")
+                .replace("/var/lib/sapwood", &dir.path().to_string_lossy())
+                .replace("%{node-port}", "30000")
+                .replace("%{node-address}", "192.0.2.1")
+                .replace("%{load-balancer}", "192.0.2.1");
+            fs::write(dir.path().join(name), template).expect("a file");
+            sapwood(&format!(
+                "kubernetes prepare --pod sapwood-{pod} --node node --controllers 1 --templates . --output server.properties"
+            ));
+            sapwood("server check-config server.properties");
+        }
+    }
+}
+
+#[test]
+fn the_chart_explains_values_that_cannot_work() {
+    for (values, reason) in [
+        ("replicas=2", "replicas=2 is below controllers=3"),
+        ("controllers=2", "controllers"),
+        ("replica=4", "replica"),
+        ("fullnameOverride=a.b", "invalid name \"a.b\""),
+        ("external.type=NodePort", "open to everyone"),
+        ("external.type=LoadBalancer,security.enabled=true", "needs external.domain"),
+        ("security.tls.secretName=ours", "no effect without security.enabled"),
+        (r"config.node\.id=7", "the chart sets config.node.id itself"),
+    ] {
+        let (is_ok, output) =
+            helm_with("template sapwood", &format!("guard.enabled=false,{values}"));
+        assert!(!is_ok && output.contains(reason), "{values}\n{output}");
+    }
+}
+
+#[test]
+fn the_chart_has_the_version_of_the_binary() {
+    let chart = fs::read_to_string(workspace().join("packaging/helm/sapwood/Chart.yaml"));
+    let version = env!("CARGO_PKG_VERSION");
+    assert!(
+        chart.expect("the chart").contains(&format!("version: {version}\nappVersion: {version}\n"))
+    );
+}
