@@ -8,6 +8,7 @@ pub mod clock_skew;
 pub mod consumer;
 pub mod control;
 pub mod coordinator;
+pub mod cordon;
 pub mod crc32c;
 pub mod enums;
 pub mod error;

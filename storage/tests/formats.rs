@@ -277,7 +277,7 @@ fn written() -> Files {
 fn content(disk: &MemDisk, after_a_crash: bool) -> String {
     let dir = LogDir::open(disk, Path::new(DIR), &owner()).expect("the owner matches");
     assert_eq!(dir.last_shutdown(), LastShutdown::Clean { broker_epoch: 14 });
-    check_siblings(&[&dir], true).expect("no log dir is missing");
+    check_siblings(&[&dir], true, &[]).expect("no log dir is missing");
     let identity = dir.identity();
     assert_eq!(identity.cluster_id, owner().cluster_id);
     let mut text = format!("node {} {:?}\n", identity.node_id, identity.directory_id);

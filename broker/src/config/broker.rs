@@ -1,8 +1,10 @@
 //! The typed configuration of a broker.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use cli::warnings::Advertised;
+use protocol::cordon;
 
 use super::cluster::Cluster;
 use super::layers::Layers;
@@ -106,6 +108,26 @@ impl BrokerConfig {
         (config, reader.into_problems())
     }
 
+    /// Returns whether the entry of `log.dirs` with this index is cordoned.
+    pub fn is_cordoned(&self, log_dir: usize) -> bool {
+        let path = &self.cluster.log_dirs[log_dir];
+        self.log.cordoned_log_dirs.iter().any(|one| one == cordon::ALL || Path::new(one) == path)
+    }
+
+    /// Warns of a cordon that has no effect. An error would make a running broker ignore all its other dynamic settings too.
+    fn check_cordon(&self, reader: &mut Reader<'_>) {
+        for entry in self.log.cordoned_log_dirs.iter().filter(|one| *one != cordon::ALL) {
+            if !self.cluster.log_dirs.iter().any(|dir| dir == Path::new(entry)) {
+                let problem = Problem::error(
+                    format!("cordoned.log.dirs names {entry}"),
+                    "it is not in log.dirs",
+                    "Use the same path as in log.dirs, or * for all directories",
+                );
+                reader.report(problem.with_severity(Severity::Warning));
+            }
+        }
+    }
+
     fn check_authorizer(&self, reader: &mut Reader<'_>) {
         let class = &self.authorization.authorizer_class_name;
         if !class.is_empty() && class != STANDARD_AUTHORIZER {
@@ -153,6 +175,7 @@ impl BrokerConfig {
     fn check_together(&self, reader: &mut Reader<'_>) {
         self.check_authorizer(reader);
         self.check_loopback(reader);
+        self.check_cordon(reader);
         let queued = self.network.queued_max_request_bytes;
         let largest = self.network.socket_request_max_bytes;
         if queued < largest {

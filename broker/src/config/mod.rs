@@ -9,6 +9,7 @@
 //! [`BrokerConfig::resolve`] reads them; [`TopicConfig::resolve`] applies a topic's overrides to the result.
 
 pub mod alter;
+mod balance;
 mod broker;
 pub mod catalogue;
 mod check;
@@ -45,6 +46,7 @@ mod throttled;
 mod topic;
 mod value;
 
+pub use balance::BalanceMode;
 pub use broker::BrokerConfig;
 pub use check::Check;
 pub use cluster::Cluster;

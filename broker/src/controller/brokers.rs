@@ -20,7 +20,7 @@ use uuid::Uuid;
 use super::completion::finish;
 use super::draft::Draft;
 use super::leaders::{ClusterEvent, settle};
-use super::{Controller, Refusal};
+use super::{Controller, Refusal, cordons};
 use crate::machine::Now;
 use crate::metadata::codec::structs;
 use crate::metadata::{
@@ -174,6 +174,7 @@ impl Controller {
             let message = format!("broker {id} is not registered");
             return Err(Refusal::new(ErrorCode::BrokerIdNotRegistered, message));
         }
+        cordons::forget(id, draft);
         draft.add(RemoveBrokerRecord { id });
         settle(ClusterEvent::StatusChanged(id), draft);
         self.sessions.forget(id);

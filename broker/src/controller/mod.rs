@@ -30,6 +30,7 @@ mod codec;
 mod completion;
 mod config_rules;
 mod configs;
+mod cordons;
 mod credentials;
 mod draft;
 mod duplicates;
@@ -65,6 +66,7 @@ pub use active::{ActiveController, Answered, LogSpace, Proposal, Submission};
 pub use brokers::{BrokerGone, Heartbeat, HeartbeatReply, RegisterBroker, UnregisterBroker};
 pub use config_rules::{AnyConfig, ConfigChange, ConfigRules, TopicRules};
 pub use configs::{AlterConfigs, IncrementalAlterConfigs, KeyValue};
+pub use cordons::BrokerCordoned;
 pub use credentials::{AlterCredentials, UserChange};
 pub use elections::{ElectLeaders, Election, UncleanElection, UncleanElections};
 pub use failures::{ReplicasFailed, ReplicasLost};
@@ -73,7 +75,7 @@ pub use partitions::{AlterPartition, CreatePartitions, IsrChange, MorePartitions
 pub use producer_ids::{AllocateProducerIds, PRODUCER_IDS_BLOCK, ProducerIdBlock};
 pub use quotas::{AlterQuotas, QuotaChange};
 pub use reachability::BrokersUnreachable;
-pub use reassignments::{AlterReassignments, Reassign};
+pub use reassignments::{AlterReassignments, BalanceReplicas, Reassign};
 pub use refusal::Refusal;
 pub use request::{Ask, Reply, Request};
 pub use submit_error::SubmitError;
@@ -144,6 +146,7 @@ pub struct Controller {
     image: Image,
     sessions: Sessions,
     unreachable: reachability::Reports,
+    cordons: cordons::Reports,
     /// Reassignments that complete as soon as one of their new replicas sends a heartbeat.
     unproven: BTreeSet<(TopicId, PartitionIndex)>,
     /// When to balance leaders next.
@@ -173,8 +176,8 @@ impl Controller {
     /// Creates a controller that continues from `image`, without soft state.
     pub fn new(image: Image, options: Arc<Options>, rules: Arc<dyn ConfigRules>) -> Self {
         let sessions = Sessions::new(options.session_timeout, options.local);
-        let (unreachable, unproven) = Default::default();
-        Self { options, rules, image, sessions, unreachable, unproven, balance_at: None }
+        let (unreachable, cordons, unproven) = Default::default();
+        Self { options, rules, image, sessions, unreachable, cordons, unproven, balance_at: None }
     }
 
     /// Notes that the previous active controller was on `node`, which was last heard from at `heard`.

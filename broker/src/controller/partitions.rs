@@ -9,7 +9,7 @@ use protocol::ids::{LeaderEpoch, NodeId, PartitionIndex, TopicId, TopicName};
 use super::draft::Draft;
 use super::eligible::{Next, eligible};
 use super::topics;
-use super::{Controller, Duplicates, Refusal, assignment, completion, placement};
+use super::{Controller, Duplicates, Refusal, assignment, completion, cordons, placement};
 use crate::metadata::codec::structs;
 use crate::metadata::{Partition, PartitionChangeRecord, Topic, TopicRef};
 
@@ -113,13 +113,19 @@ impl Controller {
         let assignments = match &request.assignments {
             Some(assignments) => {
                 check_added(assignments, more, &topic, draft)?;
+                cordons::check(assignments.iter().flatten(), &self.cordoned(draft))?;
                 assignments.clone()
             }
             None => {
-                let copies = topic.replication_factor();
-                let wanted =
-                    placement::Request { topic: topic.id, first, partitions: more, copies };
-                placement::place(&wanted, draft.image().brokers())?
+                let (copies, is_internal) = (topic.replication_factor(), topic.name.is_internal());
+                let wanted = placement::Request {
+                    topic: topic.id,
+                    first,
+                    partitions: more,
+                    copies,
+                    is_internal,
+                };
+                placement::place(&wanted, draft.image().brokers(), &self.cordoned(draft))?
             }
         };
         for (partition, replicas) in (first.get()..).map(PartitionIndex).zip(assignments) {

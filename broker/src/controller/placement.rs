@@ -1,5 +1,7 @@
 //! Placement: chooses the brokers of new partitions if the request does not. The rules are in [`protocol::placement`].
 
+use std::collections::BTreeSet;
+
 use protocol::ErrorCode;
 use protocol::ids::{NodeId, PartitionIndex, TopicId};
 use protocol::placement::{self, State};
@@ -18,10 +20,16 @@ pub(super) struct Request {
     pub(super) partitions: usize,
     /// The replication factor, at least 1.
     pub(super) copies: usize,
+    /// True for the coordinators' topics. They use cordoned brokers as a last resort, because groups and transactions need them.
+    pub(super) is_internal: bool,
 }
 
 /// Returns the replicas of each partition, the preferred leader first.
-pub(super) fn place(request: &Request, brokers: &Brokers) -> Result<Vec<Vec<NodeId>>, Refusal> {
+pub(super) fn place(
+    request: &Request,
+    brokers: &Brokers,
+    cordoned: &BTreeSet<NodeId>,
+) -> Result<Vec<Vec<NodeId>>, Refusal> {
     if request.copies > brokers.len() {
         let message = format!(
             "a replication factor of {} cannot be reached: only {} broker(s) are registered",
@@ -30,17 +38,31 @@ pub(super) fn place(request: &Request, brokers: &Brokers) -> Result<Vec<Vec<Node
         );
         return Err(Refusal::new(ErrorCode::InvalidReplicationFactor, message));
     }
-    if !brokers.iter().any(|broker| broker.may_lead()) {
-        let message = "no partition can be placed: all brokers are fenced or shutting down";
+    let mut candidates: Vec<_> = brokers.iter().map(|one| candidate(one, cordoned)).collect();
+    let uncordoned = brokers.len() - cordoned.len();
+    if request.copies <= uncordoned {
+        candidates.retain(|broker| !cordoned.contains(&broker.id));
+    } else if !request.is_internal {
+        let message = format!(
+            "a replication factor of {} cannot be reached: {} of {} broker(s) have all their log directories cordoned",
+            request.copies,
+            cordoned.len(),
+            brokers.len()
+        );
         return Err(Refusal::new(ErrorCode::InvalidReplicationFactor, message));
     }
-    let candidates: Vec<_> = brokers.iter().map(|broker| candidate(broker)).collect();
+    if candidates.iter().all(|broker| broker.state == State::Down) {
+        let message =
+            "no partition can be placed: all brokers are fenced, shutting down or cordoned";
+        return Err(Refusal::new(ErrorCode::InvalidReplicationFactor, message));
+    }
     let start = (request.topic.0.as_u128() as usize).wrapping_add(request.first.get() as usize);
     Ok(placement::place(&candidates, start, request.partitions, request.copies))
 }
 
-fn candidate(broker: &Broker) -> placement::Broker {
+fn candidate(broker: &Broker, cordoned: &BTreeSet<NodeId>) -> placement::Broker {
     let state = match (broker.takes_records(), broker.may_lead()) {
+        (true, _) if cordoned.contains(&broker.id) => State::Cordoned,
         (true, _) => State::Open,
         (false, true) => State::Full,
         (false, false) => State::Down,

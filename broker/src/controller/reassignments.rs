@@ -15,6 +15,8 @@
 //! removed, even if the leader stays. Fetches and ISR proposals carry that epoch, and a leader resets the progress of
 //! its followers when the epoch changes, so everything reported about the old log is fenced.
 
+use std::collections::BTreeSet;
+
 use protocol::ErrorCode;
 use protocol::ids::{NodeId, PartitionIndex, TopicName};
 
@@ -22,7 +24,7 @@ use super::completion::{finish, is_complete, next_leadership, without};
 use super::draft::Draft;
 use super::eligible::{Next, eligible};
 use super::topics;
-use super::{Controller, Duplicates, Refusal, assignment};
+use super::{Controller, Duplicates, Refusal, assignment, cordons};
 use crate::metadata::codec::structs;
 use crate::metadata::{PartitionChangeRecord, Reassignment, TopicRef};
 
@@ -46,7 +48,15 @@ pub struct Reassign {
     pub replicas: Option<Vec<NodeId>>,
 }
 
+/// A request of automatic balancing. It starts all its reassignments or none.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BalanceReplicas {
+    /// Each reassignment, with the replicas that the partition had when it was planned.
+    pub moves: Vec<(Reassign, Vec<NodeId>)>,
+}
+
 structs! {
+    BalanceReplicas { moves }
     AlterReassignments { partitions, may_change_factor }
     Reassign { topic, partition, replicas }
 }
@@ -60,27 +70,59 @@ impl Controller {
         let name = |one: &Reassign| (one.topic.clone(), one.partition);
         let names: Vec<_> = request.partitions.iter().map(name).collect();
         let duplicates = Duplicates::among(names.iter());
+        let cordoned = self.cordoned(draft);
         let reassign = |(one, name): (Reassign, _)| {
             duplicates.check(name, || format!("partition {}-{}", one.topic, one.partition))?;
             if !request.may_change_factor {
                 check_factor(&one, draft)?;
             }
+            check_cordons(&one, &cordoned, draft)?;
             reassign(one, draft)
         };
         request.partitions.into_iter().zip(&names).map(reassign).collect()
     }
 
+    /// Starts the moves of automatic balancing, unless their plan is out of date. It never overrides an operator's reassignment, and
+    /// two brokers that both consider themselves in charge cannot have moves in progress at once.
+    pub(super) fn balance(
+        &self,
+        request: BalanceReplicas,
+        draft: &mut Draft,
+    ) -> Result<(), Refusal> {
+        let outdated = |why| Err(Refusal::new(ErrorCode::ReassignmentInProgress, why));
+        let (image, cordoned) = (draft.image().clone(), self.cordoned(draft));
+        let mut partitions = image.topics().iter().flat_map(|topic| &topic.partitions);
+        if partitions.any(|partition| !partition.reassignment.is_none()) {
+            return outdated("another reassignment is in progress".to_owned());
+        }
+        draft.attempt(false, |draft| {
+            request.moves.into_iter().try_for_each(|(one, before)| {
+                let known = image.partition(&one.topic, one.partition);
+                if known.is_none_or(|partition| *partition.replicas != *before) {
+                    return outdated(format!("{}-{} has changed", one.topic, one.partition));
+                }
+                check_cordons(&one, &cordoned, draft)?;
+                reassign(one, draft)
+            })
+        })
+    }
+
     /// Adds replicas to the coordinators' topics if they were created when the cluster had too few brokers. Otherwise a cluster that
     /// started with one broker would lose all committed offsets and transactions if it lost that broker.
     pub(super) fn grow_internal_topics(&self, draft: &mut Draft) {
-        let options = &self.options;
-        grow(TopicName::CONSUMER_OFFSETS, options.offsets_replication_factor, draft);
-        grow(TopicName::TRANSACTION_STATE, options.transactions_replication_factor, draft);
+        let (options, cordoned) = (&self.options, self.cordoned(draft));
+        grow(TopicName::CONSUMER_OFFSETS, options.offsets_replication_factor, &cordoned, draft);
+        grow(
+            TopicName::TRANSACTION_STATE,
+            options.transactions_replication_factor,
+            &cordoned,
+            draft,
+        );
     }
 }
 
-/// Raises the replication factor of a topic's partitions to `factor`, or to the number of live brokers.
-fn grow(topic: &str, factor: i16, draft: &mut Draft) {
+/// Raises the replication factor of a topic's partitions to `factor`, or to the number of live brokers. Cordoned brokers come last.
+fn grow(topic: &str, factor: i16, cordoned: &BTreeSet<NodeId>, draft: &mut Draft) {
     let image = draft.image().clone();
     let alive: Vec<NodeId> =
         image.brokers().iter().filter(|one| one.may_lead()).map(|one| one.id).collect();
@@ -93,13 +135,27 @@ fn grow(topic: &str, factor: i16, draft: &mut Draft) {
         }
         // Each partition starts with a different broker, which spreads the replicas evenly.
         let first = usize::try_from(index.get()).unwrap_or(0) % alive.len();
-        let in_turn = alive[first..].iter().chain(&alive[..first]).copied();
-        let more = in_turn.filter(|id| !held.contains(id)).take(wanted - held.len());
+        let mut in_turn = [&alive[first..], &alive[..first]].concat();
+        in_turn.sort_by_key(|id| cordoned.contains(id));
+        let more = in_turn.into_iter().filter(|id| !held.contains(id)).take(wanted - held.len());
         let replicas = Some(held.iter().copied().chain(more).collect());
         let topic = topic.name.to_string();
         let grown = reassign(Reassign { topic, partition: index, replicas }, draft);
         debug_assert_eq!(grown, Ok(()), "adding replicas on live brokers is valid");
     }
+}
+
+/// Rejects a reassignment that adds a replica on a cordoned broker.
+fn check_cordons(
+    request: &Reassign,
+    cordoned: &BTreeSet<NodeId>,
+    draft: &Draft,
+) -> Result<(), Refusal> {
+    let Some(held) = draft.image().partition(&request.topic, request.partition) else {
+        return Ok(());
+    };
+    let added = request.replicas.iter().flatten().filter(|id| !held.replicas.contains(id));
+    cordons::check(added, cordoned)
 }
 
 /// Rejects a reassignment that changes the replication factor. Replicas that are already being removed are not counted.

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use super::{
     AllocateProducerIds, AlterConfigs, AlterCredentials, AlterPartition, AlterQuotas,
-    AlterReassignments, Bootstrap, BootstrapWithUsers, BrokerGone, BrokersUnreachable, ChangeToken,
-    CreateAcls, CreatePartitions, CreateTopics, CreatedTopic, DeleteAcls, DeleteTopics,
-    DeletedTopic, ElectLeaders, Election, Heartbeat, HeartbeatReply, IncrementalAlterConfigs,
-    PartitionState, ProducerIdBlock, Refusal, RegisterBroker, ReplicasFailed, ReplicasLost,
-    UncleanElections, UnregisterBroker, UpdateFeatures,
+    AlterReassignments, BalanceReplicas, Bootstrap, BootstrapWithUsers, BrokerCordoned, BrokerGone,
+    BrokersUnreachable, ChangeToken, CreateAcls, CreatePartitions, CreateTopics, CreatedTopic,
+    DeleteAcls, DeleteTopics, DeletedTopic, ElectLeaders, Election, Heartbeat, HeartbeatReply,
+    IncrementalAlterConfigs, PartitionState, ProducerIdBlock, Refusal, RegisterBroker,
+    ReplicasFailed, ReplicasLost, UncleanElections, UnregisterBroker, UpdateFeatures,
 };
 use super::{Controller, Draft, completion, eligible};
 use crate::machine::{Now, requests};
@@ -58,6 +58,10 @@ numbered! {
     13: BrokerGone => Result<(), Refusal>;
     /// A broker cannot connect to other brokers.
     24: BrokersUnreachable => ();
+    /// A broker's log dirs are all cordoned (KIP-1066).
+    25: BrokerCordoned => Result<(), Refusal>;
+    /// Automatic balancing starts some reassignments.
+    26: BalanceReplicas => Result<(), Refusal>;
     /// Replicas are offline although their broker is alive (KIP-112).
     15: ReplicasFailed => Result<(), Refusal>;
     /// A starting broker reports that some of its replicas lack records.
@@ -92,6 +96,7 @@ impl Request {
             | Self::Heartbeat(_)
             | Self::BrokerGone(_)
             | Self::BrokersUnreachable(_)
+            | Self::BrokerCordoned(_)
             | Self::ReplicasFailed(_)
             | Self::ReplicasLost(_)
             | Self::UncleanElections(_)
@@ -101,6 +106,7 @@ impl Request {
             | Self::AllocateProducerIds(_) => true,
             Self::CreateTopics(_)
             | Self::AlterReassignments(_)
+            | Self::BalanceReplicas(_)
             | Self::CreatePartitions(_)
             | Self::AlterConfigs(_)
             | Self::IncrementalAlterConfigs(_)
@@ -125,8 +131,8 @@ impl Controller {
             Request::CreatePartitions(request) => {
                 Reply::CreatePartitions(self.create_partitions(request, draft))
             }
-            Request::AlterPartition(request) => {
-                Reply::AlterPartition(self.alter_partition(&request, draft))
+            Request::AlterPartition(ask) => {
+                Reply::AlterPartition(self.alter_partition(&ask, draft))
             }
             Request::ElectLeaders(ask) => Reply::ElectLeaders(self.elect_leaders(ask, draft)),
             Request::AlterConfigs(request) => {
@@ -151,19 +157,19 @@ impl Controller {
                 self.note_unreachable(now, report);
                 Reply::BrokersUnreachable(())
             }
-            Request::ReplicasFailed(request) => {
-                Reply::ReplicasFailed(self.replicas_failed(&request, draft))
+            Request::BrokerCordoned(ask) => Reply::BrokerCordoned(self.note_cordoned(ask)),
+            Request::BalanceReplicas(ask) => Reply::BalanceReplicas(self.balance(ask, draft)),
+            Request::ReplicasFailed(ask) => {
+                Reply::ReplicasFailed(self.replicas_failed(&ask, draft))
             }
             Request::ReplicasLost(lost) => Reply::ReplicasLost(self.replicas_lost(&lost, draft)),
-            Request::UncleanElections(request) => {
-                Reply::UncleanElections(self.elect_unclean(request, draft))
+            Request::UncleanElections(ask) => {
+                Reply::UncleanElections(self.elect_unclean(ask, draft))
             }
             Request::AllocateProducerIds(request) => {
                 Reply::AllocateProducerIds(self.allocate_producer_ids(request, draft))
             }
-            Request::UpdateFeatures(request) => {
-                Reply::UpdateFeatures(self.update_features(request, draft))
-            }
+            Request::UpdateFeatures(ask) => Reply::UpdateFeatures(self.update_features(ask, draft)),
             Request::AlterCredentials(request) => {
                 Reply::AlterCredentials(self.alter_credentials(request, draft))
             }

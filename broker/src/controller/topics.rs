@@ -8,7 +8,7 @@ use protocol::ids::{NodeId, PartitionIndex, TopicId, TopicName};
 
 use super::config_rules::ConfigChange;
 use super::draft::Draft;
-use super::{Controller, Duplicates, KeyValue, Refusal, assignment, leaders, placement};
+use super::{Controller, Duplicates, KeyValue, Refusal, assignment, cordons, leaders, placement};
 use crate::metadata::codec::structs;
 use crate::metadata::{
     Brokers, ConfigResource, PartitionRecord, RemoveTopicRecord, Topic, TopicRecord, TopicRef,
@@ -128,14 +128,18 @@ impl Controller {
 
     /// Returns the replicas of each partition of a new topic, chosen by the request or by the controller.
     fn assign(&self, topic: &NewTopic, draft: &Draft) -> Result<Vec<Vec<NodeId>>, Refusal> {
+        let cordoned = self.cordoned(draft);
         if !topic.assignments.is_empty() {
-            return manual_assignment(topic, draft.image().brokers());
+            let assignments = manual_assignment(topic, draft.image().brokers())?;
+            return cordons::check(assignments.iter().flatten(), &cordoned).map(|()| assignments);
         }
         let copies = self.copies(topic.replication_factor)?;
         let partitions = self.partitions(topic.partitions)?;
+        let is_internal = TopicName::new(&topic.name).is_ok_and(|name| name.is_internal());
+        let first = PartitionIndex(0);
         let request =
-            placement::Request { topic: topic.id, first: PartitionIndex(0), partitions, copies };
-        placement::place(&request, draft.image().brokers())
+            placement::Request { topic: topic.id, first, partitions, copies, is_internal };
+        placement::place(&request, draft.image().brokers(), &cordoned)
     }
 
     fn partitions(&self, requested: i32) -> Result<usize, Refusal> {

@@ -47,9 +47,9 @@ async fn carry_out(
     pending: &Arc<PendingMove>,
 ) -> io::Result<()> {
     let is_pending = || broker.partitions.moves.is_pending(pending);
-    // A compaction would rewrite segments that are already copied.
+    // A compaction would rewrite segments that are already copied. A move that begins during a pause does not hold it up yet.
     let _reserved = loop {
-        match cleaner.reserve(&pending.hosted) {
+        match rate(broker).and_then(|_| cleaner.reserve(&pending.hosted)) {
             Some(reserved) => break reserved,
             None if is_pending() => sleep(RETRY_DELAY).await,
             None => return Ok(()),
@@ -58,8 +58,10 @@ async fn carry_out(
     let begun = Arc::clone(pending);
     let mut job = broker.blocking(|broker| Job::begin(broker, begun)).await??;
     while is_pending() {
-        let rate = broker.config().replication.replica_alter_log_dirs_io_max_bytes_per_second;
-        let rate = rate.unsigned_abs().max(1);
+        let Some(rate) = rate(broker) else {
+            sleep(RETRY_DELAY).await;
+            continue;
+        };
         let max_bytes = (rate / STEPS_PER_SECOND).clamp(1, STEP_BYTES_MAX);
         let step;
         (step, job) = broker.blocking(move |_| (job.step(max_bytes), job)).await?;
@@ -82,6 +84,16 @@ async fn carry_out(
         sleep(Duration::from_secs_f64(step.bytes as f64 / rate as f64)).await;
     }
     Ok(())
+}
+
+/// Returns the maximum number of bytes to copy per second, or `None` if moves are paused.
+fn rate(broker: &Broker) -> Option<u64> {
+    let limits = &broker.config().replication;
+    let rate = match limits.replica_alter_log_dirs_io_max_bytes_per_second {
+        i64::MAX => limits.cluster_moves_max_bytes_per_second,
+        rate => rate,
+    };
+    (!limits.cluster_moves_paused).then(|| rate.unsigned_abs().max(1))
 }
 
 /// Cancels a move after an error.

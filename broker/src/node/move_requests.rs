@@ -32,7 +32,11 @@ impl Partitions {
         if self.has_failed(target) {
             return Err(ErrorCode::KafkaStorageError);
         }
-        let Some(hosted) = self.hosted(id) else {
+        let hosted = self.hosted(id);
+        if self.is_cordoned(target) && hosted.as_ref().is_none_or(|one| one.log_dir() != target) {
+            return Err(ErrorCode::InvalidReplicaAssignment);
+        }
+        let Some(hosted) = hosted else {
             if self.logs.is_unopened(id) {
                 return Err(ErrorCode::KafkaStorageError);
             }

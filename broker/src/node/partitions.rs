@@ -87,6 +87,11 @@ impl Partitions {
             .any(|dir| self.disk_space.has_space(dir) && self.is_responsive(dir))
     }
 
+    /// Returns whether a log dir is closed to new replicas.
+    pub(crate) fn is_cordoned(&self, log_dir: usize) -> bool {
+        self.settings.load().broker().is_cordoned(log_dir)
+    }
+
     /// Returns whether a log dir is offline.
     pub(crate) fn has_failed(&self, log_dir: usize) -> bool {
         self.logs.dir(log_dir).health().failure().is_some()

@@ -32,7 +32,9 @@ impl Replication {
         }
         let partitions = image.topics().iter().flat_map(|topic| &topic.partitions);
         let is_behind = |partition: &&Arc<Partition>| {
-            partition.replicas.contains(&me) && !partition.isr.contains(&me)
+            // A replica that is being added may be throttled for hours, and its partition does not depend on it yet.
+            let is_added = partition.reassignment.adding.contains(&me);
+            partition.replicas.contains(&me) && !partition.isr.contains(&me) && !is_added
         };
         let behind = partitions.filter(is_behind).count();
         self.caught_up.store(behind == 0 && image.brokers().is_active(me), Ordering::Relaxed);

@@ -74,6 +74,8 @@ pub(crate) struct Throttles {
     pub(crate) sent: Throttle,
     /// The records that it fetches as a follower.
     pub(crate) fetched: Throttle,
+    /// The records that it fetches for the replicas that reassignments add, unless they count as `fetched`.
+    pub(crate) added: Throttle,
 }
 
 #[cfg(test)]

@@ -160,6 +160,6 @@ fn a_log_dir_of_the_first_release_keeps_its_owner_and_siblings() {
     let dir = LogDir::open(&disk, path, &later).expect("it is this node's");
     assert_eq!(dir.identity().directory_id, Some(me()));
     assert_eq!(dir.identity().cluster_id, cluster_id);
-    check_siblings(&[&dir], true).expect("all siblings exist");
-    check_siblings(&[&dir], false).expect_err("the metadata log is missing");
+    check_siblings(&[&dir], true, &[]).expect("all siblings exist");
+    check_siblings(&[&dir], false, &[]).expect_err("the metadata log is missing");
 }

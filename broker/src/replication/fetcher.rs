@@ -166,28 +166,38 @@ impl Fetcher {
 
     /// Counts `bytes` against the throttle. If the partition is throttled or out of disk space, returns the time at which to resume it.
     fn held_back(&self, hosted: &Hosted, bytes: usize) -> Option<Instant> {
+        let wait = match self.broker.partitions.may_copy(hosted) {
+            true => self.throttled_for(hosted, bytes)?.min(RECHECK_INTERVAL),
+            false => RECHECK_INTERVAL,
+        };
+        let clock = self.broker.platform.clock;
+        (!wait.is_zero()).then(|| clock.deadline(clock.instant().after(wait)))
+    }
+
+    /// Counts `bytes` against the replica's throttle, if it has one, and returns how long it must wait. A replica that is not in sync is
+    /// throttled if its topic lists it (KIP-73), or else if a reassignment is adding it.
+    fn throttled_for(&self, hosted: &Hosted, bytes: usize) -> Option<Duration> {
         let Broker { platform, node_id, replication, partitions, .. } = &*self.broker;
-        let (clock, throttles, registry) =
-            (platform.clock, &replication.throttles, &partitions.registry);
-        if !partitions.may_copy(hosted) {
-            return Some(clock.deadline(clock.instant().after(RECHECK_INTERVAL)));
-        }
-        let rate = self.broker.config().replication.follower_replication_throttled_rate;
-        if rate == i64::MAX {
-            return None;
-        }
-        let topics = registry.topics();
-        let config = &topics.by_id(hosted.topic_id)?.config;
-        let throttled = &config.follower_replication_throttled_replicas;
         let image = self.broker.image();
         let known = image.partition(&hosted.id.topic, hosted.id.partition)?;
-        if !throttled.has(hosted.id.partition, *node_id) || known.isr.contains(node_id) {
+        if known.isr.contains(node_id) {
             return None;
         }
-        let (rate, now) = (rate as f64, clock.instant());
-        throttles.fetched.note(bytes, rate, now);
-        let wait = throttles.fetched.wait(rate, now);
-        (!wait.is_zero()).then(|| clock.deadline(now.after(wait.min(RECHECK_INTERVAL))))
+        let (config, topics) = (self.broker.config(), partitions.registry.topics());
+        let (limits, throttles) = (&config.replication, &replication.throttles);
+        let listed = &topics.by_id(hosted.topic_id)?.config.follower_replication_throttled_replicas;
+        let is_added = known.reassignment.adding.contains(node_id);
+        let (throttle, rate) = match limits.follower_replication_throttled_rate {
+            _ if is_added && limits.cluster_moves_paused => return Some(Duration::MAX),
+            rate if rate < i64::MAX && listed.has(hosted.id.partition, *node_id) => {
+                (&throttles.fetched, rate)
+            }
+            _ if is_added => (&throttles.added, limits.cluster_moves_max_bytes_per_second),
+            _ => return None,
+        };
+        let (rate, now) = (rate as f64, platform.clock.instant());
+        throttle.note(bytes, rate, now);
+        Some(throttle.wait(rate, now))
     }
 
     /// Handles the response for one partition. If the partition must pause, returns the time at which to resume it.

@@ -12,7 +12,9 @@
 //! does with a response. This module has the tasks that act on these decisions: one [`fetcher`] per leader that this broker
 //! follows, [`in_sync`], and [`markers`], which tells partitions how transactions have ended. [`unclean`] elects the
 //! best available leader when no in-sync or eligible replica is alive. [`repair()`] restores a segment that is corrupt on disk.
+//! [`balancer`] moves replicas if `cluster.balance=auto`.
 
+mod balancer;
 mod fetcher;
 mod in_sync;
 mod markers;
@@ -44,6 +46,7 @@ pub(crate) async fn run(broker: Arc<Broker>) {
     let mut tasks = JoinSet::new();
     tasks.spawn(in_sync::run(Arc::clone(&broker)));
     tasks.spawn(unclean::run(Arc::clone(&broker)));
+    tasks.spawn(balancer::run(Arc::clone(&broker)));
     let outbox = broker.coordinators.markers.lock().take();
     outbox.map(|outbox| tasks.spawn(markers::run(Arc::clone(&broker), outbox)));
     let mut count = broker.replication.following.subscribe();

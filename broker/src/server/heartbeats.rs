@@ -40,7 +40,8 @@ pub(super) async fn run(
     serves: watch::Receiver<bool>,
 ) {
     let probes = super::reachability::run(Arc::clone(&broker));
-    futures::future::join(send_heartbeats(broker, registration, serves), probes).await;
+    let heartbeats = send_heartbeats(Arc::clone(&broker), registration, serves);
+    futures::future::join3(super::cordon::run(&broker), heartbeats, probes).await;
 }
 
 async fn send_heartbeats(

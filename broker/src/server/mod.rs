@@ -6,6 +6,7 @@
 mod bootstrap;
 mod certificates;
 mod config_rules;
+mod cordon;
 mod created;
 mod demo;
 mod dev;

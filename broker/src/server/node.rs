@@ -63,10 +63,8 @@ impl OpenedNode {
         controllers_at: Vec<Endpoint>,
     ) -> Result<Self, StartError> {
         let config = Arc::clone(settings.broker());
-        let cluster_id = config.node.cluster_id.as_deref();
         let metadata = MetadataDir::take(&platform, &config).map_err(LogsError::from)?;
-        let (log_dirs, node_id) = (&config.cluster.log_dirs, config.cluster.node_id);
-        let logs = Logs::open(&platform, log_dirs, node_id, cluster_id, metadata.has_log)?;
+        let logs = Logs::open(&platform, &config, metadata.has_log)?;
         let settings = Arc::new(ArcSwap::from_pointee(settings));
         let identity =
             NodeIdentity { directory_id: metadata.directory_id(&logs), endpoints: controllers_at };

@@ -230,11 +230,14 @@ impl Reconciler {
         let config = self.broker.resolve_topic(image, &id.topic);
         let now = self.broker.platform.clock.wall();
         let logs = &self.broker.partitions.logs;
-        // Prefer the dirs that accept records. Among these, choose the requested dir, or else the one with the fewest partitions.
+        // Prefer the dirs that accept records, and then those that are not cordoned. Among these, choose the requested dir, or else
+        // the one with the fewest partitions. A cordon is no reason to fail, because the replica is already assigned to this broker.
         let requested = self.broker.partitions.moves.take_preference(id);
         let load = |dir| if requested == Some(dir) { 0 } else { 1 + created.in_dir(dir) };
         let write_modes = self.broker.partitions.write_modes();
-        let rank = |number: usize| (write_modes[number] != WriteMode::All, load(number));
+        let own = self.broker.config();
+        let rank =
+            |dir: usize| (write_modes[dir] != WriteMode::All, own.is_cordoned(dir), load(dir));
         let made = logs.create(id, topic_id, log_config(&config, id), now, rank);
         let (log_dir, log) = made.map_err(|error| error.to_string())?;
         self.unlisted.entry(log_dir).or_default().insert(id.clone());

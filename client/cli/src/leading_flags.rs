@@ -39,7 +39,8 @@ pub fn move_leading_flags(
         to.push(word);
         to.extend(takes_next.then(|| words.next()).flatten());
     }
-    if !command.has_subcommands() {
+    // A command such as `cluster moves` has subcommands, but also runs without one.
+    if !command.has_subcommands() || command.is_args_conflicts_with_subcommands_set() {
         line.append(&mut leading);
     }
     line.extend(words);

@@ -1,10 +1,15 @@
-//! Progress bars, which are only shown on a terminal.
+//! Progress bars, which are only shown on a terminal, and status lines.
 
 use std::path::Path;
+use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
+use tokio::time::Instant;
 
-use crate::terminal::shows_progress;
+use crate::terminal::{note, shows_progress};
+
+/// The interval between status lines if standard error is not a terminal.
+const STATUS_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The progress of an operation in bytes.
 #[derive(Debug)]
@@ -34,5 +39,28 @@ impl Progress {
 impl Drop for Progress {
     fn drop(&mut self) {
         self.bar.finish_and_clear();
+    }
+}
+
+/// The status of a long operation. On a terminal, each line replaces the previous one. Elsewhere, a line is printed now and then.
+#[derive(Debug)]
+pub(super) struct Status {
+    line: Option<Progress>,
+    printed_at: Option<Instant>,
+}
+
+impl Status {
+    pub(super) fn new() -> Self {
+        let line = shows_progress().then(|| Progress { bar: ProgressBar::new_spinner() });
+        Self { line, printed_at: None }
+    }
+
+    pub(super) fn show(&mut self, text: String) {
+        if let Some(line) = &self.line {
+            line.bar.set_message(text);
+        } else if self.printed_at.is_none_or(|at| at.elapsed() >= STATUS_INTERVAL) {
+            self.printed_at = Some(Instant::now());
+            note(text);
+        }
     }
 }

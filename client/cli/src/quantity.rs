@@ -16,3 +16,12 @@ pub fn scaled(text: &str) -> Option<f64> {
     };
     number.parse::<f64>().ok().map(|number| number * factor)
 }
+
+/// Parses a number of bytes, with an optional unit.
+pub(crate) fn bytes(text: &str) -> Result<u64, String> {
+    let bytes =
+        scaled(text.trim_end_matches(['B', 'b'])).filter(|bytes| (1.0..1e15).contains(bytes));
+    bytes
+        .map(|bytes| bytes as u64)
+        .ok_or_else(|| "use a number of bytes, such as 500kB or 10MiB".into())
+}

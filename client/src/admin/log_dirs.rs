@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
 use protocol::clock_skew::ClockSkew;
+use protocol::cordon;
 use protocol::fields::text;
 use protocol::ids::{NodeId, PartitionIndex, TopicName, TopicPartition};
 use protocol::log_end::LogEnd;
@@ -24,7 +25,7 @@ use crate::error::Error;
 use crate::wire::by_topic;
 
 /// One directory of a broker's `log.dirs`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogDir {
     /// Its path on the broker.
     pub path: String,
@@ -34,6 +35,8 @@ pub struct LogDir {
     pub usable_bytes: Option<i64>,
     /// The growth of its logs, if they grow. Only Sapwood reports it.
     pub growth: Option<LogGrowth>,
+    /// True if it gets no new replicas (KIP-1066).
+    pub is_cordoned: bool,
     /// The partitions in it.
     pub partitions: Vec<LogDirPartition>,
 }
@@ -164,7 +167,7 @@ impl Admin {
     }
 }
 
-fn log_dir(id: NodeId, result: &DescribeLogDirsResult) -> Result<LogDir, Error> {
+pub(super) fn log_dir(id: NodeId, result: &DescribeLogDirsResult) -> Result<LogDir, Error> {
     let path = result.log_dir.to_string();
     Error::check(result.error_code, None, || format!("describe {path} on broker {id}"))?;
     let topics = result.topics.iter().filter_map(|topic| {
@@ -187,6 +190,7 @@ fn log_dir(id: NodeId, result: &DescribeLogDirsResult) -> Result<LogDir, Error> 
         total_bytes: known(result.total_bytes),
         usable_bytes: known(result.usable_bytes),
         growth: LogGrowth::of(&result.unknown_tagged_fields),
+        is_cordoned: cordon::is_cordoned(result),
         partitions: topics.flatten().collect(),
     })
 }

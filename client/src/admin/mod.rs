@@ -19,6 +19,7 @@ mod quorum;
 mod quotas;
 mod reassignments;
 mod records;
+mod survey;
 mod tokens;
 mod topics;
 mod transactions;
@@ -55,6 +56,7 @@ pub use producers::{ActiveProducer, ProducersByPartition, TransactionInPartition
 pub use quorum::{Quorum, QuorumReplica, RaftVoter};
 pub use quotas::{QuotaEntity, QuotaValues};
 pub use reassignments::{Reassignment, ReplicationFactor, Target};
+pub use survey::{Survey, SurveyedBroker};
 pub use tokens::DelegationToken;
 pub use topics::{CreatedTopic, NewTopic};
 pub use transactions::{ListedTransaction, TransactionDescription, TransactionFilter};

@@ -7,13 +7,14 @@
 //! 5. Each broker is the preferred leader of about the same number of partitions, in each topic and in total. This step copies no data.
 //!
 //! Every move improves one goal and does not harm a more important one, so planning terminates, and a balanced cluster needs no moves.
-//! A partition with a replica on a broker that is down stays as it is.
+//! A partition with a replica on a broker that is down stays as it is. A cordoned broker may give replicas away, but gets none.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use super::State;
-use super::planner::{Node, Planned, Planner};
+use super::planner::{Load, Node, Planned, Planner};
+use crate::ids::NodeId;
 
 /// The tolerated deviation of a broker's bytes from the average.
 const TOLERANCE_PERCENT: u64 = 5;
@@ -62,6 +63,26 @@ impl Planner {
             || level(self, Goal::Replicas)
         {}
         while self.spread_leaders() {}
+    }
+
+    /// Returns whether the plan is worth starting without an operator's request: it spreads a partition over more racks, or changes
+    /// the load of a broker by more than twice the tolerance. The margin keeps ordinary growth and retention from causing moves.
+    pub fn is_significant(&self, before: &BTreeMap<NodeId, Load>) -> bool {
+        let after = self.loads();
+        let changes = |of: fn(&Load) -> u64, threshold: fn(u64) -> u64| {
+            let average = after.values().map(of).sum::<u64>() / after.len().max(1) as u64;
+            let mut each = before.values().zip(after.values());
+            each.any(|(before, after)| of(before).abs_diff(of(after)) > threshold(average))
+        };
+        let count = |average: u64| (average * 2 * TOLERANCE_PERCENT / 100).max(1);
+        let racks = |replicas: &[NodeId]| {
+            let nodes = self.nodes.iter().filter(|node| replicas.contains(&node.broker.id));
+            nodes.map(|node| &node.broker.rack).collect::<BTreeSet<_>>().len()
+        };
+        changes(|load| load.bytes, |average| 2 * tolerance(average))
+            || changes(|load| load.replicas, count)
+            || changes(|load| load.leaders, count)
+            || self.moves().iter().any(|one| racks(&one.replicas) > racks(&one.partition.replicas))
     }
 
     /// Returns whether a partition may change.
@@ -114,11 +135,12 @@ impl Planner {
 
     /// Returns the range in which a quantity counts as balanced.
     fn band(&self, goal: Goal, partition: &Planned) -> RangeInclusive<u64> {
-        let running = self.nodes.iter().filter(|node| node.broker.state != State::Down);
+        let counts = |node: &&Node| matches!(node.broker.state, State::Open | State::Full);
+        let running = self.nodes.iter().filter(counts);
         let total: u64 = running.clone().map(|node| goal.measure(node, partition).0).sum();
         let count = running.count().max(1) as u64;
         let tolerance = match goal {
-            Goal::Bytes => (total / count / 100 * TOLERANCE_PERCENT).max(TOLERANCE_BYTES_MIN),
+            Goal::Bytes => tolerance(total / count),
             Goal::TopicReplicas | Goal::Replicas => 0,
         };
         (total / count).saturating_sub(tolerance)..=total.div_ceil(count) + tolerance
@@ -233,9 +255,12 @@ impl Planner {
                 let node = &self.nodes[replicas[position]];
                 (node.topics[*topic].leaders, node.load.leaders)
             };
-            let is_open =
-                |position: &usize| self.nodes[replicas[*position]].broker.state == State::Open;
-            let Some(best) = (1..replicas.len()).filter(is_open).min_by_key(|at| leads(*at)) else {
+            let may_lead = |position: &usize| {
+                let state = self.nodes[replicas[*position]].broker.state;
+                matches!(state, State::Open | State::Cordoned)
+            };
+            let Some(best) = (1..replicas.len()).filter(may_lead).min_by_key(|at| leads(*at))
+            else {
                 continue;
             };
             let (in_topic, in_total) = leads(best);
@@ -248,6 +273,11 @@ impl Planner {
         }
         has_changed
     }
+}
+
+/// Returns the tolerated deviation from a share of this many bytes.
+pub(super) fn tolerance(share: u64) -> u64 {
+    (share / 100 * TOLERANCE_PERCENT).max(TOLERANCE_BYTES_MIN)
 }
 
 /// Returns whether bytes should move between two brokers. Rack constraints can keep both brokers outside the balanced range, so a small gap

@@ -19,7 +19,8 @@ pub fn place(
     partitions: usize,
     replication_factor: usize,
 ) -> Vec<Vec<NodeId>> {
-    let rows = [State::Open, State::Full, State::Down].map(|state| row(brokers, state));
+    let rows =
+        [State::Open, State::Cordoned, State::Full, State::Down].map(|state| row(brokers, state));
     let replicas = |position: usize| {
         let mut waiting: Vec<&Broker> = rows.iter().flat_map(|row| turns(row, position)).collect();
         let mut chosen: Vec<&Broker> = Vec::with_capacity(replication_factor);

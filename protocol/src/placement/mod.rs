@@ -2,10 +2,12 @@
 //!
 //! Brokers are ranked first by their [`State`], and then by how many replicas of the partition their rack already has (KIP-36).
 //! [`place`] assigns new partitions to equally ranked brokers in turn. A [`Planner`] changes existing partitions: it uses only brokers in
-//! [`State::Open`], and prefers those with less load. Both are pure functions of their input.
+//! [`State::Open`], and prefers those with less load. [`balance_disks`] levels the log directories of one broker. All three are
+//! pure functions of their input.
 
 mod balance;
 mod create;
+mod disks;
 mod planner;
 #[cfg(test)]
 mod tests;
@@ -15,6 +17,7 @@ use std::sync::Arc;
 use crate::ids::NodeId;
 
 pub use create::place;
+pub use disks::{Disk, DiskMove, balance_disks};
 pub use planner::{Load, Move, Partition, Planner};
 
 /// A broker's readiness for new replicas, best first.
@@ -22,6 +25,8 @@ pub use planner::{Load, Move, Partition, Planner};
 pub enum State {
     /// It is running and accepts records.
     Open,
+    /// It is running, but an operator has closed all its log directories to new replicas (KIP-1066).
+    Cordoned,
     /// It is running, but its disks are full or do not respond.
     Full,
     /// It is not running, or is about to stop.

@@ -198,3 +198,62 @@ proptest! {
         assert_bytes_within_a_tenth(&balanced(brokers(&"-".repeat(3 + added)), created(&brokers("---"), factor, &topics)));
     }
 }
+
+#[test]
+fn a_cordoned_broker_gets_no_replicas() {
+    let mut all = brokers("----");
+    let partitions = created(&all[..2], 1, &[vec![10 * MB; 12]]);
+    all[3].state = State::Cordoned;
+    let mut planner = balanced(all, partitions);
+    assert_eq!(each(&planner, |load| load.replicas), [4, 4, 4, 0]);
+    planner.drain(NodeId(1)).expect("two brokers are open");
+    assert_eq!(each(&planner, |load| load.replicas), [0, 6, 6, 0]);
+}
+
+#[test]
+fn a_new_broker_is_significant_but_a_small_imbalance_is_not() {
+    let is_significant = |counts: [usize; 2]| {
+        let replicas = [vec![&[1][..]; counts[0]], vec![&[2][..]; counts[1]]].concat();
+        let mut planner = Planner::new(brokers("--"), topic(&replicas));
+        let before = planner.loads();
+        planner.balance();
+        assert!(!planner.moves().is_empty());
+        planner.is_significant(&before)
+    };
+    assert_eq!([[100, 0], [58, 42], [54, 46]].map(is_significant), [true, true, false]);
+}
+
+/// Returns a disk with replicas of these sizes, in MB.
+fn disk(number: usize, capacity: u64, room: u64, sizes: &[u64]) -> Disk {
+    let replica = |(index, size): (i32, &u64)| (partition(number, index, vec![], 0).id, size * MB);
+    let replicas = (0..).zip(sizes).map(replica).collect();
+    Disk { path: number.to_string(), capacity, room: room * MB, replicas }
+}
+
+#[test]
+fn a_new_disk_gets_a_share_that_matches_its_capacity_and_room() {
+    let moved = |capacity, room| {
+        let disks = [disk(0, 100, 999, &[10; 12]), disk(1, capacity, room, &[])];
+        balance_disks(&disks).len()
+    };
+    assert_eq!([moved(100, 999), moved(300, 999), moved(100, 25)], [6, 9, 2]);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+    #[test]
+    fn balanced_disks_need_no_further_moves(
+        shapes in prop::collection::vec((1..4u64, prop::collection::vec(0..200u64, 0..20)), 1..5),
+    ) {
+        let each = shapes.iter().enumerate();
+        let mut disks: Vec<_> = each.map(|(at, (size, sizes))| disk(at, *size, 1 << 30, sizes)).collect();
+        for one in balance_disks(&disks) {
+            for disk in &mut disks {
+                disk.replicas.retain(|(id, _)| *id != one.partition);
+                disk.replicas.extend((disk.path == one.to).then(|| (one.partition.clone(), one.bytes)));
+            }
+        }
+        prop_assert_eq!(balance_disks(&disks), []);
+    }
+}

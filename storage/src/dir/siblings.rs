@@ -12,19 +12,23 @@
 //! metadata /var/lib/sapwood/a
 //! ```
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
 use super::{DirectoryId, LogDir};
 use crate::checkpoint::{read_if_exists, replace};
-use crate::disk::Disk;
+use crate::disk::{Disk, if_exists};
 
 /// The name of the file in each log dir.
 pub const SIBLINGS_FILE_NAME: &str = "sapwood-log-dirs";
 
 /// The first word of the line for the metadata log.
 const METADATA: &str = "metadata";
+
+/// The warning for a missing dir that also held the metadata log.
+const HAD_METADATA: &str = ". It also held the metadata log: a node of a cluster copies that from \
+    the other controllers, but a single broker loses its topics, and sets all partitions aside";
 
 /// The reason why a broker cannot start with these log dirs.
 #[derive(Debug, thiserror::Error)]
@@ -33,15 +37,28 @@ pub enum SiblingsError {
     #[error(
         "the log dir that was last at {} (directory.id={id}) is missing, and without it its \
          partitions would start empty. Mount it, and add it to log.dirs. If it is lost for good, \
-         delete the file {} in the other log dirs to start without its data",
+         set log.dirs.lost={id} to start without its data{}",
         last_path,
-        SIBLINGS_FILE_NAME
+        if *had_metadata { HAD_METADATA } else { "" }
     )]
     Missing {
         /// Its id.
         id: DirectoryId,
         /// The path where it was when the broker last started.
         last_path: String,
+        /// True if the metadata log is missing with it.
+        had_metadata: bool,
+    },
+    /// A log dir that was declared lost is present.
+    #[error(
+        "log.dirs.lost names {id}, but that log dir is present at {path}. Remove the id from \
+         log.dirs.lost to keep the dir, or remove the dir from log.dirs"
+    )]
+    NotLost {
+        /// Its id.
+        id: DirectoryId,
+        /// Its path.
+        path: String,
     },
     /// The metadata log is missing.
     #[error(
@@ -68,32 +85,59 @@ pub enum SiblingsError {
     },
 }
 
-/// Checks that the metadata log and every log dir that the broker had at its last start are still present.
+/// Checks that the metadata log and every log dir that the broker had at its last start are still present, except for the dirs whose
+/// IDs are in `lost`. Returns the last paths of the dirs whose loss it has accepted.
+///
+/// After a loss, the remaining dirs lose their lists, which makes them [blank](super::Freshness::Blank). The broker then reports every
+/// replica that it cannot find as incomplete, even if it crashes before that.
 ///
 /// # Errors
 /// [`SiblingsError`].
 pub fn check_siblings<D: Disk>(
     dirs: &[&LogDir<D>],
     has_metadata: bool,
-) -> Result<(), SiblingsError> {
-    let present = present(dirs);
+    lost: &[String],
+) -> Result<BTreeSet<String>, SiblingsError> {
+    let is_lost = |id: &DirectoryId| lost.contains(&id.to_string());
+    // The setting would otherwise stay unnoticed until the day on which that disk is not mounted.
+    if let Some((id, path)) = present(dirs).into_iter().find(|(id, _)| is_lost(id)) {
+        return Err(SiblingsError::NotLost { id, path });
+    }
+    let accept = |error| match error {
+        SiblingsError::Missing { id, last_path, .. } if is_lost(&id) => Ok(last_path),
+        error => Err(error),
+    };
+    let paths = missing(dirs, has_metadata)?.into_iter().map(accept);
+    let paths = paths.collect::<Result<BTreeSet<_>, _>>()?;
+    for dir in dirs.iter().filter(|_| !paths.is_empty()) {
+        let removed = if_exists(dir.disk().remove_file(&dir.path().join(SIBLINGS_FILE_NAME)));
+        removed.and_then(|_| dir.disk().sync_dir(dir.path())).map_err(failed(dir, "remove"))?;
+    }
+    Ok(paths)
+}
+
+/// Returns an error for each dir that is listed but missing, and for a metadata log that is missing on its own.
+fn missing<D: Disk>(
+    dirs: &[&LogDir<D>],
+    has_metadata: bool,
+) -> Result<Vec<SiblingsError>, SiblingsError> {
+    let (present, mut missing) = (present(dirs), Vec::new());
     for dir in dirs {
         let text = read(dir)?;
-        for (what, path) in text.lines().filter_map(|line| line.split_once(' ')) {
-            let last_path = path.to_owned();
-            match what.parse::<DirectoryId>() {
-                Ok(id) if !present.contains_key(&id) => {
-                    return Err(SiblingsError::Missing { id, last_path });
-                }
-                Err(_) if what == METADATA && !has_metadata => {
-                    return Err(SiblingsError::NoMetadata { last_path });
-                }
-                // Ignore an invalid line: the file is replaced as a whole, and a manual edit must not keep the broker from starting.
-                _ => {}
+        let lines = || text.lines().filter_map(|line| line.split_once(' '));
+        let metadata = lines().find(|(what, _)| *what == METADATA && !has_metadata);
+        let mut metadata = metadata.map(|(_, path)| path);
+        for (what, path) in lines() {
+            // Ignore an invalid line: the file is replaced as a whole, and a manual edit must not keep the broker from starting.
+            let Ok(id) = what.parse::<DirectoryId>() else { continue };
+            if !present.contains_key(&id) {
+                let had_metadata = metadata.take_if(|last| *last == path).is_some();
+                missing.push(SiblingsError::Missing { id, last_path: path.into(), had_metadata });
             }
         }
+        missing.extend(metadata.map(|path| SiblingsError::NoMetadata { last_path: path.into() }));
     }
-    Ok(())
+    Ok(missing)
 }
 
 /// Writes the list of siblings into each dir. Call this once the metadata log exists.

@@ -267,7 +267,7 @@ fn open_at(disk: &MemDisk, path: &str, id: u128) -> LogDir<MemDisk> {
 
 /// Checks and writes the list of siblings, as a broker start does.
 fn start(dirs: &[&LogDir<MemDisk>], has_metadata: bool) -> Result<(), SiblingsError> {
-    check_siblings(dirs, has_metadata)?;
+    check_siblings(dirs, has_metadata, &[])?;
     note_siblings(dirs, Path::new("/a"))
 }
 
@@ -275,7 +275,7 @@ fn start(dirs: &[&LogDir<MemDisk>], has_metadata: bool) -> Result<(), SiblingsEr
 fn startup_is_refused_if_the_metadata_log_has_gone_missing() {
     let disk = MemDisk::new();
     let a = open_at(&disk, "/a", 1);
-    check_siblings(&[&a], false).expect("a first start, which ended before it had one");
+    check_siblings(&[&a], false, &[]).expect("a first start, which ended before it had one");
     start(&[&a], false).expect("a first start");
     start(&[&a], true).expect("a second one");
     let missing = start(&[&a], false).expect_err("it is missing").to_string();
@@ -291,13 +291,14 @@ fn a_start_without_one_of_the_dirs_is_refused_until_its_loss_is_accepted() {
     let c = open_at(&disk, "/c", 3);
     start(&[&a, &b, &c], true).expect("one more");
     let missing = start(&[&a, &c], true).expect_err("one is missing").to_string();
-    assert!(missing.contains("/b") && missing.contains(SIBLINGS_FILE_NAME), "{missing}");
+    assert!(missing.contains("/b") && missing.contains("log.dirs.lost"), "{missing}");
     // An empty disk mounted in its place does not count as the missing dir.
     let fresh = open_at(&disk, "/new", 4);
     assert!(start(&[&a, &fresh, &c], true).is_err());
-    for dir in ["/a", "/c"] {
-        disk.remove_file(&Path::new(dir).join(SIBLINGS_FILE_NAME)).expect("it exists");
-    }
+    let lost = [DirectoryId::from_random(2).to_string()];
+    check_siblings(&[&a], true, &lost).expect_err("another one is missing too");
+    check_siblings(&[&a, &b, &c], true, &lost).expect_err("it is not lost");
+    check_siblings(&[&a, &c], true, &lost).expect("its loss is accepted");
     start(&[&a, &c], true).expect("its loss was accepted");
     start(&[&a, &b, &c], true).expect("it came back");
 }

@@ -1,5 +1,6 @@
 //! Clusters of three broker processes that die and are restarted, while librdkafka writes and reads.
 
+mod balancing;
 mod chart;
 mod console;
 mod copies;

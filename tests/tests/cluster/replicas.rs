@@ -108,7 +108,7 @@ fn holds_partitions(dir: &Path) -> bool {
 }
 
 /// Restarts a broker with a second log dir, and returns both.
-fn add_log_dir(broker: &mut Sapwood) -> [PathBuf; 2] {
+pub(super) fn add_log_dir(broker: &mut Sapwood) -> [PathBuf; 2] {
     let first = broker.properties().log_dir();
     let second = broker.properties().dir().join("second");
     broker.stop().expect("the broker stops");
@@ -133,9 +133,38 @@ async fn an_empty_replica_on_a_replaced_disk_does_not_become_leader() {
     cluster.brokers[1].kill();
     // As docs/operating.md describes for a disk that is permanently lost.
     assert!(holds_partitions(&first) && holds_partitions(&second));
-    fs::remove_dir_all(&second).expect("remove the disk's data");
-    fs::remove_file(first.join("sapwood-log-dirs")).expect("remove the list of log dirs");
+    replace_disk(&mut cluster.brokers[1], &second);
     restart_both(&mut cluster, &client, &topic).await;
+    assert_eq!(count(&client, &topic, PARTITIONS).await, 400);
+}
+
+/// Replaces a log dir of a stopped broker with an empty one, and declares it lost.
+fn replace_disk(broker: &mut Sapwood, dir: &Path) {
+    let identity = fs::read_to_string(dir.join("meta.properties")).expect("the dir's identity");
+    let id = identity.lines().find_map(|line| line.strip_prefix("directory.id=")).expect("an id");
+    fs::remove_dir_all(dir).expect("remove the disk's data");
+    broker.configure(|properties| {
+        properties.set("log.dirs.lost", id);
+    });
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: the controllers have to replace a voter"]
+async fn the_disk_with_the_metadata_log_can_be_replaced_too() {
+    const PARTITIONS: i32 = 8;
+    let mut cluster = Cluster::start(3).expect("three brokers");
+    let client = TestClient::to(cluster.brokers[0].address());
+    let [first, _] = add_log_dir(&mut cluster.brokers[1]);
+    let topic = create(&client, PARTITIONS as usize, &[2, 3], 1).await;
+    write(&client, &topic, PARTITIONS, 0..400).await;
+    cluster.brokers[1].kill();
+    until(&client, &topic, |_, isr| isr == nodes(&[3])).await;
+    replace_disk(&mut cluster.brokers[1], &first);
+    cluster.brokers[1].restart().expect("the broker restarts");
+    until(&client, &topic, |_, isr| isr.len() == 2).await;
+    succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", "3"]);
+    cluster.brokers[2].stop().expect("a clean shutdown");
+    until(&client, &topic, |leader, _| leader == Some(NodeId(2))).await;
     assert_eq!(count(&client, &topic, PARTITIONS).await, 400);
 }
 

@@ -131,12 +131,15 @@ fn a_broker_refuses_to_start_without_a_log_dir_but_finds_it_at_another_path() {
     broker.stop().expect("a clean shutdown");
     properties.set("log.dirs", &at("a"));
     let output = refused(&properties);
-    assert!(output.contains(&at("b")) && output.contains("sapwood-log-dirs"), "{output}");
+    assert!(output.contains(&at("b")) && output.contains("log.dirs.lost="), "{output}");
+    let id = output.split("log.dirs.lost=").nth(1).and_then(|rest| rest.split(' ').next());
     fs::rename(at("b"), at("c")).expect("move the log dir");
     properties.set("log.dirs", &format!("{},{}", at("a"), at("c")));
     let mut broker = Sapwood::start_from(properties.clone()).expect("the moved log dir is found");
     broker.stop().expect("a clean shutdown");
-    fs::remove_file(dir.path().join("a").join("sapwood-log-dirs")).expect("forget the log dirs");
+    properties.set("log.dirs.lost", id.expect("the id of the missing log dir"));
+    let output = refused(&properties);
+    assert!(output.contains("that log dir is present"), "{output}");
     properties.set("log.dirs", &at("a"));
     let mut broker = Sapwood::start_from(properties).expect("a broker with one log dir");
     broker.stop().expect("a clean shutdown");

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use protocol::acl::CLUSTER_NAME;
 use protocol::clock_skew::ClockSkew;
+use protocol::cordon::with_cordon;
 use protocol::ids::TopicName;
 use protocol::log_end::LogEnd;
 use protocol::log_growth::LogGrowth;
@@ -83,6 +84,7 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
     let dirs = broker.partitions.logs.dirs().enumerate().map(|(number, dir)| {
         let path = StrBytes::from_string(dir.path().display().to_string());
         let result = DescribeLogDirsResult::default().with_log_dir(path);
+        let result = with_cordon(result, broker.partitions.is_cordoned(number));
         let space = space(dir.path()).ok();
         let growth = broker.partitions.disk_space.growth_bytes_per_day(number);
         let growth = growth.map(|bytes_per_day| LogGrowth { bytes_per_day }.to_fields());

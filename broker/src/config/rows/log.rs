@@ -1,11 +1,10 @@
 //! Log directories, and the defaults of topics.
 
 use super::reasons::{
-    CLEANER_BUFFERS, CORDON, DIR_FAILURE, NO_OWN_THREAD, NO_TASK_DELAY, PREALLOCATED,
-    WITH_RECOVERY_POINTS,
+    CLEANER_BUFFERS, DIR_FAILURE, NO_OWN_THREAD, NO_TASK_DELAY, PREALLOCATED, WITH_RECOVERY_POINTS,
 };
 use crate::config::check::{Check, at_least, between};
-use crate::config::row::{CLUSTER_WIDE, READ_ONLY, section};
+use crate::config::row::{CLUSTER_WIDE, PER_BROKER, READ_ONLY, section};
 use crate::config::value::{CleanupPolicy, CompressionType, Count, MessageTimestampType, Ms};
 
 section! {
@@ -18,6 +17,13 @@ section! {
     /// If neither `log.dirs` nor `log.dir` is set, the directory is `$XDG_DATA_HOME/sapwood` or `~/.local/share/sapwood`. A service
     /// without a home directory uses `/var/lib/sapwood`. Unlike in Kafka, the default is never a temporary directory.
     log_dirs: Option<Vec<String>> = "log.dirs", null, Check::Distinct, READ_ONLY;
+    /// The entries of `log.dirs` that get no new replicas, or `*` for all (KIP-1066). Their existing replicas stay in service. A broker
+    /// whose directories are all cordoned gets no replicas from topic creation or from reassignments.
+    cordoned_log_dirs: Vec<String> = "cordoned.log.dirs", "", Check::Distinct, PER_BROKER;
+    /// The ids of log directories that are lost for good. A broker refuses to start without one of its directories, unless the id is
+    /// listed here; its error message shows the id. The replicas of a lost directory are copied from other brokers. Partitions without
+    /// another replica lose their records. Sapwood-specific.
+    log_dirs_lost: Vec<String> = "log.dirs.lost", "", Check::Distinct, READ_ONLY;
     /// The maximum size of a segment, in bytes.
     segment_bytes: Count<i32> = "log.segment.bytes", "1073741824", at_least(1_048_576), CLUSTER_WIDE;
     /// The time after which a new segment is started even if the active one is not full, in milliseconds. If it is not set,
@@ -140,10 +146,6 @@ section! {
         "num.replica.alter.log.dirs.threads": Int = null, Check::Any, READ_ONLY, NO_OWN_THREAD;
         /// The interval between checks for expired producers, in milliseconds.
         "producer.id.expiration.check.interval.ms": Int = "600000", at_least(1), READ_ONLY, NO_OWN_THREAD;
-    }
-    refused {
-        /// The log directories in which no new partitions are created.
-        "cordoned.log.dirs": List = "", Check::Any, READ_ONLY, CORDON;
     }
 }
 

@@ -31,7 +31,6 @@ const OTHER_DEFAULTS: &[(&str, &str)] = &[
 /// Keys that only Kafka can alter at run time. Here, they need a restart or have no effect.
 const NOT_DYNAMIC: &[&str] = &[
     "config.providers",
-    "cordoned.log.dirs",
     "listener.security.protocol.map",
     "listeners",
     "max.connections.per.ip.overrides",

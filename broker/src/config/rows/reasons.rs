@@ -6,7 +6,6 @@ pub(super) const BY_FEATURE: &str =
     "both protocols are enabled; the consumer protocol requires the feature group.version";
 pub(super) const CLEANER_BUFFERS: &str =
     "compaction uses buffers of 1 MB, and fills a key map to 90%";
-pub(super) const CORDON: &str = "log directories cannot be cordoned yet";
 pub(super) const DIR_FAILURE: &str = "a failed log directory does not stop the broker";
 pub(super) const FIXED_TIMEOUTS: &str = "the timeouts for connections to other nodes are fixed";
 pub(super) const FORMAT_DETECTED: &str =

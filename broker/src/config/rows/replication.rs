@@ -4,6 +4,7 @@ use super::reasons::{
     IMMEDIATE_ELECTION, KERNEL_BUFFERS, NO_FETCH_MINIMUM, NO_PURGATORY, NO_TIERS, ONE_FETCHER,
     QUORUM_TIMES, WITH_RECOVERY_POINTS,
 };
+use crate::config::balance::BalanceMode;
 use crate::config::check::{Check, at_least};
 use crate::config::row::{CLUSTER_WIDE, READ_ONLY, section};
 use crate::config::value::{Count, Ms, Seconds};
@@ -41,8 +42,21 @@ section! {
     /// The maximum rate at which this broker fetches records for its own throttled replicas that are not in sync, in bytes per second.
     /// Each topic lists its throttled replicas in `follower.replication.throttled.replicas`.
     follower_replication_throttled_rate: i64 = "follower.replication.throttled.rate", "9223372036854775807", at_least(0), CLUSTER_WIDE;
-    /// The maximum rate at which this broker copies replicas between its log directories, in bytes per second.
+    /// The maximum rate at which this broker copies replicas between its log directories, in bytes per second. If it is not set,
+    /// `cluster.moves.max.bytes.per.second` applies.
     replica_alter_log_dirs_io_max_bytes_per_second: i64 = "replica.alter.log.dirs.io.max.bytes.per.second", "9223372036854775807", at_least(0), CLUSTER_WIDE;
+    /// The maximum rate at which each broker copies the replicas that reassignments add to it, in bytes per second. The same rate applies,
+    /// separately, to moves between its log directories. Kafka's throttles take precedence where they are set. A replica that merely
+    /// catches up, for example after a restart, is not affected. Sapwood-specific.
+    cluster_moves_max_bytes_per_second: i64 = "cluster.moves.max.bytes.per.second", "104857600", at_least(1), CLUSTER_WIDE;
+    /// If true, reassignments and moves between log directories stop copying, and automatic balancing starts no moves. Sapwood-specific.
+    cluster_moves_paused: bool = "cluster.moves.paused", "false", Check::Any, CLUSTER_WIDE;
+    /// With `auto`, the cluster balances its brokers and their log directories in the background, as `sapwood cluster balance` would.
+    /// Sapwood-specific.
+    cluster_balance: BalanceMode = "cluster.balance", "off", Check::OneOf(BalanceMode::TEXTS), CLUSTER_WIDE;
+    /// The interval at which automatic balancing checks the cluster, in milliseconds. It starts when two checks in a row find an
+    /// imbalance. Afterwards, it rests for 30 intervals, unless the set of available brokers or log directories changes. Sapwood-specific.
+    cluster_balance_interval: Ms<i64> = "cluster.balance.interval.ms", "60000", at_least(1000), CLUSTER_WIDE;
     /// If true, leadership is automatically moved back to the preferred replicas.
     auto_leader_rebalance_enable: bool = "auto.leader.rebalance.enable", "true", Check::Any, READ_ONLY;
     /// The interval between checks for partitions that are not led by their preferred replica, in seconds.

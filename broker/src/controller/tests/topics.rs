@@ -212,3 +212,30 @@ fn replicas_are_spread_over_the_racks() {
         .filter(|partition| rack(partition.replicas[0]) != rack(partition.replicas[1]));
     assert_eq!(apart.count(), 8);
 }
+
+#[test]
+fn only_the_coordinators_topics_use_cordoned_brokers_and_only_as_a_last_resort() {
+    let mut stage = Harness::with_brokers(&[1, 2]);
+    let epoch = stage.controller.image().brokers().last_epoch();
+    stage.ask(BrokerCordoned { id: NodeId(2), epoch, setting: None }).expect("a current epoch");
+    let wide = stage.new_topic("wide", 1, 2);
+    assert_eq!(code(stage.create_one(wide)), ErrorCode::InvalidReplicationFactor);
+    stage.create("__transaction_state", 2, 1);
+    stage.create("__consumer_offsets", 1, 2);
+    assert!((0..2).all(|at| *stage.partition("__transaction_state", at).replicas == nodes(&[1])));
+}
+
+#[test]
+fn automatic_balancing_is_refused_if_its_plan_is_out_of_date() {
+    let mut stage = Harness::with_brokers(&[1]);
+    stage.create("logs", 2, 1);
+    stage.ask(registration(2, false)).expect("registered");
+    let mut balance = |partition, before| {
+        let (topic, replicas) = ("logs".into(), Some(nodes(&[2])));
+        let reassign = Reassign { topic, partition: PartitionIndex(partition), replicas };
+        stage.ask(BalanceReplicas { moves: vec![(reassign, nodes(&[before]))] }).is_ok()
+    };
+    assert!(!balance(0, 3), "the partition has changed");
+    assert!(balance(0, 1));
+    assert!(!balance(1, 1), "another reassignment is in progress");
+}

@@ -5,10 +5,10 @@ mod losses;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use parking_lot::Mutex;
-use protocol::ids::{NodeId, Offset, TimestampMs, TopicId, TopicPartition};
+use protocol::ids::{Offset, TimestampMs, TopicId, TopicPartition};
 use storage::checkpoint::{Checkpoint, Offsets};
 use storage::dir::{
     self, ClusterId, DirectoryId, Folder, Freshness, Generations, LogDir, Move, Owner, Retire,
@@ -20,6 +20,7 @@ use tokio::sync::Notify;
 
 use super::checkpoint_offsets::CheckpointOffsets;
 use super::descriptors::budget;
+use crate::config::BrokerConfig;
 use crate::platform::{Platform, Random};
 
 /// The log dirs, which are locked, and the offsets in their checkpoints.
@@ -77,13 +78,12 @@ impl Logs {
     /// Opens the log dirs, which must not belong to different clusters. `has_metadata` is true if this node's metadata log exists.
     pub(crate) fn open(
         platform: &Platform,
-        paths: &[PathBuf],
-        node_id: NodeId,
-        cluster_id: Option<&str>,
+        config: &BrokerConfig,
         has_metadata: bool,
     ) -> Result<Self, LogsError> {
         let Platform { disk, random, .. } = platform;
-        let wanted = match cluster_id {
+        let (paths, node_id) = (&config.cluster.log_dirs, config.cluster.node_id);
+        let wanted = match config.node.cluster_id.as_deref() {
             Some(text) => {
                 Some(ClusterId::new(text).ok_or_else(|| LogsError::ClusterId(text.to_owned()))?)
             }
@@ -101,7 +101,12 @@ impl Logs {
             dirs.push(Dir::read(dir));
         }
         let all: Vec<&LogDir<AnyDisk>> = dirs.iter().map(|dir| &dir.dir).collect();
-        dir::check_siblings(&all, has_metadata)?;
+        for log_dir in dir::check_siblings(&all, has_metadata, &config.log.log_dirs_lost)? {
+            tracing::warn!(
+                log_dir,
+                "starting without the data of a lost log dir, as log.dirs.lost allows"
+            );
+        }
         let files = OpenFiles::new(disk.clone(), budget());
         let dir_freshness = vec![Freshness::Current; dirs.len()];
         Ok(Self {
@@ -263,7 +268,7 @@ impl Logs {
         topic_id: TopicId,
         config: LogConfig,
         now: TimestampMs,
-        rank: impl Fn(usize) -> (bool, usize),
+        rank: impl Fn(usize) -> (bool, bool, usize),
     ) -> Result<(usize, Log<AnyDisk>), OpenError> {
         let works = |number: &usize| self.dir(*number).health().failure().is_none();
         let number = match self.begun(partition) {

@@ -1,11 +1,12 @@
 //! DescribeLogDirs 5: log directories can be cordoned, and then get no new partitions (KIP-1066).
 //!
-//! The crate's struct has no field for this. Sapwood's log directories are never cordoned, and decoding discards the value.
+//! The crate's struct has no field for this: see [`cordon`].
 
 use bytes::Bytes;
 
 use super::super::{ChunkWriter, Wire, crate_codec, read_by_crate, write_by_crate};
 use super::{read_fields, write_fields};
+use crate::cordon;
 use crate::fields::{FieldError, Reader, Writer};
 use crate::messages::describe_log_dirs_response::{
     DescribeLogDirsPartition as Partition, DescribeLogDirsResult as LogDir,
@@ -55,8 +56,8 @@ fn read_log_dir(body: &mut Reader) -> Result<LogDir, FieldError> {
         .with_topics(body.array(read_topic)?)
         .with_total_bytes(body.read()?)
         .with_usable_bytes(body.read()?);
-    let _is_cordoned: bool = body.read()?;
-    Ok(log_dir.with_unknown_tagged_fields(body.tags()?))
+    let is_cordoned = body.read()?;
+    Ok(cordon::with_cordon(log_dir.with_unknown_tagged_fields(body.tags()?), is_cordoned))
 }
 
 fn put_log_dir(out: &mut Writer, log_dir: &LogDir) {
@@ -65,9 +66,9 @@ fn put_log_dir(out: &mut Writer, log_dir: &LogDir) {
     out.array(&log_dir.topics, put_topic);
     out.write(&log_dir.total_bytes);
     out.write(&log_dir.usable_bytes);
-    let is_cordoned = false;
-    out.write(&is_cordoned);
-    out.tags(&log_dir.unknown_tagged_fields);
+    let mut tags = log_dir.unknown_tagged_fields.clone();
+    out.write(&tags.remove(&cordon::TAG).is_some());
+    out.tags(&tags);
 }
 
 fn read_topic(body: &mut Reader) -> Result<Topic, FieldError> {

@@ -9,6 +9,7 @@ use client::cluster::{ClusterView, Wanted};
 use client::error::Error;
 use protocol::ids::NodeId;
 
+use super::cordon;
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
 use crate::output::{Column, Listing, OutputArgs};
@@ -30,6 +31,7 @@ const COLUMNS: &[Column] = &[
     Column::text("fenced"),
     Column::number("leads"),
     Column::number("replicas"),
+    Column::text("cordoned"),
 ];
 
 impl Brokers {
@@ -37,7 +39,7 @@ impl Brokers {
         let admin = self.brokers.admin()?;
         let cluster = described(&admin).await?;
         let view = admin.cluster().refresh(Wanted::All).await?;
-        Ok(self.output.print(out, &listing(&cluster, &view))?)
+        Ok(self.output.print(out, &listing(&admin, &cluster, &view).await)?)
     }
 }
 
@@ -49,7 +51,12 @@ pub(super) async fn described(admin: &Admin) -> Result<ClusterDescription, Error
 }
 
 /// Lists the brokers, with the number of partitions that each leads and replicates.
-pub(super) fn listing(cluster: &ClusterDescription, view: &ClusterView) -> Listing {
+pub(super) async fn listing(
+    admin: &Admin,
+    cluster: &ClusterDescription,
+    view: &ClusterView,
+) -> Listing {
+    let mut cordons = cordon::states(admin, view.brokers.keys().copied()).await;
     let mut leads: BTreeMap<NodeId, usize> = BTreeMap::new();
     let mut replicas: BTreeMap<NodeId, usize> = BTreeMap::new();
     for partition in view.topics.values().flat_map(|topic| &topic.partitions) {
@@ -66,6 +73,7 @@ pub(super) fn listing(cluster: &ClusterDescription, view: &ClusterView) -> Listi
             broker.fenced.into(),
             leads.get(&broker.id).copied().unwrap_or(0).into(),
             replicas.get(&broker.id).copied().unwrap_or(0).into(),
+            cordons.remove(&broker.id).into(),
         ]);
     }
     listing

@@ -199,8 +199,7 @@ mod tests {
             path: "/data".into(),
             total_bytes: Some(1000),
             usable_bytes: Some(usable),
-            growth: None,
-            partitions: Vec::new(),
+            ..LogDir::default()
         };
         assert!(nearly_full(&dir(49)).is_some());
         assert!(nearly_full(&dir(50)).is_none());

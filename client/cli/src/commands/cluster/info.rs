@@ -27,12 +27,13 @@ impl Info {
         let topics: Vec<&Topic> =
             view.topics.values().map(AsRef::as_ref).filter(|topic| !topic.internal).collect();
         let partitions: usize = topics.iter().map(|topic| topic.partitions.len()).sum();
+        let brokers = listing(&admin, &cluster, &view).await;
         let page = Page::new("cluster_id", cluster.id.as_str())
             .fact("controller", cluster.controller)
             .fact("topic_count", topics.len())
             .fact("partition_count", partitions)
             .fact("group_count", admin.list_groups().await?.len())
-            .part("brokers", listing(&cluster, &view));
+            .part("brokers", brokers);
         Ok(self.output.print_page(out, &page)?)
     }
 }

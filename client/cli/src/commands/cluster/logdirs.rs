@@ -27,6 +27,7 @@ const COLUMNS: &[Column] = &[
     Column::number("size_bytes"),
     Column::number("usable_bytes"),
     Column::number("total_bytes"),
+    Column::text("cordoned"),
 ];
 
 impl Logdirs {
@@ -47,6 +48,7 @@ impl Logdirs {
                     Cell::bytes(Some(size)),
                     Cell::bytes(dir.usable_bytes),
                     Cell::bytes(dir.total_bytes),
+                    dir.is_cordoned.into(),
                 ]);
             }
         }

@@ -5,10 +5,15 @@ mod brokers;
 pub(crate) mod cause;
 pub(crate) mod checks;
 mod config;
+mod cordon;
 mod features;
 mod health;
 mod info;
 mod logdirs;
+mod move_control;
+mod move_plan;
+mod move_progress;
+mod move_settings;
 mod moves;
 mod plan;
 mod quorum;
@@ -45,10 +50,16 @@ pub enum Cluster {
     Features(features::Features),
     /// Enable the features of a new release, once every broker runs it
     Upgrade(features::Upgrade),
-    /// Move all partitions from a broker to others, before it is removed
+    /// Close a broker, or some of its log directories, to new replicas
+    Cordon(cordon::Cordon),
+    /// Open a cordoned broker, or some of its log directories, to new replicas again
+    Uncordon(cordon::Cordon),
+    /// Cordon a broker and move all its partitions to others, before it is removed
     Drain(moves::Drain),
-    /// Spread the partitions evenly over the brokers, after a broker has been added
+    /// Spread the partitions evenly over the brokers and their disks, after one has been added
     Balance(moves::Balance),
+    /// Show, throttle, pause, resume or cancel the moves of replicas
+    Moves(move_control::Moves),
     /// Remove a permanently failed node from the quorum and the cluster
     Forget(moves::Forget),
 }
@@ -66,6 +77,9 @@ impl Cluster {
             Self::Quorum(quorum) => quorum.run(out).await,
             Self::Features(features) => features.run(out).await,
             Self::Upgrade(upgrade) => upgrade.run(out).await,
+            Self::Cordon(cordon) => cordon.run(true, out).await,
+            Self::Uncordon(cordon) => cordon.run(false, out).await,
+            Self::Moves(moves) => moves.run(out).await,
             Self::Drain(drain) => drain.run(out).await,
             Self::Balance(balance) => balance.run(out).await,
             Self::Forget(forget) => forget.run(out).await,

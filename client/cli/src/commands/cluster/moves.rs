@@ -1,23 +1,32 @@
 //! `sapwood cluster drain`, `balance` and `forget`: moving partitions between brokers, and removing brokers.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::time::Duration;
 
 use clap::Args;
-use client::admin::{Admin, RaftVoter};
-use client::cluster::Wanted;
+use client::admin::{Admin, Election, RaftVoter};
+use client::cluster::{ClusterView, Wanted};
+use protocol::cordon::ALL;
 use protocol::ids::NodeId;
-use protocol::placement::{Load, Move, Partition, Planner};
+use tokio::time::{Instant, sleep};
 
+use super::cordon;
+use super::move_plan::Plan;
+use super::move_progress::{Estimator, Moving, summary};
+use super::move_settings::{MoveSettings, Throttle};
 use crate::brokers::BrokerArgs;
 use crate::commands::placement;
 use crate::confirm::ConfirmArgs;
 use crate::failure::Failure;
-use crate::output::{Cell, Column, Listing, OutputArgs, counted, size};
+use crate::output::counted;
+use crate::progress::Status;
+use crate::terminal;
 
 /// The interval at which `--wait` checks the progress.
-const LOOK: Duration = Duration::from_millis(500);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The maximum number of checks in a row that may fail.
+const ATTEMPTS_MAX: usize = 20;
 
 /// The arguments of `drain`.
 #[derive(Debug, Args)]
@@ -39,9 +48,12 @@ pub struct Balance {
 /// Arguments of both commands.
 #[derive(Debug, Args)]
 struct MoveArgs {
-    /// Wait until all new replicas are in sync and the old ones are removed
+    /// Wait until all new replicas are in sync and the old ones are removed, and show the progress
     #[arg(long)]
     wait: bool,
+    /// Bytes per second that each broker may copy, such as 50MB; or off; or default. Also applies to later moves
+    #[arg(long, value_name = "RATE")]
+    throttle: Option<Throttle>,
     #[command(flatten)]
     confirm: ConfirmArgs,
     #[command(flatten)]
@@ -60,138 +72,178 @@ pub struct Forget {
     brokers: BrokerArgs,
 }
 
-const MOVE_COLUMNS: &[Column] = &[
-    Column::text("partition"),
-    Column::text("replicas"),
-    Column::text("new_replicas"),
-    Column::number("copied_bytes"),
-];
-
-const BROKER_COLUMNS: &[Column] = &[
-    Column::number("broker"),
-    Column::text("size"),
-    Column::text("replicas"),
-    Column::text("leaders"),
-];
-
 impl Drain {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let (admin, leaving) = (self.moving.brokers.admin()?, NodeId(self.broker));
-        registered(&admin, leaving).await?;
-        let drain = |planner: &mut Planner| {
-            planner.drain(leaving).map_err(|stuck| {
-                Failure::usage(format!("broker {leaving} cannot be drained"))
-                    .because(format!("no other live broker can take its replica of {stuck}"))
-                    .advise(format!(
-                        "start another broker, free disk space, or run `sapwood topic alter {} --replicas N`",
-                        stuck.topic
-                    ))
-            })
-        };
+        let is_up = registered(&admin, leaving).await?;
+        let survey = placement::survey(&admin).await?;
+        let mut plan = Plan::new(&survey);
+        plan.planner.drain(leaving).map_err(|stuck| {
+            Failure::usage(format!("broker {leaving} cannot be drained"))
+                .because(format!("no other live broker can take its replica of {stuck}"))
+                .advise(format!(
+                    "start or uncordon another broker, free disk space, or run `sapwood topic alter {} --replicas N`",
+                    stuck.topic
+                ))
+        })?;
         let nothing = format!("broker {leaving} has no partitions");
-        self.moving.carry_out(&admin, drain, &nothing, out).await
+        if !self.moving.approve(&admin, &plan, &nothing, Some(leaving), out).await? {
+            return Ok(());
+        }
+        match cordon::set(&admin, leaving, ALL, is_up).await {
+            Ok(()) => writeln!(
+                out,
+                "cordoned broker {leaving}; `sapwood cluster uncordon {leaving}` reopens it"
+            )?,
+            // Older brokers have no cordons, and the user may lack the right to change settings.
+            Err(error) if error.code().is_some() => {
+                terminal::note(format!(
+                    "warning: broker {leaving} may still get new replicas: {error}"
+                ));
+            }
+            Err(error) => return Err(error.into()),
+        }
+        let is_gone = |view: &ClusterView| replicas_on(view, leaving) == 0;
+        if !self.moving.carry_out(&admin, &plan, is_gone, out).await? {
+            return Err(Failure::failed(format!("broker {leaving} still has replicas"))
+                .because("moves were cancelled, or partitions were created after the plan was made")
+                .advise(format!("sapwood cluster drain {leaving}")));
+        }
+        Ok(())
     }
 }
 
 impl Balance {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let admin = self.moving.brokers.admin()?;
-        let balance = |planner: &mut Planner| {
-            planner.balance();
-            Ok(())
+        let survey = placement::survey(&admin).await?;
+        let mut plan = Plan::new(&survey);
+        plan.balance();
+        if !self.moving.approve(&admin, &plan, "the brokers are balanced", None, out).await? {
+            return Ok(());
+        }
+        let moves = plan.planner.moves();
+        let has_arrived = |view: &ClusterView| {
+            moves.iter().all(|one| {
+                view.partition(&one.partition.id).is_none_or(|now| now.replicas == one.replicas)
+            })
         };
-        self.moving.carry_out(&admin, balance, "the brokers are balanced", out).await
-    }
-}
-
-impl MoveArgs {
-    /// Makes a plan and shows it, asks for confirmation, and starts the moves.
-    async fn carry_out(
-        &self,
-        admin: &Admin,
-        plan: impl FnOnce(&mut Planner) -> Result<(), Failure>,
-        nothing: &str,
-        out: &mut (dyn Write + Send),
-    ) -> Result<(), Failure> {
-        let mut planner = placement::planner(admin).await?;
-        let before = planner.loads();
-        plan(&mut planner)?;
-        let moves = planner.moves();
-        if moves.is_empty() {
-            match admin.reassignments().await?.len() {
-                0 => writeln!(out, "{nothing}; there is nothing to move")?,
-                count => writeln!(
-                    out,
-                    "still reassigning {}; no further moves are needed",
-                    counted(count, "partition")
-                )?,
-            }
-            return self.wait_for(admin, &moves).await;
-        }
-        for listing in [moves_listing(&moves), loads_listing(&before, &planner.loads())] {
-            OutputArgs::default().print(out, &listing)?;
-            writeln!(out)?;
-        }
-        let count = counted(moves.len(), "partition");
-        let copied = size(moves.iter().map(Move::bytes).sum());
-        if self.confirm.dry_run {
-            return Ok(writeln!(out, "would reassign {count} and copy {copied}")?);
-        }
-        self.confirm.ask(&format!("reassign {count} and copy {copied}?"))?;
-        admin.reassign(&placement::targets(&moves)).await?;
-        writeln!(
-            out,
-            "reassigning {count}; old replicas are removed once the new ones are in sync"
-        )?;
-        self.wait_for(admin, &moves).await
-    }
-
-    /// With `--wait`, waits for these moves and for earlier ones, which the plan has assumed to be complete.
-    async fn wait_for(&self, admin: &Admin, moves: &[Move]) -> Result<(), Failure> {
-        let should_wait = self.wait && !self.confirm.dry_run;
-        while should_wait
-            && !(admin.reassignments().await?.is_empty() && is_done(admin, moves).await?)
-        {
-            tokio::time::sleep(LOOK).await;
+        if !self.moving.carry_out(&admin, &plan, has_arrived, out).await? {
+            return Err(Failure::failed("the cluster is not balanced")
+                .because("some moves were cancelled, or have failed")
+                .advise("sapwood cluster balance"));
         }
         Ok(())
     }
 }
 
-fn moves_listing(moves: &[Move]) -> Listing {
-    let listed = |ids: &[NodeId]| ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
-    let mut listing = Listing::new(MOVE_COLUMNS);
-    for one in moves {
-        let [before, after] =
-            [&one.partition.replicas, &one.replicas].map(|ids| listed(ids).into());
-        let copied = Cell::bytes(one.bytes().try_into().ok());
-        listing.row([one.partition.id.to_string().into(), before, after, copied]);
+impl MoveArgs {
+    /// Shows a plan, and asks for confirmation if it moves anything or cordons a broker. Returns false for a dry run.
+    async fn approve(
+        &self,
+        admin: &Admin,
+        plan: &Plan<'_>,
+        nothing: &str,
+        cordoned: Option<NodeId>,
+        out: &mut (dyn Write + Send),
+    ) -> Result<bool, Failure> {
+        let cordon = cordoned.map(|id| format!("cordon broker {id}"));
+        let Some(action) = plan.action() else {
+            match Moving::among(plan.survey).len() {
+                0 => writeln!(out, "{nothing}; there is nothing to move")?,
+                count => writeln!(
+                    out,
+                    "{} still in progress; no further moves are needed",
+                    counted(count, "move")
+                )?,
+            }
+            match cordon {
+                Some(cordon) if self.confirm.dry_run => writeln!(out, "would {cordon}")?,
+                Some(cordon) => self.confirm.ask(&format!("{cordon}?"))?,
+                None => {}
+            }
+            return Ok(!self.confirm.dry_run);
+        };
+        plan.print(out)?;
+        let settings = MoveSettings::read(admin).await?;
+        if settings.is_paused {
+            terminal::note("warning: moves are paused until `sapwood cluster moves resume`");
+        }
+        let rate = self.throttle.map_or(settings.rate, Throttle::rate);
+        let action =
+            format!("{action}{}", rate.map(|rate| plan.duration(rate)).unwrap_or_default());
+        let action = cordon.into_iter().chain([action]).collect::<Vec<_>>().join(", ");
+        match self.confirm.dry_run {
+            true => writeln!(out, "would {action}")?,
+            false => {
+                writeln!(out, "the plan is to {action}")?;
+                self.confirm.ask("carry out this plan?")?;
+            }
+        }
+        Ok(!self.confirm.dry_run)
     }
-    listing
+
+    /// Starts the moves. With `--wait`, waits for them and for earlier ones, which the plan has assumed to be complete.
+    /// Returns false if they have ended without the result that `is_done` expects.
+    async fn carry_out(
+        &self,
+        admin: &Admin,
+        plan: &Plan<'_>,
+        is_done: impl Fn(&ClusterView) -> bool,
+        out: &mut (dyn Write + Send),
+    ) -> Result<bool, Failure> {
+        if let Some(throttle) = self.throttle {
+            throttle.apply(admin).await?;
+            writeln!(out, "{throttle}")?;
+        }
+        if plan.action().is_some() {
+            plan.start(admin).await?;
+            writeln!(out, "started the moves; `sapwood cluster moves` shows and controls them")?;
+        }
+        out.flush()?;
+        if self.wait && !(wait_until(admin, is_done).await? && plan.are_disks_done(admin).await?) {
+            return Ok(false);
+        }
+        // Without `--wait`, the controller's periodic check elects the leaders of partitions that are still moving.
+        admin.elect_leaders(Election::Preferred, None).await?;
+        Ok(true)
+    }
 }
 
-fn loads_listing(before: &BTreeMap<NodeId, Load>, after: &BTreeMap<NodeId, Load>) -> Listing {
-    let mut listing = Listing::new(BROKER_COLUMNS);
-    for ((id, before), after) in before.iter().zip(after.values()) {
-        listing.row([
-            (*id).into(),
-            format!("{} -> {}", size(before.bytes), size(after.bytes)).into(),
-            format!("{} -> {}", before.replicas, after.replicas).into(),
-            format!("{} -> {}", before.leaders, after.leaders).into(),
-        ]);
+/// Waits until no moves are in progress, and shows their progress. Moves can take hours, so it outlasts the restart of a broker.
+async fn wait(admin: &Admin) -> Result<(), Failure> {
+    let (mut estimator, mut status, mut failures) = (Estimator::default(), Status::new(), 0);
+    loop {
+        match Moving::all(admin).await {
+            Ok(moves) if moves.is_empty() => return Ok(()),
+            Ok(moves) => {
+                let settings = MoveSettings::read(admin).await.unwrap_or_default();
+                status.show(summary(&moves, estimator.update(Instant::now(), &moves, settings)));
+                failures = 0;
+            }
+            Err(error) if error.is_retriable() && failures < ATTEMPTS_MAX => failures += 1,
+            Err(error) => return Err(error.into()),
+        }
+        sleep(CHECK_INTERVAL).await;
     }
-    listing
 }
 
-/// Returns whether each partition has exactly its new replicas, all in sync. Deleted partitions count as done.
-async fn is_done(admin: &Admin, moves: &[Move]) -> Result<bool, Failure> {
-    let view = admin.cluster().refresh(Wanted::All).await?;
-    Ok(moves.iter().all(|Move { partition: Partition { id, .. }, replicas: wanted }| {
-        let set = |ids: &[NodeId]| ids.iter().copied().collect::<BTreeSet<_>>();
-        view.partition(id).is_none_or(|partition| {
-            set(&partition.replicas) == set(wanted) && set(&partition.in_sync) == set(wanted)
-        })
-    }))
+/// Waits for all moves, and returns whether the metadata then meets a condition. It tries again, since a broker's metadata may lag.
+async fn wait_until(admin: &Admin, is_met: impl Fn(&ClusterView) -> bool) -> Result<bool, Failure> {
+    for _ in 0..ATTEMPTS_MAX {
+        wait(admin).await?;
+        if is_met(&*admin.cluster().refresh(Wanted::All).await?) {
+            return Ok(true);
+        }
+        sleep(CHECK_INTERVAL / 10).await;
+    }
+    Ok(false)
+}
+
+/// Returns the number of replicas on a broker.
+fn replicas_on(view: &ClusterView, id: NodeId) -> usize {
+    let partitions = view.topics.values().flat_map(|topic| &topic.partitions);
+    partitions.filter(|partition| partition.replicas.contains(&id)).count()
 }
 
 /// Returns whether a broker is up, or an error if it is not registered.
@@ -222,8 +274,7 @@ impl Forget {
             return Err(refused().because("it is running").advise("stop it first"));
         }
         let view = admin.cluster().refresh(Wanted::All).await?;
-        let partitions = view.topics.values().flat_map(|topic| &topic.partitions);
-        let keeps = partitions.filter(|partition| partition.replicas.contains(&node)).count();
+        let keeps = replicas_on(&view, node);
         if keeps > 0 {
             let why = format!("it has replicas of {}", counted(keeps, "partition"));
             return Err(refused().because(why).advise(format!("sapwood cluster drain {node}")));

@@ -8,7 +8,7 @@ use super::entity::EntityArgs;
 use super::{CONNECTIONS, FETCHED, MUTATIONS, PRODUCED, REQUEST_TIME};
 use crate::brokers::BrokerArgs;
 use crate::failure::Failure;
-use crate::quantity::scaled;
+use crate::quantity::bytes;
 
 /// The arguments.
 #[derive(Debug, Args)]
@@ -60,15 +60,6 @@ impl Set {
 fn number(text: &str) -> Result<f64, String> {
     let number = text.parse().ok().filter(|number| (1e-6..1e15).contains(number));
     number.ok_or_else(|| "use a number above 0".into())
-}
-
-/// Parses a number of bytes, with an optional unit.
-fn bytes(text: &str) -> Result<u64, String> {
-    let bytes =
-        scaled(text.trim_end_matches(['B', 'b'])).filter(|bytes| (1.0..1e15).contains(bytes));
-    bytes
-        .map(|bytes| bytes as u64)
-        .ok_or_else(|| "use a number of bytes, such as 500kB or 10MiB".into())
 }
 
 #[cfg(test)]

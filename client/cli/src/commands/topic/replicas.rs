@@ -21,11 +21,11 @@ pub(super) async fn replicate(
     if !view.topics.contains_key(name) {
         return Err(Failure::usage(format!("topic \"{name}\" was deleted in the meantime")));
     }
-    let mut planner = placement::planner(admin).await?;
+    let mut planner = placement::survey(admin).await?.planner();
     planner.replicate(name, factor).map_err(|stuck| {
         let why = match view.brokers.len() {
             live if live < factor => format!("each needs its own broker; live brokers: {live}"),
-            _ => format!("no other live broker has room for {stuck}"),
+            _ => format!("no other live broker that is not cordoned has room for {stuck}"),
         };
         Failure::usage(format!("topic \"{name}\" cannot have {}", counted(factor))).because(why)
     })?;

@@ -1,0 +1,110 @@
+//! A survey: the state of a cluster, as input for the planners in [`protocol::placement`]. The command line and the brokers both use it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use protocol::ids::{NodeId, TopicPartition};
+use protocol::messages::DescribeLogDirsResponse;
+use protocol::placement::{Broker, Disk, Partition, Planner, State};
+
+use super::log_dirs::log_dir;
+use super::{LogDir, Reassignment};
+
+/// The brokers of a cluster with their log directories, and its partitions.
+#[derive(Clone, Debug, Default)]
+pub struct Survey {
+    /// The live brokers.
+    pub brokers: BTreeMap<NodeId, SurveyedBroker>,
+    /// The replicas of each partition, the preferred leader first.
+    pub replicas: BTreeMap<TopicPartition, Vec<NodeId>>,
+    /// The reassignments in progress.
+    pub ongoing: BTreeMap<TopicPartition, Reassignment>,
+}
+
+/// A live broker.
+#[derive(Clone, Debug, Default)]
+pub struct SurveyedBroker {
+    /// `broker.rack`.
+    pub rack: Option<Arc<str>>,
+    /// Its working log directories. A broker that did not respond has none, and so gets no replicas.
+    pub dirs: Vec<LogDir>,
+    /// The free space that each directory keeps in reserve.
+    pub reserve: u64,
+}
+
+impl Survey {
+    /// Returns a planner for the cluster as it will be when the reassignments in progress have ended.
+    pub fn planner(&self) -> Planner {
+        let mut brokers: Vec<_> = self.brokers.iter().map(|(id, one)| one.broker(*id)).collect();
+        let sizes = self.sizes();
+        let mut partitions = Vec::with_capacity(self.replicas.len());
+        for (id, replicas) in &self.replicas {
+            let (mut replicas, bytes) = (replicas.clone(), sizes.get(id).copied().unwrap_or(0));
+            if let Some(moving) = self.ongoing.get(id) {
+                replicas.clone_from(&moving.replicas);
+                replicas.retain(|id| !moving.removing.contains(id));
+                for broker in brokers.iter_mut().filter(|one| moving.adding.contains(&one.id)) {
+                    broker.room = broker.room.map(|room| room.saturating_sub(bytes));
+                }
+            }
+            partitions.push(Partition { id: id.clone(), replicas, bytes });
+        }
+        Planner::new(brokers, partitions)
+    }
+
+    /// Returns the size of each partition, which is that of its largest replica.
+    pub fn sizes(&self) -> BTreeMap<&TopicPartition, u64> {
+        let mut sizes = BTreeMap::new();
+        let dirs = self.brokers.values().flat_map(|broker| &broker.dirs);
+        for replica in dirs.flat_map(|dir| &dir.partitions) {
+            let size: &mut u64 = sizes.entry(&replica.partition).or_default();
+            *size = replica.size_bytes.try_into().unwrap_or(0).max(*size);
+        }
+        sizes
+    }
+}
+
+impl SurveyedBroker {
+    /// Returns the working log directories in a response of broker `id`.
+    pub fn dirs_in(id: NodeId, response: &DescribeLogDirsResponse) -> Vec<LogDir> {
+        response.results.iter().filter_map(|result| log_dir(id, result).ok()).collect()
+    }
+
+    /// Returns whether all of its working log directories are cordoned.
+    pub fn is_cordoned(&self) -> bool {
+        !self.dirs.is_empty() && self.dirs.iter().all(|dir| dir.is_cordoned)
+    }
+
+    /// Returns its state and its room for new replicas.
+    pub fn broker(&self, id: NodeId) -> Broker {
+        let open = self.dirs.iter().filter(|dir| !dir.is_cordoned);
+        let room = open.map(|dir| self.room(dir)).sum();
+        let state = match room {
+            _ if self.is_cordoned() => State::Cordoned,
+            Some(0) => State::Full,
+            _ => State::Open,
+        };
+        Broker { id, rack: self.rack.clone(), state, room }
+    }
+
+    /// Returns whether one of its replicas is moving between its log directories.
+    pub fn is_moving(&self) -> bool {
+        self.dirs.iter().flat_map(|dir| &dir.partitions).any(|replica| replica.is_future)
+    }
+
+    /// Returns the directories that take part in balancing, with the replicas that `stays` accepts.
+    pub fn disks(&self, stays: impl Fn(&TopicPartition) -> bool) -> Vec<Disk> {
+        let disk = |dir: &LogDir| {
+            let here = dir.partitions.iter().filter(|one| !one.is_future && stays(&one.partition));
+            let replicas =
+                here.map(|one| (one.partition.clone(), one.size_bytes.try_into().unwrap_or(0)));
+            let (capacity, room) = (dir.total_bytes?.unsigned_abs(), self.room(dir)?);
+            Some(Disk { path: dir.path.clone(), capacity, room, replicas: replicas.collect() })
+        };
+        self.dirs.iter().filter(|dir| !dir.is_cordoned).filter_map(disk).collect()
+    }
+
+    fn room(&self, dir: &LogDir) -> Option<u64> {
+        Some(dir.usable_bytes?.unsigned_abs().saturating_sub(self.reserve))
+    }
+}

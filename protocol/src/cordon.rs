@@ -1,0 +1,28 @@
+//! Cordoned log directories, which get no new replicas (KIP-1066).
+//!
+//! The crate's struct for a log directory has no field for the flag, so it is kept among the tagged fields. Version 5 of DescribeLogDirs
+//! encodes it as Kafka's own field. Earlier versions send the tag, which other clients skip (KIP-482).
+
+use bytes::Bytes;
+
+use crate::messages::describe_log_dirs_response::DescribeLogDirsResult;
+
+/// The broker setting that lists the cordoned directories.
+pub const KEY: &str = "cordoned.log.dirs";
+
+/// The value of [`KEY`] that cordons all directories of a broker.
+pub const ALL: &str = "*";
+
+/// The flag's tag. Kafka numbers its own tags from 0.
+pub(crate) const TAG: i32 = 10_066;
+
+/// Returns whether a log directory is cordoned.
+pub fn is_cordoned(dir: &DescribeLogDirsResult) -> bool {
+    dir.unknown_tagged_fields.contains_key(&TAG)
+}
+
+/// Sets the flag of a log directory.
+pub fn with_cordon(mut dir: DescribeLogDirsResult, is_cordoned: bool) -> DescribeLogDirsResult {
+    dir.unknown_tagged_fields.extend(is_cordoned.then(|| (TAG, Bytes::new())));
+    dir
+}

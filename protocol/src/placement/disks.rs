@@ -1,0 +1,107 @@
+//! Balances the log directories of one broker. Each gets a share of the bytes in proportion to its capacity.
+//!
+//! Every move narrows the gap between two disks, so planning terminates, and balanced disks need no moves.
+
+use std::cmp::Reverse;
+
+use super::balance::tolerance;
+use crate::ids::TopicPartition;
+
+/// A log directory that works and is not cordoned.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Disk {
+    /// Its path.
+    pub path: String,
+    /// The size of its file system.
+    pub capacity: u64,
+    /// The number of bytes that it can still store.
+    pub room: u64,
+    /// Its replicas, with their sizes.
+    pub replicas: Vec<(TopicPartition, u64)>,
+}
+
+/// A replica that moves to another log directory of its broker.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DiskMove {
+    /// The partition.
+    pub partition: TopicPartition,
+    /// The size of the replica.
+    pub bytes: u64,
+    /// The path of its current directory.
+    pub from: String,
+    /// The path of its new directory.
+    pub to: String,
+}
+
+impl DiskMove {
+    /// Returns whether a plan is worth starting without an operator's request: it moves more than twice the tolerance of an average disk.
+    pub fn are_significant(moves: &[Self], disks: &[Disk]) -> bool {
+        let average = disks.iter().map(Disk::bytes).sum::<u64>() / disks.len().max(1) as u64;
+        moves.iter().map(|one| one.bytes).sum::<u64>() > 2 * tolerance(average)
+    }
+}
+
+impl Disk {
+    fn bytes(&self) -> u64 {
+        self.replicas.iter().map(|(_, bytes)| bytes).sum()
+    }
+}
+
+/// The planned load of a disk.
+struct Level {
+    /// The bytes above its share; negative if it has less.
+    excess: i128,
+    tolerance: i128,
+    /// Outgoing replicas are not added, since they are deleted only after their move.
+    room: u64,
+}
+
+/// Plans the moves that level the disks, largest replica first.
+pub fn balance_disks(disks: &[Disk]) -> Vec<DiskMove> {
+    let mut levels = levels(disks);
+    let each = disks.iter().enumerate();
+    let mut replicas: Vec<_> =
+        each.flat_map(|(at, disk)| disk.replicas.iter().map(move |one| (one, at, at))).collect();
+    replicas.sort_by_key(|((partition, bytes), ..)| (Reverse(*bytes), partition.clone()));
+    let mut pass = |may_overshoot| {
+        let mut has_changed = false;
+        for ((_, bytes), _, at) in &mut replicas {
+            let Some(to) = target(&levels, *at, *bytes, may_overshoot) else { continue };
+            levels[*at].excess -= i128::from(*bytes);
+            levels[to].excess += i128::from(*bytes);
+            levels[to].room -= bytes;
+            (*at, has_changed) = (to, true);
+        }
+        has_changed
+    };
+    while pass(false) || pass(true) {}
+    let moved = replicas.into_iter().filter(|(_, from, to)| from != to);
+    let moves = moved.map(|((partition, bytes), from, to)| {
+        let [from, to] = [from, to].map(|at| disks[at].path.clone());
+        DiskMove { partition: partition.clone(), bytes: *bytes, from, to }
+    });
+    moves.collect()
+}
+
+fn levels(disks: &[Disk]) -> Vec<Level> {
+    let total: u64 = disks.iter().map(Disk::bytes).sum();
+    let capacity: u128 = disks.iter().map(|disk| u128::from(disk.capacity)).sum();
+    let level = |disk: &Disk| {
+        let share = (u128::from(total) * u128::from(disk.capacity) / capacity.max(1)) as u64;
+        let excess = i128::from(disk.bytes()) - i128::from(share);
+        Level { excess, tolerance: tolerance(share).into(), room: disk.room }
+    };
+    disks.iter().map(level).collect()
+}
+
+/// Returns the disk to which a replica should move. With `may_overshoot`, the move may take a disk past its share.
+fn target(levels: &[Level], from: usize, bytes: u64, may_overshoot: bool) -> Option<usize> {
+    let with_room = levels.iter().enumerate().filter(|(_, level)| level.room >= bytes);
+    let (to, low) = with_room.min_by_key(|(_, level)| level.excess)?;
+    let (high, bytes) = (&levels[from], i128::from(bytes));
+    let is_needed = high.excess > high.tolerance || low.excess < -low.tolerance;
+    // Moving a replica that is almost as large as the gap would only reverse the imbalance.
+    let narrows = bytes > 0 && bytes + bytes / 4 < high.excess - low.excess;
+    let is_direct = high.excess - bytes >= -high.tolerance && low.excess + bytes <= low.tolerance;
+    (is_needed && narrows && (is_direct || may_overshoot)).then_some(to)
+}
