@@ -143,7 +143,14 @@ fn arguments() -> Arguments {
     let color = terminal::color_of(std::env::args_os());
     let program = Arguments::command().color(color);
     let words = cli::move_leading_flags(&program, std::env::args_os());
-    let matches = program.get_matches_from(words);
+    let matches = program.try_get_matches_from(&words).unwrap_or_else(|error| {
+        // The request for help is an error too.
+        if !error.use_stderr() {
+            error.exit();
+        }
+        let _ = error.print();
+        std::process::exit(cli::usage_exit(&words) as i32)
+    });
     Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
 }
 

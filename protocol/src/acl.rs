@@ -1,5 +1,6 @@
 //! The enumerations of access control lists (KIP-140, KIP-290).
 
+use core::net::IpAddr;
 use std::fmt;
 
 use crate::enums::wire_enum;
@@ -180,6 +181,17 @@ pub const ANY: &str = "*";
 
 /// The principal that matches every user.
 pub const ANY_USER: &str = "User:*";
+
+/// Returns whether the host of an entry is valid. Text with a slash must be a range of IP addresses (KIP-1276).
+pub fn is_host(host: &str) -> bool {
+    let Some((address, bits)) = host.split_once('/') else { return !host.is_empty() };
+    let bits_max = match address.parse() {
+        Ok(IpAddr::V4(_)) => 32,
+        Ok(IpAddr::V6(_)) => 128,
+        Err(_) => return false,
+    };
+    bits.parse::<u8>().is_ok_and(|bits| bits <= bits_max)
+}
 
 #[cfg(test)]
 mod tests {

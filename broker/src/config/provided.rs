@@ -1,7 +1,7 @@
 //! Static values that come from configuration providers.
 //!
 //! Variables are resolved once, when the configuration is loaded. Dynamic values are never resolved, because a client could then read
-//! the broker's files. A provided value may be a secret whatever its key, so reports show the variables in its place.
+//! the broker's files. The provided value of any key may be a secret, so reports show the variables in its place.
 
 use std::collections::BTreeMap;
 

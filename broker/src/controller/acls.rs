@@ -1,9 +1,7 @@
 //! Access control lists (KIP-140).
 
-use core::net::IpAddr;
-
 use protocol::ErrorCode;
-use protocol::acl::{ANY, CLUSTER_NAME, PatternType, ResourceType};
+use protocol::acl::{ANY, CLUSTER_NAME, PatternType, ResourceType, is_host};
 
 use super::credentials::check_level;
 use super::draft::Draft;
@@ -94,15 +92,4 @@ fn check(pattern: &ResourcePattern, entry: &AclEntry) -> Result<(), String> {
         return Err(format!("invalid host {host:?}; examples: 10.0.0.1, 10.0.0.0/8, or {ANY}"));
     }
     Ok(())
-}
-
-/// Returns whether the host is valid. Text with a slash must be a range of IP addresses (KIP-1276).
-fn is_host(host: &str) -> bool {
-    let Some((address, bits)) = host.split_once('/') else { return !host.is_empty() };
-    let bits_max = match address.parse() {
-        Ok(IpAddr::V4(_)) => 32,
-        Ok(IpAddr::V6(_)) => 128,
-        Err(_) => return false,
-    };
-    bits.parse::<u8>().is_ok_and(|bits| bits <= bits_max)
 }

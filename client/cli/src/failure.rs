@@ -29,6 +29,11 @@ pub enum Exit {
     Unhealthy = 10,
 }
 
+impl Exit {
+    /// `cluster diff` found a difference. That command reports invalid usage as [`Exit::Failed`] instead.
+    pub(super) const DIFFERENT: Self = Self::Usage;
+}
+
 impl From<Exit> for ExitCode {
     fn from(exit: Exit) -> Self {
         Self::from(exit as u8)
@@ -77,6 +82,21 @@ impl Failure {
     /// Creates a failure from a local error, such as an I/O error. The message is "cannot" followed by `doing`.
     pub fn other(doing: &str, error: &dyn std::error::Error) -> Self {
         Self::failed(format!("cannot {doing}")).because(error.to_string())
+    }
+
+    /// Creates an outcome that has an exit code, but no message.
+    pub(super) fn silent(exit: Exit) -> Self {
+        Self::new("", exit)
+    }
+
+    /// Returns whether there is no message to print.
+    pub(super) fn is_silent(&self) -> bool {
+        self.what.is_empty()
+    }
+
+    /// Changes the exit code.
+    pub(super) fn with_exit(self, exit: Exit) -> Self {
+        Self { exit, ..self }
     }
 
     /// Adds the cause.
@@ -163,7 +183,7 @@ impl From<io::Error> for Failure {
     /// Converts an error from writing to standard output. It is not a failure if the reader closed the pipe, as `head` does.
     fn from(error: io::Error) -> Self {
         match error.kind() {
-            io::ErrorKind::BrokenPipe => Self::new("", Exit::Done),
+            io::ErrorKind::BrokenPipe => Self::silent(Exit::Done),
             _ => Self::other("write to standard output", &error),
         }
     }

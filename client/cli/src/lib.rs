@@ -36,6 +36,7 @@ pub mod warnings;
 mod watch;
 pub mod yaml;
 
+use std::ffi::OsString;
 use std::io::{self, Write};
 use std::pin::Pin;
 use std::process::ExitCode;
@@ -86,8 +87,14 @@ pub fn block_on<T>(runtime: &Runtime, act: impl Future<Output = T>) -> T {
     runtime.block_on(act)
 }
 
+/// Returns the exit code for a command line that cannot be parsed. For `cluster diff`, the usual code means a difference.
+pub fn usage_exit(words: &[OsString]) -> Exit {
+    let is_diff = words.iter().skip_while(|word| *word != "cluster").any(|word| word == "diff");
+    if is_diff { Exit::Failed } else { Exit::Usage }
+}
+
 fn report(failure: &Failure) -> ExitCode {
-    if failure.exit() != Exit::Done {
+    if !failure.is_silent() {
         eprintln!("{failure}");
     }
     failure.exit().into()

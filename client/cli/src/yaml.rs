@@ -3,25 +3,80 @@
 //! Reading uses a library. Writing is simple enough to do here: strings are written without quotes only if every version of YAML
 //! reads them as strings. All others are written as in JSON, which is valid YAML.
 
+use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use serde_json::{Number, Value};
-use yaml_rust2::{Yaml, YamlLoader};
+use yaml_rust2::parser::Parser;
+use yaml_rust2::{Event, Yaml, YamlLoader};
+
+/// The maximum depth of a document, which is that of serde_json. Deeper ones could overflow the stack.
+const DEPTH_MAX: usize = 128;
+/// The maximum size of all copies that aliases make, in bytes.
+const ALIASED_BYTES_MAX: usize = 256 << 20;
 
 /// Reads a document in YAML or JSON.
 ///
 /// # Errors
 /// Returns the reason why the document is invalid.
 pub fn read(text: &str) -> Result<Value, String> {
-    if let Ok(json) = serde_json::from_str(text) {
+    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+    check_size(text)?;
+    let loaded = YamlLoader::load_from_str(text);
+    // The YAML parser does not read all of JSON, but only it notices a duplicate key.
+    let has_duplicate = loaded.as_ref().is_err_and(|error| error.info().contains("duplicated key"));
+    if let (Ok(json), false) = (serde_json::from_str(text), has_duplicate) {
         return Ok(json);
     }
-    let mut documents = YamlLoader::load_from_str(text).map_err(|error| error.to_string())?;
+    let mut documents = loaded.map_err(|error| error.to_string())?;
     match (documents.pop(), documents.is_empty()) {
         (None, _) => Ok(Value::Null),
         (Some(document), true) => value(document),
         (Some(_), false) => Err("there is more than one document".into()),
     }
+}
+
+/// Rejects a document that is nested too deeply, or whose aliases would fill the memory. Syntax errors are left to the loader.
+fn check_size(text: &str) -> Result<(), String> {
+    let mut parser = Parser::new_from_str(text);
+    // Each open collection has its anchor, and the size of the document where it began.
+    let (mut open, mut anchors) = (Vec::new(), BTreeMap::new());
+    let (mut size, mut aliased) = (0, 0);
+    while let Ok((event, at)) = parser.next_token() {
+        let start = size;
+        size += size_of::<Yaml>();
+        match event {
+            Event::StreamEnd => break,
+            Event::SequenceStart(anchor, _) | Event::MappingStart(anchor, _) => {
+                open.push((anchor, start))
+            }
+            Event::SequenceEnd | Event::MappingEnd => {
+                anchors.extend(open.pop().map(|(anchor, start)| (anchor, size - start)));
+            }
+            Event::Scalar(text, _, anchor, _) => {
+                size += text.len();
+                anchors.insert(anchor, size - start);
+            }
+            Event::Alias(anchor) => {
+                let copy = anchors.get(&anchor).copied().unwrap_or(0);
+                (size, aliased) = (size + copy, aliased + copy);
+            }
+            _ => {}
+        }
+        if open.len() > DEPTH_MAX {
+            return Err(format!(
+                "line {}: it is nested more than {DEPTH_MAX} levels deep",
+                at.line()
+            ));
+        }
+        if aliased > ALIASED_BYTES_MAX {
+            return Err(format!(
+                "line {}: aliases expand to more than {ALIASED_BYTES_MAX} bytes",
+                at.line()
+            ));
+        }
+    }
+    Ok(())
 }
 
 fn value(yaml: Yaml) -> Result<Value, String> {

@@ -3,6 +3,7 @@
 mod acls;
 mod audit;
 mod certificates;
+mod cluster_file;
 mod controllers;
 mod doctor;
 mod limits;

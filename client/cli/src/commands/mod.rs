@@ -7,7 +7,7 @@
 //! |---|---|
 //! | 0 | success |
 //! | 1 | failure |
-//! | 2 | invalid command line |
+//! | 2 | invalid command line; for `cluster diff`, only a difference |
 //! | 3 | something does not exist, or already exists |
 //! | 4 | not authorized |
 //! | 5 | no broker was reachable, or none responded in time |

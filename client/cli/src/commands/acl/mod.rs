@@ -66,7 +66,7 @@ fn table(acls: &[Acl]) -> Listing {
 }
 
 /// Adds the type to a principal without one: `ada` is `User:ada`.
-fn principal(text: &str) -> Result<String, String> {
+pub(super) fn principal(text: &str) -> Result<String, String> {
     match text.split_once(':') {
         Some((kind, name)) if kind.is_empty() || name.is_empty() => {
             Err("use a name such as ada or User:ada".into())

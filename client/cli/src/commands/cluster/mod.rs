@@ -7,6 +7,7 @@ pub(crate) mod checks;
 mod config;
 mod cordon;
 mod features;
+mod file;
 mod health;
 mod info;
 mod logdirs;
@@ -42,6 +43,15 @@ pub enum Cluster {
     /// List, set, unset, export and import the settings of brokers
     #[command(subcommand)]
     Config(config::BrokerConfig),
+    /// Print the topics, settings, users, ACLs and quotas as a file, without secrets
+    Export(file::Export),
+    /// Show the changes that `apply` would make; exit with code 2 if there are any
+    #[command(
+        after_help = "Exit codes: 0 no difference, 2 a difference. Errors have other codes; invalid usage has 1."
+    )]
+    Diff(file::Diff),
+    /// Change the cluster until it matches a file; nothing is deleted without --prune
+    Apply(file::Apply),
     /// List the log directories of brokers, with their free space
     Logdirs(logdirs::Logdirs),
     /// Show the metadata quorum: its leader and the progress of its members
@@ -73,6 +83,9 @@ impl Cluster {
             Self::Brokers(brokers) => brokers.run(out).await,
             Self::ApiVersions(versions) => versions.run(out).await,
             Self::Config(config) => config.run(out).await,
+            Self::Export(export) => Box::pin(export.run(out)).await,
+            Self::Diff(diff) => Box::pin(diff.run(out)).await,
+            Self::Apply(apply) => Box::pin(apply.run(out)).await,
             Self::Logdirs(logdirs) => logdirs.run(out).await,
             Self::Quorum(quorum) => quorum.run(out).await,
             Self::Features(features) => features.run(out).await,

@@ -4,7 +4,7 @@ mod verbs;
 
 use std::io::Write;
 
-use client::admin::{Admin, ConfigChange, ConfigEntry, Resource};
+use client::admin::{Admin, ConfigChange, ConfigEntry, ConfigSource, Resource};
 use client::settings::Settings;
 
 use crate::failure::Failure;
@@ -27,6 +27,19 @@ pub(super) async fn of(admin: &Admin, resource: Resource) -> Result<Vec<ConfigEn
     let mut configs = each.pop().map(|(_, result)| result).transpose()?.unwrap_or_default();
     configs.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(configs)
+}
+
+/// Returns whether a setting was set on the resource itself, instead of being inherited.
+pub(super) fn is_set_on(resource: &Resource, config: &ConfigEntry) -> bool {
+    let own = match resource {
+        Resource::Topic(_) => ConfigSource::Topic,
+        Resource::Broker(Some(_)) => ConfigSource::Broker,
+        Resource::Broker(None) => ConfigSource::AllBrokers,
+        Resource::Group(_) => ConfigSource::Group,
+        Resource::BrokerLogger(_) => ConfigSource::BrokerLogger,
+        Resource::ClientMetrics(_) => ConfigSource::ClientMetrics,
+    };
+    config.source == own
 }
 
 /// Formats settings as a listing.

@@ -58,10 +58,7 @@ pub(super) async fn grow(
     out: &mut (dyn Write + Send),
 ) -> Result<(), Failure> {
     let (name, from) = (&topic.name, count(topic));
-    if to < from {
-        let what = format!("cannot reduce topic \"{name}\" from {from} to {to} partitions");
-        return Err(Failure::usage(what).because("partitions cannot be removed from a topic"));
-    }
+    check_growth(name, from, to)?;
     if to == from {
         return Ok(writeln!(out, "topic \"{name}\" already has {from} partitions")?);
     }
@@ -71,6 +68,15 @@ pub(super) async fn grow(
     admin.create_partitions(name, to).await?;
     writeln!(out, "grew topic \"{name}\" from {from} to {to} partitions")?;
     Ok(writeln!(out, "from now on, a key may map to a different partition than before")?)
+}
+
+/// Fails if a topic would lose partitions.
+pub(crate) fn check_growth(name: &str, from: i32, to: i32) -> Result<(), Failure> {
+    if to < from {
+        let what = format!("cannot reduce topic \"{name}\" from {from} to {to} partitions");
+        return Err(Failure::usage(what).because("partitions cannot be removed from a topic"));
+    }
+    Ok(())
 }
 
 fn count(topic: &Topic) -> i32 {

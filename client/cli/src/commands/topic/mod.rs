@@ -1,6 +1,6 @@
 //! `sapwood topic …`
 
-mod add_partitions;
+pub(super) mod add_partitions;
 mod alter;
 mod assignment;
 mod candidates;
@@ -15,7 +15,7 @@ mod list;
 mod offsets;
 mod produce;
 mod remaining;
-mod replicas;
+pub(super) mod replicas;
 mod selection;
 mod trim;
 mod usage;

@@ -10,7 +10,7 @@ use crate::commands::placement;
 use crate::failure::Failure;
 
 /// Changes the number of replicas of each partition of the topic.
-pub(super) async fn replicate(
+pub(crate) async fn replicate(
     admin: &Admin,
     name: &TopicName,
     factor: usize,

@@ -4,7 +4,7 @@ mod create;
 mod delete;
 mod list;
 mod passwd;
-mod password;
+pub(super) mod password;
 
 use std::io::Write;
 

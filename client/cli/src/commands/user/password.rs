@@ -1,7 +1,7 @@
 //! The password for a user, either given or generated.
 
-use std::fs;
-use std::io::{Write, stdin};
+use std::fs::File;
+use std::io::{BufRead, BufReader, Read, Write, stdin};
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 
@@ -14,6 +14,8 @@ use crate::failure::Failure;
 
 /// The number of hash iterations, as in Kafka's tools.
 const ITERATIONS: NonZeroU32 = NonZeroU32::new(4_096).expect("it is not 0");
+/// The maximum number of bytes that are read from a file.
+const FILE_BYTES_MAX: u64 = 1 << 20;
 
 /// The arguments.
 #[derive(Clone, Debug, Args)]
@@ -43,11 +45,7 @@ impl PasswordArgs {
         if password.is_empty() {
             return Err(Failure::usage("the password is empty").advise("omit it to generate one"));
         }
-        let set = |hash| CredentialChange::Set {
-            hash,
-            iterations: ITERATIONS,
-            password: password.clone(),
-        };
+        let set = |hash| credential(hash, &password);
         admin.alter_user(user, &ScramHash::ALL.map(set)).await?;
         if given.is_none() {
             writeln!(out, "password of {user}: {password}")?;
@@ -56,14 +54,21 @@ impl PasswordArgs {
     }
 }
 
-fn first_line(file: &Path) -> Result<String, Failure> {
-    let text = match file == Path::new("-") {
-        true => {
-            let mut line = String::new();
-            stdin().read_line(&mut line).map(|_| line)
-        }
-        false => fs::read_to_string(file),
+/// Returns the change that sets a password for one mechanism.
+pub(crate) fn credential(hash: ScramHash, password: &str) -> CredentialChange {
+    CredentialChange::Set { hash, iterations: ITERATIONS, password: password.to_owned() }
+}
+
+/// Reads a password from the first line of a file, or of standard input if the file is `-`.
+pub(crate) fn first_line(file: &Path) -> Result<String, Failure> {
+    let mut text = String::new();
+    let read = match file == Path::new("-") {
+        true => stdin().read_line(&mut text),
+        false => File::open(file)
+            .and_then(|file| BufReader::new(file.take(FILE_BYTES_MAX)).read_line(&mut text)),
     };
-    let text = text.map_err(|error| Failure::other("read the password", &error))?;
+    read.map_err(|error| {
+        Failure::other(&format!("read the password from {}", file.display()), &error)
+    })?;
     Ok(text.lines().next().unwrap_or_default().to_owned())
 }

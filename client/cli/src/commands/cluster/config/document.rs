@@ -5,9 +5,11 @@
 //! `broker` defaults to `all`, and a `value` of null unsets the key.
 
 use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::Read;
 use std::path::Path;
 
-use client::admin::{Admin, ConfigEntry, ConfigSource, Resource};
+use client::admin::{Admin, ConfigEntry, Resource};
 use client::cluster::Wanted;
 use protocol::ids::NodeId;
 use serde::Deserialize;
@@ -18,8 +20,13 @@ use crate::failure::Failure;
 use crate::output::Cell;
 use crate::yaml;
 
+/// The maximum size of a file.
+const FILE_BYTES_MAX: u64 = 64 << 20;
+/// The number up to which floating point represents every whole number: 2⁵³.
+pub(crate) const EXACT_MAX: f64 = (1u64 << 53) as f64;
+
 /// The broker that a setting applies to; `None` for all brokers, which sorts first.
-pub(super) type Scope = Option<NodeId>;
+pub(crate) type Scope = Option<NodeId>;
 
 /// The settings of each scope, by key. `None` unsets a key.
 pub(super) type Document = BTreeMap<Scope, BTreeMap<String, Option<String>>>;
@@ -40,13 +47,23 @@ pub(super) fn cell(scope: Scope) -> Cell {
 
 /// Reads a file.
 pub(super) fn read(path: &Path) -> Result<Document, Failure> {
-    let text = std::fs::read_to_string(path)
-        .map_err(|error| Failure::other(&format!("read {}", path.display()), &error))?;
-    parse(&text).map_err(|why| {
+    parse(&text(path)?).map_err(|why| {
         Failure::usage(format!("{} is not a list of settings", path.display()))
             .because(why)
             .advise("`sapwood cluster config export` creates a valid file")
     })
+}
+
+/// Returns the text of a file.
+pub(crate) fn text(path: &Path) -> Result<String, Failure> {
+    let (doing, mut text) = (format!("read {}", path.display()), String::new());
+    let read =
+        File::open(path).and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_string(&mut text));
+    if read.map_err(|error| Failure::other(&doing, &error))? as u64 > FILE_BYTES_MAX {
+        let why = format!("it is larger than {FILE_BYTES_MAX} bytes");
+        return Err(Failure::failed(format!("cannot {doing}")).because(why));
+    }
+    Ok(text)
 }
 
 fn parse(text: &str) -> Result<Document, String> {
@@ -78,11 +95,17 @@ fn scope(broker: Option<&Value>) -> Result<Scope, String> {
     }
 }
 
-fn value(key: &str, value: &Value) -> Result<Option<String>, String> {
+/// Returns the text of a setting's value, or `None` for null.
+pub(crate) fn value(key: &str, value: &Value) -> Result<Option<String>, String> {
     match value {
         Value::Null => Ok(None),
         Value::String(text) => Ok(Some(text.clone())),
-        Value::Bool(_) | Value::Number(_) => Ok(Some(value.to_string())),
+        Value::Bool(_) | Value::Number(_) => {
+            // Templates such as Helm's write 604800000 as 6.048e+08.
+            let whole =
+                value.as_f64().filter(|number| number.fract() == 0.0 && number.abs() < EXACT_MAX);
+            Ok(Some(whole.map_or_else(|| value.to_string(), |number| number.to_string())))
+        }
         Value::Array(_) | Value::Object(_) => {
             Err(format!("the value of \"{key}\" must be a string or a number"))
         }
@@ -91,12 +114,9 @@ fn value(key: &str, value: &Value) -> Result<Option<String>, String> {
 
 /// Returns the settings that have been set for a scope. Secrets have no value.
 pub(super) async fn own(admin: &Admin, scope: Scope) -> Result<Vec<ConfigEntry>, Failure> {
-    let source = match scope {
-        Some(_) => ConfigSource::Broker,
-        None => ConfigSource::AllBrokers,
-    };
-    let mut all = configs::of(admin, Resource::Broker(scope)).await?;
-    all.retain(|config| config.source == source);
+    let resource = Resource::Broker(scope);
+    let mut all = configs::of(admin, resource.clone()).await?;
+    all.retain(|config| configs::is_set_on(&resource, config));
     Ok(all)
 }
 

@@ -1,6 +1,6 @@
 //! `sapwood cluster config …`: the settings of one or all brokers, and the log levels of a single broker.
 
-mod document;
+pub(super) mod document;
 mod export;
 mod import;
 

@@ -1,0 +1,77 @@
+//! `sapwood cluster apply`: changes a cluster until it matches a file.
+
+use std::io::Write;
+
+use clap::Args;
+
+use super::diff::{Comparison, Diff};
+use super::executor::Executor;
+use super::step::{self, Step};
+use crate::confirm::ConfirmArgs;
+use crate::failure::Failure;
+use crate::output::counted;
+use crate::terminal::note;
+
+/// The arguments.
+#[derive(Debug, Args)]
+pub struct Apply {
+    /// Also set the passwords of existing users, and secret settings that already have a value
+    #[arg(long)]
+    update_passwords: bool,
+    /// Change ACLs and users even if that may lock out the user who runs this command, or the brokers
+    #[arg(long)]
+    allow_lockout: bool,
+    #[command(flatten)]
+    confirm: ConfirmArgs,
+    #[command(flatten)]
+    diff: Diff,
+}
+
+impl Apply {
+    pub(crate) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let Comparison { admin, caller, current, steps } =
+            self.diff.compare(self.update_passwords, out).await?;
+        if steps.is_empty() {
+            note("there is nothing to change");
+            return Ok(());
+        }
+        let unchanged = |failure: Failure| failure.so("nothing was changed");
+        let executor = Executor::validate(&admin, &steps).await.map_err(unchanged)?;
+        if !self.allow_lockout {
+            caller.check_users(&steps).map_err(unchanged)?;
+            caller.check_acls(&current.acls.unwrap_or_default(), &steps).map_err(unchanged)?;
+        }
+        let changes = counted(step::count(&steps), "change");
+        if self.confirm.dry_run {
+            note(format!("{changes} would be made"));
+            return Ok(());
+        }
+        self.confirm.ask(&format!("make {changes}{}?", losses(&steps)))?;
+        for (at, step) in steps.iter().enumerate() {
+            executor.take(step).await.map_err(|failure| {
+                let done = step::count(&steps[..at]);
+                failure.so(format!(
+                    "stopped after {done} of {changes}; applying the file again makes the rest"
+                ))
+            })?;
+        }
+        note(format!("made {changes}"));
+        if steps.iter().any(|step| matches!(step, Step::Partitions { .. })) {
+            note("in topics that grew, a key may now map to a different partition than before");
+        }
+        if steps.iter().any(|step| matches!(step, Step::Replicas { .. })) {
+            note("replicas may still be moving; `sapwood topic describe` shows the ISR");
+        }
+        Ok(())
+    }
+}
+
+/// Returns the part of the question that warns about deleted topics, if there are any.
+fn losses(steps: &[Step]) -> String {
+    let deleted =
+        |step: &Step| if let Step::DeleteTopics(topics) = step { topics.len() } else { 0 };
+    match steps.iter().map(deleted).sum() {
+        0 => String::new(),
+        count => format!(", and lose all records of {}", counted(count, "topic")),
+    }
+}
