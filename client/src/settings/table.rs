@@ -344,7 +344,7 @@ impl Setting {
     /// Returns whether the value of a key is a secret.
     pub(super) fn is_secret(name: &str) -> bool {
         let lower = name.to_ascii_lowercase();
-        ["password", "secret", "jaas", "ssl.key.pem", "keystore.key"]
+        ["password", "passphrase", "secret", "jaas", "ssl.key.pem", "keystore.key"]
             .iter()
             .any(|part| lower.contains(part))
     }

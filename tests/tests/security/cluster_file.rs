@@ -42,7 +42,9 @@ users:
 acls:
   - principal: User:ada
     operations:
-      - All
+      - Alter
+      - Describe
+      - DescribeConfigs
     resource: cluster
   - principal: User:billing
     operations:
@@ -194,6 +196,21 @@ fn only_prune_deletes_and_only_in_the_sections_of_the_file() {
 }
 
 #[test]
+fn a_topic_never_inherits_a_default_that_it_has_neither_before_nor_after() {
+    let broker = Sapwood::start().expect("a broker");
+    let operator = Operator::at(broker.address());
+    operator.run("topic create t -c retention.bytes=-1", "", 0);
+    let file = "brokers: {default: {log.retention.ms: 1}}\ntopics: [{name: t, config: {retention.ms: -1}}]";
+    let plan = operator.run("cluster diff f --prune -o csv --no-headers", file, 2).out;
+    let expected = [
+        "t,topic,set,retention.ms,,-1",
+        "default,broker,set,log.retention.ms,,1",
+        "t,topic,unset,retention.bytes,-1,",
+    ];
+    assert_eq!(plan.lines().collect::<Vec<_>>(), expected);
+}
+
+#[test]
 fn nothing_changes_if_any_change_is_impossible() {
     let broker = Sapwood::start().expect("a broker");
     let operator = Operator::at(broker.address());
@@ -308,6 +325,9 @@ fn passwords_change_only_on_request_and_the_caller_keeps_access() {
     assert_eq!(ada.run("user list -o name", "", 0).out, "ada\nbroker\n");
     ada.run("cluster apply f --yes --prune --allow-lockout", "acls: []", 0);
     ada.run("acl list", "", 4);
+
+    operator.run("acl create --allow node --cluster --operation cluster-action", "", 0);
+    operator.refused("cluster apply f --yes --prune", "acls: []", 2, "the right to replicate");
 }
 
 #[test]

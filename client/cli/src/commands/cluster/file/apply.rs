@@ -41,12 +41,18 @@ impl Apply {
             caller.check_users(&steps).map_err(unchanged)?;
             caller.check_acls(&current.acls.unwrap_or_default(), &steps).map_err(unchanged)?;
         }
+        let losses = losses(&steps);
+        if !losses.is_empty() && !caller.knows_audit_topic() {
+            note(
+                "warning: audit.log.topic is hidden, so that topic is only kept if keep_topics lists it",
+            );
+        }
         let changes = counted(step::count(&steps), "change");
         if self.confirm.dry_run {
             note(format!("{changes} would be made"));
             return Ok(());
         }
-        self.confirm.ask(&format!("make {changes}{}?", losses(&steps)))?;
+        self.confirm.ask(&format!("make {changes}{losses}?"))?;
         for (at, step) in steps.iter().enumerate() {
             executor.take(step).await.map_err(|failure| {
                 let done = step::count(&steps[..at]);

@@ -24,12 +24,12 @@ pub(super) struct Caller {
     mechanism: Option<ScramHash>,
     /// `super.users`, which is empty if the brokers do not reveal it.
     super_users: Vec<String>,
-    /// True if the caller may not read the brokers' settings.
-    is_denied_settings: bool,
+    /// False if the brokers are known to log in to each other without a password.
+    brokers_may_have_password: bool,
     /// `allow.everyone.if.no.acl.found`.
     is_open_without_acls: bool,
-    /// `audit.log.topic`, which is empty if there is none.
-    audit_topic: String,
+    /// `audit.log.topic`, which is empty if there is none, and `None` if the brokers do not reveal it.
+    audit_topic: Option<String>,
 }
 
 impl Caller {
@@ -44,11 +44,11 @@ impl Caller {
             _ => (None, None),
         };
         let view = admin.cluster().refresh(Wanted::Brokers).await?;
-        let (mut entries, mut is_denied_settings) = (Vec::new(), false);
+        let mut entries = Vec::new();
         for id in view.brokers.keys() {
             match admin.describe_configs_with_synonyms(&Resource::Broker(Some(*id))).await {
                 Err(error) if error.kind() == Kind::Unreachable => continue,
-                Err(error) if error.kind() == Kind::Denied => is_denied_settings = true,
+                Err(error) if error.kind() == Kind::Denied => {}
                 described => entries = described?,
             }
             break;
@@ -57,20 +57,31 @@ impl Caller {
             let entry = entries.iter().find(|entry| entry.name == key);
             entry.and_then(|entry| entry.value.as_deref()).unwrap_or_default()
         };
+        let is_hidden = |key: &str| {
+            entries.is_empty() || entries.iter().any(|entry| entry.name == key && entry.sensitive)
+        };
+        let super_users = value("super.users").split(';').map(str::trim);
+        let between_brokers = value("sasl.mechanism.inter.broker.protocol");
         Ok(Self {
             principal: name.map(|name| format!("User:{name}")),
             mechanism,
-            is_denied_settings,
-            super_users: value("super.users").split(';').map(|one| one.trim().to_owned()).collect(),
+            brokers_may_have_password: !["GSSAPI", "OAUTHBEARER"].contains(&between_brokers),
+            super_users: super_users.filter(|one| !one.is_empty()).map(str::to_owned).collect(),
             is_open_without_acls: value("allow.everyone.if.no.acl.found")
                 .eq_ignore_ascii_case("true"),
-            audit_topic: value("audit.log.topic").to_owned(),
+            audit_topic: (!is_hidden("audit.log.topic"))
+                .then(|| value("audit.log.topic").to_owned()),
         })
     }
 
     /// Returns whether the brokers write their audit log to this topic.
     pub(super) fn is_audit_topic(&self, topic: &str) -> bool {
-        self.audit_topic == topic
+        self.audit_topic.as_deref() == Some(topic)
+    }
+
+    /// Returns whether the plan could recognize the topic of the audit log.
+    pub(super) fn knows_audit_topic(&self) -> bool {
+        self.audit_topic.is_some()
     }
 
     /// Returns whether this user runs the command.
@@ -88,26 +99,23 @@ impl Caller {
         self.super_users.iter().any(|one| one.strip_prefix("User:") == Some(user))
     }
 
-    /// Fails if the steps delete credentials, and the caller may not find out which of them belong to super users.
+    /// Fails if the steps delete credentials, and those of the brokers may be among them.
     pub(super) fn check_users(&self, steps: &[Step]) -> Result<(), Failure> {
         let deletes = steps.iter().any(|step| matches!(step, Step::DeleteCredentials { .. }));
-        if deletes && self.is_denied_settings {
+        if deletes && self.brokers_may_have_password && self.super_users.is_empty() {
             return Err(Failure::usage("pruning could delete the user that the brokers log in as")
-                .because("super.users is hidden from a user without DescribeConfigs on the cluster")
-                .advise("get that right, or check the plan and use --allow-lockout"));
+                .because("super.users is hidden or empty, so that user is unknown")
+                .advise("check that the plan keeps it, and use --allow-lockout"));
         }
         Ok(())
     }
 
-    /// Fails if the steps may take away the right to alter the cluster, without which the caller could not undo them.
+    /// Fails if the steps may take away the brokers' right to replicate, or the right that the caller needs to undo them.
     pub(super) fn check_acls(
         &self,
         current: &BTreeSet<Acl>,
         steps: &[Step],
     ) -> Result<(), Failure> {
-        if self.principal.as_ref().is_some_and(|principal| self.super_users.contains(principal)) {
-            return Ok(());
-        }
         let is_on_cluster = |acl: &&Acl| acl.resource == ResourceType::Cluster;
         let before: BTreeSet<&Acl> = current.iter().filter(is_on_cluster).collect();
         let mut after = before.clone();
@@ -118,11 +126,41 @@ impl Caller {
                 _ => {}
             }
         }
+        if let Some(acl) = self.loss_of_brokers(&before, &after) {
+            let why = format!("the plan changes \"{}\" for {}", describe_acl(acl), acl.principal);
+            return Err(Failure::usage("the brokers could lose the right to replicate")
+                .because(why)
+                .advise("use --allow-lockout if no broker depends on this ACL"));
+        }
+        if self.principal.as_ref().is_some_and(|principal| self.super_users.contains(principal)) {
+            return Ok(());
+        }
         let Some(why) = self.loss(&before, &after) else { return Ok(()) };
         let caller = self.principal.as_deref().unwrap_or("the user who runs this command");
         Err(Failure::usage(format!("{caller} could lose the right to change ACLs")).because(why).advise(
             "allow this user to Alter the cluster in the file, or use --allow-lockout if that is not needed",
         ))
+    }
+
+    /// Returns a changed ACL that takes ClusterAction away from a principal that is not a super user.
+    fn loss_of_brokers<'a>(
+        &self,
+        before: &BTreeSet<&'a Acl>,
+        after: &BTreeSet<&'a Acl>,
+    ) -> Option<&'a Acl> {
+        let applies = |acl: &Acl, permission: Permission| {
+            acl.permission == permission
+                && matches!(acl.operation, Operation::All | Operation::ClusterAction)
+                && !self.super_users.contains(&acl.principal)
+        };
+        let is_replaced = |old: &Acl| {
+            let is_same = |new: &Acl| new.principal == old.principal && new.host == old.host;
+            after.iter().any(|new| applies(new, Permission::Allow) && is_same(new))
+        };
+        let denied = after.difference(before).find(|acl| applies(acl, Permission::Deny));
+        let mut deleted = before.difference(after);
+        let lost = deleted.find(|acl| applies(acl, Permission::Allow) && !is_replaced(acl));
+        denied.or(lost).copied()
     }
 
     /// Returns the change of the cluster's ACLs that endangers the caller, if there is one.

@@ -3,7 +3,8 @@
 //! The order keeps the cluster usable at every point, and loses nothing if an early step fails:
 //!
 //! 1. Topics gain partitions, and then replicas, before any setting requires more replicas to be in sync.
-//! 2. Settings change and topics are created. Topics lose replicas only after that, when fewer may be required.
+//! 2. Topics get their new settings, the brokers' settings change, and then topics lose their old ones. A topic therefore never inherits
+//!    a default, such as a short retention, that it has neither before nor after. Topics are created, and lose replicas, after that.
 //! 3. Quotas and ACLs are created before their users can log in.
 //! 4. Topics, users and ACLs are deleted. ACLs go last, since the other deletions may need them.
 //! 5. The caller's own password changes, after which it could not open another connection.
@@ -48,17 +49,18 @@ impl Planner<'_> {
     /// Returns the steps, in the order in which they must be taken.
     pub(super) fn steps(&self) -> Vec<Step> {
         let (wanted, current) = (self.wanted, self.current);
-        let topics = self.topics();
+        let brokers =
+            self.changes(wanted.brokers.as_ref(), current.brokers.as_ref(), |scope, edits| {
+                Step::Configure(Resource::Broker(*scope), edits)
+            });
+        let topics = self.topics(!brokers.is_empty());
         let users = self.users();
         let (created_acls, deleted_acls) = self.acls();
         let mut steps = topics.growth;
-        steps.extend(self.changes(
-            wanted.brokers.as_ref(),
-            current.brokers.as_ref(),
-            |scope, edits| Step::Configure(Resource::Broker(*scope), edits),
-        ));
-        steps.extend(batches(&topics.created, Step::CreateTopics));
         steps.extend(topics.settings);
+        steps.extend(brokers);
+        steps.extend(topics.resets);
+        steps.extend(batches(&topics.created, Step::CreateTopics));
         steps.extend(topics.fewer_replicas);
         steps.extend(self.changes(
             wanted.groups.as_ref(),
@@ -107,7 +109,8 @@ impl Planner<'_> {
         edits.collect()
     }
 
-    fn topics(&self) -> TopicSteps {
+    /// Plans the topics. The settings of a topic change in one step, unless the defaults that it inherits change too.
+    fn topics(&self, defaults_change: bool) -> TopicSteps {
         let mut steps = TopicSteps::default();
         for (name, wanted, current) in
             pairs(self.wanted.topics.as_ref(), self.current.topics.as_ref())
@@ -118,11 +121,14 @@ impl Planner<'_> {
                     // The brokers choose the settings of internal topics, such as compaction.
                     let planner = Self { prune: self.prune && !current.is_internal, ..*self };
                     let edits = planner.edits(Some(&wanted.config), Some(&current.config));
-                    if !edits.is_empty() {
-                        steps
-                            .settings
-                            .push(Step::Configure(Resource::Topic(name.to_string()), edits));
-                    }
+                    let (resets, settings): (Vec<Edit>, Vec<Edit>) =
+                        edits.into_iter().partition(|edit| defaults_change && edit.after.is_none());
+                    let configure = |edits: Vec<Edit>| {
+                        let resource = Resource::Topic(name.to_string());
+                        (!edits.is_empty()).then_some(Step::Configure(resource, edits))
+                    };
+                    steps.settings.extend(configure(settings));
+                    steps.resets.extend(configure(resets));
                 }
                 (Some(wanted), None) => steps.created.push(new_topic(name, wanted)),
                 (None, Some(current)) if self.prune && !self.keeps(name, current) => {
@@ -208,6 +214,7 @@ struct TopicSteps {
     growth: Vec<Step>,
     created: Vec<NewTopic>,
     settings: Vec<Step>,
+    resets: Vec<Step>,
     fewer_replicas: Vec<Step>,
     deleted: Vec<TopicName>,
 }
