@@ -6,7 +6,7 @@ use broker::commands::install_shims::InstallShims;
 use broker::commands::kafka_scripts;
 use broker::commands::log::LogCommand;
 use broker::commands::{
-    CheckConfig, Completion, ConfigCommand, Generate, Kubernetes, Manual, Probe, Secure,
+    CanStop, CheckConfig, Completion, ConfigCommand, Generate, Kubernetes, Manual, Probe, Secure,
 };
 use broker::server::{DevOptions, start};
 use clap::{CommandFactory, FromArgMatches, Parser};
@@ -82,6 +82,7 @@ enum ServerCommand {
     CheckConfig(CheckConfig),
     Secure(Secure),
     Probe(Probe),
+    CanStop(CanStop),
     /// Explain and list configuration keys
     #[command(subcommand)]
     Config(ConfigCommand),
@@ -94,6 +95,7 @@ impl ServerCommand {
             Self::CheckConfig(check) => check.run(),
             Self::Secure(secure) => secure.run(),
             Self::Probe(probe) => probe.run(),
+            Self::CanStop(check) => check.run(),
             Self::Config(config) => config.run(),
         }
     }

@@ -28,6 +28,7 @@ fn licences_are_listed_for_the_given_target() {
     for target in ["x86_64-unknown-linux-musl", "aarch64-unknown-linux-musl"] {
         let told = ran("third-party", Command::new(&script).arg(target), LIMIT).expect(target);
         assert!(told.contains("\nlibmimalloc-sys "), "{target}: {told:.400}");
+        assert!(!told.contains("\nserde_derive "), "{target}: macros are not linked");
     }
     assert!(ran("third-party", &mut Command::new(&script), LIMIT).is_err(), "a target is required");
     let mut build = Command::new(workspace().join("packaging/build"));
@@ -48,14 +49,18 @@ fn the_package_is_reproducible_and_its_files_have_the_right_modes() {
     assert_eq!(
         shown,
         [
+            "-rw-r--r-- root/root /etc/needrestart/conf.d/sapwood.conf",
             "-rw-r----- root/root /etc/sapwood/server.properties",
             "-rw-r--r-- root/root /lib/systemd/system/sapwood.service",
             "-rwxr-xr-x root/root /usr/bin/sapwood",
+            "-rwxr-xr-x root/root /usr/lib/sapwood/can-restart",
             "-rw-r--r-- root/root /usr/share/bash-completion/completions/sapwood",
             "-rw-r--r-- root/root /usr/share/doc/sapwood/CHANGELOG.md.gz",
             "-rw-r--r-- root/root /usr/share/doc/sapwood/changelog.gz",
             "-rw-r--r-- root/root /usr/share/doc/sapwood/copyright",
+            "-rw-r--r-- root/root /usr/share/doc/sapwood/installing.md",
             "-rw-r--r-- root/root /usr/share/doc/sapwood/operating.md",
+            "-rw-r--r-- root/root /usr/share/doc/sapwood/runbooks.md",
             "-rw-r--r-- root/root /usr/share/doc/sapwood/third-party-licenses.gz",
             "-rw-r--r-- root/root /usr/share/fish/vendor_completions.d/sapwood.fish",
             "-rw-r--r-- root/root /usr/share/lintian/overrides/sapwood",
@@ -70,7 +75,10 @@ fn the_package_is_reproducible_and_its_files_have_the_right_modes() {
     }
     let root = packages.unpacked().expect("the package unpacks");
     let control = |name: &str| fs::read_to_string(root.join("DEBIAN").join(name)).expect(name);
-    assert_eq!(control("conffiles"), "/etc/sapwood/server.properties\n");
+    assert_eq!(
+        control("conffiles"),
+        "/etc/needrestart/conf.d/sapwood.conf\n/etc/sapwood/server.properties\n"
+    );
     let mut sums = Command::new("md5sum");
     ran("md5sum", sums.current_dir(&root).args(["--check", "DEBIAN/md5sums"]), LIMIT)
         .expect("the checksums match");

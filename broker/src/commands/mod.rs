@@ -7,11 +7,13 @@
 //! - [`install_shims`]: `sapwood install-shims`, which creates links with the names of those scripts.
 //! - [`CheckConfig`] and [`ConfigCommand`]: `sapwood server check-config` and `sapwood server config explain|list`.
 //! - [`Probe`]: `sapwood server probe`, the health check of a container.
+//! - [`CanStop`]: `sapwood server can-stop`, which passes a connection with the credentials of a node to the checks of the client.
 //! - [`Secure`]: `sapwood server secure`, which creates certificates and the configuration of a broker on a public network.
 //! - [`Kubernetes`]: `sapwood kubernetes`, the parts of the Helm chart that need a program.
 //! - [`Generate`]: `sapwood generate`, which writes a dashboard, alert rules and a configuration for Prometheus.
 //! - [`Completion`] and [`Manual`]: `sapwood completion` and `sapwood man`, generated from the definition of the command line.
 
+mod can_stop;
 mod check_config;
 mod completion;
 mod config;
@@ -31,6 +33,7 @@ use std::process::ExitCode;
 
 use cli::{Exit, Failure};
 
+pub use can_stop::CanStop;
 pub use check_config::CheckConfig;
 pub use completion::Completion;
 pub use config::ConfigCommand;

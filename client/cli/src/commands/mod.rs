@@ -32,6 +32,7 @@ use std::io::Write;
 use clap::Subcommand;
 
 use crate::failure::Failure;
+pub use cluster::node_can_stop;
 
 /// The commands for clusters.
 #[derive(Debug, Subcommand)]

@@ -144,7 +144,7 @@ pub(crate) async fn can_stop(admin: &Admin, id: NodeId) -> Result<Vec<Check>, Er
 }
 
 /// Checks that a majority of the voters remains if node `id` stops.
-fn controllers_left(quorum: &Quorum, id: NodeId) -> Check {
+pub(super) fn controllers_left(quorum: &Quorum, id: NodeId) -> Check {
     let left = quorum.voters.iter().filter(|voter| {
         voter.node != id && (survey::is_heard(quorum, voter) || quorum.leader == Some(voter.node))
     });

@@ -16,6 +16,7 @@ mod move_plan;
 mod move_progress;
 mod move_settings;
 mod moves;
+mod own_node;
 mod plan;
 mod quorum;
 pub(crate) mod survey;
@@ -26,6 +27,7 @@ use clap::Subcommand;
 
 use crate::failure::Failure;
 pub(super) use moves::registered;
+pub use own_node::node_can_stop;
 
 /// Inspect and manage a cluster.
 #[derive(Debug, Subcommand)]

@@ -1,9 +1,16 @@
 //! Builds packages with `packaging/build`, and inspects them.
 
+mod machine;
+mod tools;
+
+pub use machine::Machine;
+pub use tools::{foreign_program, release_command};
+
 use crate::peers::debian::Root;
 use crate::peers::install;
 use crate::process::{binary, ran, workspace};
 use anyhow::{Context, Result};
+use std::env::consts::ARCH;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
@@ -39,7 +46,7 @@ impl Packages {
         let dir = TempDir::new().context("a directory for packages")?;
         let mut build = Command::new(workspace().join("packaging/build"));
         build.env("OUT", dir.path()).env("VERSION", version).env("BINARY", binary);
-        ran("packaging/build", build.env("DEB_COMPRESSION", "none").arg("deb"), LIMIT)?;
+        ran("packaging/build", build.env("COMPRESSION", "fast").arg("deb"), LIMIT)?;
         Ok(Self { dir, version })
     }
 
@@ -48,6 +55,14 @@ impl Packages {
         let mut dpkg = Command::new("dpkg");
         let arch = ran("dpkg", dpkg.arg("--print-architecture"), LIMIT)?;
         Ok(self.dir.path().join(format!("sapwood_{}_{}.deb", self.version, arch.trim())))
+    }
+
+    /// Builds the RPM package with the same binary, and returns its path.
+    pub fn rpm(&self) -> Result<PathBuf> {
+        let mut build = tools::with_rpmbuild(workspace().join("packaging/build"))?;
+        build.env("OUT", self.dir.path()).env("VERSION", self.version).env("COMPRESSION", "fast");
+        ran("packaging/build", build.arg("rpm"), LIMIT)?;
+        Ok(self.dir.path().join(format!("sapwood-{}-1.{ARCH}.rpm", self.version)))
     }
 
     /// Builds the root file system of the container image with the same binary, and returns its path.
@@ -110,16 +125,22 @@ pub struct CleanRoot {
 impl CleanRoot {
     /// Creates a root, or prints that the test is skipped and returns `None` if the user is not root.
     pub fn or_skip(test: &str) -> Option<Self> {
+        Self::with_or_skip("debian-root", &[], test)
+    }
+
+    /// Like [`CleanRoot::or_skip`], with additional packages. They are installed once, as the peer `name`.
+    fn with_or_skip(name: &str, packages: &[&str], test: &str) -> Option<Self> {
         let id = Command::new("id").arg("-u").output().ok()?;
         if String::from_utf8_lossy(&id.stdout).trim() != "0" {
             eprintln!("SKIPPED {test}: it needs root");
             return None;
         }
-        Some(Self::make().unwrap_or_else(|error| panic!("{test}: {error:#}")))
+        Some(Self::make(name, packages).unwrap_or_else(|error| panic!("{test}: {error:#}")))
     }
 
-    fn make() -> Result<Self> {
-        let pristine = install::once("debian-root", "bookworm minbase 1", bootstrap)?;
+    fn make(name: &str, packages: &[&str]) -> Result<Self> {
+        let recipe = format!("bookworm minbase {}", packages.join(" "));
+        let pristine = install::once(name, &recipe, |dir| bootstrap(dir, packages))?;
         let dir = TempDir::new().context("a directory for the root")?;
         let root = dir.path().join("root");
         let mut copy = Command::new("cp");
@@ -151,10 +172,11 @@ impl CleanRoot {
 }
 
 /// Runs debootstrap, a shell script, from the directory in which it was unpacked.
-fn bootstrap(dir: &Path) -> Result<()> {
+fn bootstrap(dir: &Path, packages: &[&str]) -> Result<()> {
     let tool = Root::unpacked("debootstrap", &["debootstrap"])?;
     let mut command = Command::new(tool.path("usr/sbin/debootstrap"));
     command.env("DEBOOTSTRAP_DIR", tool.path("usr/share/debootstrap"));
+    command.args((!packages.is_empty()).then(|| format!("--include={}", packages.join(","))));
     command.args(["--variant=minbase", "bookworm"]).arg(dir.join("root"));
     ran("debootstrap", &mut command, LIMIT).map(drop)
 }

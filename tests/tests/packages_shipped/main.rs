@@ -1,5 +1,9 @@
 //! The shipped packages with the static binary, run in a clean Debian root file system and in the minimal root file system of the container
-//! image.
+//! image. The modules use the binary under test instead, and need no release build.
+
+mod containers;
+mod release;
+mod upgrades;
 
 use sapwood_tests::packages::{CleanRoot, Packages, static_binary};
 use sapwood_tests::process::{

@@ -1,0 +1,151 @@
+//! A Debian system that is booted with systemd, and has rpm, Docker and Podman. It has its own processes and network, so its services
+//! can use their usual ports.
+
+use super::CleanRoot;
+use crate::process::{Child, ran, wait};
+use anyhow::{Context, Result};
+use std::env::consts::ARCH;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+use tempfile::TempDir;
+
+const LIMIT: Duration = Duration::from_secs(600);
+
+const PACKAGES: &[&str] = &[
+    "systemd",
+    "systemd-container",
+    "dbus",
+    "rpm",
+    "docker.io",
+    "podman",
+    "netavark",
+    "skopeo",
+    "curl",
+];
+
+/// Runs in new namespaces, and gives the machine a cgroup tree of its own.
+const BOOT: &str = r#"
+    mount -t tmpfs tmpfs /run
+    umount --recursive --lazy /sys/fs/cgroup
+    mount -t cgroup2 none /sys/fs/cgroup
+    LD_LIBRARY_PATH=$1/usr/lib/$2-linux-gnu/systemd SYSTEMD_SECCOMP=0 exec "$1/usr/bin/systemd-nspawn" --directory "$1" --boot \
+        --register=no --keep-unit --link-journal=no --console=passive --private-network --capability=all
+"#;
+
+/// A running machine. It is killed and deleted when it is dropped.
+#[derive(Debug)]
+pub struct Machine {
+    unshare: Child,
+    /// The process id of its systemd, as seen from outside.
+    init: String,
+    _cgroup: Cgroup,
+    root: CleanRoot,
+}
+
+impl Machine {
+    /// Boots a machine, or prints that the test is skipped and returns `None` if the user is not root.
+    pub fn boot_or_skip(test: &str) -> Option<Self> {
+        let root = CleanRoot::with_or_skip("debian-machine", PACKAGES, test)?;
+        Some(Self::boot(root).unwrap_or_else(|error| panic!("{test}: {error:#}")))
+    }
+
+    fn boot(root: CleanRoot) -> Result<Self> {
+        // Docker then starts when it is first used.
+        root.sh("systemctl disable docker.service containerd.service")?;
+        let cgroup = Cgroup::create()?;
+        let mut command = Command::new("sh");
+        command.args(["-ec", r#"echo $$ > "$0/cgroup.procs"; exec "$@""#]).arg(cgroup.0.path());
+        command.args([
+            "unshare",
+            "--mount",
+            "--cgroup",
+            "--pid",
+            "--fork",
+            "--kill-child",
+            "--mount-proc",
+        ]);
+        command.args(["sh", "-ec", BOOT, "boot"]).arg(&root.root).arg(ARCH);
+        let unshare = Child::start("the machine", &mut command, &root.path("boot.log"))?;
+        let child = |pid: String| {
+            let children = fs::read_to_string(format!("/proc/{pid}/task/{pid}/children")).ok()?;
+            children.split_whitespace().next().map(str::to_owned)
+        };
+        let booted = || {
+            let init = child(child(unshare.pid().to_string())?)?;
+            Path::new(&format!("/proc/{init}/root/run/dbus/system_bus_socket"))
+                .exists()
+                .then_some(())?;
+            (fs::read_to_string(format!("/proc/{init}/comm")).ok()? == "systemd\n").then_some(init)
+        };
+        let init = wait::until("systemd", LIMIT, booted).with_context(|| unshare.output_tail())?;
+        Ok(Self { unshare, init, _cgroup: cgroup, root })
+    }
+
+    /// Copies a file or a directory to `path`, which has no leading slash.
+    pub fn copy(&self, source: &Path, path: &str) {
+        let mut copy = Command::new("cp");
+        copy.args(["--recursive", "--dereference"]).arg(source).arg(self.root.path(path));
+        ran("cp", &mut copy, LIMIT).unwrap_or_else(|error| panic!("{error:#}"));
+    }
+
+    /// Runs a shell script as root, and returns its output.
+    pub fn try_sh(&self, script: &str) -> Result<String> {
+        let mut command = Command::new("nsenter");
+        command
+            .args(["--all", "--target", &self.init])
+            .env_clear()
+            .env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin");
+        command.args([
+            "systemd-run",
+            "--wait",
+            "--pipe",
+            "--quiet",
+            "--collect",
+            "--property=KillMode=process",
+        ]);
+        // systemd replaces variables in the command line, and `$$` with `$`.
+        command.args(["--uid=root", "sh", "-ec", &script.replace('$', "$$")]);
+        ran("a shell on the machine", &mut command, LIMIT)
+    }
+
+    /// Like [`Machine::try_sh`], but panics if the script fails.
+    pub fn sh(&self, script: &str) -> String {
+        self.try_sh(script).unwrap_or_else(|error| panic!("{error:#}\n{}", self.journal()))
+    }
+
+    /// Repeats a script until it succeeds, and returns its output.
+    pub fn until(&self, script: &str) -> String {
+        let attempt = || self.try_sh(&format!("({script}) || {{ sleep 1; exit 1; }}")).ok();
+        wait::until(script, LIMIT / 4, attempt).unwrap_or_else(|_| self.sh(script))
+    }
+
+    fn journal(&self) -> String {
+        self.try_sh("journalctl --lines 40 --output cat")
+            .unwrap_or_else(|_| self.unshare.output_tail())
+    }
+}
+
+/// A cgroup that is removed with its descendants when it is dropped.
+#[derive(Debug)]
+struct Cgroup(TempDir);
+
+impl Cgroup {
+    fn create() -> Result<Self> {
+        let mounts = ["/sys/fs/cgroup/unified", "/sys/fs/cgroup"].map(PathBuf::from);
+        let mount = mounts.iter().find(|mount| mount.join("cgroup.procs").exists());
+        let dir =
+            TempDir::with_prefix_in("sapwood-test-", mount.context("cgroup2 is not mounted")?);
+        dir.map(Self).context("create a cgroup")
+    }
+}
+
+impl Drop for Cgroup {
+    fn drop(&mut self) {
+        // A cgroup cannot be removed until its processes have exited.
+        let mut find = Command::new("find");
+        find.arg(self.0.path()).args(["-type", "d", "-delete"]);
+        drop(wait::until("an empty cgroup", LIMIT / 10, || ran("find", &mut find, LIMIT).ok()));
+    }
+}
