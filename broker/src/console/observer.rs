@@ -32,6 +32,9 @@ const ANSWER_WAIT: Duration = Duration::from_secs(2);
 /// The time that a fenced broker may take. It is probably down, and should not slow down every page.
 const FENCED_WAIT: Duration = Duration::from_millis(300);
 
+/// The size of the largest answer that is parsed on a thread that also serves clients.
+const INLINE_BYTES_MAX: usize = 128 * 1024;
+
 /// See the module documentation.
 #[derive(Debug, Default)]
 pub(super) struct Observer {
@@ -86,13 +89,18 @@ pub(super) async fn ask_all<T: DeserializeOwned>(
     let ask = |(id, is_fenced): (NodeId, bool)| {
         let (broker, question) = (Arc::clone(broker), question.clone());
         async move {
+            let workers = broker.platform.workers.clone();
             let wait = if is_fenced { FENCED_WAIT } else { ANSWER_WAIT };
             let answer = match id == broker.node_id {
                 true => Ok(Ok(broker.report(question).await)),
                 false => timeout(wait, Box::pin(broker.ask_for_report(id, question))).await,
             };
             let Ok(json) = answer.unwrap_or(Err(Unreachable)) else { return (id, Answer::Silence) };
-            let answer = json.and_then(|json| serde_json::from_slice(&json).ok());
+            let answer = json.and_then(|json| {
+                workers.block_in_place_if(json.len() > INLINE_BYTES_MAX, || {
+                    serde_json::from_slice(&json).ok()
+                })
+            });
             (id, answer.map_or(Answer::Withheld, Answer::Given))
         }
     };

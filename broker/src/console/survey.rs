@@ -20,6 +20,9 @@ use crate::raft::{QuorumInfo, RaftHost};
 /// The time after which a voter that has not responded to the active controller counts as down.
 const VOTER_SILENCE_MAX: Duration = Duration::from_secs(5);
 
+/// The maximum number of partitions to go through on a thread that also serves clients.
+const INLINE_PARTITIONS_MAX: usize = 1_000;
+
 /// See the module documentation.
 #[derive(Debug, Default)]
 pub(super) struct Survey {
@@ -119,6 +122,11 @@ impl Survey {
         }
         survey.troubled.sort_by_key(Troubled::rank);
         survey
+    }
+
+    /// Runs work whose cost grows with the number of partitions. In a large cluster, other tasks move to another thread meanwhile.
+    pub(super) fn work<T>(&self, broker: &Broker, work: impl FnOnce() -> T) -> T {
+        broker.platform.workers.block_in_place_if(self.partitions > INLINE_PARTITIONS_MAX, work)
     }
 
     /// Returns a broker by its id.

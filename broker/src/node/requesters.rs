@@ -33,7 +33,7 @@ pub(crate) struct Requested {
 }
 
 /// A kind of change.
-#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub(crate) enum Action {
     CreateTopic,
     DeleteTopic,

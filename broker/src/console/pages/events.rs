@@ -1,6 +1,6 @@
 //! `/events`: the recent changes in the cluster, newest first.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use axum::extract::{Query, State};
@@ -30,6 +30,9 @@ const REQUEST_WINDOW: Duration = Duration::from_secs(5);
 const KINDS: [&str; 7] =
     ["broker", "controller", "leader", "ISR", "topic", "config", "reassignment"];
 
+/// The age and the principal of each request, by its action and the name of its resource.
+type Requests<'a> = BTreeMap<(Action, Option<&'a str>), Vec<(Duration, &'a str)>>;
+
 /// The query parameters.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -54,6 +57,7 @@ pub(super) async fn page(
     let Some(broker) = console.broker() else { return starting() };
     let now = broker.platform.clock.instant();
     let requests = answers::<Vec<(u64, Requested)>>(broker, &Question::Requesters).await.concat();
+    let requests = index(&requests);
     let (events, since) = {
         let events = console.observer.events.lock();
         (events.list.clone(), events.complete_since)
@@ -219,12 +223,17 @@ fn owner(resource: &ConfigResource, viewer: &Viewer) -> Option<(String, bool)> {
     may(Operation::Describe).then(|| (owner, may(Operation::DescribeConfigs)))
 }
 
+fn index(requests: &[(u64, Requested)]) -> Requests<'_> {
+    let mut index = Requests::new();
+    for (age_ms, Requested { principal, action, name }) in requests {
+        let request = (Duration::from_millis(*age_ms), &**principal);
+        index.entry((*action, name.as_deref())).or_default().push(request);
+    }
+    index
+}
+
 /// Returns the principal that asked for a change, if exactly one was authorized for it at about that time.
-fn requester<'a>(
-    change: &Change,
-    age: Duration,
-    requests: &'a [(u64, Requested)],
-) -> Option<&'a str> {
+fn requester<'a>(change: &'a Change, age: Duration, requests: &Requests<'a>) -> Option<&'a str> {
     let (action, name) = match change {
         Change::TopicCreated { name, .. } => (Action::CreateTopic, Some(name.as_str())),
         Change::TopicDeleted(name) => (Action::DeleteTopic, Some(name.as_str())),
@@ -237,11 +246,8 @@ fn requester<'a>(
         Change::Partitions(PartitionChange::MoveBegan) => (Action::Reassign, None),
         _ => return None,
     };
-    let matching = requests.iter().filter(|(age_ms, request)| {
-        request.action == action
-            && request.name.as_deref() == name
-            && Duration::from_millis(*age_ms).abs_diff(age) <= REQUEST_WINDOW
-    });
-    let principals: BTreeSet<&str> = matching.map(|(_, request)| &*request.principal).collect();
+    let matching = requests.get(&(action, name))?.iter();
+    let matching = matching.filter(|(asked, _)| asked.abs_diff(age) <= REQUEST_WINDOW);
+    let principals: BTreeSet<&str> = matching.map(|(_, principal)| *principal).collect();
     principals.first().copied().filter(|_| principals.len() == 1)
 }

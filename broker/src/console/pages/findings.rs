@@ -25,14 +25,16 @@ pub(super) async fn with_banner(
     request: Request,
     next: Next,
 ) -> Response {
-    if console.broker().is_none() {
+    let Some(broker) = console.broker() else {
         return console.missing_quorum().await.map_or_else(starting, |quorum| waiting(&quorum));
-    }
+    };
     if request.method() != Method::GET || request.uri().path() == "/" {
         return next.run(request).await;
     }
     let survey = console.survey(BANNER_WAIT).await;
-    let findings = survey.map(|survey| diagnose(&survey, &|topic| viewer.may_name_topic(topic)));
+    let findings = survey.map(|survey| {
+        survey.work(broker, || diagnose(&survey, &|topic| viewer.may_name_topic(topic)))
+    });
     BANNER.scope(banner(&findings.unwrap_or_default()), next.run(request)).await
 }
 

@@ -24,8 +24,8 @@ pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Resp
     let Some(broker) = console.broker() else { return starting() };
     let (survey, lags) = tokio::join!(console.survey(SURVEY_WAIT), answers(broker, &Question::Lag));
     let Some(survey) = survey else { return overloaded() };
-    let found = diagnose(&survey, &|topic| viewer.may_name_topic(topic));
-    let mut groups = lag::combine(&lags);
+    let found = survey.work(broker, || diagnose(&survey, &|topic| viewer.may_name_topic(topic)));
+    let mut groups = survey.work(broker, || lag::combine(&lags));
     groups.retain(|group| viewer.may_name_group(&group.id));
     let history = Track::sum(survey.reports().map(|report| &report.history[..]));
     let content = html! {
@@ -34,13 +34,13 @@ pub(super) async fn page(State(console): State<Console>, viewer: Viewer) -> Resp
             p.quiet { code { (broker.cluster_id) } ", as seen by node " (survey.here) }
         }
         (verdict(&survey, &found))
-        (warnings::section(broker, &survey, &viewer))
+        (survey.work(broker, || warnings::section(broker, &survey, &viewer)))
         (tiles(&survey))
         (chart::load(&history))
         h2 { "Brokers" }
         (brokers::table(&survey))
         h2 { "Busiest topics" }
-        (busiest(&survey, &viewer))
+        (survey.work(broker, || busiest(&survey, &viewer)))
         h2 { "Groups with the most lag" }
         (lagging(&groups[..groups.len().min(SHOWN)]))
     };
@@ -70,7 +70,8 @@ fn tiles(survey: &Survey) -> Markup {
     survey.reports().for_each(|report| rates += report.rates);
     let connections: i64 = survey.reports().map(|report| report.connections).sum();
     let stored: u64 = survey.reports().filter_map(Report::stored_bytes).sum();
-    let up = survey.members.iter().filter(|member| member.status == Status::Up).count();
+    let is_up = |status| !matches!(status, Status::Down | Status::Silent);
+    let up = survey.members.iter().filter(|member| is_up(member.status)).count();
     html! {
         dl.tiles {
             (tile("Brokers up", format!("{up} of {}", survey.members.len())))

@@ -8,7 +8,7 @@ use maud::{Markup, html};
 use protocol::ids::TopicName;
 use serde::Deserialize;
 
-use super::layout::{in_path, layout, scrolling_table};
+use super::layout::{in_path, layout, scrolling_table, starting};
 use super::viewer::Viewer;
 use super::widgets::{health, or_dash, overloaded, size};
 use super::{numbers, words};
@@ -90,8 +90,9 @@ pub(super) async fn page(
     Query(params): Query<Params>,
     viewer: Viewer,
 ) -> Response {
+    let Some(broker) = console.broker() else { return starting() };
     let Some(survey) = console.survey(SURVEY_WAIT).await else { return overloaded() };
-    let all = list(&survey, &viewer);
+    let all = survey.work(broker, || list(&survey, &viewer));
     let wants_internal = params.internal.is_some();
     let mut shown: Vec<&Listed> = all
         .iter()
