@@ -15,6 +15,9 @@ use crate::node::Broker;
 /// The maximum number of groups in a report. It keeps those with the most known lag.
 const GROUPS_MAX: usize = 1_000;
 
+/// The maximum number of committed offsets in a report.
+const OFFSETS_MAX: usize = 50_000;
+
 /// One broker's part of the lag.
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(default)]
@@ -35,6 +38,8 @@ pub(super) struct GroupLag {
     pub(super) lag: i64,
     /// The topic, partition and committed offset for each partition that `lag` does not include.
     pub(super) uncounted: Vec<(String, i32, i64)>,
+    /// True if the report had no room for all of `uncounted`.
+    pub(super) is_truncated: bool,
 }
 
 impl LagReport {
@@ -43,7 +48,12 @@ impl LagReport {
         let mut groups = groups::survey(&broker).await;
         let report = broker.blocking(move |broker| {
             groups.sort_by_cached_key(|group| Reverse((group.lag(), group.members)));
-            let groups = groups.iter().take(GROUPS_MAX).map(GroupLag::of).collect();
+            let mut room = OFFSETS_MAX;
+            let groups = groups
+                .iter()
+                .take(GROUPS_MAX)
+                .map(|group| GroupLag::of(group, &mut room))
+                .collect();
             let mut report = Self { groups, logs: BTreeMap::new() };
             for hosted in broker.partitions.registry.partitions() {
                 let led = hosted.lock().ok().filter(|held| held.leader().is_ok());
@@ -59,15 +69,19 @@ impl LagReport {
 }
 
 impl GroupLag {
-    fn of(group: &Group) -> Self {
+    /// Summarizes a group. Each of its uncounted offsets takes one from `room`.
+    fn of(group: &Group, room: &mut usize) -> Self {
         let unknown = group.positions.iter().filter(|position| position.lag.is_none());
-        let uncounted = unknown.map(|at| (at.topic.to_string(), at.partition.0, at.committed.0));
+        let mut offsets = unknown.map(|at| (at.topic.to_string(), at.partition.0, at.committed.0));
+        let uncounted: Vec<_> = offsets.by_ref().take(*room).collect();
+        *room -= uncounted.len();
         Self {
             id: group.id.to_string(),
             state: group.state.to_owned(),
             members: group.members,
             lag: group.lag(),
-            uncounted: uncounted.collect(),
+            uncounted,
+            is_truncated: offsets.next().is_some(),
         }
     }
 }
