@@ -107,7 +107,10 @@ impl<'a> Node<'a> {
     }
 
     /// Returns this number, which must be whole and from 1 to `max`.
-    pub(super) fn count<T: TryFrom<i64> + std::fmt::Display>(&self, max: T) -> Result<T, Failure> {
+    pub(super) fn count<T: TryFrom<i64> + std::fmt::Display + Copy>(
+        &self,
+        max: T,
+    ) -> Result<T, Failure> {
         let text = document::value("", self.value).ok().flatten();
         let number = text.and_then(|text| text.parse::<i64>().ok()).filter(|number| *number > 0);
         number.and_then(|number| number.try_into().ok()).ok_or_else(|| {
