@@ -35,6 +35,7 @@ macro_rules! transcripts {
 
 transcripts!(
     brokers_that_are_not_there_are_named,
+    capacity_is_planned,
     clusters_are_looked_at,
     groups_are_shown_moved_and_deleted,
     notes_and_colours_are_as_one_asks,

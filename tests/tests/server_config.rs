@@ -320,3 +320,65 @@ fn a_broker_uses_provided_values_and_clients_cannot_read_them() {
     let log = fs::read_to_string(broker.properties().dir().join("broker.log")).expect("the log");
     assert!(log.contains("ssl.provider=${env:SECRET}") && !log.contains("hunter2"), "{log}");
 }
+
+/// A node of a cluster of three that causes no warnings.
+const IN_A_CLUSTER: &str = "\
+listeners=PLAINTEXT://:9092,CONTROLLER://localhost:9093
+advertised.listeners=PLAINTEXT://one:9092
+controller.listener.names=CONTROLLER
+controller.quorum.voters=1@one:9093,2@two:9093,3@three:9093
+default.replication.factor=3
+min.insync.replicas=2
+";
+
+#[test]
+fn risky_settings_cause_warnings_that_only_a_strict_check_refuses() {
+    let file = File::with(IN_A_CLUSTER);
+    let safe = file.check(&["--strict"]);
+    assert_eq!((safe.code, safe.err.as_str()), (Some(0), ""));
+    for (setting, warning) in [
+        (
+            "default.replication.factor=1",
+            "default.replication.factor=1\n  why: topics with a single",
+        ),
+        (
+            "min.insync.replicas=3",
+            "min.insync.replicas=3\n  why: topics whose min.insync.replicas requires",
+        ),
+        (
+            "min.insync.replicas=1",
+            "min.insync.replicas=1\n  why: topics with min.insync.replicas=1 may",
+        ),
+        ("num.partitions=20001", "num.partitions=20001\n  why: 20001 replicas are far more than"),
+        (
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "listener PLAINTEXT\n  why: it does not authenticate clients",
+        ),
+    ] {
+        let output = file.check(&["--override", setting]);
+        assert_eq!(
+            (output.code, output.err.matches("warning: ").count()),
+            (Some(0), 1),
+            "{output:?}"
+        );
+        assert!(output.err.contains(warning), "{}", output.err);
+        assert_eq!(file.check(&["--override", setting, "--strict"]).code, Some(2), "{setting}");
+    }
+    let loopback = file.check(&["--override", "advertised.listeners=PLAINTEXT://localhost:9092"]);
+    assert_eq!(loopback.code, Some(2));
+    assert!(loopback.err.contains("cannot reach a loopback address"), "{}", loopback.err);
+}
+
+#[test]
+fn the_files_of_a_secured_cluster_cause_no_warnings() {
+    for hosts in [&["one"][..], &["one", "two"], &["one", "two", "three"]] {
+        let dir = TempDir::new().expect("a directory");
+        let folder = dir.path().join("safe").display().to_string();
+        let mut words = vec!["server", "secure", &folder];
+        words.extend(hosts.iter().flat_map(|host| ["--host", host]));
+        assert_eq!(sapwood(&words).code, Some(0));
+        let file = format!("{folder}/one.properties");
+        let output = sapwood(&["server", "check-config", "--strict", &file]);
+        assert_eq!((output.code, output.err.as_str()), (Some(0), ""), "{hosts:?}");
+    }
+}

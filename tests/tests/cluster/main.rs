@@ -5,6 +5,7 @@ mod chart;
 mod console;
 mod copies;
 mod deletions;
+mod guard_rails;
 mod identity;
 mod kubernetes;
 mod procedures;

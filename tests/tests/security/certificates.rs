@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use sapwood_tests::authority::{Authority, text};
-use sapwood_tests::process::{CmdOutput, Properties, ran, wait};
+use sapwood_tests::process::{CmdOutput, Properties, Sapwood, ran, wait};
 use tempfile::TempDir;
 
 use super::rights::AUTHORIZER;
@@ -192,4 +192,27 @@ fn plain_text_on_a_tls_listener_gets_no_alert() {
     let mut response = Vec::new();
     stream.read_to_end(&mut response).expect("the broker closes the connection");
     assert_eq!(response, [0u8; 0]);
+}
+
+#[test]
+fn check_config_and_doctor_warn_of_a_certificate_that_expires_within_a_month() {
+    let openssl = OpenSsl::new();
+    openssl.sign("/CN=broker", Some("subjectAltName=IP:127.0.0.1"));
+    let trusted = format!("ssl.ca.location={}", text(&openssl.path("ca.pem")));
+    for (days, is_warned) in [(90, false), (10, true)] {
+        let sign = "x509 -req -in request -CA ca.pem -CAkey ca.key -extfile extensions";
+        openssl.run(&format!("{sign} -days {days} -out certificate.pem"));
+        let key_store = openssl.with_certificate("key.pem");
+        let checked = check(&key_store, |_| ());
+        assert_eq!(checked.code, Some(0), "{checked:?}");
+        let mut address = String::new();
+        let broker = Sapwood::start_with(|properties| address = add_tls(properties, &key_store));
+        let _broker = broker.expect("a broker");
+        let words = ["doctor", "-b", &address, "-X", "security.protocol=SSL", "-X", &trusted];
+        let doctor = CmdOutput::by_sapwood(&words).expect("sapwood runs");
+        assert!(doctor.out.contains("responds at its advertised address"), "{doctor:?}");
+        for printed in [checked.err, doctor.out] {
+            assert_eq!(printed.contains("the certificate expires in"), is_warned, "{printed}");
+        }
+    }
 }

@@ -77,7 +77,14 @@ fn three_hosts_replicate_their_topics_and_a_fourth_can_join() {
                 .expect("output")
                 .out
         };
-        assert!(doctor().contains("replication,ok"), "{}", doctor());
+        let fresh = doctor();
+        assert!(fresh.contains("replication,ok"), "{fresh}");
+        let of_machine = ["open files", "memory maps", "log dir"];
+        let mut warnings = fresh.lines().filter(|row| row.contains(",warning,"));
+        assert!(
+            warnings.all(|row| of_machine.iter().any(|check| row.starts_with(check))),
+            "{fresh}"
+        );
         sapwood(&format!("{admin} topic create single -r 1"));
         sapwood(&format!("{admin} topic create strict -r 2"));
         let warnings = ["replica's disk fails: single", "while one broker is down: strict"];

@@ -39,16 +39,16 @@ const COLUMNS: &[Column] = &[Column::text("check"), Column::text("ok"), Column::
 
 impl Health {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let cluster = self.brokers.cluster()?;
+        let mut cluster = self.brokers.cluster()?;
         if self.watch.is_on() {
             let check = async |out: &mut (dyn Write + Send)| {
-                let (_, failed) = self.check(&cluster, out).await?;
+                let (_, failed) = self.check(&mut cluster, out).await?;
                 let is_enough = self.exit_when_healthy && failed == 0;
                 Ok(if is_enough { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
             };
             return self.watch.repeat(out, check).await;
         }
-        match self.check(&cluster, out).await? {
+        match self.check(&mut cluster, out).await? {
             (_, 0) => Ok(()),
             (of, failed) => {
                 let what = match self.can_stop {
@@ -63,11 +63,12 @@ impl Health {
     /// Runs the checks once and prints them. Returns the number of checks and of failures.
     async fn check(
         &self,
-        cluster: &Cluster,
+        cluster: &mut Cluster,
         out: &mut (dyn Write + Send),
     ) -> Result<(usize, usize), Failure> {
         // Each round has new connections, since an open connection does not show that its broker still responds.
         let admin = responsive_admin(cluster).await;
+        *cluster = admin.cluster().clone();
         let (cause, mut checks) = match self.can_stop {
             Some(id) => (None, checks::can_stop(&admin, NodeId(id)).await?),
             None => {

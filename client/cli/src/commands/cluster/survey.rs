@@ -143,20 +143,21 @@ pub(super) async fn unreachable(
     join_all(view.brokers.iter().map(probe)).await.into_iter().flatten().collect()
 }
 
-/// Returns a new client that begins with the first bootstrap address to respond. A client tries the addresses in order, and would wait
-/// for each broker that hangs.
+/// Returns a new client that begins with the first address to respond, among the bootstrap addresses and the brokers that `cluster`
+/// knows. A client tries its addresses in order, and would wait for each broker that hangs.
 pub(crate) async fn responsive_admin(cluster: &Cluster) -> Admin {
-    let mut options = cluster.options().clone();
+    let (given, view) = (cluster.options(), cluster.view());
+    let mut options = given.clone();
+    let known = view.brokers.values().map(|broker| &broker.address);
+    options.bootstrap.extend(known.filter(|address| !given.bootstrap.contains(address)).cloned());
     if options.bootstrap.len() > 1 {
-        let given = cluster.options();
-        let attempts = given.bootstrap.iter().enumerate().map(|(at, address)| {
+        let attempts = options.bootstrap.iter().enumerate().map(|(at, address)| {
             let connecting =
                 Connection::connect(&*given.platform.connector, address, &given.connection);
             Box::pin(async move { connecting.await.map(|_| at) })
         });
-        if let Ok((first, _)) = select_ok(attempts).await {
-            options.bootstrap.swap(0, first);
-        }
+        let first = select_ok(attempts).await.map_or(0, |(first, _)| first);
+        options.bootstrap.swap(0, first);
     }
     Admin::new(Cluster::lazily(options))
 }

@@ -55,7 +55,14 @@ pub(super) async fn of_topics(admin: &Admin, survey: &Survey) -> Vec<Finding> {
     }
     let configs = TopicConfigs::of(admin, topics.keys()).await.ok();
     let topics = topics.values().filter_map(|topic| {
-        let factor = topic.partitions.iter().map(|partition| partition.replicas.len()).min()?;
+        let factors = topic.partitions.iter().map(|partition| {
+            survey.reassignments.replication_factor(
+                &topic.name,
+                partition.index,
+                &partition.replicas,
+            )
+        });
+        let factor = factors.min()?;
         let min_in_sync = configs.as_ref().and_then(|configs| configs.min_in_sync(&topic.name));
         Some(Topic {
             name: topic.name.to_string(),

@@ -1,0 +1,250 @@
+//! The warnings of `sapwood doctor`, and the causes that it and `sapwood cluster health` name.
+
+use std::time::Duration;
+
+use client::admin::NewTopic;
+use client::producer::Record;
+use sapwood_tests::peers::FakeClock;
+use sapwood_tests::process::loop_fs::LoopFs;
+use sapwood_tests::process::{
+    Child, Cluster, CmdOutput, Sapwood, free_port, run_sapwood, sapwood_command, signal, wait,
+};
+use sapwood_tests::test_client::{TestClient, partition};
+use serde_json::Value;
+
+use super::replicas::{create, nodes};
+use super::{run_cli, succeeds_in_time};
+
+const LIMIT: Duration = Duration::from_secs(60);
+
+/// The rows that a command prints, each with its values joined by ` | `.
+fn rows(bootstrap: &str, command: &[&str], columns: &[&str]) -> Vec<String> {
+    let words = [command, &["-b", bootstrap, "-o", "json"]].concat();
+    let output = CmdOutput::by_sapwood(&words).expect("sapwood runs");
+    let rows: Vec<Value> =
+        serde_json::from_str(&output.out).unwrap_or_else(|_| panic!("{output:?}"));
+    let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    let row =
+        |row: &Value| columns.iter().map(|key| text(&row[key])).collect::<Vec<_>>().join(" | ");
+    rows.iter().map(row).collect()
+}
+
+fn doctor(bootstrap: &str) -> Vec<String> {
+    rows(bootstrap, &["doctor"], &["check", "verdict", "detail", "try"])
+}
+
+fn health(bootstrap: &str) -> Vec<String> {
+    rows(bootstrap, &["cluster", "health"], &["check", "ok", "detail"])
+}
+
+/// The findings of `doctor` that are not "ok", except for those that depend on the test machine.
+fn complaints(bootstrap: &str) -> Vec<String> {
+    let ignored = ["| ok |", "open files |", "memory maps |", "log dir /"];
+    let mut rows = doctor(bootstrap);
+    rows.retain(|row| !ignored.iter().any(|text| row.contains(text)));
+    rows
+}
+
+/// Waits until the rows begin with these texts, one for each.
+fn await_rows(expected: &[&str], rows: impl Fn() -> Vec<String>) {
+    let matches = || {
+        let rows = rows();
+        let alike = rows.iter().zip(expected).all(|(row, start)| row.starts_with(start));
+        (alike && rows.len() == expected.len()).then_some(())
+    };
+    wait::until("the expected rows", LIMIT, matches).unwrap_or_else(|_| panic!("{:#?}", rows()));
+}
+
+#[test]
+fn doctor_warns_of_topics_that_depend_on_one_broker() {
+    let cluster = Cluster::start(3).expect("three brokers");
+    let at = cluster.bootstrap();
+    let sapwood = |words: &str| run_sapwood(&at, words).expect("it succeeds");
+    sapwood("topic create safe");
+    sapwood("topic create pair -r 2 -c min.insync.replicas=1");
+    await_rows(&[], || complaints(&at));
+    sapwood("topic create single -r 1");
+    sapwood("topic create strict -c min.insync.replicas=3");
+    sapwood("topic create lax -c min.insync.replicas=1");
+    let warnings = [
+        "replication | warning | topics with a single replica are lost if that replica's disk fails: single |",
+        "replication | warning | topics whose min.insync.replicas requires every replica refuse acks=all while one broker is down: strict |",
+        "replication | warning | topics with min.insync.replicas=1 may acknowledge acks=all writes that only one broker has: lax |",
+    ];
+    await_rows(&warnings, || complaints(&at));
+    // The broker caps min.insync.replicas=2 at the single replica.
+    assert_eq!(sapwood("topic list --under-min-isr -o name"), "");
+}
+
+#[test]
+fn doctor_warns_of_an_open_listener_beside_an_authorizer() {
+    let mut broker = Sapwood::start_with(|properties| {
+        let listeners = format!("{},OPEN://:{}", properties.get("listeners"), free_port());
+        let protocols =
+            format!("{},OPEN:PLAINTEXT", properties.get("listener.security.protocol.map"));
+        properties.set("listeners", &listeners).set("listener.security.protocol.map", &protocols);
+    })
+    .expect("a broker");
+    let at = broker.address().to_string();
+    run_sapwood(&at, "topic create single").expect("a topic");
+    await_rows(&[], || complaints(&at));
+    let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    broker.stop().expect("the broker stops");
+    broker
+        .restart_with(|properties| {
+            properties
+                .set("authorizer.class.name", authorizer)
+                .set("super.users", "User:ANONYMOUS");
+        })
+        .expect("the broker restarts");
+    let warning = "listener OPEN of broker 1 | warning | it does not authenticate clients";
+    await_rows(&[warning], || complaints(&at));
+}
+
+#[test]
+fn doctor_warns_of_a_loopback_address_if_the_cluster_is_reached_at_another() {
+    let broker = Sapwood::start().expect("a broker");
+    // Linux connects 0.0.0.0 to this machine, but it is not a loopback address.
+    let at = format!("0.0.0.0:{}", broker.address().port());
+    let warning = "address of broker 1 | warning | it advertises the loopback address 127.0.0.1,";
+    await_rows(&[warning], || complaints(&at));
+}
+
+#[test]
+#[ignore = "slow: creates 21,000 partitions"]
+fn doctor_warns_of_a_broker_with_far_too_many_partitions() {
+    let broker = Sapwood::start().expect("a broker");
+    let at = broker.address().to_string();
+    let create = |name| run_sapwood(&at, &format!("topic create {name} -p 7000 --timeout 5m"));
+    let is_warned = || {
+        doctor(&at).iter().any(|row| row.starts_with("partitions of broker 1 | warning | 21000"))
+    };
+    create("first").expect("a topic");
+    assert!(!doctor(&at).iter().any(|row| row.starts_with("partitions of")));
+    create("second").and_then(|_| create("third")).expect("two more topics");
+    assert!(is_warned(), "{:#?}", doctor(&at));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn doctor_warns_of_sustained_growth_that_fills_the_disk_but_not_of_a_burst() {
+    let Some(disk) = LoopFs::mount_or_skip(256, "the growth of a log dir") else { return };
+    let clock = FakeClock::new().expect("a clock");
+    let broker = Sapwood::start_in(clock.environment(), |properties| {
+        properties.set("log.dirs", &disk.path().join("data").display().to_string());
+        properties.set("log.retention.check.interval.ms", "10");
+    })
+    .expect("a broker");
+    let (at, client) = (broker.address().to_string(), TestClient::to(broker.address()));
+    let topic = client.create(NewTopic::new("logs").partitions(1)).await.expect("a topic");
+    let mut seconds = 0;
+    let mut ten_minutes = async |megabytes: usize| {
+        let records = (0..10 * megabytes).map(|_| Record::new(topic.clone(), vec![7; 100_000]));
+        client.write(records).await.expect("the records are acknowledged");
+        seconds += 600;
+        clock.set(seconds).expect("the clock is set");
+        doctor(&at).into_iter().find(|row| row.starts_with("log dir")).expect("a row")
+    };
+    for megabytes in [0, 0, 8, 0, 0, 0] {
+        let row = ten_minutes(megabytes).await;
+        assert!(row.contains("| ok |"), "{row}");
+    }
+    // 2 MB in ten minutes are 288 MB a day.
+    let is_warned = async || {
+        let row = ten_minutes(2).await;
+        row.contains("| warning |") && row.contains("the disk will be full within")
+    };
+    wait::until_async("the warning", LIMIT, is_warned).await.expect("doctor warns");
+    let is_over = async || ten_minutes(0).await.contains("| ok |");
+    wait::until_async("the end of the warning", LIMIT, is_over).await.expect("the growth ends");
+}
+
+/// Previously, the surviving broker's stale metadata made every partition look healthy.
+#[test]
+fn dead_brokers_are_named_as_the_cause() {
+    let mut cluster = Cluster::start(3).expect("three brokers");
+    let at = cluster.bootstrap();
+    let [first, second] = [0, 1].map(|index| cluster.brokers[index].address());
+    run_sapwood(&at, "topic create orders -p 3").expect("a topic");
+    succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", "1"]);
+    let pids = [0, 1].map(|index| cluster.brokers[index].pid());
+    // Freezing them first keeps one from reporting the death of the other.
+    pids.into_iter().for_each(signal::freeze);
+    cluster.brokers[..2].iter_mut().for_each(Sapwood::kill);
+    let cause = format!(
+        "2 of 3 brokers (1 at {first}, 2 at {second}) are down and there is no active controller"
+    );
+    let failed = || health(&at).into_iter().filter(|row| row.contains("| false |")).collect();
+    let expected = [
+        &format!("cause | false | {cause}: start broker 1 or 2"),
+        "a controller is active",
+        "brokers respond",
+        "partitions have a leader",
+        "replicas are in sync | false | orders-0; orders-1; orders-2",
+        "acks=all writes are possible | false | orders-0; orders-1; orders-2",
+    ];
+    await_rows(&expected, failed);
+    assert_eq!(doctor(&at)[0], format!("cause | wrong | {cause} | start broker 1 or 2"));
+    for command in
+        [&["doctor"][..], &["cluster", "health"], &["cluster", "health", "--can-stop", "3"]]
+    {
+        assert_eq!(run_cli(&cluster, command).code, Some(10), "{command:?}");
+    }
+    cluster.brokers[1].restart().expect("the second broker restarts");
+    let cause = format!("cause | false | broker 1 at {first} is down: start broker 1");
+    let expected = [&cause, "no broker is fenced", "replicas are in sync"];
+    await_rows(&expected, || {
+        health(&at).into_iter().filter(|row| row.contains("| false |")).collect()
+    });
+}
+
+/// KIP-352. The new replica cannot catch up, because its broker is down.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_replica_that_is_being_added_does_not_make_its_partition_under_replicated() {
+    let mut cluster = Cluster::start(3).expect("three brokers");
+    let at = cluster.brokers[0].address().to_string();
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = create(&client, 1, &[1], 2).await;
+    run_sapwood(&at, "topic create degraded -p 1 -r 3").expect("a topic");
+    cluster.brokers[2].stop().expect("the third broker stops");
+    client.admin().reassign(&[(partition(&topic, 0), nodes(&[1, 3]))]).await.expect("it begins");
+    let script = |options: &[&str]| {
+        let words = [&["kafka-topics", "--bootstrap-server", &at, "--describe"], options].concat();
+        CmdOutput::by_sapwood(&words).expect("sapwood runs").out
+    };
+    let described = || script(&["--topic", "logs"]);
+    let is_moving = || {
+        described()
+            .contains("\tIsr: 1\tAdding Replicas: 3\tRemoving Replicas: \tElr:")
+            .then_some(())
+    };
+    wait::until("the reassignment", LIMIT, is_moving).unwrap_or_else(|_| panic!("{}", described()));
+    assert!(described().contains("ReplicationFactor: 1\t"), "{}", described());
+
+    let listed = || script(&["--under-replicated-partitions"]).lines().map(str::to_owned).collect();
+    await_rows(&["\tTopic: degraded\t"], listed);
+    let list = |option| run_sapwood(&at, &format!("topic list {option} -o name")).expect("topics");
+    assert_eq!([list("--under-replicated"), list("--under-min-isr")], ["degraded\n", ""]);
+    let health = health(&at);
+    for row in
+        ["replicas are in sync | false | degraded-0", "acks=all writes are possible | true | null"]
+    {
+        assert!(health.contains(&row.to_owned()), "{health:#?}");
+    }
+    assert!(doctor(&at).contains(&"replicas are in sync | wrong | degraded-0 | null".to_owned()));
+}
+
+#[test]
+fn a_watch_outlives_its_bootstrap_broker() {
+    let mut cluster = Cluster::start(3).expect("three brokers");
+    let (dir, first) = (tempfile::tempdir().expect("a directory"), cluster.brokers[0].address());
+    let mut command = sapwood_command().expect("the binary");
+    command.args(["cluster", "health", "--watch", "-b", &first.to_string()]);
+    let watch = Child::start("health", &mut command, &dir.path().join("out")).expect("it starts");
+    let prints = |text: &str| {
+        let printed = wait::until(text, LIMIT, || watch.output().contains(text).then_some(()));
+        printed.unwrap_or_else(|late| panic!("{late}\n{}", watch.output_tail()));
+    };
+    prints("brokers respond");
+    cluster.brokers[0].stop().expect("the first broker stops");
+    prints(&format!("broker 1 at {first} is down"));
+}
