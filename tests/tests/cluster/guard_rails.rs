@@ -1,5 +1,6 @@
 //! The warnings of `sapwood doctor`, and the causes that it and `sapwood cluster health` name.
 
+use std::os::unix::process::CommandExt;
 use std::time::Duration;
 
 use client::admin::NewTopic;
@@ -208,8 +209,9 @@ async fn a_replica_that_is_being_added_does_not_make_its_partition_under_replica
     cluster.brokers[2].stop().expect("the third broker stops");
     client.admin().reassign(&[(partition(&topic, 0), nodes(&[1, 3]))]).await.expect("it begins");
     let script = |options: &[&str]| {
-        let words = [&["kafka-topics", "--bootstrap-server", &at, "--describe"], options].concat();
-        CmdOutput::by_sapwood(&words).expect("sapwood runs").out
+        let mut command = sapwood_command().expect("the binary");
+        command.arg0("kafka-topics.sh").args(["--bootstrap-server", &at, "--describe"]);
+        CmdOutput::by(command.args(options)).expect("the script runs").out
     };
     let described = || script(&["--topic", "logs"]);
     let is_moving = || {
@@ -247,4 +249,14 @@ fn a_watch_outlives_its_bootstrap_broker() {
     prints("brokers respond");
     cluster.brokers[0].stop().expect("the first broker stops");
     prints(&format!("broker 1 at {first} is down"));
+}
+
+/// Previously, a voter counted as running for three seconds after its last fetch.
+#[test]
+fn a_broker_cannot_stop_just_after_another_voter_has_stopped() {
+    let mut cluster = Cluster::start(3).expect("three brokers");
+    succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", "3"]);
+    cluster.brokers[1].stop().expect("the second broker stops");
+    let refused = run_cli(&cluster, &["cluster", "health", "--can-stop", "3"]);
+    assert_eq!(refused.code, Some(10), "{refused:?}");
 }

@@ -131,28 +131,35 @@ pub(crate) async fn can_stop(admin: &Admin, id: NodeId) -> Result<Vec<Check>, Er
             }
         }
     }
+    // The quorum takes seconds to notice a voter that has stopped.
+    let (mut quorum, registered) = tokio::try_join!(admin.quorum(), admin.describe_cluster())?;
+    let is_down = |node: NodeId| {
+        registered.brokers.iter().any(|broker| broker.id == node) && !responds(&node)
+    };
+    quorum.leader = quorum.leader.filter(|leader| !is_down(*leader));
+    for voter in quorum.voters.iter_mut().filter(|voter| is_down(voter.node)) {
+        voter.last_fetch = None;
+    }
     let unknown = !view.brokers.contains_key(&id);
     Ok(vec![
         Check {
             name: "the broker is running",
             problems: unknown.then(|| format!("broker {id} is not running")).into_iter().collect(),
         },
-        controllers_left(&admin.quorum().await?, id),
+        controllers_left(&quorum, id),
         Check { name: "partitions keep a leader without it", problems: shortened(alone) },
         Check { name: "acks=all writes are possible without it", problems: shortened(too_few) },
     ])
 }
 
-/// Checks that a majority of the voters remains if node `id` stops.
+/// Checks that a majority of the voters remains if node `id` stops. A broker that is not a voter needs it too, to hand over its partitions.
 pub(super) fn controllers_left(quorum: &Quorum, id: NodeId) -> Check {
     let left = quorum.voters.iter().filter(|voter| {
         voter.node != id && (survey::is_heard(quorum, voter) || quorum.leader == Some(voter.node))
     });
     let (left, voters) = (left.count(), quorum.voters.len());
-    let is_voter = quorum.voters.iter().any(|voter| voter.node == id);
-    let problem = (is_voter && left <= voters / 2)
+    let problem = (left <= voters / 2)
         .then(|| format!("{left} of {voters} voters would remain, which is not a majority"));
-    // Without a controller, no other broker could take over the partitions of a broker that is not a voter.
     let problem =
         problem.or_else(|| quorum.leader.is_none().then(|| "there is no active controller".into()));
     Check {
