@@ -23,6 +23,7 @@ impl Cause {
             count => format!("{count} of {} brokers ({named}) are", survey.broker_count()),
         };
         let ids: Vec<NodeId> = unavailable.into_keys().collect();
+        let is_fenced = |id: &NodeId| survey.fenced.iter().flatten().any(|one| one.id == *id);
         let (detail, advice) = match (ids.is_empty(), survey.lacks_controller()) {
             (true, false) => return None,
             (true, true) => {
@@ -32,7 +33,7 @@ impl Cause {
                 format!("{brokers} down and there is no active controller"),
                 restore_quorum(survey, &ids),
             ),
-            (false, false) if survey.unreachable.is_empty() => {
+            (false, false) if ids.iter().all(is_fenced) => {
                 (format!("{brokers} down"), format!("start broker {}", joined(&ids, " and ")))
             }
             (false, false) => (
