@@ -37,9 +37,9 @@ pub(super) struct GroupLag {
     /// The number of unread records, in the partitions whose ends are known.
     pub(super) lag: i64,
     /// The topic, partition and committed offset for each partition that `lag` does not include.
-    pub(super) uncounted: Vec<(String, i32, i64)>,
+    uncounted: Vec<(String, i32, i64)>,
     /// True if the report had no room for all of `uncounted`.
-    pub(super) is_truncated: bool,
+    is_truncated: bool,
 }
 
 impl LagReport {
@@ -69,6 +69,11 @@ impl LagReport {
 }
 
 impl GroupLag {
+    /// Returns whether `lag` includes all partitions of the group.
+    pub(super) fn is_complete(&self) -> bool {
+        self.uncounted.is_empty() && !self.is_truncated
+    }
+
     /// Summarizes a group. Each of its uncounted offsets takes one from `room`.
     fn of(group: &Group, room: &mut usize) -> Self {
         let unknown = group.positions.iter().filter(|position| position.lag.is_none());

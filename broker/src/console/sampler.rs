@@ -44,7 +44,7 @@ pub(super) async fn run_for_lag(broker: &Arc<Broker>, observer: &Observer) {
         if lags.len() < own.len() && round == 0 {
             let mut all = lag::combine(&answers(broker, &Question::Lag).await);
             let is_own = |id: &str| own.binary_search_by(|group| str::cmp(&group.id, id)).is_ok();
-            all.retain(|group| group.uncounted.is_empty() && is_own(&group.id));
+            all.retain(|group| group.is_complete() && is_own(&group.id));
             lags.extend(all.into_iter().map(|group| (group.id, group.lag)));
         }
         observer.lag_history.lock().add(broker.date(), lags);

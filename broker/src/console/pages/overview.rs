@@ -120,7 +120,7 @@ fn lagging(groups: &[GroupLag]) -> Markup {
                 td { (group.state) }
                 td.number.wide { (group.members) }
                 td.number {
-                    @match (group.uncounted.is_empty() && !group.is_truncated, group.lag) {
+                    @match (group.is_complete(), group.lag) {
                         (true, lag) => (numbers::whole(lag)),
                         (false, 0) => "unknown",
                         (false, lag) => { "at least " (numbers::whole(lag)) }
