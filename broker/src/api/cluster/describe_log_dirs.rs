@@ -84,7 +84,6 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
     let dirs = broker.partitions.logs.dirs().enumerate().map(|(number, dir)| {
         let path = StrBytes::from_string(dir.path().display().to_string());
         let result = DescribeLogDirsResult::default().with_log_dir(path);
-        let result = with_cordon(result, broker.partitions.is_cordoned(number));
         let space = space(dir.path()).ok();
         let growth = broker.partitions.disk_space.growth_bytes_per_day(number);
         let growth = growth.map(|bytes_per_day| LogGrowth { bytes_per_day }.to_fields());
@@ -92,6 +91,7 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
             .with_unknown_tagged_fields(growth.unwrap_or_default())
             .with_total_bytes(space.map_or(-1, |space| to_i64(space.total)))
             .with_usable_bytes(space.map_or(-1, |space| to_i64(space.usable)));
+        let result = with_cordon(result, broker.partitions.is_cordoned(number));
         match dir.health().failure() {
             Some(_) => result.with_error_code(ErrorCode::KafkaStorageError.code()),
             None => {
