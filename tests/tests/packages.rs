@@ -44,6 +44,10 @@ fn the_package_is_reproducible_and_its_files_have_the_right_modes() {
         files.into_iter().partition(|file| file.path.starts_with("/usr/share/man/man1/sapwood"));
     assert!(manual.len() > 20, "manual pages are missing: {manual:?}");
     assert!(manual.iter().all(|page| page.mode == "-rw-r--r-- root/root"));
+    let (pages, others): (Vec<Packed>, Vec<Packed>) =
+        others.into_iter().partition(|file| file.path.ends_with(".md"));
+    assert!(pages.iter().any(|page| page.path == "/usr/share/doc/sapwood/operating.md"));
+    assert!(pages.iter().all(|page| page.mode == "-rw-r--r-- root/root"));
     let shown: Vec<String> =
         others.iter().map(|file| format!("{} {}", file.mode, file.path)).collect();
     assert_eq!(
@@ -57,10 +61,8 @@ fn the_package_is_reproducible_and_its_files_have_the_right_modes() {
             "-rw-r--r-- root/root /usr/share/bash-completion/completions/sapwood",
             "-rw-r--r-- root/root /usr/share/doc/sapwood/CHANGELOG.md.gz",
             "-rw-r--r-- root/root /usr/share/doc/sapwood/changelog.gz",
+            "-rw-r--r-- root/root /usr/share/doc/sapwood/console.png",
             "-rw-r--r-- root/root /usr/share/doc/sapwood/copyright",
-            "-rw-r--r-- root/root /usr/share/doc/sapwood/installing.md",
-            "-rw-r--r-- root/root /usr/share/doc/sapwood/operating.md",
-            "-rw-r--r-- root/root /usr/share/doc/sapwood/runbooks.md",
             "-rw-r--r-- root/root /usr/share/doc/sapwood/third-party-licenses.gz",
             "-rw-r--r-- root/root /usr/share/fish/vendor_completions.d/sapwood.fish",
             "-rw-r--r-- root/root /usr/share/lintian/overrides/sapwood",
