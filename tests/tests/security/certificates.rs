@@ -112,6 +112,7 @@ fn a_certificate_that_other_nodes_would_reject_prevents_the_start() {
     let openssl = OpenSsl::new();
     let in_a_cluster = |properties: &mut Properties| {
         properties
+            .set("default.replication.factor", "2")
             .set("inter.broker.listener.name", "SSL")
             .set("ssl.truststore.location", &text(&openssl.path("ca.pem")))
             .set("controller.quorum.bootstrap.servers", "127.0.0.1:1,127.0.0.1:2");
