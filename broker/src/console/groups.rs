@@ -20,6 +20,9 @@ use crate::node::groups::in_turn;
 /// must not block the page that would report the problem.
 pub(super) const COORDINATOR_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// The maximum time to wait for a partition's lock, which an append to a hung disk holds indefinitely.
+const LOCK_WAIT_MAX: Duration = Duration::from_millis(20);
+
 /// The current state of a group.
 #[derive(Debug)]
 pub(super) struct Group {
@@ -94,7 +97,8 @@ fn positions(broker: &Broker, fetched: OffsetFetchReply) -> Vec<Position> {
 fn position(broker: &Broker, topic: &TopicName, kept: &FetchedPartition) -> Position {
     let topics = broker.partitions.registry.topics();
     let hosted = topics.by_name(topic).and_then(|topic| topic.partition(kept.partition));
-    let offsets = hosted.and_then(|hosted| Some(hosted.lock().ok()?.offsets()));
+    let offsets =
+        hosted.and_then(|hosted| Some(hosted.lock_within(LOCK_WAIT_MAX)?.ok()?.offsets()));
     let lag = offsets.map(|log| between(kept.offset, (log.start, log.high_watermark)));
     Position { topic: topic.clone(), partition: kept.partition, committed: kept.offset, lag }
 }
