@@ -196,6 +196,16 @@ fn only_prune_deletes_and_only_in_the_sections_of_the_file() {
 }
 
 #[test]
+fn a_pause_of_moves_is_neither_exported_nor_pruned() {
+    let broker = Sapwood::start().expect("a broker");
+    let operator = Operator::at(broker.address());
+    operator.run("cluster moves pause", "", 0);
+    operator.run("cluster moves throttle 1MB", "", 0);
+    operator.run("cluster diff f --prune", "brokers: {default: {}}", 0);
+    assert!(!operator.export().contains("paused"));
+}
+
+#[test]
 fn a_topic_never_inherits_a_default_that_it_has_neither_before_nor_after() {
     let broker = Sapwood::start().expect("a broker");
     let operator = Operator::at(broker.address());

@@ -91,5 +91,6 @@ impl State {
 /// Returns whether tools set this key while they move replicas. Resetting it would disturb the move.
 pub(super) fn is_temporary(key: &str) -> bool {
     key.contains(".replication.throttled.")
+        || key.starts_with("cluster.moves.")
         || ["replica.alter.log.dirs.io.max.bytes.per.second", "cordoned.log.dirs"].contains(&key)
 }

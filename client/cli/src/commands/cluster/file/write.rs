@@ -63,8 +63,10 @@ fn topic((name, topic): (&TopicName, &Topic)) -> Option<Value> {
 /// Returns the settings of a resource, or `None` if it has none to export.
 fn config(resource: &Resource, values: &Values) -> Option<Value> {
     let mut config = Map::new();
-    // Tools throttle single brokers. A throttle for all brokers is the operator's own.
-    let is_lasting = |key: &str| *resource == Resource::Broker(None) || !is_temporary(key);
+    // Tools throttle single brokers. A throttle for all brokers is the operator's own, but a pause never lasts.
+    let is_for_all = *resource == Resource::Broker(None);
+    let is_lasting =
+        |key: &str| !is_temporary(key) || (is_for_all && key != "cluster.moves.paused");
     for (key, value) in values.iter().filter(|(key, _)| is_lasting(key)) {
         match value {
             Some(text) => drop(config.insert(key.clone(), scalar(text))),
