@@ -150,4 +150,16 @@ async fn missing_records_at_the_end_of_a_log_are_reported() {
     broker.stop().expect("a clean shutdown");
     broker.restart().expect("the broker restarts");
     assert_eq!(lost().0, None, "the loss must be reported only once");
+
+    // Health checks require no login, so they must not reveal a topic that ACLs may hide.
+    broker.stop().expect("a clean shutdown");
+    file.set_len(file.metadata().expect("a length").len() - 1).expect("truncate the file again");
+    let restarted = broker.restart_with(|properties| {
+        properties
+            .set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
+            .set("super.users", "User:ANONYMOUS");
+    });
+    restarted.expect("the broker restarts with an authorizer");
+    let ready = http::get(http, "/readyz").expect("an answer").body;
+    assert!(ready.contains("of one partition were on disk"), "{ready}");
 }

@@ -13,6 +13,7 @@ use axum::extract::{RawQuery, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use jiff::SignedDuration;
+use protocol::ids::TopicPartition;
 use serde::Serialize;
 use storage::log::Lost;
 
@@ -156,7 +157,8 @@ fn transactions(broker: &Broker) -> Check {
     };
     let detail = format!(
         "hanging transaction in {} from offset {}{others}: see `sapwood txn find-hanging`",
-        first.partition, first.offset
+        shown(broker, &first.partition),
+        first.offset
     );
     Check { is_notable: true, ..Check::new("transactions", true, detail) }
 }
@@ -167,6 +169,7 @@ fn records(broker: &Broker) -> Check {
     let Some((partition, Lost { from, up_to })) = lost.first() else {
         return Check::new("records", true, "no records are missing");
     };
+    let partition = shown(broker, partition);
     let others = match lost.len() - 1 {
         0 => String::new(),
         others => format!(", and others in {others} more partitions"),
@@ -175,4 +178,12 @@ fn records(broker: &Broker) -> Check {
         "offsets {from} to {up_to} of {partition} were on disk and are missing{others}: see the broker's log"
     );
     Check { is_notable: true, ..Check::new("records", true, detail) }
+}
+
+/// Returns the name of a partition, unless ACLs may hide it. Health checks require no login.
+fn shown(broker: &Broker, partition: &TopicPartition) -> String {
+    match broker.access.authorizer {
+        Some(_) => "one partition".to_owned(),
+        None => partition.to_string(),
+    }
 }
