@@ -190,7 +190,7 @@ impl Cluster {
         .await
     }
 
-    /// Returns a connection to one broker.
+    /// Returns a connection to one broker. Fetches the brokers' addresses if none is known yet.
     pub async fn node(&self, id: NodeId, lane: Lane) -> Result<Connection, Error> {
         if let Some(connection) = self.nodes(lane).lock().get(id, lane) {
             return Ok(connection);
@@ -198,6 +198,9 @@ impl Cluster {
         let cluster = self.clone();
         detached(async move {
             let _guard = cluster.connect_lock(Some(id)).lock_owned().await;
+            if cluster.view().brokers.is_empty() {
+                cluster.refresh(Wanted::Brokers).await?;
+            }
             if let Some(connection) = cluster.nodes(lane).lock().get(id, lane) {
                 return Ok(connection);
             }

@@ -167,6 +167,14 @@ async fn a_broker_at_its_advertised_address_needs_one_connection() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_first_request_may_be_for_a_specific_broker() {
+    let (cluster, connections) = cluster(honest());
+    let node = cluster.node(NodeId(1), Lane::Ordinary).await.expect("the address is looked up");
+    assert_eq!(node.address(), &here());
+    assert_eq!(connections.load(Ordering::SeqCst), 1);
+}
+
+#[tokio::test(start_paused = true)]
 async fn separate_group_connections_do_not_block_each_other() {
     // Regression test: with two members of a group in one process, the JoinGroup of one blocked the heartbeat of the
     // other until the request timed out.

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use client::admin::{Admin, ConfigChange, NewTopic, Resource};
-use client::cluster::Wanted;
 use client::producer::Record;
 use protocol::ErrorCode;
 use protocol::ids::{NodeId, TopicName, TopicPartition};
@@ -39,10 +38,8 @@ impl TwoDisks {
         TestClient::to(self.broker.address())
     }
 
-    async fn admin(&self) -> Admin {
-        let admin = self.client().admin();
-        admin.cluster().refresh(Wanted::Brokers).await.expect("the broker's address");
-        admin
+    fn admin(&self) -> Admin {
+        self.client().admin()
     }
 
     fn id(&self) -> NodeId {
@@ -63,18 +60,18 @@ impl TwoDisks {
 
     async fn throttle(&self, change: ConfigChange) {
         let (broker, change) = (Resource::Broker(Some(self.id())), [(RATE.into(), change)]);
-        self.admin().await.alter_configs(&broker, &change, false).await.expect("the rate is set");
+        self.admin().alter_configs(&broker, &change, false).await.expect("the rate is set");
     }
 
     async fn start_move(&self, of: &TopicPartition, to: &Path) -> Option<ErrorCode> {
         let target = BTreeMap::from([(of.clone(), to.display().to_string())]);
-        let each = self.admin().await.move_replicas(self.id(), &target).await.expect("a response");
+        let each = self.admin().move_replicas(self.id(), &target).await.expect("a response");
         each[0].1.as_ref().err().map(|error| error.code().expect("the broker's error"))
     }
 
     /// Returns what each dir has: the replica (`Some(false)`), a future copy (`Some(true)`), or neither (`None`).
     async fn places(&self, of: &TopicPartition) -> Vec<Option<bool>> {
-        let dirs = self.admin().await.log_dirs_with(self.id(), std::slice::from_ref(of)).await;
+        let dirs = self.admin().log_dirs_with(self.id(), std::slice::from_ref(of)).await;
         let dirs = dirs.expect("a response").into_iter().map(|(_, dir)| dir.expect("it is online"));
         dirs.map(|dir| dir.partitions.first().map(|found| found.is_future)).collect()
     }
@@ -165,7 +162,6 @@ async fn deleting_a_topic_removes_the_copy_of_its_replica_even_if_the_move_is_st
     assert_eq!(disks.folders(&of).len(), 2);
     disks
         .admin()
-        .await
         .delete_topics(std::slice::from_ref(&of.topic))
         .await
         .expect("the topic is deleted");

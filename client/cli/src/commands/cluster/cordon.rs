@@ -8,7 +8,6 @@ use std::time::Duration;
 use clap::Args;
 use client::Error;
 use client::admin::{Admin, ConfigChange, ConfigSource, LogDir, Resource};
-use client::cluster::Wanted;
 use protocol::cordon::{ALL, KEY};
 use protocol::ids::NodeId;
 
@@ -48,8 +47,6 @@ impl Cordon {
     ) -> Result<(), Failure> {
         let (admin, id) = (self.brokers.admin()?, NodeId(self.broker));
         let is_up = registered(&admin, id).await?;
-        // Requests for this broker need its address.
-        admin.cluster().refresh(Wanted::Brokers).await?;
         let (value, what) = match self.log_dirs.is_empty() {
             true => (if cordons { ALL } else { "" }.to_owned(), format!("broker {id}")),
             false => {
