@@ -63,12 +63,17 @@ impl Map {
     }
 
     fn page_start(at: usize) -> usize {
-        at & !(PAGE - 1)
+        at & !(page_size() - 1)
     }
 }
 
-/// The smallest page size of all supported machines. With larger pages, [`DiskMap::is_resident`] is merely more conservative.
-const PAGE: usize = 4096;
+/// The kernel's page size. On aarch64 it is 4, 16 or 64 KiB, depending on how the kernel was built.
+#[expect(unsafe_code, reason = "std and memmap2 do not expose the page size")]
+fn page_size() -> usize {
+    // SAFETY: sysconf has no preconditions.
+    let size = unsafe { libc::sysconf(libc::_SC_PAGESIZE) };
+    usize::try_from(size).expect("every kernel has a page size")
+}
 
 impl DiskMap for Map {
     fn size(&self) -> u64 {
@@ -129,9 +134,8 @@ impl DiskMap for Map {
         if start >= end {
             return true;
         }
-        let mut pages = vec![0u8; (end - start).div_ceil(PAGE)];
-        // SAFETY: start is page-aligned and start..end lies in the window; `pages` has a byte for each page of the range. (If pages are
-        // larger than 4 KiB, it has more, which mincore leaves at zero: not resident, the conservative answer.)
+        let mut pages = vec![0u8; (end - start).div_ceil(page_size())];
+        // SAFETY: start is page-aligned and start..end lies in the window; `pages` has a byte for each page of the range.
         let result = unsafe {
             let from = self.window.as_mut_ptr().add(start);
             libc::mincore(from.cast(), end - start, pages.as_mut_ptr())
