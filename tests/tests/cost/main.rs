@@ -12,18 +12,24 @@ mod recipes;
 mod siege;
 mod unauthorized;
 
-use siege::{Attacker, Siege};
-
-fn attack(attacker: Attacker) {
-    let mut siege = Siege::begin(attacker);
-    recipes::all(&mut siege);
-    siege.end();
-}
+use siege::{Attacker, Siege, Versions};
 
 /// The attackers run one after the other, so that they do not disturb each other's measurements.
+fn attack(versions: Versions) {
+    for attacker in [Attacker::SuperUser, Attacker::Unauthorized, Attacker::Unauthenticated] {
+        let mut siege = Siege::begin(attacker, versions);
+        recipes::all(&mut siege);
+        siege.end();
+    }
+}
+
 #[test]
 fn no_request_delays_others_or_costs_many_times_its_size() {
-    [Attacker::SuperUser, Attacker::Unauthorized, Attacker::Unauthenticated]
-        .into_iter()
-        .for_each(attack);
+    attack(Versions::Newest);
+}
+
+#[test]
+#[ignore = "slow: sends every older version of every request"]
+fn no_older_request_delays_others_or_costs_many_times_its_size() {
+    attack(Versions::Older);
 }

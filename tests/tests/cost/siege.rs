@@ -36,9 +36,18 @@ pub(crate) enum Attacker {
     Unauthenticated,
 }
 
+/// The versions of each API that the attacker sends.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Versions {
+    Newest,
+    /// All others. An unprivileged attacker sends only the oldest one.
+    Older,
+}
+
 pub(crate) struct Siege {
     broker: Sapwood,
     attacker: Attacker,
+    versions: Versions,
     /// The listener that requires authentication.
     guarded: SocketAddr,
     client: RawClient,
@@ -61,7 +70,7 @@ struct Cost {
 
 impl Siege {
     /// Starts a broker with a hundred topics, and a group that has committed offsets for all of them.
-    pub(crate) fn begin(attacker: Attacker) -> Self {
+    pub(crate) fn begin(attacker: Attacker, versions: Versions) -> Self {
         // A single worker thread: with more of them, a long request would delay others only occasionally.
         // The allocator returns freed memory at once. Otherwise a request could reuse the memory of the previous one, and seem free.
         let environment =
@@ -76,7 +85,8 @@ impl Siege {
         if attacker == Attacker::Unauthorized {
             client = RawClient::log_in(guarded, USER, PASSWORD);
         }
-        Self { broker, attacker, guarded, client, bystander, advertised, ids, problems: Vec::new() }
+        let problems = Vec::new();
+        Self { broker, attacker, versions, guarded, client, bystander, advertised, ids, problems }
     }
 
     fn send(&mut self, name: &str, frame: &[u8]) {
@@ -124,11 +134,14 @@ impl Siege {
 }
 
 impl Sender for Siege {
-    /// Sends a megabyte of each kind of item in every supported version. An unprivileged attacker sends only the oldest and newest version.
+    /// Sends a megabyte of each kind of item in each selected version.
     fn every<R: RequestBody>(&mut self, request: impl Fn(i16, Items<'_>) -> R) {
         let mut versions: Vec<_> = self.advertised.take(R::KEY).collect();
-        if self.attacker != Attacker::SuperUser && versions.len() > 2 {
-            versions.drain(1..versions.len() - 1);
+        let newest = versions.pop();
+        match (self.versions, self.attacker) {
+            (Versions::Newest, _) => versions = Vec::from_iter(newest),
+            (Versions::Older, Attacker::SuperUser) => {}
+            (Versions::Older, _) => versions.truncate(1),
         }
         // If a client has not authenticated, the broker rejects larger requests without reading them.
         let bytes =
