@@ -5,7 +5,7 @@
 //! `-X` override those from the file, which override those of the profile.
 
 use std::ffi::OsString;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
@@ -66,9 +66,7 @@ impl BrokerArgs {
         options.connection.connect_timeout = timeout.min(options.connection.connect_timeout);
         resolved.settings.apply_to_cluster(&mut options)?;
         if let Some(path) = &self.command_config {
-            for key in resolved.settings.unknown() {
-                note(format!("warning: {}: unknown client setting \"{key}\"", path.display()));
-            }
+            warn_of_unknown_keys(path, &resolved.settings);
         }
         Ok(Cluster::lazily(options))
     }
@@ -141,6 +139,13 @@ impl BrokerArgs {
             settings.set(key, value)?;
         }
         Ok(settings)
+    }
+}
+
+/// Prints a warning for each key in a file of client settings that no client has.
+pub(crate) fn warn_of_unknown_keys(path: &Path, settings: &Settings) {
+    for key in settings.unknown() {
+        note(format!("warning: {}: unknown client setting \"{key}\"", path.display()));
     }
 }
 

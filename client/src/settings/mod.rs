@@ -144,6 +144,11 @@ impl Settings {
         self.values.get(name).map(String::as_str)
     }
 
+    /// Returns all keys, by their names in the Java client, with their values.
+    pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.values.iter().map(|(name, value)| (*name, value.as_str()))
+    }
+
     /// Returns whether the value of a key is a secret that must not be shown.
     pub fn is_secret(key: &str) -> bool {
         Setting::is_secret(key)

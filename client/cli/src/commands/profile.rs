@@ -1,11 +1,13 @@
 //! `sapwood profile …`: named clusters, with their addresses and settings.
 
 use std::io::Write;
+use std::path::{self, Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use client::address::Address;
 use client::settings::Settings;
 
+use crate::brokers::warn_of_unknown_keys;
 use crate::failure::Failure;
 use crate::output::{Cell, Column, Listing, OutputArgs, Page};
 use crate::parse::key_value;
@@ -67,6 +69,9 @@ pub(super) struct Content {
     /// Client setting, by its name in Java's client or librdkafka; may be given more than once
     #[arg(short = 'X', long = "setting", value_name = "KEY=VALUE", value_parser = key_value)]
     settings: Vec<(String, String)>,
+    /// File in .properties format whose brokers and settings, including secrets, are copied into the profile
+    #[arg(long, value_name = "FILE")]
+    command_config: Option<PathBuf>,
 }
 
 /// The arguments of `use`.
@@ -140,7 +145,10 @@ impl Profile {
 
 impl Content {
     /// Validates the arguments, and stores them in a profile.
-    fn put(self, profile: &mut StoredProfile) -> Result<(), Failure> {
+    fn put(mut self, profile: &mut StoredProfile) -> Result<(), Failure> {
+        if let Some(path) = self.command_config.take() {
+            self.merge(&path)?;
+        }
         if let Some(brokers) = self.brokers {
             Address::parse_list(&brokers)?;
             profile.brokers = Some(brokers);
@@ -148,6 +156,29 @@ impl Content {
         for (key, value) in self.settings {
             Settings::default().set(&key, &value)?;
             profile.settings.insert(key, value);
+        }
+        Ok(())
+    }
+
+    /// Adds the brokers and settings of a file. The flags take precedence, even if they use another name for a setting.
+    fn merge(&mut self, path: &Path) -> Result<(), Failure> {
+        let mut merged = Settings::default();
+        merged.read(path)?;
+        warn_of_unknown_keys(path, &merged);
+        for (key, value) in self.settings.drain(..) {
+            merged.set(&key, &value)?;
+        }
+        for (key, value) in merged.iter() {
+            if key == "bootstrap.servers" {
+                self.brokers.get_or_insert_with(|| value.to_owned());
+                continue;
+            }
+            // A profile is used from any directory, so it needs the absolute paths of files.
+            let file = path::absolute(value)
+                .ok()
+                .filter(|file| key.ends_with(".location") && file.exists());
+            let value = file.map_or_else(|| value.to_owned(), |file| file.display().to_string());
+            self.settings.push((key.to_owned(), value));
         }
         Ok(())
     }
