@@ -17,6 +17,7 @@ use super::resources::{CLIENT_METRICS_ROWS, GROUP_ROWS};
 use super::row::{Class, Row, Update};
 use super::rows::{Groups, broker_rows};
 use super::suggest;
+use super::synonyms;
 use super::target::Target;
 use super::topic::TopicConfig;
 use super::value::{Kind, members};
@@ -36,7 +37,7 @@ pub enum AlterError {
     Refused { key: String, value: String, why: &'static str },
     /// The key is read-only, or cannot be set for all brokers at once.
     #[error("Configuration {key} cannot be altered {place}")]
-    NotHere { key: String, place: &'static str },
+    NotHere { key: String, place: String },
     /// APPEND or SUBTRACT was used on a key that is not a list.
     #[error(
         "Configuration {key} is of type {kind}, not a list: APPEND and SUBTRACT are not allowed"
@@ -96,8 +97,13 @@ pub fn check(target: Target, key: &str, value: &str) -> Result<(), AlterError> {
 
 fn check_place(target: Target, row: &Row) -> Result<(), AlterError> {
     let place = match (target, row.update) {
-        (Target::Broker | Target::EveryBroker, Update::ReadOnly) => "while the broker runs",
-        (Target::EveryBroker, Update::PerBroker) => "for all brokers at once",
+        (Target::Broker | Target::EveryBroker, Update::ReadOnly) => {
+            match synonyms::primary_of(row.key) {
+                Some(primary) => format!("while the broker runs. Use {primary} instead"),
+                None => "while the broker runs".into(),
+            }
+        }
+        (Target::EveryBroker, Update::PerBroker) => "for all brokers at once".into(),
         _ => return Ok(()),
     };
     Err(AlterError::NotHere { key: row.key.into(), place })
@@ -172,7 +178,7 @@ pub fn apply(
             if current.is_none() && layers.template(key, ConfigSource::Static).is_some() =>
         {
             let place = "with APPEND or SUBTRACT, because a configuration provider sets it";
-            return Err(AlterError::NotHere { key: key.into(), place });
+            return Err(AlterError::NotHere { key: key.into(), place: place.into() });
         }
         ConfigOperation::Append | ConfigOperation::Subtract => {
             let now = current

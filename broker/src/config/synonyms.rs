@@ -36,6 +36,14 @@ pub(super) fn of(key: &'static str) -> Vec<Synonym> {
         .map_or_else(|| vec![synonym(key, 1)], |row| row.to_vec())
 }
 
+/// Returns the key of which this one is a synonym, such as `log.retention.ms` for `log.retention.hours`.
+pub(super) fn primary_of(key: &str) -> Option<&'static str> {
+    TABLE.iter().find_map(|row| {
+        let (primary, others) = row.split_first()?;
+        others.iter().any(|other| other.key == key).then_some(primary.key)
+    })
+}
+
 impl Synonym {
     /// Converts a value to the unit of the primary key. Text that is not a number stays as it is. Negative numbers mean
     /// "forever" in every unit.
