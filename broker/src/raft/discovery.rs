@@ -334,10 +334,7 @@ fn judge(
         return Verdict::Join(members);
     }
     if !missing.is_empty() {
-        return Verdict::Wait(format!(
-            "waiting for all controllers to create a new cluster; missing: {}",
-            missing.join(", ")
-        ));
+        return wait_for(&missing.join(", "), options);
     }
     if !options.may_bootstrap || !founders.contains_key(&me.directory_id) {
         return Verdict::Wait("none of the configured controllers belongs to a cluster yet".into());
@@ -353,6 +350,15 @@ fn judge(
         )),
         _ => Verdict::Create(founders),
     }
+}
+
+fn wait_for(missing: &str, options: &JoinOptions) -> Verdict {
+    Verdict::Wait(match options.may_bootstrap {
+        true => format!("waiting for all controllers to create a new cluster; missing: {missing}"),
+        false => format!(
+            "waiting for a controller to let this node join; missing: {missing}. If a controller closes the connection, its log says why"
+        ),
+    })
 }
 
 /// Returns a verdict if another controller's answer contradicts the configuration.
