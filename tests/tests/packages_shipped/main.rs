@@ -93,7 +93,7 @@ fn the_package_can_be_installed_upgraded_removed_and_purged() {
     assert_eq!(sh("dpkg --verify sapwood"), "", "a file was changed");
     let directory = "stat --format '%U:%G %a' /var/lib/sapwood";
     assert_eq!(sh(directory), "sapwood:sapwood 750\n");
-    sh("test -L /etc/systemd/system/multi-user.target.wants/sapwood.service");
+    sh("test ! -L /etc/systemd/system/multi-user.target.wants/sapwood.service");
     runs_with_the_packaged_file(&root);
     sh("echo num.partitions=7 >> /etc/sapwood/server.properties");
     sh("dpkg --install /var/new.deb");

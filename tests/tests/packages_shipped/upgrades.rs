@@ -13,8 +13,10 @@ const ADMIN: &str = "sapwood --command-config /etc/sapwood/admin.properties";
 #[ignore = "slow tier"]
 fn an_upgrade_of_the_deb_restarts_the_broker_only_if_that_is_safe() {
     let Some(machine) = with_packages(|packages| packages.deb().expect("a deb")) else { return };
-    machine.sh("dpkg --install /srv/old");
+    assert!(machine.sh("dpkg --install /srv/old").contains("systemctl enable --now sapwood"));
+    machine.sh("test -z \"$(ls -A /var/lib/sapwood)\"; systemctl enable --now sapwood");
     upgrades(&machine, "dpkg --install /srv/new");
+    machine.sh("systemctl is-enabled sapwood");
     is_removed_by(&machine, "dpkg --purge sapwood");
 }
 
