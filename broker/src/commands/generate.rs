@@ -16,6 +16,9 @@ const SCRAPES: &str = include_str!("../../../packaging/prometheus/prometheus.yml
 /// The scrape target in `prometheus.yml`, which `--target` replaces.
 const TARGET: &str = "127.0.0.1:9644";
 
+/// The only secret among the [`monitoring_files`].
+pub(super) const PASSWORD_FILE: &str = "sapwood.password";
+
 /// The files that can be generated.
 #[derive(Debug, Subcommand)]
 pub enum Generate {
@@ -28,7 +31,7 @@ pub enum Generate {
 }
 
 /// The destination of a generated file.
-#[derive(Clone, Debug, Args)]
+#[derive(Clone, Debug, Default, Args)]
 pub struct OutputFile {
     /// Write to this file instead of standard output
     #[arg(long, value_name = "FILE")]
@@ -36,7 +39,7 @@ pub struct OutputFile {
 }
 
 /// The arguments of `prometheus-config`.
-#[derive(Clone, Debug, Args)]
+#[derive(Clone, Debug, Default, Args)]
 pub struct PrometheusConfig {
     /// The address of a node's `http.listener`, as Prometheus reaches it; repeat it for each broker and controller
     #[arg(long = "target", value_name = "HOST:PORT", default_value = TARGET)]
@@ -91,6 +94,28 @@ impl PrometheusConfig {
         }
         text
     }
+}
+
+/// Returns the names and contents of all files that monitor a secured cluster. Prometheus logs in as the user `prometheus`.
+pub(super) fn monitoring_files(
+    targets: Vec<String>,
+    password: &str,
+    authority: &str,
+) -> [(&'static str, String); 5] {
+    let config = PrometheusConfig {
+        targets,
+        user: Some("prometheus".into()),
+        password_file: Some(PASSWORD_FILE.into()),
+        ca_file: Some("ca.pem".into()),
+        ..PrometheusConfig::default()
+    };
+    [
+        ("prometheus.yml", config.text()),
+        (PASSWORD_FILE, format!("{password}\n")),
+        ("ca.pem", authority.into()),
+        ("sapwood.rules.yml", ALERTS.into()),
+        ("sapwood.json", DASHBOARD.into()),
+    ]
 }
 
 /// Returns a quoted YAML string. Every JSON string is one.

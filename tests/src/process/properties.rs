@@ -46,6 +46,31 @@ impl Properties {
         properties
     }
 
+    /// The settings that `sapwood server secure FOLDER --port PORT` wrote for a host, which must be a loopback address. The node
+    /// has no HTTP port, and listens only on that address. It also has a plaintext listener, on which tests see that it serves.
+    ///
+    /// # Panics
+    /// If the file cannot be read, or the node's directory cannot be created next to `folder`.
+    pub fn secured(folder: &Path, host: &str, port: u16) -> Self {
+        let open = std::iter::repeat_with(free_port).find(|open| *open != port + 1);
+        let address = SocketAddr::new(host.parse().expect("an address"), open.expect("a port"));
+        let home = folder.with_file_name(host);
+        fs::create_dir(&home).expect("a directory");
+        let mut properties = Self::at(address, 0, &home);
+        let lines = fs::read_to_string(folder.join(format!("{host}.properties")));
+        let lines = lines.expect("the new file").replace("://:", &format!("://{host}:"));
+        for (key, value) in lines.lines().filter_map(|line| line.split_once('=')) {
+            let open = match key {
+                "listeners" | "advertised.listeners" => format!("PLAINTEXT://{address},"),
+                "listener.security.protocol.map" => "PLAINTEXT:PLAINTEXT,".into(),
+                _ => String::new(),
+            };
+            properties.set(key, &(open + value));
+        }
+        properties.set("controller.quorum.bootstrap.servers", "").set("http.listener", "");
+        properties
+    }
+
     /// Sets a key.
     pub fn set(&mut self, key: &str, value: &str) -> &mut Self {
         self.values.insert(key.to_owned(), value.to_owned());

@@ -117,7 +117,11 @@ fn the_service_starts_with_the_files_of_server_secure() {
     fs::copy(deb.deb().expect("the package's name"), root.path("var/new.deb")).expect("a copy");
     let sh = |line: &str| root.sh(line).unwrap_or_else(|error| panic!("{line}: {error:#}"));
     sh("dpkg --install /var/new.deb");
-    sh(&format!("sapwood server secure /etc/sapwood --host 127.0.0.8 --port {}", free_port()));
+    // Controllers use the port after the one for clients.
+    let (http, port) = (free_port(), free_port());
+    sh(&format!(
+        "sapwood server secure /etc/sapwood --host 127.0.0.8 --port {port} --http-port {http}"
+    ));
     sh("cp /etc/sapwood/127.0.0.8.properties /etc/sapwood/server.properties");
     serves(&root, &[], "--command-config /etc/sapwood/admin.properties");
 }

@@ -1,7 +1,6 @@
 //! Brokers that were secured with a single command.
 
 use std::fs;
-use std::net::SocketAddr;
 use std::os::unix::fs::{MetadataExt, chown};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
@@ -21,26 +20,8 @@ fn sapwood(words: &str) -> String {
     output.out
 }
 
-/// Starts a host's node with its generated file. Each host is a separate loopback address.
 fn start(folder: &Path, host: &str, port: u16) -> Sapwood {
-    let open = std::iter::repeat_with(free_port).find(|open| *open != port + 1);
-    let address = SocketAddr::new(host.parse().expect("an address"), open.expect("a port"));
-    let home = folder.with_file_name(host);
-    fs::create_dir(&home).expect("a directory");
-    let mut properties = Properties::at(address, 0, &home);
-    let lines = fs::read_to_string(folder.join(format!("{host}.properties")));
-    // The nodes share a machine, and the test needs a plaintext listener to see that they serve.
-    let lines = lines.expect("the new file").replace("://:", &format!("://{host}:"));
-    for (key, value) in lines.lines().filter_map(|line| line.split_once('=')) {
-        let open = match key {
-            "listeners" | "advertised.listeners" => format!("PLAINTEXT://{address},"),
-            "listener.security.protocol.map" => "PLAINTEXT:PLAINTEXT,".into(),
-            _ => String::new(),
-        };
-        properties.set(key, &(open + value));
-    }
-    properties.set("controller.quorum.bootstrap.servers", "");
-    Sapwood::start_from(properties).expect("a broker")
+    Sapwood::start_from(Properties::secured(folder, host, port)).expect("a broker")
 }
 
 /// Adds a broker to a running cluster with the commands that `server secure` prints.
@@ -106,6 +87,32 @@ fn a_single_host_can_be_joined_by_another() {
     sapwood(&format!("server secure {} --port {port} --host 127.0.0.6", text(folder)));
     let _nodes = [start(folder, "127.0.0.6", port), add_broker(folder, "127.0.0.7", port)];
     sapwood(&format!("--command-config {}/admin.properties topic create wide -r 2", text(folder)));
+}
+
+#[test]
+fn monitoring_is_set_up_for_all_hosts_and_a_later_host_gets_the_same_settings() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let secure = |flags: &str| sapwood(&format!("server secure {} {flags}", text(dir.path())));
+    let read = |name: &str| fs::read_to_string(dir.path().join(name)).expect(name);
+    secure("--host one --host ::1 --http-port 8443 --broker-dir /etc/sapwood");
+    let scrapes = read("monitoring/prometheus.yml");
+    assert!(scrapes.contains(r#"["one:8443", "[::1]:8443"]"#), "{scrapes}");
+    let password = fs::metadata(dir.path().join("monitoring/sapwood.password"));
+    assert_eq!(password.expect("the password").mode() & 0o777, 0o600);
+
+    assert!(secure("--host three").contains("add three:8443 to the targets"));
+    let added = read("three.properties");
+    for line in [
+        "listeners=SASL_SSL://:9092",
+        "http.listener=https://0.0.0.0:8443",
+        "ssl.keystore.location=/etc/sapwood/three.pem",
+    ] {
+        assert!(added.lines().any(|one| one == line), "{line} is not in {added}");
+    }
+    for flag in ["--http-port=9093", "--broker-dir=etc"] {
+        let refused = CmdOutput::by_sapwood(&["server", "secure", &text(dir.path()), flag]);
+        assert_eq!(refused.expect("sapwood runs").code, Some(2), "{flag}");
+    }
 }
 
 /// The service and the command run as different users.

@@ -1,22 +1,29 @@
 //! Generates the configuration files for brokers and clients.
 
 use std::fmt::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use client::address::Address;
 use client::properties::Properties;
 
 /// The parameters of the configuration.
 pub(super) struct ClusterSettings<'a> {
+    /// The directory of the generated files.
     pub(super) dir: &'a Path,
+    /// The directory in which each broker finds its files.
+    pub(super) broker_dir: PathBuf,
     /// The initial hosts of the cluster. They are its controllers, with node ids from 1.
     pub(super) hosts: Vec<String>,
     pub(super) port: u16,
+    pub(super) http_port: u16,
     /// The administrator's password.
     pub(super) admin: String,
     /// The password that brokers use among themselves.
     pub(super) broker: String,
 }
+
+/// The default port of the console, the metrics and the health checks.
+pub(super) const HTTP_PORT: u16 = 9644;
 
 const MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 const JAAS: &str = "listener.name.sasl_ssl.plain.sasl.jaas.config";
@@ -25,13 +32,17 @@ impl<'a> ClusterSettings<'a> {
     /// Recovers the parameters from the administrator's settings and those of the brokers.
     pub(super) fn parse(dir: &'a Path, admin: &Properties, brokers: &[Properties]) -> Option<Self> {
         let addresses = Address::parse_list(admin.get("bootstrap.servers")?).ok()?;
+        let broker = brokers.iter().find(|file| file.get(JAAS).is_some())?;
         let password = |user: &str| {
-            let before = format!("user_{user}=\"");
-            let (_, rest) = brokers.iter().find_map(|file| file.get(JAAS)?.split_once(&before))?;
+            let (_, rest) = broker.get(JAAS)?.split_once(&format!("user_{user}=\""))?;
             rest.split('"').next().map(str::to_owned)
         };
+        // The files of earlier releases have no HTTP listener.
+        let http_port = || broker.get("http.listener")?.rsplit(':').next()?.parse().ok();
         Some(Self {
             dir,
+            broker_dir: Path::new(broker.get("ssl.truststore.location")?).parent()?.into(),
+            http_port: http_port().unwrap_or(HTTP_PORT),
             port: addresses.first()?.port,
             hosts: addresses.into_iter().map(|address| address.host).collect(),
             admin: password("admin")?,
@@ -41,8 +52,9 @@ impl<'a> ClusterSettings<'a> {
 
     /// Returns `server.properties` for the node on this host.
     pub(super) fn broker(&self, host: &str, node: usize) -> String {
-        let Self { dir, hosts, port, admin, broker } = self;
-        let (dir, network) = (dir.display(), self.network(host, node));
+        let Self { broker_dir, hosts, port, http_port, admin, broker, .. } = self;
+        let (dir, network) = (broker_dir.display(), self.network(host, node));
+        let all = if host.contains(':') { "[::]" } else { "0.0.0.0" };
         let replicas = hosts.len().min(3);
         let in_sync = if replicas == 3 { 2 } else { 1 };
         // Controllers authenticate the other nodes by their certificates.
@@ -54,6 +66,9 @@ impl<'a> ClusterSettings<'a> {
              listener.security.protocol.map=SASL_SSL:SASL_SSL,CONTROLLER:SSL\n\
              inter.broker.listener.name=SASL_SSL\n\
              controller.listener.names=CONTROLLER\n\
+             \n\
+             # The console and the metrics require a user with Describe permission on the cluster.\n\
+             http.listener=https://{all}:{http_port}\n\
              \n\
              default.replication.factor={replicas}\n\
              min.insync.replicas={in_sync}\n\
@@ -95,6 +110,11 @@ impl<'a> ClusterSettings<'a> {
             lines += &format!("controller.quorum.voters={}\n", voters.join(","));
         }
         lines
+    }
+
+    /// Returns the address of a host's console and metrics.
+    pub(super) fn http_address(&self, host: &str) -> String {
+        format!("{}:{}", in_url(host), self.http_port)
     }
 
     fn bootstrap(&self) -> String {

@@ -2,11 +2,12 @@
 
 mod authority;
 mod files;
+mod instructions;
 mod lines;
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::{self, Write};
+use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -15,22 +16,26 @@ use cli::Failure;
 use client::platform::Random;
 use client::properties::Properties;
 
+use super::generate::{PASSWORD_FILE, monitoring_files};
 use authority::Authority;
 use files::{Files, Readers};
-use lines::ClusterSettings;
+use lines::{ClusterSettings, HTTP_PORT};
 
 /// The administrator's settings. If this file exists, the directory already describes a cluster.
 const ADMIN: &str = "admin.properties";
+
+/// The subdirectory with the files for Prometheus and Grafana.
+const MONITORING: &str = "monitoring";
 
 /// Create a certificate authority, a certificate for each broker, a first administrator, and a matching configuration
 ///
 /// Brokers with this configuration require a password and TLS, and authorize clients by access control lists. The
 /// directory contains a configuration file HOST.properties for each broker, admin.properties for the administrator's
-/// tools, and clients.md with settings for clients in other languages. With three or more hosts, topics have three
-/// replicas, of which two must be in sync.
+/// tools, clients.md with settings for clients in other languages, and monitoring/ with the files for Prometheus and
+/// Grafana. With three or more hosts, topics have three replicas, of which two must be in sync.
 ///
 /// To add a broker later, run the command again with the same directory and the new host. It reuses the authority, the
-/// passwords and the port. Existing files are never replaced.
+/// passwords, the ports and the brokers' directory. Existing files are never replaced.
 #[derive(Debug, Args)]
 pub struct Secure {
     /// The directory, which is created if it does not exist
@@ -39,8 +44,14 @@ pub struct Secure {
     #[arg(long = "host", value_name = "HOST")]
     hosts: Vec<String>,
     /// The port for clients; controllers use the next one
-    #[arg(long, value_name = "PORT", default_value_t = 9093, value_parser = clap::value_parser!(u16).range(1..65_535))]
+    #[arg(long, value_name = "PORT", default_value_t = 9092, value_parser = clap::value_parser!(u16).range(1..65_535))]
     port: u16,
+    /// The HTTPS port for the console, the metrics and the health checks
+    #[arg(long, value_name = "PORT", default_value_t = HTTP_PORT, value_parser = clap::value_parser!(u16).range(1..))]
+    http_port: u16,
+    /// The directory on the brokers' hosts to which you will copy their files, such as /etc/sapwood [default: DIR]
+    #[arg(long, value_name = "PATH", value_parser = absolute_path)]
+    broker_dir: Option<PathBuf>,
     /// The group, by name or number, that may read the files of the brokers [default: sapwood, if it exists and you are root]
     #[arg(long, value_name = "GROUP")]
     group: Option<String>,
@@ -50,6 +61,10 @@ impl Secure {
     /// Creates the files, and prints what to do with them.
     pub fn run(&self) -> ExitCode {
         super::run_with_output(|out| {
+            if [self.port, self.port + 1].contains(&self.http_port) {
+                let what = format!("--http-port {} is also a port of the brokers", self.http_port);
+                return Err(Failure::usage(what).advise("choose another --http-port or --port"));
+            }
             let files = Files::open(&self.dir, self.group.as_deref())?;
             let mut seen = BTreeSet::new();
             let hosts = self.hosts.iter().filter(|host| seen.insert(*host)).cloned().collect();
@@ -72,41 +87,47 @@ impl Secure {
         }
         let authority = Authority::new(None)
             .map_err(|error| Failure::other("create a certificate authority", &error))?;
-        let (random, dir, port) = (Random::system(), &files.dir, self.port);
-        let settings =
-            ClusterSettings { dir, hosts, port, admin: random.text(), broker: random.text() };
+        let random = Random::system();
+        let settings = ClusterSettings {
+            dir: &files.dir,
+            broker_dir: self.broker_dir.clone().unwrap_or_else(|| files.dir.clone()),
+            hosts,
+            port: self.port,
+            http_port: self.http_port,
+            admin: random.text(),
+            broker: random.text(),
+        };
         files.create("ca.pem", &authority.certificate(), Readers::Everyone)?;
         files.create("ca.key", &authority.key(), Readers::Owner)?;
         add_nodes(files, &authority, &settings, (1..).zip(&settings.hosts))?;
+        let monitoring = Files::open(&files.dir.join(MONITORING), None)?;
+        let targets = settings.hosts.iter().map(|host| settings.http_address(host)).collect();
+        for (name, text) in monitoring_files(targets, &random.text(), &authority.certificate()) {
+            let readers = if name == PASSWORD_FILE { Readers::Owner } else { Readers::Everyone };
+            monitoring.create(name, &text, readers)?;
+        }
         files.create(ADMIN, &settings.client(), Readers::Owner)?;
         files.create("clients.md", &settings.clients(), Readers::Everyone)?;
-
-        explain_start(files, &settings.hosts[0], out)?;
-        let admin = format!("sapwood --command-config {}", dir.join(ADMIN).display());
-        writeln!(out, "Then, as the administrator:\n\n  {admin} user create ada")?;
-        writeln!(
-            out,
-            "  {admin} acl create --allow ada --producer --consumer --topic logs --group '*'\n"
-        )?;
-        writeln!(
-            out,
-            "Keep ca.key away from the brokers: it can sign certificates for any host. clients.md has the settings for clients."
-        )?;
-        Ok(())
+        Ok(out.write_all(instructions::for_new_cluster(&settings).as_bytes())?)
     }
+}
+
+fn absolute_path(text: &str) -> Result<PathBuf, &'static str> {
+    let path = PathBuf::from(text);
+    if path.is_absolute() { Ok(path) } else { Err("the path must begin with /") }
 }
 
 /// Creates the files for additional brokers in the cluster that the directory describes.
 fn extend(files: &Files, mut hosts: Vec<String>, out: &mut dyn Write) -> Result<(), Failure> {
     let dir = &files.dir;
     hosts.retain(|host| !dir.join(format!("{host}.properties")).exists());
-    let Some(first) = hosts.first() else {
+    if hosts.is_empty() {
         return Err(Failure::failed(format!(
             "{} already contains a cluster's files",
             dir.display()
         ))
         .advise("add a broker with --host NAME, or choose another directory"));
-    };
+    }
     let read = |name: &str| {
         fs::read_to_string(dir.join(name)).map_err(|error| {
             Failure::other(&format!("read {}", dir.join(name).display()), &error)
@@ -124,16 +145,7 @@ fn extend(files: &Files, mut hosts: Vec<String>, out: &mut dyn Write) -> Result<
     let ids = nodes.iter().filter_map(|node| node.get("node.id")?.parse().ok());
     let last = ids.fold(settings.hosts.len(), usize::max);
     add_nodes(files, &authority, &settings, (last + 1..).zip(&hosts))?;
-
-    explain_start(files, first, out)?;
-    let allowed: String = hosts.iter().map(|host| format!(" --allow User:CN={host}")).collect();
-    writeln!(out, "Before a new broker can join, authorize it as the administrator:\n")?;
-    writeln!(
-        out,
-        "  sapwood --command-config {} acl create{allowed} --cluster --operation cluster-action",
-        dir.join(ADMIN).display()
-    )?;
-    Ok(())
+    Ok(out.write_all(instructions::for_new_brokers(&settings, &hosts).as_bytes())?)
 }
 
 /// Creates the certificate and the configuration of each node, given its id and its host.
@@ -154,12 +166,4 @@ fn add_nodes<'a>(
         )?;
     }
     Ok(())
-}
-
-fn explain_start(files: &Files, host: &str, out: &mut dyn Write) -> io::Result<()> {
-    let (dir, file) = (files.dir.display(), format!("{host}.properties"));
-    writeln!(out, "created the files in {dir}. Start each broker with its own file:\n")?;
-    writeln!(out, "  sapwood server start --config {dir}/{file}\n")?;
-    writeln!(out, "or, with the Debian package:\n")?;
-    writeln!(out, "  cp {dir}/{file} /etc/sapwood/server.properties && systemctl restart sapwood\n")
 }
