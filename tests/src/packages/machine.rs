@@ -83,6 +83,11 @@ impl Machine {
         Ok(Self { unshare, init, _cgroup: cgroup, root })
     }
 
+    /// The process id of its systemd, with which `nsenter` enters the machine.
+    pub fn init(&self) -> &str {
+        &self.init
+    }
+
     /// Copies a file or a directory to `path`, which has no leading slash.
     pub fn copy(&self, source: &Path, path: &str) {
         let mut copy = Command::new("cp");

@@ -26,6 +26,11 @@ fn root() -> Result<Root> {
     Root::unpacked("prometheus", &["prometheus"])
 }
 
+/// Returns the path of the server.
+pub fn program() -> Result<PathBuf> {
+    Ok(root()?.path("usr/bin/prometheus"))
+}
+
 /// The directory of the rules and the configuration.
 pub fn rules_dir() -> PathBuf {
     workspace().join("packaging/prometheus")

@@ -2,6 +2,7 @@
 //! image. The modules use the binary under test instead, and need no release build.
 
 mod containers;
+mod first_cluster;
 mod release;
 mod upgrades;
 
