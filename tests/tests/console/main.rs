@@ -3,6 +3,7 @@
 mod changes;
 mod records;
 mod rights;
+mod secured;
 mod visitor;
 
 use std::io::{BufRead, BufReader, Write};
