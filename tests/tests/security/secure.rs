@@ -89,6 +89,24 @@ fn a_single_host_can_be_joined_by_another() {
     sapwood(&format!("--command-config {}/admin.properties topic create wide -r 2", text(folder)));
 }
 
+/// Regression test: the broker logged that it was waiting to create a new cluster.
+#[test]
+fn a_broker_that_is_not_authorized_to_join_points_to_the_log_of_the_controller() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let (folder, port) = (&dir.path().join("safe"), free_port());
+    sapwood(&format!("server secure {} --port {port} --host 127.0.0.9", text(folder)));
+    sapwood(&format!("server secure {} --host 127.0.0.10", text(folder)));
+    let mut controller = start(folder, "127.0.0.9", port);
+    let properties = Properties::secured(folder, "127.0.0.10", port);
+    let broker = Sapwood::launch(&properties, Command::new(binary().expect("the binary")));
+    let broker = broker.expect("a broker");
+    let explained = wait::until("the reason", LIMIT, || {
+        let is_logged = controller.child().output().contains("CN=127.0.0.10 is not authorized");
+        (is_logged && broker.output().contains("its log says why")).then_some(())
+    });
+    assert!(explained.is_ok(), "{}\n{}", broker.output_tail(), controller.child().output_tail());
+}
+
 #[test]
 fn monitoring_is_set_up_for_all_hosts_and_a_later_host_gets_the_same_settings() {
     let dir = tempfile::tempdir().expect("a directory");
