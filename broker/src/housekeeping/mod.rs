@@ -46,7 +46,7 @@ const GENERATION: Duration = Duration::from_secs(5);
 const SPACE_CHECK: Duration = Duration::from_secs(1);
 
 impl Broker {
-    /// Releases the memory and files that quiet logs do not need, and removes expired producers.
+    /// Releases the memory and files that quiet logs do not need, and forgets expired producers and old traffic.
     fn cool_logs(&self, log_dir: usize) {
         let now = self.platform.clock.now();
         let expiration_ms = match self.peers.clock_check.is_trusted(now) {
@@ -55,6 +55,7 @@ impl Broker {
         };
         let limits = ProducerLimits { expiration_ms, producers_max: PRODUCERS_MAX };
         for hosted in self.partitions.registry.partitions_in(log_dir) {
+            hosted.traffic.expire(now.instant);
             if let Ok(mut partition) = hosted.lock() {
                 partition.log_mut().producers_mut().forget(now.wall, &limits);
                 partition.log_mut().cool();

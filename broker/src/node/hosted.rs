@@ -11,6 +11,7 @@ use protocol::ErrorCode;
 use protocol::ids::{PartitionIndex, TopicId, TopicName, TopicPartition};
 use storage::disk::AnyDisk;
 
+use super::traffic::TrafficMeter;
 use crate::config::TopicConfig;
 use crate::partition;
 use crate::telemetry::TopicMetrics;
@@ -29,6 +30,7 @@ pub(crate) struct Hosted {
     log_dir: AtomicUsize,
     /// The metrics of its topic.
     pub(crate) metrics: Arc<TopicMetrics>,
+    pub(crate) traffic: TrafficMeter,
     partition: Mutex<Partition>,
     flush: AtomicU8,
     /// True if it is scheduled for a sync that no request waits for.
@@ -64,6 +66,7 @@ impl Hosted {
             topic_id,
             log_dir: AtomicUsize::new(log_dir),
             metrics,
+            traffic: TrafficMeter::default(),
             partition: Mutex::new(partition),
             flush,
             lazy_sync: AtomicBool::new(false),

@@ -40,6 +40,7 @@ pub(crate) mod rights;
 pub(crate) mod signal;
 pub(crate) mod throttle;
 pub(crate) mod topic;
+mod traffic;
 mod transaction_verification;
 pub(crate) mod transactions;
 pub(crate) mod wake_queue;

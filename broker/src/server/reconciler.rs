@@ -265,7 +265,11 @@ impl Reconciler {
         self.list(&hosted)?;
         self.broker.replication.following.forget(&hosted);
         let mut held = self.lock(&hosted)?;
-        held.become_leader(leadership.clone(), self.broker.platform.clock.instant());
+        let now = self.broker.platform.clock.instant();
+        if held.leader().is_err() {
+            hosted.traffic.restart(now, held.offsets().end == protocol::ids::Offset::ZERO);
+        }
+        held.become_leader(leadership.clone(), now);
         drop(held);
         self.broker.replication.candidates.note(&hosted);
         self.note_role(

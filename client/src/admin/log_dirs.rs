@@ -18,6 +18,7 @@ use protocol::messages::describe_log_dirs_response::DescribeLogDirsResult;
 use protocol::messages::{
     AlterReplicaLogDirsRequest, DescribeLogDirsRequest, DescribeLogDirsResponse,
 };
+use protocol::traffic::Traffic;
 
 use super::{Admin, Each};
 use crate::cluster::{Lane, Wanted};
@@ -56,6 +57,8 @@ pub struct LogDirPartition {
     pub lost: Option<LostRecords>,
     /// The end of its log. Only Sapwood reports it.
     pub end: Option<LogEnd>,
+    /// Its recent traffic. Only Sapwood reports it.
+    pub traffic: Option<Traffic>,
 }
 
 impl Admin {
@@ -182,6 +185,7 @@ pub(super) fn log_dir(id: NodeId, result: &DescribeLogDirsResult) -> Result<LogD
             is_future: partition.is_future_key,
             lost: LostRecords::of(&partition.unknown_tagged_fields),
             end: LogEnd::of(&partition.unknown_tagged_fields),
+            traffic: Traffic::of(&partition.unknown_tagged_fields),
         }))
     });
     let known = |bytes: i64| Some(bytes).filter(|bytes| *bytes >= 0);

@@ -1,11 +1,12 @@
 //! A survey: the state of a cluster, as input for the planners in [`protocol::placement`]. The command line and the brokers both use it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use protocol::ids::{NodeId, TopicPartition};
 use protocol::messages::DescribeLogDirsResponse;
-use protocol::placement::{Broker, Disk, Partition, Planner, State};
+use protocol::placement::{Broker, Disk, DiskMove, Partition, Planner, State, drain_disks};
+use protocol::traffic::Traffic;
 
 use super::log_dirs::log_dir;
 use super::{LogDir, Reassignment};
@@ -36,7 +37,7 @@ impl Survey {
     /// Returns a planner for the cluster as it will be when the reassignments in progress have ended.
     pub fn planner(&self) -> Planner {
         let mut brokers: Vec<_> = self.brokers.iter().map(|(id, one)| one.broker(*id)).collect();
-        let sizes = self.sizes();
+        let (sizes, rates) = (self.sizes(), self.traffic().unwrap_or_default());
         let mut partitions = Vec::with_capacity(self.replicas.len());
         for (id, replicas) in &self.replicas {
             let (mut replicas, bytes) = (replicas.clone(), sizes.get(id).copied().unwrap_or(0));
@@ -47,7 +48,8 @@ impl Survey {
                     broker.room = broker.room.map(|room| room.saturating_sub(bytes));
                 }
             }
-            partitions.push(Partition { id: id.clone(), replicas, bytes });
+            let traffic = rates.get(id).copied().unwrap_or_default();
+            partitions.push(Partition { id: id.clone(), replicas, bytes, traffic });
         }
         Planner::new(brokers, partitions)
     }
@@ -61,6 +63,18 @@ impl Survey {
             *size = replica.size_bytes.try_into().unwrap_or(0).max(*size);
         }
         sizes
+    }
+
+    /// Returns the traffic of each partition, or `None` if a replica has not reported it. With partial figures, the planner would take
+    /// busy brokers for idle ones.
+    pub fn traffic(&self) -> Option<BTreeMap<&TopicPartition, Traffic>> {
+        let mut rates = BTreeMap::new();
+        let dirs = self.brokers.values().flat_map(|broker| &broker.dirs);
+        for replica in dirs.flat_map(|dir| &dir.partitions).filter(|one| !one.is_future) {
+            let traffic: &mut Traffic = rates.entry(&replica.partition).or_default();
+            *traffic = replica.traffic?.max(*traffic);
+        }
+        Some(rates)
     }
 }
 
@@ -94,14 +108,35 @@ impl SurveyedBroker {
 
     /// Returns the directories that take part in balancing, with the replicas that `stays` accepts.
     pub fn disks(&self, stays: impl Fn(&TopicPartition) -> bool) -> Vec<Disk> {
-        let disk = |dir: &LogDir| {
-            let here = dir.partitions.iter().filter(|one| !one.is_future && stays(&one.partition));
-            let replicas =
-                here.map(|one| (one.partition.clone(), one.size_bytes.try_into().unwrap_or(0)));
-            let (capacity, room) = (dir.total_bytes?.unsigned_abs(), self.room(dir)?);
-            Some(Disk { path: dir.path.clone(), capacity, room, replicas: replicas.collect() })
-        };
-        self.dirs.iter().filter(|dir| !dir.is_cordoned).filter_map(disk).collect()
+        let open = self.dirs.iter().filter(|dir| !dir.is_cordoned && dir.total_bytes.is_some());
+        open.map(|dir| self.disk(dir, &stays)).collect()
+    }
+
+    /// Plans the moves that empty the directories that `leaves` accepts. Replicas that are on their way out already are left alone.
+    ///
+    /// # Errors
+    /// A replica for which no other open directory has room.
+    pub fn drain_disks(
+        &self,
+        leaves: impl Fn(&str) -> bool,
+    ) -> Result<Vec<DiskMove>, TopicPartition> {
+        let (leaving, staying): (Vec<_>, Vec<_>) =
+            self.dirs.iter().partition(|dir| leaves(&dir.path));
+        let arriving = staying.iter().flat_map(|dir| &dir.partitions).filter(|one| one.is_future);
+        let arriving: BTreeSet<_> = arriving.map(|one| &one.partition).collect();
+        let leaving = leaving.into_iter().map(|dir| self.disk(dir, |one| !arriving.contains(one)));
+        let mut others = self.disks(|_| true);
+        others.retain(|disk| !leaves(&disk.path));
+        drain_disks(&leaving.collect::<Vec<_>>(), &others)
+    }
+
+    fn disk(&self, dir: &LogDir, stays: impl Fn(&TopicPartition) -> bool) -> Disk {
+        let here = dir.partitions.iter().filter(|one| !one.is_future && stays(&one.partition));
+        let replicas =
+            here.map(|one| (one.partition.clone(), one.size_bytes.try_into().unwrap_or(0)));
+        let (capacity, room) =
+            (dir.total_bytes.unwrap_or(0).unsigned_abs(), self.room(dir).unwrap_or(0));
+        Disk { path: dir.path.clone(), capacity, room, replicas: replicas.collect() }
     }
 
     fn room(&self, dir: &LogDir) -> Option<u64> {

@@ -1,10 +1,11 @@
 //! Balances a cluster. These are the goals, most important first:
 //!
 //! 1. The replicas of each partition are in different racks.
-//! 2. Each topic is spread evenly over the brokers, which also spreads its traffic.
+//! 2. Each topic is spread evenly over the brokers.
 //! 3. Each broker stores the same number of bytes, within [a tolerance](TOLERANCE_PERCENT).
 //! 4. Each broker has the same number of replicas.
 //! 5. Each broker is the preferred leader of about the same number of partitions, in each topic and in total. This step copies no data.
+//! 6. Each broker has about the same [traffic](super::traffic).
 //!
 //! Every move improves one goal and does not harm a more important one, so planning terminates, and a balanced cluster needs no moves.
 //! A partition with a replica on a broker that is down stays as it is. A cordoned broker may give replicas away, but gets none.
@@ -14,6 +15,7 @@ use std::ops::RangeInclusive;
 
 use super::State;
 use super::planner::{Load, Node, Planned, Planner};
+use super::traffic::Means;
 use crate::ids::NodeId;
 
 /// The tolerated deviation of a broker's bytes from the average.
@@ -50,9 +52,33 @@ enum Pass {
     Any,
 }
 
+/// The reasons to start a plan without an operator's request. They leave a margin, so that ordinary fluctuations cause no moves.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Imbalance {
+    /// True if the plan is needed regardless of traffic.
+    pub is_significant: bool,
+    /// The brokers whose traffic the last goal lowers by more than twice its tolerance.
+    pub overloaded: BTreeSet<NodeId>,
+}
+
 impl Planner {
-    /// Plans the moves that balance racks, topics, bytes, replicas and preferred leaders, in this order of importance.
-    pub fn balance(&mut self) {
+    /// Plans the moves that balance racks, topics, bytes, replicas, preferred leaders and traffic, in this order of importance.
+    pub fn balance(&mut self) -> Imbalance {
+        let before = self.loads();
+        self.balance_layout();
+        let (is_significant, before) = (self.is_significant(&before), self.loads());
+        // An exchange harms no other goal, but may open up a move that improves one.
+        while self.level_traffic(Means::Leaders) || self.level_traffic(Means::Replicas) {
+            while self.level_traffic(Means::Leaders) {}
+            self.balance_layout();
+        }
+        let (margin, mut after) = (2 * self.traffic_share().1, self.loads());
+        after.retain(|id, load| load.traffic + margin < before[id].traffic);
+        Imbalance { is_significant, overloaded: after.into_keys().collect() }
+    }
+
+    /// Pursues all goals except traffic.
+    fn balance_layout(&mut self) {
         let level = |planner: &mut Self, goal| {
             planner.level(goal, Pass::Direct) || planner.level(goal, Pass::Any)
         };
@@ -65,9 +91,8 @@ impl Planner {
         while self.spread_leaders() {}
     }
 
-    /// Returns whether the plan is worth starting without an operator's request: it spreads a partition over more racks, or changes
-    /// the load of a broker by more than twice the tolerance. The margin keeps ordinary growth and retention from causing moves.
-    pub fn is_significant(&self, before: &BTreeMap<NodeId, Load>) -> bool {
+    /// Returns whether the plan spreads a partition over more racks, or changes the load of a broker by more than twice the tolerance.
+    fn is_significant(&self, before: &BTreeMap<NodeId, Load>) -> bool {
         let after = self.loads();
         let changes = |of: fn(&Load) -> u64, threshold: fn(u64) -> u64| {
             let average = after.values().map(of).sum::<u64>() / after.len().max(1) as u64;
@@ -86,7 +111,7 @@ impl Planner {
     }
 
     /// Returns whether a partition may change.
-    fn is_movable(&self, index: usize) -> bool {
+    pub(super) fn is_movable(&self, index: usize) -> bool {
         let mut replicas = self.partitions[index].replicas.iter();
         replicas.all(|node| self.nodes[*node].broker.state != State::Down)
     }
@@ -98,7 +123,7 @@ impl Planner {
     }
 
     /// Returns whether a replica can move without making the partition's spread over racks worse.
-    fn may_move(&self, index: usize, from: usize, to: usize) -> bool {
+    pub(super) fn may_move(&self, index: usize, from: usize, to: usize) -> bool {
         let replicas = &self.partitions[index].replicas;
         replicas.contains(&from)
             && !replicas.contains(&to)
@@ -133,12 +158,20 @@ impl Planner {
         has_changed
     }
 
+    /// Returns the brokers that are expected to carry an equal share.
+    pub(super) fn running(&self) -> impl Iterator<Item = &Node> {
+        self.nodes.iter().filter(|node| matches!(node.broker.state, State::Open | State::Full))
+    }
+
+    /// Returns the range in which a broker's bytes count as balanced, unless there are no partitions.
+    pub(super) fn bytes_band(&self) -> Option<RangeInclusive<u64>> {
+        Some(self.band(Goal::Bytes, self.partitions.first()?))
+    }
+
     /// Returns the range in which a quantity counts as balanced.
     fn band(&self, goal: Goal, partition: &Planned) -> RangeInclusive<u64> {
-        let counts = |node: &&Node| matches!(node.broker.state, State::Open | State::Full);
-        let running = self.nodes.iter().filter(counts);
-        let total: u64 = running.clone().map(|node| goal.measure(node, partition).0).sum();
-        let count = running.count().max(1) as u64;
+        let total: u64 = self.running().map(|node| goal.measure(node, partition).0).sum();
+        let count = self.running().count().max(1) as u64;
         let tolerance = match goal {
             Goal::Bytes => tolerance(total / count),
             Goal::TopicReplicas | Goal::Replicas => 0,
@@ -204,8 +237,7 @@ impl Planner {
 
     /// Exchanges large replicas for smaller ones of the same topic. This levels bytes when every single move would unbalance a topic.
     fn swap_for_bytes(&mut self) -> bool {
-        let Some(any) = self.partitions.first() else { return false };
-        let band = self.band(Goal::Bytes, any);
+        let Some(band) = self.bytes_band() else { return false };
         let mut by_weight: Vec<usize> = (0..self.nodes.len()).collect();
         by_weight.sort_by_key(|node| self.nodes[*node].weight);
         let pairs = by_weight.iter().rev().flat_map(|from| by_weight.iter().map(|to| (*from, *to)));
@@ -280,8 +312,8 @@ pub(super) fn tolerance(share: u64) -> u64 {
     (share / 100 * TOLERANCE_PERCENT).max(TOLERANCE_BYTES_MIN)
 }
 
-/// Returns whether bytes should move between two brokers. Rack constraints can keep both brokers outside the balanced range, so a small gap
+/// Returns whether load should move between two brokers. Rack constraints can keep both brokers outside the balanced range, so a small gap
 /// between them is tolerated too.
-fn is_uneven(high: u64, low: u64, band: &RangeInclusive<u64>) -> bool {
+pub(super) fn is_uneven(high: u64, low: u64, band: &RangeInclusive<u64>) -> bool {
     (high > *band.end() || low < *band.start()) && high > low + (band.end() - band.start()) / 2
 }

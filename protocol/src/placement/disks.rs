@@ -83,6 +83,34 @@ pub fn balance_disks(disks: &[Disk]) -> Vec<DiskMove> {
     moves.collect()
 }
 
+/// Plans the moves that empty the `leaving` disks. Each replica, largest first, goes to the disk that is then the least full.
+///
+/// # Errors
+/// A replica for which none of the `others` has room.
+pub fn drain_disks(leaving: &[Disk], others: &[Disk]) -> Result<Vec<DiskMove>, TopicPartition> {
+    let mut replicas: Vec<_> =
+        leaving.iter().flat_map(|disk| disk.replicas.iter().map(move |one| (one, disk))).collect();
+    replicas.sort_by_key(|((_, bytes), _)| Reverse(*bytes));
+    let mut targets: Vec<_> = others.iter().map(|disk| (disk, disk.bytes(), disk.room)).collect();
+    let moves = replicas.into_iter().map(|((partition, bytes), from)| {
+        // An empty replica counts as one byte, so that such replicas are spread too.
+        let size = (*bytes).max(1);
+        let with_room = targets.iter_mut().filter(|(.., room)| *room >= size);
+        let emptiest = with_room.min_by_key(|(disk, used, _)| {
+            (u128::from(used + size) << 64) / u128::from(disk.capacity.max(1))
+        });
+        let (to, used, room) = emptiest.ok_or_else(|| partition.clone())?;
+        (*used, *room) = (*used + size, *room - size);
+        Ok(DiskMove {
+            partition: partition.clone(),
+            bytes: *bytes,
+            from: from.path.clone(),
+            to: to.path.clone(),
+        })
+    });
+    moves.collect()
+}
+
 fn levels(disks: &[Disk]) -> Vec<Level> {
     let total: u64 = disks.iter().map(Disk::bytes).sum();
     let capacity: u128 = disks.iter().map(|disk| u128::from(disk.capacity)).sum();

@@ -2,8 +2,8 @@
 //!
 //! Brokers are ranked first by their [`State`], and then by how many replicas of the partition their rack already has (KIP-36).
 //! [`place`] assigns new partitions to equally ranked brokers in turn. A [`Planner`] changes existing partitions: it uses only brokers in
-//! [`State::Open`], and prefers those with less load. [`balance_disks`] levels the log directories of one broker. All three are
-//! pure functions of their input.
+//! [`State::Open`], and prefers those with less load. [`balance_disks`] levels the log directories of one broker, and
+//! [`drain_disks`] empties some of them. All are pure functions of their input.
 
 mod balance;
 mod create;
@@ -11,13 +11,15 @@ mod disks;
 mod planner;
 #[cfg(test)]
 mod tests;
+mod traffic;
 
 use std::sync::Arc;
 
 use crate::ids::NodeId;
 
+pub use balance::Imbalance;
 pub use create::place;
-pub use disks::{Disk, DiskMove, balance_disks};
+pub use disks::{Disk, DiskMove, balance_disks, drain_disks};
 pub use planner::{Load, Move, Partition, Planner};
 
 /// A broker's readiness for new replicas, best first.

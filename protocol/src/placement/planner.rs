@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Broker, State};
 use crate::ids::{NodeId, TopicName, TopicPartition};
+use crate::traffic::Traffic;
 
 /// A partition counts as empty if it is smaller than the average size divided by this number. Moving it would not help to balance bytes.
 const NEGLIGIBLE: u64 = 100;
@@ -18,6 +19,8 @@ pub struct Partition {
     pub replicas: Vec<NodeId>,
     /// The size of one replica.
     pub bytes: u64,
+    /// Its traffic, or zeros if that is not known.
+    pub traffic: Traffic,
 }
 
 /// A partition whose replicas change.
@@ -50,6 +53,8 @@ pub struct Load {
     pub leaders: u64,
     /// The size of its replicas.
     pub bytes: u64,
+    /// The bytes per second that it receives and sends for its replicas, including replication, if the preferred leaders lead.
+    pub traffic: u64,
 }
 
 /// A cluster, and the changes that were planned for it so far. Brokers and topics are referred to by their index.
@@ -77,11 +82,23 @@ pub(super) struct Node {
 /// A partition and its planned replicas.
 #[derive(Clone, Debug)]
 pub(super) struct Planned {
-    before: Partition,
+    pub(super) before: Partition,
     pub(super) topic: usize,
     /// Its size, or 0 if that is [negligible](NEGLIGIBLE).
     pub(super) weight: u64,
     pub(super) replicas: Vec<usize>,
+}
+
+impl Planned {
+    /// Returns the traffic of the replica at a position. Each replica receives the records, and the leader also sends them to its
+    /// followers and to consumers.
+    pub(super) fn traffic(&self, position: usize) -> u64 {
+        let Traffic { bytes_in, bytes_out } = self.before.traffic;
+        match position {
+            0 => bytes_in * self.replicas.len() as u64 + bytes_out,
+            _ => bytes_in,
+        }
+    }
 }
 
 impl Planner {
@@ -218,13 +235,14 @@ impl Planner {
     }
 
     fn count(&mut self, index: usize, apply: fn(&mut u64, u64)) {
-        let Planned { before, topic, weight, replicas } = &self.partitions[index];
+        let partition @ Planned { before, topic, weight, replicas } = &self.partitions[index];
         for (position, node) in replicas.iter().enumerate() {
             let node = &mut self.nodes[*node];
             for load in [&mut node.load, &mut node.topics[*topic]] {
                 apply(&mut load.replicas, 1);
                 apply(&mut load.leaders, u64::from(position == 0));
                 apply(&mut load.bytes, before.bytes);
+                apply(&mut load.traffic, partition.traffic(position));
             }
             apply(&mut node.weight, *weight);
             if !before.replicas.contains(&node.broker.id) {

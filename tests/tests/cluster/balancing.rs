@@ -228,3 +228,39 @@ fn the_progress_warns_of_a_throttle_below_the_write_rate() {
     does(&cluster, "cluster moves throttle off");
     does(&cluster, "cluster drain 1 --yes --wait");
 }
+
+#[test]
+#[ignore = "slow: waits until the new leaders have measured their traffic"]
+fn balance_spreads_the_leaders_of_hot_partitions() {
+    let cluster = start(2);
+    // Both brokers have all records and lead two partitions, but broker 1 leads both hot ones.
+    for (topic, replicas) in
+        [("hot-a", "1:2"), ("hot-b", "1:2"), ("cold-a", "2:1"), ("cold-b", "2:1")]
+    {
+        does(&cluster, &format!("topic create {topic} --replica-assignment {replicas}"));
+    }
+    let traffic = || {
+        for topic in ["hot-a", "hot-b"] {
+            does(&cluster, &format!("bench produce -t {topic} --no-create -s 10000 -n 500"));
+        }
+    };
+    traffic();
+    let plan = does(&cluster, "cluster balance --yes --wait").out;
+    assert!(
+        plan.contains("TRAFFIC") && plan.contains("reassign 2 partitions and copy 0 B"),
+        "{plan}"
+    );
+    until("a hot leader on each broker", || {
+        let leader = |topic| {
+            json(&cluster, &format!("topic describe {topic}"))[0]["partitions"][0]["leader"].clone()
+        };
+        leader("hot-a") != leader("hot-b")
+    });
+    assert_eq!(column(&cluster, "cluster brokers", "leads"), [2, 2]);
+    traffic();
+    until("the traffic of the new leaders", || {
+        let again = does(&cluster, "cluster balance --dry-run");
+        assert!(again.out.contains("nothing to move"), "{again:?}");
+        !again.err.contains("ignores traffic")
+    });
+}

@@ -1,6 +1,6 @@
 //! DescribeLogDirs (key 35): returns the log dirs of this broker, with their partitions and free space (KIP-827). For
-//! Sapwood's own clients it adds the end of each log, the records that were lost, the growth of each log dir, and the skew of the
-//! broker's clock. It also carries the [reports](crate::node::reports) that brokers give to each other.
+//! Sapwood's own clients it adds the end and the traffic of each log, the records that were lost, the growth of each log dir, and the skew
+//! of the broker's clock. It also carries the [reports](crate::node::reports) that brokers give to each other.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,6 +18,7 @@ use protocol::messages::describe_log_dirs_response::{
     DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
 };
 use protocol::messages::{self, DescribeLogDirsRequest, DescribeLogDirsResponse};
+use protocol::traffic::Traffic;
 use storage::log::Lost;
 
 use crate::api::prelude::*;
@@ -97,7 +98,7 @@ fn describe(broker: &Broker, wanted: Option<&[DescribableLogDirTopic]>) -> Descr
             None => {
                 let here = hosted.iter().filter_map(|hosted| {
                     let described = match broker.partitions.moves.of(hosted) {
-                        _ if hosted.log_dir() == number => current(hosted),
+                        _ if hosted.log_dir() == number => current(broker, hosted),
                         Some(pending) if pending.target == number => future(&pending),
                         _ => None,
                     };
@@ -124,13 +125,18 @@ fn named(topics: &[DescribableLogDirTopic]) -> BTreeMap<&str, BTreeSet<i32>> {
 }
 
 /// Describes a replica.
-fn current(hosted: &Hosted) -> Option<DescribeLogDirsPartition> {
+fn current(broker: &Broker, hosted: &Hosted) -> Option<DescribeLogDirsPartition> {
     let partition = hosted.lock().ok()?;
     let log = partition.log();
     let lost = log.lost().map(|Lost { from, up_to }| LostRecords { from, up_to }.to_fields());
     let mut fields = lost.unwrap_or_default();
     let high_watermark = partition.offsets().high_watermark;
     LogEnd { epoch: log.latest_epoch(), offset: log.end_offset(), high_watermark }.put(&mut fields);
+    let traffic = match partition.leader().is_ok() {
+        true => hosted.traffic.rates(broker.platform.clock.instant()),
+        false => Some(Traffic::default()),
+    };
+    traffic.into_iter().for_each(|traffic| traffic.put(&mut fields));
     let described = DescribeLogDirsPartition::default()
         .with_partition_index(hosted.id.partition.get())
         .with_partition_size(to_i64(log.size_bytes()));

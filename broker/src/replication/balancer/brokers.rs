@@ -12,7 +12,7 @@ use protocol::ids::{NodeId, TopicPartition};
 use protocol::placement::{Move, State};
 use tracing::{info, warn};
 
-use super::pace::Pace;
+use super::pace::{Overloads, Pace};
 use crate::controller::{AlterReassignments, BalanceReplicas, ElectLeaders, Reassign};
 use crate::machine::Instant;
 use crate::metadata::Image;
@@ -28,6 +28,7 @@ const PATIENCE_INTERVALS: u32 = 5;
 #[derive(Debug, Default)]
 pub(super) struct BrokerBalancer {
     pace: Pace<NodeId>,
+    overloads: Overloads,
     /// The moves of the current plan that have not started yet.
     waiting: VecDeque<Move>,
     /// The latest batch.
@@ -106,12 +107,13 @@ impl BrokerBalancer {
         let open = open(&survey).into_keys().collect();
         let planned = broker.blocking(move |_| {
             let mut planner = survey.planner();
-            let before = planner.loads();
-            planner.balance();
-            (planner.moves(), planner.is_significant(&before))
+            let imbalance = planner.balance();
+            (planner.moves(), imbalance)
         });
-        let Ok((moves, is_significant)) = planned.await else { return };
-        if self.pace.end_check(open, is_significant) {
+        let Ok((moves, imbalance)) = planned.await else { return };
+        let is_overloaded = self.overloads.note(imbalance.overloaded);
+        if self.pace.end_check(open, imbalance.is_significant || is_overloaded) {
+            self.overloads = Overloads::default();
             let (partitions, bytes) = (moves.len(), moves.iter().map(Move::bytes).sum::<u64>());
             info!(partitions, bytes, "automatic balancing has begun");
             self.waiting = moves.into();

@@ -1,11 +1,18 @@
 //! The pace of automatic balancing: decides when to look for an imbalance, and when to act on it.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+
+use protocol::ids::NodeId;
 
 use crate::machine::Instant;
 
 /// The number of intervals for which a balancer rests after a plan.
 const REST_INTERVALS: u32 = 30;
+
+/// The number of checks in a row that must find the same broker overloaded. At the default interval, they take longer than a burst
+/// stays in the measured traffic.
+const OVERLOAD_CHECKS: u32 = 15;
 
 /// Lets a plan start only if two checks in a row have found an imbalance, and not soon after the previous plan. `T` names a place for
 /// replicas: a broker or a log dir.
@@ -56,9 +63,30 @@ impl<T: PartialEq> Pace<T> {
     }
 }
 
+/// The number of checks in a row in which each broker has had too much traffic.
+#[derive(Debug, Default)]
+pub(super) struct Overloads(BTreeMap<NodeId, u32>);
+
+impl Overloads {
+    /// Notes the result of a check, and returns whether an overload has lasted long enough to act on it.
+    pub(super) fn note(&mut self, overloaded: BTreeSet<NodeId>) -> bool {
+        let checks = |id| (id, self.0.get(&id).map_or(1, |checks| checks.saturating_add(1)));
+        self.0 = overloaded.into_iter().map(checks).collect();
+        self.0.values().any(|checks| *checks >= OVERLOAD_CHECKS)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn traffic_that_wanders_between_brokers_is_not_a_lasting_overload() {
+        let mut overloads = Overloads::default();
+        let mut note = |id| overloads.note(BTreeSet::from([NodeId(id)]));
+        assert!(!(0..100).any(|check| note(check / 14 % 2)));
+        assert_eq!((1..100).find(|_| note(7)), Some(15));
+    }
 
     #[test]
     fn a_plan_needs_a_lasting_imbalance_and_a_rest_unless_the_places_change() {

@@ -7,6 +7,7 @@ use client::admin::{Admin, Resource, Survey, SurveyedBroker};
 use client::cluster::{ClusterView, Wanted};
 use protocol::ids::{NodeId, TopicPartition};
 use protocol::placement::{Broker, Move, Partition, State};
+use protocol::traffic::Traffic;
 
 use crate::terminal;
 
@@ -67,13 +68,14 @@ pub(crate) fn brokers(view: &ClusterView) -> Vec<Broker> {
     brokers.collect()
 }
 
-/// Returns the partitions of a view, without their sizes.
+/// Returns the partitions of a view, without their sizes and traffic.
 pub(crate) fn partitions(view: &ClusterView) -> Vec<Partition> {
     let partitions = view.topics.values().flat_map(|topic| {
         topic.partitions.iter().map(|partition| Partition {
             id: TopicPartition { topic: topic.name.clone(), partition: partition.index },
             replicas: partition.replicas.clone(),
             bytes: 0,
+            traffic: Traffic::default(),
         })
     });
     partitions.collect()

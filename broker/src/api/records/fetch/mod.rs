@@ -309,6 +309,7 @@ impl FetchContext {
                 Ok(records) => {
                     records.hosted.metrics.fetch_requests.increment();
                     records.hosted.metrics.bytes_out.add(records.bytes.len() as u64);
+                    records.hosted.traffic.bytes_out.add(records.bytes.len() as u64);
                 }
                 Err(_) => {
                     let topics = self.broker.partitions.registry.topics();

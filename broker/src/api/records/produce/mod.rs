@@ -338,8 +338,7 @@ impl ProduceContext {
         pending: &mut PendingAcks,
         place: (usize, usize),
     ) -> Result<Appended, Refused> {
-        let broker = &self.broker;
-        let batch = records.into_batch()?;
+        let (broker, batch) = (&self.broker, records.into_batch()?);
         let bytes = batch.size_in_bytes() as u64;
         let records = u64::from(batch.header().record_count.unsigned_abs());
         let (silence, waiter) = (self.silence.clone(), pending.waker());
@@ -370,6 +369,7 @@ impl ProduceContext {
             }
         })?;
         hosted.metrics.bytes_in.add(bytes);
+        hosted.traffic.bytes_in.add(bytes);
         hosted.metrics.records_in.add(records);
         match awaited {
             Some(awaited) => {

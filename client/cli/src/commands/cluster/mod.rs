@@ -68,7 +68,7 @@ pub enum Cluster {
     Uncordon(cordon::Cordon),
     /// Cordon a broker and move all its partitions to others, before it is removed
     Drain(moves::Drain),
-    /// Spread the partitions evenly over the brokers and their disks, after one has been added
+    /// Spread the partitions and their traffic evenly over the brokers and their disks
     Balance(moves::Balance),
     /// Show, throttle, pause, resume or cancel the moves of replicas
     Moves(move_control::Moves),

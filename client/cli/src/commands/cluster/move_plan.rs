@@ -27,6 +27,7 @@ const BROKER_COLUMNS: &[Column] = &[
     Column::text("size"),
     Column::text("replicas"),
     Column::text("leaders"),
+    Column::text("traffic"),
 ];
 
 const DISK_COLUMNS: &[Column] = &[
@@ -110,7 +111,8 @@ impl<'a> Plan<'a> {
                 ]);
             }
         }
-        let loads = loads_listing(&self.before, &self.planner.loads());
+        let has_traffic = self.survey.traffic().is_some();
+        let loads = loads_listing(&self.before, &self.planner.loads(), has_traffic);
         for listing in [moves_listing(&self.planner.moves()), disks, loads] {
             if !listing.is_empty() {
                 OutputArgs::default().print(out, &listing)?;
@@ -162,7 +164,11 @@ fn moves_listing(moves: &[Move]) -> Listing {
     listing
 }
 
-fn loads_listing(before: &BTreeMap<NodeId, Load>, after: &BTreeMap<NodeId, Load>) -> Listing {
+fn loads_listing(
+    before: &BTreeMap<NodeId, Load>,
+    after: &BTreeMap<NodeId, Load>,
+    has_traffic: bool,
+) -> Listing {
     let mut listing = Listing::new(BROKER_COLUMNS);
     for ((id, before), after) in before.iter().zip(after.values()) {
         listing.row([
@@ -170,6 +176,10 @@ fn loads_listing(before: &BTreeMap<NodeId, Load>, after: &BTreeMap<NodeId, Load>
             format!("{} -> {}", size(before.bytes), size(after.bytes)).into(),
             format!("{} -> {}", before.replicas, after.replicas).into(),
             format!("{} -> {}", before.leaders, after.leaders).into(),
+            match has_traffic {
+                true => format!("{}/s -> {}/s", size(before.traffic), size(after.traffic)).into(),
+                false => "unknown".into(),
+            },
         ]);
     }
     listing

@@ -119,6 +119,11 @@ impl Balance {
         let survey = placement::survey(&admin).await?;
         let mut plan = Plan::new(&survey);
         plan.balance();
+        if survey.traffic().is_none() {
+            terminal::note(
+                "note: the plan ignores traffic, because a leader has just changed or a broker does not report it",
+            );
+        }
         if !self.moving.approve(&admin, &plan, "the brokers are balanced", None, out).await? {
             return Ok(());
         }

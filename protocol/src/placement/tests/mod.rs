@@ -1,5 +1,7 @@
 //! Tests of placement, with examples and with random clusters.
 
+mod traffic;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
@@ -7,6 +9,7 @@ use proptest::test_runner::RngSeed;
 
 use super::*;
 use crate::ids::{PartitionIndex, TopicName, TopicPartition};
+use crate::traffic::Traffic;
 
 const MB: u64 = 1 << 20;
 
@@ -25,7 +28,7 @@ fn name(topic: usize) -> TopicName {
 
 fn partition(topic: usize, index: i32, replicas: Vec<NodeId>, bytes: u64) -> Partition {
     let id = TopicPartition { topic: name(topic), partition: PartitionIndex(index) };
-    Partition { id, replicas, bytes }
+    Partition { id, replicas, bytes, traffic: Traffic::default() }
 }
 
 /// Returns a topic whose partitions have these replicas, and 10 MB each.
@@ -215,10 +218,9 @@ fn a_new_broker_is_significant_but_a_small_imbalance_is_not() {
     let is_significant = |counts: [usize; 2]| {
         let replicas = [vec![&[1][..]; counts[0]], vec![&[2][..]; counts[1]]].concat();
         let mut planner = Planner::new(brokers("--"), topic(&replicas));
-        let before = planner.loads();
-        planner.balance();
+        let imbalance = planner.balance();
         assert!(!planner.moves().is_empty());
-        planner.is_significant(&before)
+        imbalance.is_significant
     };
     assert_eq!([[100, 0], [58, 42], [54, 46]].map(is_significant), [true, true, false]);
 }
@@ -237,6 +239,16 @@ fn a_new_disk_gets_a_share_that_matches_its_capacity_and_room() {
         balance_disks(&disks).len()
     };
     assert_eq!([moved(100, 999), moved(300, 999), moved(100, 25)], [6, 9, 2]);
+}
+
+#[test]
+fn a_drained_disk_fills_the_emptiest_disks_that_have_room() {
+    let targets = |room| {
+        let others = [disk(1, 100, 20, &[20]), disk(2, 100, room, &[])];
+        let moves = drain_disks(&[disk(0, 100, 0, &[10; 4])], &others).ok()?;
+        Some(moves.into_iter().map(|one| one.to).collect::<String>())
+    };
+    assert_eq!([99, 20, 19].map(targets), [Some("2212".into()), Some("2211".into()), None]);
 }
 
 proptest! {

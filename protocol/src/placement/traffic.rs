@@ -1,0 +1,185 @@
+//! Levels the traffic of the brokers. This is the least important goal of [balancing](super::balance).
+//!
+//! A busy broker hands a hot partition to a quiet broker, and takes a cooler one in return if a count would otherwise become less even.
+//! So traffic only chooses among layouts that meet the other goals, and those never undo its choice when the traffic fades or is unknown.
+
+use std::ops::RangeInclusive;
+
+use super::State;
+use super::planner::{Load, Planned, Planner};
+
+/// The tolerated deviation of a broker's traffic from the average.
+const TOLERANCE_PERCENT: u64 = 10;
+
+/// A deviation that is always tolerated, in bytes per second.
+const TOLERANCE_MIN: u64 = 64 << 10;
+
+/// The least traffic that is worth copying a replica for, in bytes per second.
+const COPY_GAIN_MIN: u64 = 1 << 20;
+
+/// The means by which a pass may shift traffic.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Means {
+    /// It changes preferred leaders, which copies no data.
+    Leaders,
+    /// It moves replicas.
+    Replicas,
+}
+
+/// The transfer of a broker's role in one partition to another broker.
+#[derive(Clone, Copy)]
+struct Handover {
+    index: usize,
+    topic: usize,
+    /// The load that changes hands. Its bytes are the partition's [weight](Planned::weight).
+    load: Load,
+    /// The bytes that it adds to the copying that is already planned.
+    copied: u64,
+    /// True if the topic is spread at least as evenly afterwards.
+    keeps_spread: bool,
+}
+
+/// The bounds within which a pass works.
+struct Bounds {
+    means: Means,
+    /// The range in which a broker's traffic counts as balanced.
+    traffic: RangeInclusive<u64>,
+    /// The range in which a broker's bytes count as balanced.
+    bytes: RangeInclusive<u64>,
+    /// The least traffic that an exchange must shift. This limits the number of moves, and the time for planning.
+    gain_min: u64,
+}
+
+impl Planner {
+    /// Shifts traffic from busy brokers to quiet ones, the widest gaps first. Returns whether it has changed anything.
+    pub(super) fn level_traffic(&mut self, means: Means) -> bool {
+        let Some(bytes) = self.bytes_band() else { return false };
+        let (average, tolerance) = self.traffic_share();
+        let gain_min = match means {
+            Means::Leaders => (average / 100).max(1),
+            Means::Replicas => (tolerance / 2).max(COPY_GAIN_MIN),
+        };
+        let traffic = average.saturating_sub(tolerance)..=average + tolerance;
+        let bounds = Bounds { means, traffic, bytes, gain_min };
+        let mut by_traffic: Vec<usize> = (0..self.nodes.len()).collect();
+        by_traffic.sort_by_key(|node| self.nodes[*node].load.traffic);
+        let mut has_changed = false;
+        for from in by_traffic.iter().rev().copied() {
+            // One exchange per broker and pass, so that the next one goes to the broker that is then the quietest.
+            let mut each = by_traffic.iter().copied();
+            let found = each.find_map(|to| Some((to, self.best_exchange(from, to, &bounds)?)));
+            let Some((to, (given, taken))) = found else { continue };
+            self.hand_over(given, from, to);
+            taken.into_iter().for_each(|taken| self.hand_over(taken, to, from));
+            has_changed = true;
+        }
+        has_changed
+    }
+
+    /// Returns the average traffic of a broker, and the tolerated deviation from it.
+    pub(super) fn traffic_share(&self) -> (u64, u64) {
+        let total: u64 = self.running().map(|node| node.load.traffic).sum();
+        let average = total / self.running().count().max(1) as u64;
+        (average, (average / 100 * TOLERANCE_PERCENT).max(TOLERANCE_MIN))
+    }
+
+    /// Returns the partition that `from` should give to `to`, and the one that it should take in return, if any. The best exchange
+    /// narrows the gap the most per copied byte.
+    fn best_exchange(
+        &self,
+        from: usize,
+        to: usize,
+        bounds: &Bounds,
+    ) -> Option<(usize, Option<usize>)> {
+        let (busy, quiet) = (&self.nodes[from], &self.nodes[to]);
+        if !super::balance::is_uneven(busy.load.traffic, quiet.load.traffic, &bounds.traffic) {
+            return None;
+        }
+        let gap = busy.load.traffic - quiet.load.traffic;
+        let worth = |given: Handover, taken: Option<Handover>| {
+            let back = taken.map_or(Load::default(), |taken| taken.load);
+            let gain = given.load.traffic.checked_sub(back.traffic)?;
+            let keeps_counts = match taken {
+                None => given.keeps_spread && keeps_counts(given.load, busy.load, quiet.load),
+                Some(taken) => {
+                    let keeps_spread = given.keeps_spread && taken.keeps_spread;
+                    given.load.leaders == back.leaders
+                        && (given.topic == taken.topic || keeps_spread)
+                }
+            };
+            let bytes = given.load.bytes;
+            let after = [busy.weight + back.bytes - bytes, quiet.weight + bytes - back.bytes];
+            let keeps_bytes = after.iter().all(|weight| bounds.bytes.contains(weight))
+                || after[0].abs_diff(after[1]) <= busy.weight.abs_diff(quiet.weight);
+            // Shifting almost as much as the gap would only reverse the imbalance.
+            let narrows = gain >= bounds.gain_min && gain + gain.div_ceil(4) <= gap;
+            let cost = given.copied + 1 + taken.map_or(0, |taken| taken.copied + 1);
+            (narrows && keeps_counts && keeps_bytes)
+                .then(|| gain as f64 * (gap - gain) as f64 / cost as f64)
+        };
+        let returns = self.handovers(to, from, bounds.means).map(Some);
+        let returns: Vec<_> = returns.chain([None]).collect();
+        let hot = self
+            .handovers(from, to, bounds.means)
+            .filter(|one| one.load.traffic >= bounds.gain_min);
+        let pairs = hot.flat_map(|given| returns.iter().map(move |taken| (given, *taken)));
+        let useful = pairs.filter_map(|(given, taken)| Some((worth(given, taken)?, given, taken)));
+        let (_, given, taken) = useful.max_by(|one, other| one.0.total_cmp(&other.0))?;
+        Some((given.index, taken.map(|taken| taken.index)))
+    }
+
+    /// Returns the roles that one broker can hand to another by these means.
+    fn handovers(&self, from: usize, to: usize, means: Means) -> impl Iterator<Item = Handover> {
+        let (giver, taker) = (&self.nodes[from], &self.nodes[to]);
+        let may_lead = matches!(taker.broker.state, State::Open | State::Cordoned);
+        self.partitions.iter().enumerate().filter_map(move |(index, partition)| {
+            let Planned { before, topic, weight, replicas } = partition;
+            let position = replicas.iter().position(|node| *node == from)?;
+            let (traffic, leaders) = (partition.traffic(position), u64::from(position == 0));
+            let (load, copied) = match means {
+                Means::Leaders
+                    if position == 0
+                        && may_lead
+                        && replicas.contains(&to)
+                        && self.is_movable(index) =>
+                {
+                    (
+                        Load {
+                            leaders,
+                            traffic: traffic - partition.traffic(1),
+                            ..Load::default()
+                        },
+                        0,
+                    )
+                }
+                Means::Replicas if self.may_move(index, from, to) => {
+                    let had = |id| before.replicas.contains(id);
+                    let is_extra = had(&giver.broker.id) && !had(&taker.broker.id);
+                    (
+                        Load { replicas: 1, leaders, bytes: *weight, traffic },
+                        if is_extra { before.bytes } else { 0 },
+                    )
+                }
+                _ => return None,
+            };
+            let keeps_spread = keeps_counts(load, giver.topics[*topic], taker.topics[*topic]);
+            Some(Handover { index, topic: *topic, load, copied, keeps_spread })
+        })
+    }
+
+    /// Gives `to` the position of `from` among a partition's replicas. If both have a replica, they trade positions.
+    fn hand_over(&mut self, index: usize, from: usize, to: usize) {
+        let traded = self.partitions[index].replicas.iter().map(|node| match *node {
+            node if node == from => to,
+            node if node == to => from,
+            node => node,
+        });
+        self.assign(index, traded.collect());
+    }
+}
+
+/// Returns whether the counts of replicas and leaders are at least as even after `moved` has changed hands.
+fn keeps_counts(moved: Load, from: Load, to: Load) -> bool {
+    (moved.replicas == 0 || from.replicas > to.replicas)
+        && (moved.leaders == 0 || from.leaders > to.leaders)
+}
