@@ -19,6 +19,7 @@ use super::cleaner::Cleaner;
 use crate::node::Broker;
 use crate::node::hosted::Partition;
 use crate::node::moves::{PendingMove, Progress};
+use crate::node::throttle::Backlog;
 use crate::partition::Following;
 
 /// The maximum number of bytes that one step copies, and that the switch copies under the partition's lock.
@@ -59,12 +60,12 @@ async fn carry_out(
     let mut job = broker.blocking(|broker| Job::begin(broker, begun)).await??;
     while is_pending() {
         let Some(rate) = rate(broker) else {
+            job.backlog.reset();
             sleep(RETRY_DELAY).await;
             continue;
         };
-        let max_bytes = (rate / STEPS_PER_SECOND).clamp(1, STEP_BYTES_MAX);
         let step;
-        (step, job) = broker.blocking(move |_| (job.step(max_bytes), job)).await?;
+        (step, job) = broker.blocking(move |_| (job.throttled_step(rate), job)).await?;
         let step = step?;
         if step.is_caught_up {
             let paused = pending.hosted.pause_syncs().await;
@@ -118,6 +119,8 @@ struct Job {
     /// The index of the log dir that the replica is leaving.
     source: usize,
     copy: LogCopy<AnyDisk>,
+    /// The bytes that it still has to copy.
+    backlog: Backlog,
 }
 
 impl Job {
@@ -128,7 +131,29 @@ impl Job {
         // Earlier moves may have used up the space since this one was requested.
         let size = lock(broker, &pending)?.log().size_bytes();
         broker.partitions.check_move(hosted, size, *target)?;
-        Ok(Self { broker: Arc::clone(broker), source: hosted.log_dir(), pending, copy })
+        Ok(Self {
+            broker: Arc::clone(broker),
+            source: hosted.log_dir(),
+            pending,
+            copy,
+            backlog: Backlog::default(),
+        })
+    }
+
+    /// Copies the next bytes. The result has only those that count against the throttle.
+    fn throttled_step(&mut self, rate: u64) -> io::Result<CopyStep> {
+        // Kafka's throttle counts new records too.
+        if self.broker.config().replication.replica_alter_log_dirs_io_max_bytes_per_second
+            < i64::MAX
+        {
+            self.backlog.reset();
+        }
+        let source = lock(&self.broker, &self.pending)?.log().copy_source();
+        let lag = self.copy.missing_bytes(&source)?;
+        let max_bytes = (rate / STEPS_PER_SECOND).max(1) + self.backlog.arrivals(lag);
+        let step = self.step(max_bytes.min(STEP_BYTES_MAX))?;
+        let bytes = self.backlog.reduce(step.bytes, lag.saturating_sub(step.bytes));
+        Ok(CopyStep { bytes, ..step })
     }
 
     fn step(&mut self, max_bytes: u64) -> io::Result<CopyStep> {

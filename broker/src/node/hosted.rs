@@ -11,6 +11,7 @@ use protocol::ErrorCode;
 use protocol::ids::{PartitionIndex, TopicId, TopicName, TopicPartition};
 use storage::disk::AnyDisk;
 
+use super::throttle::Backlog;
 use super::traffic::TrafficMeter;
 use crate::config::TopicConfig;
 use crate::partition;
@@ -31,6 +32,8 @@ pub(crate) struct Hosted {
     /// The metrics of its topic.
     pub(crate) metrics: Arc<TopicMetrics>,
     pub(crate) traffic: TrafficMeter,
+    /// The offsets that it still has to copy, while a reassignment is adding it.
+    pub(crate) backlog: Backlog,
     partition: Mutex<Partition>,
     flush: AtomicU8,
     /// True if it is scheduled for a sync that no request waits for.
@@ -67,6 +70,7 @@ impl Hosted {
             log_dir: AtomicUsize::new(log_dir),
             metrics,
             traffic: TrafficMeter::default(),
+            backlog: Backlog::default(),
             partition: Mutex::new(partition),
             flush,
             lazy_sync: AtomicBool::new(false),

@@ -67,6 +67,31 @@ impl Throttle {
     }
 }
 
+/// The smallest lag that a moving replica has had, in offsets or in bytes. Only progress below it counts against the throttle of moves.
+/// A move therefore copies new records on top of the throttle, and ends however fast producers write.
+#[derive(Debug, Default)]
+pub(crate) struct Backlog(Mutex<Option<u64>>);
+
+impl Backlog {
+    /// Notes that `lag` is left after `copied` was copied, and returns the part of `copied` that has reduced the backlog.
+    pub(crate) fn reduce(&self, copied: u64, lag: u64) -> u64 {
+        let mut least = self.0.lock();
+        let before = least.unwrap_or(u64::MAX);
+        *least = Some(before.min(lag));
+        before.saturating_sub(lag).min(copied)
+    }
+
+    /// Returns the part of a lag that has arrived on top of the backlog.
+    pub(crate) fn arrivals(&self, lag: u64) -> u64 {
+        self.0.lock().map_or(0, |least| lag.saturating_sub(least))
+    }
+
+    /// Makes the whole lag count as backlog again. Otherwise, the records that arrive during a pause would be copied at full speed.
+    pub(crate) fn reset(&self) {
+        *self.0.lock() = None;
+    }
+}
+
 /// The throttles for both sides of replication.
 #[derive(Debug, Default)]
 pub(crate) struct Throttles {
@@ -94,6 +119,16 @@ mod tests {
         throttle.note(3_000, 1_000.0, at(100));
         assert_eq!(wait(1_000.0, 100), 2, "unused quota does not accumulate");
         assert_eq!(wait(3_000.0, 100), 0, "a higher rate takes effect at once");
+    }
+
+    #[test]
+    fn only_progress_beyond_the_new_records_reduces_a_backlog() {
+        let backlog = Backlog::default();
+        let lags = [1_000, 900, 1_050, 950, 870, 0];
+        assert_eq!(lags.map(|lag| backlog.reduce(100, lag)), [100, 100, 0, 0, 30, 100]);
+        assert_eq!(backlog.arrivals(500), 500);
+        backlog.reset();
+        assert_eq!((backlog.arrivals(500), backlog.reduce(100, 400)), (0, 100));
     }
 
     #[test]

@@ -4,6 +4,7 @@
 //! records and does not wait, tells the leader about a completed sync or a newly followed partition. Both share a session
 //! (KIP-227), so the long fetch uses the offsets that the short fetch reported, and an idle partition costs nothing.
 
+use std::num::NonZero;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -33,6 +34,15 @@ const BACKOFF_MIN: Duration = Duration::from_millis(50);
 /// The maximum number of fetches in flight. Short fetches accumulate, because their responses are queued behind the
 /// response to the long fetch.
 const IN_FLIGHT_MAX: usize = 100;
+
+/// The records of one partition in a response.
+#[derive(Clone, Copy)]
+struct Copied {
+    bytes: usize,
+    offsets: u64,
+    /// The number of offsets by which the replica is still behind the leader's high watermark.
+    lag: u64,
+}
 
 /// See the module documentation.
 pub(super) struct Fetcher {
@@ -115,7 +125,7 @@ impl Fetcher {
                 () = until(resume_at) => {
                     let key = session.resume().expect("a paused partition is due");
                     let hosted = self.source.partition(key);
-                    match hosted.and_then(|hosted| self.held_back(&hosted, 0)) {
+                    match hosted.and_then(|hosted| self.held_back(&hosted, None)) {
                         Some(until) => session.postpone(key, until),
                         None => {
                             self.source.note(key);
@@ -164,35 +174,47 @@ impl Fetcher {
         Ok(())
     }
 
-    /// Counts `bytes` against the throttle. If the partition is throttled or out of disk space, returns the time at which to resume it.
-    fn held_back(&self, hosted: &Hosted, bytes: usize) -> Option<Instant> {
+    /// Counts records against the throttle. If the partition is throttled or out of disk space, returns the time at which to resume it.
+    fn held_back(&self, hosted: &Hosted, copied: Option<Copied>) -> Option<Instant> {
         let wait = match self.broker.partitions.may_copy(hosted) {
-            true => self.throttled_for(hosted, bytes)?.min(RECHECK_INTERVAL),
+            true => self.throttled_for(hosted, copied)?.min(RECHECK_INTERVAL),
             false => RECHECK_INTERVAL,
         };
         let clock = self.broker.platform.clock;
         (!wait.is_zero()).then(|| clock.deadline(clock.instant().after(wait)))
     }
 
-    /// Counts `bytes` against the replica's throttle, if it has one, and returns how long it must wait. A replica that is not in sync is
+    /// Counts records against the replica's throttle, if it has one, and returns how long it must wait. A replica that is not in sync is
     /// throttled if its topic lists it (KIP-73), or else if a reassignment is adding it.
-    fn throttled_for(&self, hosted: &Hosted, bytes: usize) -> Option<Duration> {
+    fn throttled_for(&self, hosted: &Hosted, copied: Option<Copied>) -> Option<Duration> {
         let Broker { platform, node_id, replication, partitions, .. } = &*self.broker;
         let image = self.broker.image();
         let known = image.partition(&hosted.id.topic, hosted.id.partition)?;
         if known.isr.contains(node_id) {
+            hosted.backlog.reset();
             return None;
         }
         let (config, topics) = (self.broker.config(), partitions.registry.topics());
         let (limits, throttles) = (&config.replication, &replication.throttles);
         let listed = &topics.by_id(hosted.topic_id)?.config.follower_replication_throttled_replicas;
         let is_added = known.reassignment.adding.contains(node_id);
+        let mut bytes = copied.map_or(0, |copied| copied.bytes);
         let (throttle, rate) = match limits.follower_replication_throttled_rate {
-            _ if is_added && limits.cluster_moves_paused => return Some(Duration::MAX),
+            _ if is_added && limits.cluster_moves_paused => {
+                hosted.backlog.reset();
+                return Some(Duration::MAX);
+            }
             rate if rate < i64::MAX && listed.has(hosted.id.partition, *node_id) => {
                 (&throttles.fetched, rate)
             }
-            _ if is_added => (&throttles.added, limits.cluster_moves_max_bytes_per_second),
+            _ if is_added => {
+                if let Some(Copied { offsets, lag, .. }) = copied {
+                    // A replica that has only kept up with the producers continues at once.
+                    let reduced = NonZero::new(hosted.backlog.reduce(offsets, lag))?;
+                    bytes = (bytes as f64 * reduced.get() as f64 / offsets as f64) as usize;
+                }
+                (&throttles.added, limits.cluster_moves_max_bytes_per_second)
+            }
             _ => return None,
         };
         let (rate, now) = (rate as f64, platform.clock.instant());
@@ -235,10 +257,10 @@ impl Fetcher {
         let has_new_start = partition.log().start_offset() > start;
         let wants_sync = partition.log().config().wants_flushes();
         drop(partition);
-        if let Err(error) = copied {
+        let new_end = copied.map_err(|error| {
             self.broker.partitions.append_failed(hosted, &error);
-            return Err(error.to_string());
-        }
+            error.to_string()
+        })?;
         if has_new_start {
             self.source.note(hosted.key());
             self.broker.partitions.logs.want_checkpoints(hosted.log_dir());
@@ -248,7 +270,8 @@ impl Fetcher {
         }
         if bytes > 0 {
             self.count(hosted, bytes as u64);
-            resume_at = self.held_back(hosted, bytes);
+            let (offsets, lag) = (distance(end, new_end), distance(new_end, leader.high_watermark));
+            resume_at = self.held_back(hosted, Some(Copied { bytes, offsets, lag }));
             if resume_at.is_none() {
                 self.source.note(hosted.key());
             }
@@ -304,6 +327,11 @@ impl Fetcher {
             }
         }
     }
+}
+
+/// Returns the number of offsets from one to another, or 0 if the other is not later.
+fn distance(from: Offset, to: Offset) -> u64 {
+    to.get().saturating_sub(from.get()).try_into().unwrap_or(0)
 }
 
 async fn until(at: Option<Instant>) {

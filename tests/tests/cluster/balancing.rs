@@ -212,21 +212,27 @@ fn a_new_disk_fills_up_automatically() {
     does(&cluster, "bench consume -t full --verify");
 }
 
-#[test]
-#[ignore = "slow: writes while it watches a move"]
-fn the_progress_warns_of_a_throttle_below_the_write_rate() {
-    let cluster = start(2);
-    does(&cluster, "topic create busy --replica-assignment 1");
-    does(&cluster, "bench produce -t busy --no-create -s 1000 -n 5000");
-    does(&cluster, "cluster drain 1 --yes --throttle 50kB");
-    std::thread::scope(|scope| {
-        scope.spawn(|| does(&cluster, "bench produce -t busy --no-create -s 1000 -r 500 -n 5000"));
-        until("the warning", || {
-            does(&cluster, "cluster moves").err.contains("exceeds the throttle")
-        });
+/// Writes 3 MB to the topic `busy`. Then runs a command that moves it at 300 kB/s, and writes faster than that until the move has ended.
+fn outpace_the_throttle(cluster: &Cluster, command: &str) {
+    does(cluster, "topic create busy --replica-assignment 1");
+    does(cluster, "bench produce -t busy --no-create -s 1000 -n 3000");
+    does(cluster, "cluster moves throttle 300kB");
+    does(cluster, command);
+    let began = wait::now();
+    until("the move", || {
+        does(cluster, "bench produce -t busy --no-create -s 1000 -r 1500 -n 3000");
+        json(cluster, "cluster moves")["move_count"] == 0
     });
-    does(&cluster, "cluster moves throttle off");
-    does(&cluster, "cluster drain 1 --yes --wait");
+    assert!(began.elapsed() >= Duration::from_secs(4), "the backlog is throttled");
+}
+
+/// Regression test: new records counted against the throttle, so the new replica fell further and further behind.
+#[test]
+#[ignore = "slow: writes during a throttled move"]
+fn a_reassignment_ends_although_producers_write_faster_than_the_throttle() {
+    let cluster = start(2);
+    outpace_the_throttle(&cluster, "cluster drain 1 --yes");
+    until("the new replica", || column(&cluster, "cluster brokers", "replicas") == [0, 1]);
 }
 
 #[test]

@@ -46,8 +46,9 @@ section! {
     /// `cluster.moves.max.bytes.per.second` applies.
     replica_alter_log_dirs_io_max_bytes_per_second: i64 = "replica.alter.log.dirs.io.max.bytes.per.second", "9223372036854775807", at_least(0), CLUSTER_WIDE;
     /// The maximum rate at which each broker copies the replicas that reassignments add to it, in bytes per second. The same rate applies,
-    /// separately, to moves between its log directories. Kafka's throttles take precedence where they are set. A replica that merely
-    /// catches up, for example after a restart, is not affected. Sapwood-specific.
+    /// separately, to moves between its log directories. Records that are written during a move are copied on top of this rate. Kafka's
+    /// throttles take precedence where they are set. A replica that merely catches up, for example after a restart, is not affected.
+    /// Sapwood-specific.
     cluster_moves_max_bytes_per_second: i64 = "cluster.moves.max.bytes.per.second", "104857600", at_least(1), CLUSTER_WIDE;
     /// If true, reassignments and moves between log directories stop copying, and automatic balancing starts no moves. Sapwood-specific.
     cluster_moves_paused: bool = "cluster.moves.paused", "false", Check::Any, CLUSTER_WIDE;

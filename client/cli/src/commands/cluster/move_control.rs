@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::ops::ControlFlow;
-use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use client::admin::{Admin, ReplicationFactor};
 use protocol::ErrorCode;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use super::move_progress::{Estimator, Moving, Outlook, Route, summary};
 use super::move_settings::{self, MoveSettings, Throttle};
@@ -18,9 +17,6 @@ use crate::failure::{Failure, Outcome};
 use crate::output::{Cell, Column, Listing, OutputArgs, Page, counted, size};
 use crate::terminal;
 use crate::watch::WatchArgs;
-
-/// The time between the two samples that show how fast producers write.
-const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The arguments. Without a subcommand, it lists the moves.
 #[derive(Debug, Args)]
@@ -115,13 +111,7 @@ impl List {
             };
             return self.watch.repeat(out, show).await;
         }
-        let (settings, mut moves) = (MoveSettings::read(&admin).await?, Moving::all(&admin).await?);
-        if estimator.update(Instant::now(), &moves, settings) != Outlook::Paused
-            && !moves.is_empty()
-        {
-            sleep(SAMPLE_INTERVAL).await;
-            moves = Moving::all(&admin).await?;
-        }
+        let (settings, moves) = (MoveSettings::read(&admin).await?, Moving::all(&admin).await?);
         self.print(out, &moves, settings, estimator.update(Instant::now(), &moves, settings))
     }
 

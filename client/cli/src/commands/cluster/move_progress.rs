@@ -19,6 +19,9 @@ const WINDOW: Duration = Duration::from_secs(30);
 /// The minimum period for measuring the speed of copying, which comes in bursts. Until then, the estimate uses the throttle.
 const WINDOW_MIN: Duration = Duration::from_secs(5);
 
+/// The minimum period over which the bytes left must have grown before the moves count as outpaced.
+const OUTPACED_MIN: Duration = Duration::from_secs(20);
+
 /// A partition that is moving.
 #[derive(Clone, Debug)]
 pub(super) struct Moving {
@@ -117,7 +120,7 @@ pub(super) enum Outlook {
     Left(Duration),
     /// Their speed is not known.
     Unknown,
-    /// Producers write this many bytes per second to the partitions that a broker copies, which exceeds the throttle.
+    /// Producers write this many bytes per second to the partitions that a broker copies, which is more than it has copied.
     Outpaced { written: u64, broker: NodeId },
     /// They are paused.
     Paused,
@@ -162,10 +165,14 @@ fn outlook(lane: Lane, samples: [&Sample; 2], period: Duration, rate: Option<u64
     let written = per_second(grown.sum());
     let [before, left] = [first, last].map(|all| all.values().map(|(_, left)| left).sum::<u64>());
     let measured = per_second(before.saturating_sub(left));
+    // Moves that have begun since the first sample add to the bytes left, but say nothing about the speed.
+    let has_fallen_behind = left > before && last.keys().all(|id| first.contains_key(id));
     let speed = match rate {
         _ if period >= WINDOW_MIN && measured > 0 => measured,
-        Some(rate) if written >= rate => return Outlook::Outpaced { written, broker: lane.0 },
-        Some(rate) if period < WINDOW_MIN || left == 0 => rate - written,
+        _ if period >= OUTPACED_MIN && has_fallen_behind => {
+            return Outlook::Outpaced { written, broker: lane.0 };
+        }
+        Some(rate) if period < WINDOW_MIN || left == 0 => rate.max(1),
         _ => return Outlook::Unknown,
     };
     Outlook::Left(Duration::from_secs(left.div_ceil(speed)))
@@ -182,7 +189,7 @@ impl Outlook {
             Self::Unknown => "the time left is unknown".into(),
             Self::Paused => "paused until `sapwood cluster moves resume`".into(),
             Self::Outpaced { written, broker } => format!(
-                "cannot finish: producers write {}/s to the partitions that broker {broker} copies, which exceeds the throttle; raise it with `sapwood cluster moves throttle RATE`",
+                "falling behind: producers write {}/s, which is more than broker {broker} copies; check its disks and network, and the throttles that `kafka-reassign-partitions.sh` sets",
                 size(written)
             ),
         }
@@ -226,13 +233,13 @@ mod tests {
     }
 
     #[test]
-    fn the_time_left_follows_the_throttle_the_producers_and_the_measured_speed() {
+    fn the_time_left_follows_the_throttle_and_then_the_measured_speed() {
         let left = |seconds| Some(Outlook::Left(Duration::from_secs(seconds)));
         assert_eq!(after(&[(0, 1_000, 0)]), left(10));
-        assert_eq!(after(&[(0, 1_000, 0), (1, 1_050, 100)]), left(19));
+        assert_eq!(after(&[(0, 1_000, 0), (1, 1_150, 250)]), left(9));
         assert_eq!(after(&[(0, 1_000, 0), (10, 1_000, 200)]), left(40));
         assert_eq!(after(&[(0, 1_000, 0), (10, 1_000, 0)]), Some(Outlook::Unknown));
         let outpaced = Outlook::Outpaced { written: 150, broker: NodeId(2) };
-        assert_eq!(after(&[(0, 1_000, 0), (10, 2_500, 1_000)]), Some(outpaced));
+        assert_eq!(after(&[(0, 1_000, 0), (20, 4_000, 2_000)]), Some(outpaced));
     }
 }
