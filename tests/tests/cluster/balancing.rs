@@ -270,3 +270,40 @@ fn balance_spreads_the_leaders_of_hot_partitions() {
         !again.err.contains("ignores traffic")
     });
 }
+
+#[test]
+#[ignore = "slow: copies and syncs sixteen replicas"]
+fn a_log_dir_is_drained_into_the_others() {
+    let (cluster, new) = start_with_a_new_disk();
+    let drain = format!(
+        "cluster drain 1 --log-dir {}",
+        column(&cluster, "cluster logdirs", "log_dir")[0].as_str().expect("a path")
+    );
+    is_refused(
+        &cluster,
+        "cluster drain 1 --log-dir /nowhere --yes",
+        "has no log directory /nowhere",
+    );
+    is_refused(&cluster, &format!("{drain} --log-dir {new} --yes"), "no other open log directory");
+    assert!(does(&cluster, &format!("{drain} --dry-run")).out.contains("move 16 replicas"));
+    assert_eq!(column(&cluster, "cluster logdirs", "cordoned"), [false, false]);
+
+    does(&cluster, "cluster moves pause");
+    does(&cluster, &format!("{drain} --yes"));
+    does(&cluster, "topic create later -p 2");
+    assert!(does(&cluster, &format!("{drain} --yes")).out.contains("16 moves still in progress"));
+    does(&cluster, "cluster moves resume");
+    does(&cluster, &format!("{drain} --yes --wait"));
+    assert_eq!(column(&cluster, "cluster logdirs", "partitions"), [0, 18]);
+    assert!(does(&cluster, "cluster balance --yes").out.contains("nothing to move"));
+    does(&cluster, "bench consume -t full --verify");
+}
+
+#[test]
+#[ignore = "slow: writes during a throttled move"]
+fn a_move_between_log_dirs_ends_although_producers_write_faster_than_the_throttle() {
+    let mut cluster = start(1);
+    let [old, _] = add_log_dir(&mut cluster.brokers[0]);
+    outpace_the_throttle(&cluster, &format!("cluster drain 1 --log-dir {} --yes", old.display()));
+    assert_eq!(column(&cluster, "cluster logdirs", "partitions"), [0, 1]);
+}

@@ -51,7 +51,7 @@ impl Cordon {
             true => (if cordons { ALL } else { "" }.to_owned(), format!("broker {id}")),
             false => {
                 let what = format!("{} on broker {id}", self.log_dirs.join(", "));
-                (self.changed_list(&admin, cordons).await?, what)
+                (changed_list(&admin, id, &self.log_dirs, cordons).await?, what)
             }
         };
         set(&admin, id, &value, is_up).await?;
@@ -64,26 +64,30 @@ impl Cordon {
         }
         Ok(())
     }
+}
 
-    /// Returns the broker's list of cordoned directories, with the named ones added or removed.
-    async fn changed_list(&self, admin: &Admin, cordons: bool) -> Result<String, Failure> {
-        let id = NodeId(self.broker);
-        let dirs = admin.log_dirs_with(id, &[]).await?;
-        let is_same = |one: &str, other: &str| Path::new(one) == Path::new(other);
-        for named in &self.log_dirs {
-            if !dirs.iter().any(|(path, _)| is_same(path, named)) {
-                let paths: Vec<&str> = dirs.iter().map(|(path, _)| path.as_str()).collect();
-                return Err(Failure::missing(format!("broker {id} has no log directory {named}"))
-                    .because(format!("its log directories: {}", paths.join(", "))));
-            }
+/// Returns a broker's list of cordoned directories, with the named ones added or removed.
+pub(super) async fn changed_list(
+    admin: &Admin,
+    id: NodeId,
+    log_dirs: &[String],
+    cordons: bool,
+) -> Result<String, Failure> {
+    let dirs = admin.log_dirs_with(id, &[]).await?;
+    let is_same = |one: &str, other: &str| Path::new(one) == Path::new(other);
+    for named in log_dirs {
+        if !dirs.iter().any(|(path, _)| is_same(path, named)) {
+            let paths: Vec<&str> = dirs.iter().map(|(path, _)| path.as_str()).collect();
+            return Err(Failure::missing(format!("broker {id} has no log directory {named}"))
+                .because(format!("its log directories: {}", paths.join(", "))));
         }
-        let before = placement::settings(admin, id).await?.remove(KEY).unwrap_or_default();
-        let stays = |path: &&str| match self.log_dirs.iter().any(|named| is_same(path, named)) {
-            true => cordons,
-            false => covers(&before, path),
-        };
-        Ok(dirs.iter().map(|(path, _)| path.as_str()).filter(stays).collect::<Vec<_>>().join(","))
     }
+    let before = placement::settings(admin, id).await?.remove(KEY).unwrap_or_default();
+    let stays = |path: &&str| match log_dirs.iter().any(|named| is_same(path, named)) {
+        true => cordons,
+        false => covers(&before, path),
+    };
+    Ok(dirs.iter().map(|(path, _)| path.as_str()).filter(stays).collect::<Vec<_>>().join(","))
 }
 
 /// Sets a broker's `cordoned.log.dirs`. If the broker is up, waits briefly until it has applied the value, for the next command to see.

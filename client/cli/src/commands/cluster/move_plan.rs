@@ -5,7 +5,7 @@ use std::io::{self, Write};
 
 use client::admin::{Admin, Survey};
 use jiff::SignedDuration;
-use protocol::ids::NodeId;
+use protocol::ids::{NodeId, TopicPartition};
 use protocol::placement::{DiskMove, Load, Move, Planner, balance_disks};
 
 use crate::commands::placement;
@@ -66,6 +66,18 @@ impl<'a> Plan<'a> {
             self.disks.insert(*id, balance_disks(&disks));
         }
         self.disks.retain(|_, moves| !moves.is_empty());
+    }
+
+    /// Empties the log directories of a broker that `leaves` accepts. Fails with a replica that fits into no other directory.
+    pub(super) fn drain_disks(
+        &mut self,
+        id: NodeId,
+        leaves: impl Fn(&str) -> bool,
+    ) -> Result<(), TopicPartition> {
+        let moves = self.survey.brokers.get(&id).map(|broker| broker.drain_disks(leaves));
+        self.disks
+            .extend(moves.transpose()?.filter(|moves| !moves.is_empty()).map(|moves| (id, moves)));
+        Ok(())
     }
 
     /// Describes the plan in a phrase that begins with a verb. Returns `None` if it moves nothing.

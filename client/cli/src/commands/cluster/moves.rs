@@ -1,6 +1,7 @@
 //! `sapwood cluster drain`, `balance` and `forget`: moving partitions between brokers, and removing brokers.
 
 use std::io::Write;
+use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
@@ -34,6 +35,9 @@ pub struct Drain {
     /// Broker to move all partitions from
     #[arg(value_name = "BROKER")]
     broker: i32,
+    /// Only empty this log directory, into the broker's other ones; may be repeated
+    #[arg(long = "log-dir", value_name = "PATH")]
+    log_dirs: Vec<String>,
     #[command(flatten)]
     moving: MoveArgs,
 }
@@ -78,6 +82,9 @@ impl Drain {
         let is_up = registered(&admin, leaving).await?;
         let survey = placement::survey(&admin).await?;
         let mut plan = Plan::new(&survey);
+        if !self.log_dirs.is_empty() {
+            return self.drain_log_dirs(&admin, plan, out).await;
+        }
         plan.planner.drain(leaving).map_err(|stuck| {
             Failure::usage(format!("broker {leaving} cannot be drained"))
                 .because(format!("no other live broker can take its replica of {stuck}"))
@@ -87,7 +94,11 @@ impl Drain {
                 ))
         })?;
         let nothing = format!("broker {leaving} has no partitions");
-        if !self.moving.approve(&admin, &plan, &nothing, Some(leaving), out).await? {
+        if !self
+            .moving
+            .approve(&admin, &plan, &nothing, Some(format!("broker {leaving}")), out)
+            .await?
+        {
             return Ok(());
         }
         match cordon::set(&admin, leaving, ALL, is_up).await {
@@ -108,6 +119,61 @@ impl Drain {
             return Err(Failure::failed(format!("broker {leaving} still has replicas"))
                 .because("moves were cancelled, or partitions were created after the plan was made")
                 .advise(format!("sapwood cluster drain {leaving}")));
+        }
+        Ok(())
+    }
+
+    async fn drain_log_dirs(
+        &self,
+        admin: &Admin,
+        mut plan: Plan<'_>,
+        out: &mut (dyn Write + Send),
+    ) -> Result<(), Failure> {
+        let id = NodeId(self.broker);
+        let what = format!("{} on broker {id}", self.log_dirs.join(", "));
+        let refused = || Failure::usage(format!("{what} cannot be drained"));
+        let Some(broker) = plan.survey.brokers.get(&id) else {
+            return Err(refused().because("the broker is down").advise("start it first"));
+        };
+        let cordoned = cordon::changed_list(admin, id, &self.log_dirs, true).await?;
+        let works = |named: &&String| {
+            broker.dirs.iter().any(|dir| Path::new(&dir.path) == Path::new(named))
+        };
+        if let Some(failed) = self.log_dirs.iter().find(|named| !works(named)) {
+            return Err(refused()
+                .because(format!("{failed} has failed, so its replicas cannot be read"))
+                .advise(
+                    "replace the disk; the broker then copies its replicas from other brokers",
+                ));
+        }
+        let leaves =
+            |path: &str| self.log_dirs.iter().any(|named| Path::new(named) == Path::new(path));
+        plan.drain_disks(id, leaves).map_err(|stuck| {
+            refused().because(format!("no other open log directory of the broker has room for {stuck}")).advise(format!(
+                "add or uncordon a log directory, free disk space, or empty the whole broker with `sapwood cluster drain {id}`"
+            ))
+        })?;
+        let nothing = format!("there are no replicas in {what}");
+        if !self.moving.approve(admin, &plan, &nothing, Some(what.clone()), out).await? {
+            return Ok(());
+        }
+        cordon::set(admin, id, &cordoned, true).await?;
+        let flags = self.log_dirs.join(" --log-dir ");
+        writeln!(
+            out,
+            "cordoned {what}; `sapwood cluster uncordon {id} --log-dir {flags}` undoes that"
+        )?;
+        self.moving.carry_out(admin, &plan, |_| true, out).await?;
+        if self.moving.wait {
+            for (_, dir) in
+                admin.log_dirs_on(id).await?.into_iter().filter(|(path, _)| leaves(path))
+            {
+                if !dir?.partitions.is_empty() {
+                    return Err(Failure::failed(format!("there are still replicas in {what}"))
+                        .because("moves were cancelled or have failed, or replicas arrived after the plan was made")
+                        .advise(format!("sapwood cluster drain {id} --log-dir {flags}")));
+                }
+            }
         }
         Ok(())
     }
@@ -143,16 +209,16 @@ impl Balance {
 }
 
 impl MoveArgs {
-    /// Shows a plan, and asks for confirmation if it moves anything or cordons a broker. Returns false for a dry run.
+    /// Shows a plan, and asks for confirmation if it moves anything or cordons something. Returns false for a dry run.
     async fn approve(
         &self,
         admin: &Admin,
         plan: &Plan<'_>,
         nothing: &str,
-        cordoned: Option<NodeId>,
+        cordoned: Option<String>,
         out: &mut (dyn Write + Send),
     ) -> Result<bool, Failure> {
-        let cordon = cordoned.map(|id| format!("cordon broker {id}"));
+        let cordon = cordoned.map(|what| format!("cordon {what}"));
         let Some(action) = plan.action() else {
             match Moving::among(plan.survey).len() {
                 0 => writeln!(out, "{nothing}; there is nothing to move")?,
@@ -211,6 +277,9 @@ impl MoveArgs {
         }
         // Without `--wait`, the controller's periodic check elects the leaders of partitions that are still moving.
         admin.elect_leaders(Election::Preferred, None).await?;
+        if self.wait && (plan.action().is_some() || !Moving::among(plan.survey).is_empty()) {
+            writeln!(out, "all moves have finished")?;
+        }
         Ok(true)
     }
 }
