@@ -8,7 +8,7 @@ use broker::commands::log::LogCommand;
 use broker::commands::{
     CanStop, CheckConfig, Completion, ConfigCommand, Generate, Kubernetes, Manual, Probe, Secure,
 };
-use broker::server::{DevOptions, start};
+use broker::server::{DevOptions, RecoverQuorum, start};
 use clap::{CommandFactory, FromArgMatches, Parser};
 use clap_complete::CompleteEnv;
 use cli::terminal::{self, TerminalArgs};
@@ -83,6 +83,7 @@ enum ServerCommand {
     Secure(Secure),
     Probe(Probe),
     CanStop(CanStop),
+    RecoverQuorum(RecoverQuorum),
     /// Explain and list configuration keys
     #[command(subcommand)]
     Config(ConfigCommand),
@@ -96,6 +97,7 @@ impl ServerCommand {
             Self::Secure(secure) => secure.run(),
             Self::Probe(probe) => probe.run(),
             Self::CanStop(check) => check.run(),
+            Self::RecoverQuorum(recover) => recover.run(),
             Self::Config(config) => config.run(),
         }
     }

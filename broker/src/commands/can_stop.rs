@@ -6,7 +6,6 @@ use clap::Args;
 use cli::Failure;
 use client::admin::Admin;
 
-use crate::config::{Sources, load};
 use crate::server::own_client;
 use crate::server::start::StartArguments;
 
@@ -27,17 +26,7 @@ impl CanStop {
     /// Runs `sapwood server can-stop`.
     pub fn run(&self) -> ExitCode {
         cli::perform(async |_| {
-            let invalid = |error| {
-                Failure::usage("the configuration of the node is invalid")
-                    .because(format!("{error}"))
-            };
-            let sources = Sources::of_process(
-                self.node.config.as_deref(),
-                self.node.settings(),
-                self.node.lenient,
-            );
-            let (settings, _) =
-                load(&sources.map_err(invalid)?).into_settings().map_err(invalid)?;
+            let settings = self.node.load()?;
             let config = settings.broker();
             let cluster =
                 own_client(config).map_err(|error| Failure::other("set up TLS", &error))?;

@@ -32,6 +32,9 @@ const CANDIDACY_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time after which the active controller completes a pending change of voters by itself.
 const CHANGE_MAX: Duration = Duration::from_secs(3);
 
+/// The answer to a node that cannot join or leave, because only the active controller can change the membership.
+const NO_CONTROLLER: &str = "there is no active controller, and nodes with empty disks cannot elect one";
+
 /// The nodes that wait to become voters, and when they last asked. They are promoted once that makes the number of voters odd.
 #[derive(Debug)]
 pub(super) struct VoterCandidates {
@@ -64,7 +67,7 @@ fn redirect(metrics: &Metrics, addresses: &Addresses) -> Result<Option<Answer>, 
     let leader = leader.map(|leader| addresses.of(leader)).filter(|at| !at.is_empty());
     match leader {
         Some(leader) => Ok(Some(Answer::Redirect(leader.to_vec()))),
-        None => Err("there is no active controller".into()),
+        None => Err(NO_CONTROLLER.into()),
     }
 }
 
@@ -99,7 +102,11 @@ pub(super) async fn add_member<D: Disk>(
     if known.is_none() {
         info!(%node, directory = %id, "a node is joining the quorum");
     }
-    raft.add_learner(id, member, role != QuorumRole::Observer).await.map_err(error_text)?;
+    let added = raft.add_learner(id, member, role != QuorumRole::Observer).await;
+    added.map_err(|error| match error.forward_to_leader() {
+        Some(_) => NO_CONTROLLER.to_owned(),
+        None => error.to_string(),
+    })?;
     let (had_votes, had_none): (BTreeSet<_>, BTreeSet<_>) =
         before.into_iter().partition(|old| membership.voter_ids().any(|voter| voter == *old));
     if !had_none.is_empty() {

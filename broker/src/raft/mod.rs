@@ -53,6 +53,7 @@ mod network;
 mod options;
 mod parts;
 mod quorum;
+mod quorum_recovery;
 #[cfg(test)]
 mod quorum_tests;
 mod receiver;
@@ -81,6 +82,7 @@ pub use message::QuorumRole;
 pub use network::{Lane, NoTransport, Transport};
 pub use options::{Deps, METADATA_DIR_NAME, RaftOptions};
 pub use quorum::{QuorumInfo, ReplicaInfo};
+pub(crate) use quorum_recovery::QuorumRecovery;
 pub use start::has_log;
 pub use start_error::StartError;
 pub use types::Member;

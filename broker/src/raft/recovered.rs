@@ -62,7 +62,7 @@ impl<D: Disk> Recovered<D> {
     }
 
     /// Reads the journal, the confirmed states and the snapshot. Blocks on the disk.
-    fn read(disk: D, dir: &Path, options: JournalOptions) -> Result<Self, StartError> {
+    pub(super) fn read(disk: D, dir: &Path, options: JournalOptions) -> Result<Self, StartError> {
         if snapshot::is_in(&disk, dir) && !journal::is_in(&disk, dir) {
             return Err(missing_file(dir, "has a snapshot but no journal"));
         }
@@ -76,7 +76,7 @@ impl<D: Disk> Recovered<D> {
 }
 
 /// Checks that the journal and the snapshot are consistent, before anything is written to them.
-fn check_consistent(
+pub(super) fn check_consistent(
     contents: &Contents,
     saved: Option<&AppliedState>,
     dir: &Path,
@@ -123,7 +123,7 @@ fn check_owner(
 }
 
 /// Returns the latest membership in the log.
-fn membership<'a>(
+pub(super) fn membership<'a>(
     contents: &'a Contents,
     saved: Option<&'a AppliedState>,
 ) -> Option<&'a Membership> {

@@ -26,7 +26,7 @@ pub(super) struct MetadataDir {
 }
 
 impl MetadataDir {
-    /// Opens `metadata.log.dir`. The default is the entry of `log.dirs` that holds the metadata log, or else the first entry.
+    /// Opens the dir at [`path`].
     pub(super) fn take(platform: &Platform, config: &BrokerConfig) -> Result<Self, OpenError> {
         let Platform { disk, random, .. } = platform;
         let log_dirs = &config.cluster.log_dirs;
@@ -34,12 +34,7 @@ impl MetadataDir {
         for path in log_dirs.iter().chain([&config.cluster.metadata_log_dir]) {
             refuse_foreign(disk, path)?;
         }
-        let has_log = |path: &Path| raft::has_log(disk, path);
-        let path = match config.controller.metadata_log_dir {
-            Some(_) => None,
-            None => log_dirs.iter().find(|path| has_log(path)),
-        };
-        let path = path.unwrap_or(&config.cluster.metadata_log_dir).clone();
+        let path = path(disk, config);
         let owner = || Owner {
             node_id: config.cluster.node_id,
             cluster_id: config.node.cluster_id.as_deref().and_then(ClusterId::new),
@@ -49,7 +44,7 @@ impl MetadataDir {
             true => None,
             false => Some(LogDir::open(disk, &path, &owner())?),
         };
-        let has_log = has_log(&path);
+        let has_log = raft::has_log(disk, &path);
         let initial = if has_log { None } else { initial_controllers(disk, &path)? };
         let bootstrap = if has_log {
             BootstrapMetadata::default()
@@ -75,6 +70,15 @@ impl MetadataDir {
             _ => Ok(()),
         }
     }
+}
+
+/// Returns `metadata.log.dir`. The default is the entry of `log.dirs` that holds the metadata log, or else the first entry.
+pub(super) fn path<D: Disk>(disk: &D, config: &BrokerConfig) -> PathBuf {
+    let found = match config.controller.metadata_log_dir {
+        Some(_) => None,
+        None => config.cluster.log_dirs.iter().find(|path| raft::has_log(disk, path)),
+    };
+    found.unwrap_or(&config.cluster.metadata_log_dir).clone()
 }
 
 /// The file in which `kafka-storage.sh format` stores the initial controllers.

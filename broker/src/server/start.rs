@@ -10,6 +10,7 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use cli::Failure;
 use cli::terminal::note;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
@@ -22,7 +23,7 @@ use super::logging::{self, LogFormat};
 use super::running::Running;
 use super::signals::StopSignals;
 use super::supervisor;
-use crate::config::{Settings, Severity, Sources};
+use crate::config::{Settings, Severity, Sources, load};
 
 /// The arguments of `sapwood server start`.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -64,6 +65,15 @@ impl StartArguments {
             self.advertise.as_ref().map(|at| plaintext("advertised.listeners", at)),
         ];
         short.into_iter().flatten().chain(self.overrides.iter().cloned()).collect()
+    }
+
+    /// Loads the configuration that the node is started with, for a command that acts on that node.
+    pub(crate) fn load(&self) -> Result<Settings, Failure> {
+        let invalid = |error| {
+            Failure::usage("the configuration of the node is invalid").because(format!("{error}"))
+        };
+        let sources = Sources::of_process(self.config.as_deref(), self.settings(), self.lenient);
+        Ok(load(&sources.map_err(invalid)?).into_settings().map_err(invalid)?.0)
     }
 }
 

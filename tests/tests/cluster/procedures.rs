@@ -146,6 +146,47 @@ async fn a_cluster_without_a_majority_recovers_when_one_controller_is_started() 
     assert_eq!(count(&client, &topic, PARTITIONS).await, 200);
 }
 
+fn recover_quorum(broker: &Sapwood, flags: &[&str]) -> CmdOutput {
+    let file = broker.properties().write().expect("the configuration").display().to_string();
+    let words = [&["server", "recover-quorum", "--config", &file], flags].concat();
+    CmdOutput::by_sapwood(&words).expect("the command runs")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: the lost brokers have to be fenced and replaced"]
+async fn a_lost_quorum_is_recovered_from_one_survivor() {
+    let mut cluster = Cluster::start(3).expect("three brokers");
+    let (_, topic) = fill(&cluster).await;
+    let refuses = |broker: &Sapwood, why: &str| {
+        let output = recover_quorum(broker, &["--execute"]);
+        assert!(output.code == Some(1) && output.err.contains(why), "{output:?}");
+    };
+    refuses(&cluster.brokers[0], "stop all nodes first");
+    cluster.brokers[0].kill();
+    refuses(&cluster.brokers[0], "a controller is running at");
+    for lost in &mut cluster.brokers[1..] {
+        lost.kill();
+        fs::remove_dir_all(lost.properties().log_dir()).expect("remove the disk's data");
+    }
+    refuses(&cluster.brokers[1], "has no metadata log");
+    let voters = |flags: &[&str], expected: &str| {
+        let output = recover_quorum(&cluster.brokers[0], flags);
+        assert!(output.code == Some(0) && output.out.contains(expected), "{output:?}");
+    };
+    voters(&[], "voters: 1, 2, 3\n");
+    voters(&["--execute"], "voters: 1, 2, 3\n");
+    voters(&[], "voters: 1\n");
+
+    cluster.brokers.iter_mut().for_each(|broker| broker.restart().expect("the broker starts"));
+    succeeds_in_time(&cluster, &["cluster", "health"]);
+    succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", "1"]);
+    // The replacements have the votes and the records to do without the survivor.
+    cluster.brokers[0].kill();
+    let client = TestClient::to(cluster.brokers[1].address());
+    write(&client, &topic, PARTITIONS, 100..200).await;
+    assert_eq!(count(&client, &topic, PARTITIONS).await, 200);
+}
+
 #[test]
 fn a_second_broker_with_the_same_node_id_is_refused_until_it_has_its_own() {
     let mut cluster = Cluster::with_controllers(2).expect("two brokers");
