@@ -264,7 +264,7 @@ fn written() -> Files {
     for (checkpoint, offsets) in checkpoints {
         dir.write(checkpoint, offsets).expect("written");
     }
-    note_siblings(&[&dir], Path::new(DIR)).expect("written");
+    note_siblings(&[&dir], Path::new(DIR), None).expect("written");
     dir.close(14).expect("marked");
     let mut files = files(&disk, Path::new(DIR));
     let folder = Path::new("compacting-0");

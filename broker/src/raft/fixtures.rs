@@ -148,7 +148,7 @@ fn a_log_dir_of_the_first_release_keeps_its_owner_and_siblings() {
         Owner { node_id: NodeId(1), cluster_id: cluster_id.clone(), fresh_directory_id: me() };
     let disk = MemDisk::new();
     let dir = LogDir::open(&disk, path, &owner).expect("it is new");
-    note_siblings(&[&dir], path).expect("the disk works");
+    note_siblings(&[&dir], path, None).expect("the disk works");
     let file = |name| {
         let written = read_file(&disk, &path.join(name)).expect("the file exists");
         (name, held(name, &written))

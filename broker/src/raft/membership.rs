@@ -33,7 +33,8 @@ const CANDIDACY_TIMEOUT: Duration = Duration::from_secs(10);
 const CHANGE_MAX: Duration = Duration::from_secs(3);
 
 /// The answer to a node that cannot join or leave, because only the active controller can change the membership.
-const NO_CONTROLLER: &str = "there is no active controller, and nodes with empty disks cannot elect one";
+const NO_CONTROLLER: &str =
+    "there is no active controller, and nodes with empty disks cannot elect one";
 
 /// The nodes that wait to become voters, and when they last asked. They are promoted once that makes the number of voters odd.
 #[derive(Debug)]

@@ -35,7 +35,8 @@ impl<D: Disk> QuorumRecovery<D> {
         let (contents, saved) = (&log.contents, log.saved.as_ref());
         check_consistent(contents, saved, &dir)?;
         if contents.last() < saved.and_then(|saved| saved.last_applied) {
-            let why = "the node stopped while it installed a snapshot. Start it, stop it, and try again";
+            let why =
+                "the node stopped while it installed a snapshot. Start it, stop it, and try again";
             return Err(StartError::Unreadable(why.into()));
         }
         match contents.last().zip(membership(contents, saved).cloned()) {
@@ -68,7 +69,8 @@ impl<D: Disk> QuorumRecovery<D> {
             .map_err(|error| std::io::Error::other(error.to_string()))?;
         let voted = self.log.contents.vote.map_or(0, |vote| vote.leader_id.term);
         let term = voted.max(self.last.leader_id.term) + TERMS_SKIPPED;
-        let log_id = LogId { leader_id: LeaderId { term, node_id: me }, index: self.last.index + 1 };
+        let log_id =
+            LogId { leader_id: LeaderId { term, node_id: me }, index: self.last.index + 1 };
         let entry = Entry { log_id, payload: Payload::Membership(membership) };
         // The vote comes first: after a crash in between, the log is valid and the recovery can be repeated.
         let records = [JournalRecord::Vote(Vote::new(term, me)), JournalRecord::Entry(entry)];

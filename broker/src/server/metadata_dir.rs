@@ -62,6 +62,11 @@ impl MetadataDir {
         id.expect("the metadata dir is open, and an open dir has an id")
     }
 
+    /// Returns the dir's id, unless it is one of the log dirs.
+    pub(super) fn separate_id(&self) -> Option<DirectoryId> {
+        self.own.as_ref()?.identity().directory_id
+    }
+
     /// Marks this dir and all log dirs as belonging to the cluster.
     pub(super) fn join(&mut self, logs: &mut Logs, cluster_id: &str) -> Result<(), LogsError> {
         logs.join(cluster_id)?;

@@ -64,9 +64,15 @@ impl RecoverQuorum {
         let nodes: BTreeSet<_> = voters.values().collect();
         let nodes: Vec<_> = nodes.iter().map(ToString::to_string).collect();
         let nodes = nodes.join(", ");
-        writeln!(out, "node {node}: the last entry has term {term} and index {index}; voters: {nodes}")?;
+        writeln!(
+            out,
+            "node {node}: the last entry has term {term} and index {index}; voters: {nodes}"
+        )?;
         if !self.execute {
-            return Ok(writeln!(out, "nothing was changed; --execute makes this node the only voter")?);
+            return Ok(writeln!(
+                out,
+                "nothing was changed; --execute makes this node the only voter"
+            )?);
         }
         if voters.get(&me) != Some(&node) {
             return Err(Failure::failed(format!("node {node} is not a voter"))

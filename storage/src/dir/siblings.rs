@@ -11,6 +11,8 @@
 //! Pj8QmLwUQ3-0Ch9TqZ9X0g /var/lib/sapwood/b
 //! metadata /var/lib/sapwood/a
 //! ```
+//!
+//! If the metadata log has a dir of its own, the line `metadata.id ID` identifies that dir. Earlier releases ignore this line.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -25,6 +27,9 @@ pub const SIBLINGS_FILE_NAME: &str = "sapwood-log-dirs";
 
 /// The first word of the line for the metadata log.
 const METADATA: &str = "metadata";
+
+/// The first word of the line with the id of a separate `metadata.log.dir`.
+const METADATA_ID: &str = "metadata.id";
 
 /// The warning for a missing dir that also held the metadata log.
 const HAD_METADATA: &str = ". It also held the metadata log: a node of a cluster copies that from \
@@ -64,11 +69,12 @@ pub enum SiblingsError {
     #[error(
         "the metadata log that was last in {last_path} is missing: without it no topic is known, \
          and all partitions would be set aside. Mount that directory, or set metadata.log.dir to \
-         its new location. If it is lost for good, delete the file {} in every log dir, and create \
-         the topics again",
-        SIBLINGS_FILE_NAME
+         its new location. If it is lost for good, {}",
+        without_metadata(*id)
     )]
     NoMetadata {
+        /// The id of its dir, if that is not a log dir and the list has the id.
+        id: Option<DirectoryId>,
         /// The path where it was when the broker last started.
         last_path: String,
     },
@@ -83,6 +89,20 @@ pub enum SiblingsError {
         #[source]
         error: io::Error,
     },
+}
+
+/// Says how to start without the metadata log.
+fn without_metadata(id: Option<DirectoryId>) -> String {
+    match id {
+        Some(id) => format!(
+            "set log.dirs.lost={id} to start without it: a node of a cluster copies it from the other controllers, but a single \
+             broker loses its topics"
+        ),
+        None => format!(
+            "start a node of a cluster with empty log dirs. For a single broker, delete the file {SIBLINGS_FILE_NAME} in every log \
+             dir, and create the topics again"
+        ),
+    }
 }
 
 /// Checks that the metadata log and every log dir that the broker had at its last start are still present, except for the dirs whose
@@ -104,10 +124,15 @@ pub fn check_siblings<D: Disk>(
         return Err(SiblingsError::NotLost { id, path });
     }
     let accept = |error| match error {
-        SiblingsError::Missing { id, last_path, .. } if is_lost(&id) => Ok(last_path),
+        SiblingsError::Missing { id, last_path, .. }
+        | SiblingsError::NoMetadata { id: Some(id), last_path }
+            if is_lost(&id) =>
+        {
+            Ok(last_path)
+        }
         error => Err(error),
     };
-    let paths = missing(dirs, has_metadata)?.into_iter().map(accept);
+    let paths = missing(dirs, has_metadata, is_lost)?.into_iter().map(accept);
     let paths = paths.collect::<Result<BTreeSet<_>, _>>()?;
     for dir in dirs.iter().filter(|_| !paths.is_empty()) {
         let removed = if_exists(dir.disk().remove_file(&dir.path().join(SIBLINGS_FILE_NAME)));
@@ -120,13 +145,18 @@ pub fn check_siblings<D: Disk>(
 fn missing<D: Disk>(
     dirs: &[&LogDir<D>],
     has_metadata: bool,
+    is_lost: impl Fn(&DirectoryId) -> bool,
 ) -> Result<Vec<SiblingsError>, SiblingsError> {
     let (present, mut missing) = (present(dirs), Vec::new());
     for dir in dirs {
         let text = read(dir)?;
         let lines = || text.lines().filter_map(|line| line.split_once(' '));
-        let metadata = lines().find(|(what, _)| *what == METADATA && !has_metadata);
-        let mut metadata = metadata.map(|(_, path)| path);
+        let value = |key: &str| lines().find(|(what, _)| *what == key).map(|(_, value)| value);
+        let metadata_id = value(METADATA_ID).and_then(|id| id.parse::<DirectoryId>().ok());
+        if let Some(id) = metadata_id.filter(|id| has_metadata && is_lost(id)) {
+            return Err(SiblingsError::NotLost { id, path: value(METADATA).unwrap_or_default().into() });
+        }
+        let mut metadata = value(METADATA).filter(|_| !has_metadata);
         for (what, path) in lines() {
             // Ignore an invalid line: the file is replaced as a whole, and a manual edit must not keep the broker from starting.
             let Ok(id) = what.parse::<DirectoryId>() else { continue };
@@ -135,22 +165,25 @@ fn missing<D: Disk>(
                 missing.push(SiblingsError::Missing { id, last_path: path.into(), had_metadata });
             }
         }
-        missing.extend(metadata.map(|path| SiblingsError::NoMetadata { last_path: path.into() }));
+        missing.extend(metadata.map(|path| SiblingsError::NoMetadata { id: metadata_id, last_path: path.into() }));
     }
     Ok(missing)
 }
 
-/// Writes the list of siblings into each dir. Call this once the metadata log exists.
+/// Writes the list of siblings into each dir. Call this once the metadata log exists. `metadata_id` is the id of its dir, unless
+/// that is one of `dirs`.
 ///
 /// # Errors
 /// [`SiblingsError::Io`].
 pub fn note_siblings<D: Disk>(
     dirs: &[&LogDir<D>],
     metadata_log_dir: &Path,
+    metadata_id: Option<DirectoryId>,
 ) -> Result<(), SiblingsError> {
     let lines = present(dirs).into_iter().map(|(id, path)| format!("{id} {path}\n"));
     let metadata = format!("{METADATA} {}\n", metadata_log_dir.display());
-    let now: String = lines.chain([metadata]).collect();
+    let id = metadata_id.map(|id| format!("{METADATA_ID} {id}\n"));
+    let now: String = lines.chain([metadata]).chain(id).collect();
     for dir in dirs {
         if read(dir)? != now {
             replace(dir.disk(), dir.path(), SIBLINGS_FILE_NAME, now.as_bytes())

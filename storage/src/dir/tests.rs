@@ -268,7 +268,7 @@ fn open_at(disk: &MemDisk, path: &str, id: u128) -> LogDir<MemDisk> {
 /// Checks and writes the list of siblings, as a broker start does.
 fn start(dirs: &[&LogDir<MemDisk>], has_metadata: bool) -> Result<(), SiblingsError> {
     check_siblings(dirs, has_metadata, &[])?;
-    note_siblings(dirs, Path::new("/a"))
+    note_siblings(dirs, Path::new("/a"), None)
 }
 
 #[test]
@@ -317,7 +317,7 @@ fn used_by(dir: &LogDir<MemDisk>, id: u128, registered: u128) {
     let process = Process { id: process(id), registered: Some(process(registered)) };
     let freshness = freshness_of(dir, registered);
     dir.note_process(process, freshness).expect("the disk works");
-    note_siblings(&[dir], Path::new("/a")).expect("the disk works");
+    note_siblings(&[dir], Path::new("/a"), None).expect("the disk works");
 }
 
 #[test]

@@ -29,6 +29,41 @@ fn create(cluster: &Cluster, topic: &str) {
     succeeds_in_time(cluster, &["topic", "create", topic, "-p", "3"]);
 }
 
+#[test]
+fn the_loss_of_a_separate_metadata_log_dir_can_be_accepted() {
+    let metadata_dir = |properties: &Properties| properties.dir().join("metadata");
+    let mut broker = Sapwood::start_with(|properties| {
+        let dir = metadata_dir(properties).display().to_string();
+        properties.set("metadata.log.dir", &dir);
+    })
+    .expect("a broker");
+    for _ in 0..2 {
+        // In the second round, the setting names the previous dir, and does not cover its replacement.
+        broker.stop().expect("a clean shutdown");
+        accept_loss_of(&metadata_dir(broker.properties()), &mut broker);
+    }
+    broker.stop().expect("a clean shutdown");
+    let identity = fs::read_to_string(metadata_dir(broker.properties()).join("meta.properties"));
+    let identity = identity.expect("the dir's identity");
+    let id = identity.lines().find_map(|line| line.strip_prefix("directory.id=")).expect("an id");
+    broker.configure(|properties| {
+        properties.set("log.dirs.lost", id);
+    });
+    assert!(refuses(&mut broker).contains("but that log dir is present"));
+}
+
+/// Removes a directory of a stopped broker, and starts the broker with the setting that its error message suggests.
+pub(super) fn accept_loss_of(dir: &Path, broker: &mut Sapwood) {
+    fs::remove_dir_all(dir).expect("remove the disk's data");
+    let output = refuses(broker);
+    let id = output.rsplit_once("set log.dirs.lost=").and_then(|(_, rest)| rest.split(' ').next());
+    let id = id.unwrap_or_else(|| panic!("no id in {output}"));
+    let accept = |properties: &mut Properties| {
+        properties.set("log.dirs.lost", id);
+    };
+    broker.restart_with(accept).expect("the broker starts");
+}
+
 /// Previously, such a node took part in the quorum with its outdated log, or never recovered.
 #[test]
 fn a_node_restored_from_an_old_backup_refuses_to_start_until_its_disk_is_empty() {

@@ -8,7 +8,7 @@ use protocol::ids::{NodeId, TopicName};
 use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, free_port, http, wait};
 use sapwood_tests::test_client::TestClient;
 
-use super::identity::copy;
+use super::identity::{accept_loss_of, copy};
 use super::replicas::{count, create, until, write};
 use super::{run_cli, succeeds_in_time};
 
@@ -144,6 +144,24 @@ async fn a_cluster_without_a_majority_recovers_when_one_controller_is_started() 
     cluster.brokers[2].restart().expect("the broker restarts");
     write(&client, &topic, PARTITIONS, 100..200).await;
     assert_eq!(count(&client, &topic, PARTITIONS).await, 200);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: the controllers have to replace a voter"]
+async fn a_node_that_loses_its_metadata_log_dir_keeps_its_only_replicas() {
+    let mut cluster = Cluster::start_with(3, |_, properties| {
+        let dir = properties.dir().join("metadata").display().to_string();
+        properties.set("metadata.log.dir", &dir);
+    })
+    .expect("three brokers");
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = create(&client, 1, &[3], 1).await;
+    write(&client, &topic, 1, 0..100).await;
+    let third = &mut cluster.brokers[2];
+    third.kill();
+    accept_loss_of(&third.properties().dir().join("metadata"), third);
+    succeeds_in_time(&cluster, &["cluster", "health"]);
+    assert_eq!(count(&client, &topic, 1).await, 100);
 }
 
 fn recover_quorum(broker: &Sapwood, flags: &[&str]) -> CmdOutput {

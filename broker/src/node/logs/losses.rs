@@ -24,6 +24,7 @@ impl Logs {
     pub(crate) fn note_siblings(
         &mut self,
         metadata_log_dir: &Path,
+        metadata_id: Option<dir::DirectoryId>,
         process: Process,
         has_replicas: bool,
     ) -> Result<(), LogsError> {
@@ -50,7 +51,7 @@ impl Logs {
         *self.generations.lock() = known;
         // If a broker is unregistered, the controller forgets its last process. Only the generations can then reveal a restored backup.
         self.outdate_copies();
-        Ok(dir::note_siblings(&all, metadata_log_dir)?)
+        Ok(dir::note_siblings(&all, metadata_log_dir, metadata_id)?)
     }
 
     /// Marks the dirs as current for the next start, because the controller now knows which replicas are incomplete.
