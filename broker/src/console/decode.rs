@@ -6,7 +6,6 @@ use std::time::Duration;
 use cli::coordinator_topics::CoordinatorTopic;
 use client::consumer::Record;
 use protocol::ids::TimestampMs;
-use serde::Serialize;
 use serde::de::IgnoredAny;
 use tokio::time::Instant;
 
@@ -41,7 +40,7 @@ pub(super) struct Decoder {
 }
 
 /// A record, formatted for display.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug)]
 pub(super) struct DisplayRecord {
     pub(super) partition: i32,
     pub(super) offset: i64,
@@ -115,9 +114,7 @@ impl Decoder {
         let decoded = match &self.format {
             Format::Auto if avro::is_container(data) => avro(None),
             Format::Auto => Ok(match (json(), as_text(data)) {
-                // A list stays compact, and a single record has room for indentation.
-                (Ok(json), _) if chars > LISTED_CHARS => (indent(&json, chars), "JSON".into()),
-                (Ok(json), _) => (json.into_owned(), "JSON".into()),
+                (Ok(json), _) => (indent(&json, chars), "JSON".into()),
                 (_, Some(text)) => (text.to_owned(), "text".into()),
                 (_, None) => (readable(data, chars), "binary".into()),
             }),

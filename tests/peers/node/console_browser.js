@@ -46,8 +46,11 @@ async function follow(browser) {
   console.log("FOLLOWING");
   await page.waitForSelector("tr.new >> text=<b>seen as it comes</b>", { timeout: 30_000 });
   assert.equal(await page.locator("tr.new b").count(), 0, "markup in a record must be shown as text");
-  await page.click("button[data-tail]");
-  await page.waitForFunction(() => document.querySelector("[data-tail-state]").textContent === "paused");
+  for (const pause of ["button[data-tail]", "tr.new input"]) {
+    await page.click(pause);
+    await page.waitForFunction(() => document.querySelector("[data-tail-state]").textContent === "paused");
+    await page.click("button[data-tail]");
+  }
   await page.close();
 }
 

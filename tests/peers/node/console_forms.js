@@ -62,6 +62,12 @@ async function change(browser) {
   await submit("Send record", "Wrote the record");
   await follower.locator("tr.new", { hasText: "<b>sent</b>" }).waitFor();
 
+  const json = page.locator("td.value", { hasText: "oak plank" }).first();
+  const lines = async () => (await json.innerText()).trim().split("\n").length;
+  assert.equal(await lines(), 1, "a record must take one line");
+  await json.click();
+  assert.equal(await lines(), 7, "an expanded record must show its indented value and its header");
+
   await page.goto(`${address}/groups/py`);
   await click("link", "Reset offsets");
   await click("button", "Preview");

@@ -80,14 +80,40 @@ async fn a_sent_record_can_be_shown_in_every_format() {
     assert_fails(send("hex", "0"), "pairs of hexadecimal digits");
 
     visitor.sees("/topics/t/records", "2 k null a: b");
-    visitor.sees("/topics/t/records/0/0", "Value JSON { \"id\": 1 } Headers a b");
+    visitor.sees("/topics/t/records/0/0", "Value JSON { \"id\" : 1 } Headers a b");
     visitor.sees("/topics/t/records/0/0?format=hex", "0000 7b 22 69 64 22 3a 31 7d {\"id\":1}");
     let schema = r#"{"type":"record","name":"User","fields":[{"name":"name","type":"string"}]}"#;
     let page =
-        visitor.sees(&format!("/topics/t/records?schema={}", escape(schema)), "\"name\": \"ada\"");
+        visitor.sees(&format!("/topics/t/records?schema={}", escape(schema)), "\"name\" : \"ada\"");
     assert!(page.contains("not Avro: "), "{page}");
     visitor.sees("/topics/t/records?schema=7", "A part of the schema has no \"type\".");
     assert_eq!(visitor.get("/topics/t/records/0/3").status, 404);
+}
+
+#[tokio::test]
+async fn hostile_records_are_escaped_and_cut_off() {
+    let (_broker, client, topic, visitor) = start(1).await;
+    let record = |value: String| Record::new(topic.clone(), value);
+    let flood = (0..20_000).fold(record("flood".into()), |all, n| all.header(format!("h{n}"), "v"));
+    let markup = record(r#"{"<i>\"":"\\","a":"<script>"}"#.into());
+    let long = record(format!("[\"{}\"]", "ä".repeat(100_000))).header("h", "x".repeat(100_000));
+    let deep = record("[".repeat(100_000) + &"]".repeat(100_000));
+    client.write([flood, markup, long.key("k".repeat(100_000)), deep]).await.expect("records");
+
+    let list = visitor.complete("/topics/t/records");
+    assert!(list.len() < 20_000 && list.contains("ää…</span>"), "{list}");
+    assert!(list.contains("h99: v") && !list.contains("h100: v"), "{list}");
+    let spans = |class| between(&list, &format!("<span class=\"{class}\">"), "</span>");
+    assert_eq!(spans("member"), [r"&quot;&lt;i&gt;\&quot;&quot;", "&quot;a&quot;"]);
+    assert_eq!(spans("string")[1..], [r"&quot;\\&quot;", "&quot;&lt;script&gt;&quot;"]);
+    assert!(visitor.complete("/topics/t/records/0/3").len() < 1_100_000);
+
+    // This container file has a schema, and 1,001 empty blocks.
+    let (schema, sync) = (b"Obj\x01\x02\x16avro.schema\x0c\"null\"\0", [7; 16]);
+    let blocks = [&[0, 0][..], &sync].concat().repeat(1001);
+    let file = Record::new(topic.clone(), [&schema[..], &sync, &blocks].concat());
+    client.write([file]).await.expect("a record");
+    visitor.sees("/topics/t/records", "not Avro: the container file has more than 1000 blocks");
 }
 
 #[tokio::test]

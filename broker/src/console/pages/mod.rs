@@ -19,6 +19,7 @@ mod new_topic;
 mod numbers;
 mod overview;
 mod record_query;
+mod record_row;
 mod records;
 mod reset;
 mod send;

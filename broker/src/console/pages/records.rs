@@ -9,10 +9,11 @@ use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{PartitionIndex, TopicPartition};
 
 use super::numbers;
-use super::record_query::{self, FORMAT_FIELDS, SEARCH_FIELDS, cursor, repeat};
+use super::record_query::{self, SEARCH_FIELDS, cursor, repeat};
+use super::record_row::{data, rows, value};
 use super::topic::heading;
 use super::visit::{Refusal, Visit, with_notes};
-use crate::console::decode::{DisplayRecord, LISTED_CHARS};
+use crate::console::decode::LISTED_CHARS;
 use crate::console::inquiry::{Inquiry, sentence};
 use crate::console::search::{Found, Ranges, Search};
 use crate::console::submissions::Fields;
@@ -42,7 +43,7 @@ pub(super) async fn page(Path(name): Path<String>, visit: Visit) -> Result<Marku
             (visit.select("Order", "order", &[("", "Newest first"), ("oldest", "Oldest first")]))
             (visit.select("Show values as", "format", &FORMATS))
             button.primary { "Search" }
-            details.whole open[["offset", "time", "limit", "schema"].iter().any(|name| visit.fields.get(name).is_some())] {
+            details.whole open[["offset", "time", "schema"].iter().any(|name| visit.fields.get(name).is_some())] {
                 summary { "Starting point, page size and Avro schema" }
                 div.fields {
                     (visit.number("Start at offset", "offset", 0, ""))
@@ -107,13 +108,12 @@ async fn results(inquiry: &Inquiry, topic: &Topic, fields: &Fields) -> Result<Ma
         && ["at", "offset", "time"].iter().all(|name| fields.get(name).is_none());
     let (base, query) = (format!("/topics/{}", topic.name), repeat(fields, SEARCH_FIELDS));
     let tail = is_live.then(|| format!("{base}/tail?{query}"));
-    let format = repeat(fields, FORMAT_FIELDS);
     let next = format!("{base}/records?{query}at={}", next_page(&search, &found));
     Ok(html! {
         div.bar {
             @if is_live {
                 button type="button" data-tail hidden aria-pressed="false" { "Follow" }
-                span.quiet data-tail-state aria-live="polite" {}
+                span data-tail-state aria-live="polite" {}
             }
             span.quiet.summary { (summary(&found, records.len())) }
         }
@@ -124,7 +124,7 @@ async fn results(inquiry: &Inquiry, topic: &Topic, fields: &Fields) -> Result<Ma
             }
         }
         div.scroll tabindex="0" role="region" aria-label="Records" {
-            table.records data-tail=[tail] data-shown=(ends) data-base={ (base) "/records" } data-format=(format) {
+            table.records data-tail=[tail] data-shown=(ends) {
                 thead { tr {
                     th scope="col" { "Time (UTC)" }
                     th.number scope="col" { "Partition" }
@@ -132,7 +132,7 @@ async fn results(inquiry: &Inquiry, topic: &Topic, fields: &Fields) -> Result<Ma
                     th scope="col" { "Key" }
                     th scope="col" { "Value" }
                 } }
-                tbody { @for record in &records { (row(record, &base, &format)) } }
+                tbody { (rows(&records, &topic.name, fields)) }
             }
         }
         @if !found.remaining.is_empty() {
@@ -151,31 +151,6 @@ fn next_page(search: &Search, found: &Found) -> String {
 fn summary(found: &Found, shown: usize) -> String {
     let (shown, scanned) = (numbers::whole(shown as u64), numbers::whole(found.scanned));
     format!("{shown} shown of {scanned} scanned. Open and aborted transactions are hidden.")
-}
-
-/// Renders a record like `tail.js` does.
-fn row(record: &DisplayRecord, base: &str, format: &str) -> Markup {
-    html! {
-        tr {
-            td.time { (record.time) }
-            td.number data-label="partition" { (record.partition) }
-            td.number data-label="offset" {
-                a.cell href={ (base) "/records/" (record.partition) "/" (record.offset) "?" (format) } { (record.offset) }
-            }
-            td.data { (data(record.key.as_deref())) }
-            td.data {
-                (data(record.value.as_deref()))
-                div.notes {
-                    @for (name, value) in &record.headers { span.state { (name) ": " (value.as_deref().unwrap_or("null")) } }
-                    @if record.remark.starts_with("not ") { span.state.poor { (record.remark) } }
-                }
-            }
-        }
-    }
-}
-
-fn data(text: Option<&str>) -> Markup {
-    html! { @match text { Some(text) => (text), None => i.quiet { "null" } } }
 }
 
 /// Renders the page of a single record.
@@ -209,10 +184,10 @@ pub(super) async fn one(
         h2 { "Key" }
         pre.command { (data(record.key.as_deref())) }
         h2 { "Value " @if !record.remark.is_empty() { span.state { (record.remark) } } }
-        pre.command { (data(record.value.as_deref())) }
+        pre.command { (value(&record)) }
         @if !record.headers.is_empty() {
             h2 { "Headers" }
-            dl.facts.panel { @for (name, value) in &record.headers { dt { code { (name) } } dd.data { (data(value.as_deref())) } } }
+            dl.facts.panel { @for (name, text) in &record.headers { dt { code { (name) } } dd.data { (data(text.as_deref())) } } }
         }
         form.fields.panel method="get" {
             (visit.select("Show the value as", "format", &FORMATS))

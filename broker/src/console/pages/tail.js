@@ -1,4 +1,4 @@
-// Streams the newest records of a topic into the page. Everything is inserted as text, so a record cannot inject markup.
+// Streams the newest records of a topic into the page. The broker renders and escapes the rows.
 "use strict";
 (() => {
   const ROWS_MAX = 200;
@@ -14,27 +14,10 @@
   let skipped = 0;
   let isResting = false;
 
-  const add = (parent, tag, properties) => parent.appendChild(Object.assign(document.createElement(tag), properties));
-
-  const cell = (row, text, className) => {
-    const cell = add(row, "td", { className, textContent: text });
-    if (text === null) add(cell, "i", { className: "quiet", textContent: "null" });
-    return cell;
-  };
-
-  const show = (record) => {
-    const row = body.insertRow(0);
-    row.className = "new";
-    cell(row, record.time, "time");
-    cell(row, String(record.partition), "number").dataset.label = "partition";
-    const offset = cell(row, "", "number");
-    offset.dataset.label = "offset";
-    const href = `${table.dataset.base}/${record.partition}/${record.offset}?${table.dataset.format}`;
-    add(offset, "a", { className: "cell", href, textContent: record.offset });
-    cell(row, record.key, "data");
-    const notes = add(cell(row, record.value, "data"), "div", { className: "notes" });
-    for (const [name, value] of record.headers) add(notes, "span", { className: "state", textContent: `${name}: ${value}` });
-    if (record.remark.startsWith("not ")) add(notes, "span", { className: "state poor", textContent: record.remark });
+  const show = (rows) => {
+    const template = Object.assign(document.createElement("template"), { innerHTML: rows });
+    for (const row of template.content.children) row.className = "new";
+    body.prepend(template.content);
     while (body.rows.length > ROWS_MAX) body.deleteRow(-1);
   };
 
@@ -54,7 +37,7 @@
     state.textContent = "following";
     source.onmessage = (event) => {
       const news = JSON.parse(event.data);
-      news.records.forEach(show);
+      show(news.rows);
       shown = event.lastEventId;
       skipped += news.passed_over;
       const text = ["following", ...(skipped > 0 ? [`${skipped} offsets skipped`] : []), ...news.notes].join("; ");
@@ -77,6 +60,9 @@
       start();
     }
   });
+
+  // New rows would push an expanded record out of sight.
+  body.addEventListener("change", () => source && stop("paused"));
 
   button.hidden = false;
   button.addEventListener("click", () => (source ? stop("paused") : start()));

@@ -19,9 +19,10 @@ use serde::Serialize;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::record_query::{self, cursor, parse_cursor};
+use super::record_row::rows;
 use super::records::require_read;
 use super::visit::{Refusal, Visit};
-use crate::console::decode::{DisplayRecord, LISTED_CHARS};
+use crate::console::decode::LISTED_CHARS;
 use crate::console::search::Search;
 
 /// The pause between reads.
@@ -42,7 +43,8 @@ struct Tail {
 
 #[derive(Serialize)]
 struct Update {
-    records: Vec<DisplayRecord>,
+    /// The new rows of the table as HTML, newest first.
+    rows: String,
     passed_over: i64,
     /// The reasons why records may be missing.
     notes: Vec<String>,
@@ -68,7 +70,7 @@ pub(super) async fn stream(
     let events = stream::unfold(tail, |mut tail| async move {
         tokio::time::sleep(PAUSE).await;
         let update = tail.read().await.unwrap_or_else(|Refusal(_, why)| Update {
-            records: Vec::new(),
+            rows: String::new(),
             passed_over: 0,
             notes: vec![why],
         });
@@ -81,7 +83,7 @@ pub(super) async fn stream(
 }
 
 impl Tail {
-    /// Returns the records since the positions, oldest first, and advances the positions to the end.
+    /// Returns the records since the positions, and advances the positions to the end.
     async fn read(&mut self) -> Result<Update, Refusal> {
         let (inquiry, fields) = (self.visit.inquire().await?, &self.visit.fields);
         let topic = inquiry.topic(&self.topic).await?;
@@ -93,8 +95,8 @@ impl Tail {
         }
         let found = self.search.run(&inquiry, ranges).await;
         let passed_over = found.remaining.values().map(|range| range.end - range.start).sum();
-        let mut records = decoder.decode_all(found.records).await;
-        records.reverse();
-        Ok(Update { records, passed_over, notes: inquiry.notes() })
+        let rows =
+            rows(&decoder.decode_all(found.records).await, &topic.name, fields).into_string();
+        Ok(Update { rows, passed_over, notes: inquiry.notes() })
     }
 }
