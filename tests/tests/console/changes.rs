@@ -60,13 +60,13 @@ fn change_a_topic(visitor: &Visitor) {
     assert_eq!(visitor.submit("/new-topic", &new), Ok("Created topic fresh.".into()));
     assert_fails(visitor.submit("/new-topic", &new), "TOPIC_ALREADY_EXISTS");
     let settings = "/topics/fresh/settings";
-    visitor.sees(settings, "retention.ms 60000 topic");
+    visitor.sees(settings, "Explicitly set retention.ms 60000 1 min topic");
     let set = |value| visitor.submit(settings, &[("key", "retention.ms"), ("value", value)]);
     assert_fails(set("soon"), "INVALID_CONFIG");
     set("90000").expect("a change");
-    visitor.sees(settings, "retention.ms 90000 topic");
+    visitor.sees(settings, "retention.ms 90000 1 min 30 s topic");
     visitor.submit(settings, &[("key", "retention.ms"), ("reset", "1")]).expect("a reset");
-    visitor.sees(settings, "retention.ms 604800000");
+    visitor.sees(settings, "retention.ms 604800000 7 d");
 
     visitor.submit("/topics/fresh/partitions", &[("count", "2")]).expect("another partition");
     visitor.sees("/topics/fresh", "Partitions 2 Fully in sync 2");
@@ -88,11 +88,11 @@ fn change_broker_settings(visitor: &Visitor) {
         let fields = [("broker", broker), ("key", "log.retention.bytes"), ("value", value)];
         visitor.submit("/settings", &fields).expect("a change");
     };
-    visitor.sees("/settings", "log.retention.bytes not set");
+    visitor.sees("/settings", "log.retention.bytes -1 unlimited default");
     set("", "5000000000");
     set("3", "7000000000");
-    visitor.sees("/settings?broker=2", "log.retention.bytes 5000000000 all brokers");
-    visitor.sees("/settings?broker=3", "log.retention.bytes 7000000000 broker");
+    visitor.sees("/settings?broker=2", "log.retention.bytes 5000000000 4.7 GiB all brokers");
+    visitor.sees("/settings?broker=3", "log.retention.bytes 7000000000 6.5 GiB broker");
 }
 
 async fn reset_and_delete_a_group(visitor: &Visitor, client: &TestClient, topic: &TopicName) {

@@ -47,16 +47,37 @@ pub(super) fn per_second(rate: f32) -> String {
     }
 }
 
-/// Formats a duration in its two largest units.
+/// Formats a duration in its two largest units. The second one is left out if it is zero.
 pub(super) fn duration(time: Duration) -> String {
     let seconds = time.as_secs();
     let (days, hours, minutes) = (seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60);
     match (days, hours, minutes) {
         (0, 0, 0) => format!("{seconds} s"),
+        (0, 0, minutes) if seconds.is_multiple_of(60) => format!("{minutes} min"),
         (0, 0, minutes) => format!("{minutes} min {} s", seconds % 60),
+        (0, hours, 0) => format!("{hours} h"),
         (0, hours, minutes) => format!("{hours} h {minutes} min"),
+        (days, 0, _) => format!("{days} d"),
         (days, hours, _) => format!("{days} d {hours} h"),
     }
+}
+
+/// Formats the value of a setting in a larger unit. `unit` is the unit from the catalogue. Returns `None` if that would not help.
+pub(super) fn setting(key: &str, value: i64, unit: Option<&str>) -> Option<String> {
+    if value == i64::MAX || (value == -1 && key.contains("retention.")) {
+        return Some("unlimited".to_owned());
+    }
+    let value = u64::try_from(value).ok()?;
+    let seconds = match unit? {
+        "bytes" if value >= 1024 => return Some(bytes(value as f64)),
+        "bytes per second" if value >= 1024 => return Some(bytes_per_second(value as f32)),
+        "milliseconds" if value.is_multiple_of(1000) || value > 60_000 => value / 1000,
+        "seconds" => value,
+        "minutes" => value.checked_mul(60)?,
+        "hours" => value.checked_mul(3600)?,
+        _ => return None,
+    };
+    (seconds > 0).then(|| duration(Duration::from_secs(seconds)))
 }
 
 #[cfg(test)]

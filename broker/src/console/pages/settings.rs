@@ -1,9 +1,12 @@
 //! `/topics/{topic}/settings` and `/settings`: the configuration of a topic or broker, and a form that changes a key.
 
+use std::collections::BTreeMap;
+
 use axum::extract::Path;
 use axum::response::Redirect;
 use client::Error;
 use client::admin::{ConfigChange, ConfigEntry, ConfigSource, Resource};
+use futures::future::join;
 use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::NodeId;
@@ -11,12 +14,13 @@ use protocol::ids::NodeId;
 use super::controls::{Permission, on_cluster, tabs};
 use super::form::{Done, Form};
 use super::layout::{in_path, layout, scrolling_table};
+use super::numbers;
 use super::topic::heading;
 use super::visit::{Refusal, Visit};
-use crate::config::catalogue::{self, Owner};
+use crate::config::catalogue::{self, Owner, Page};
 use crate::config::{Class, Update};
 use crate::console::guard::Mode;
-use crate::console::inquiry::sentence;
+use crate::console::inquiry::{Inquiry, sentence};
 use crate::console::submissions::Fields;
 
 /// The page of one resource's settings.
@@ -29,6 +33,9 @@ struct Sheet<'a> {
     source: ConfigSource,
     needs: Permission<'a>,
 }
+
+/// A setting with its documentation.
+type Line<'a> = (&'a ConfigEntry, Option<&'a Page>);
 
 pub(super) async fn of_topic(Path(name): Path<String>, visit: Visit) -> Result<Markup, Refusal> {
     let inquiry = visit.inquire().await?;
@@ -53,11 +60,16 @@ pub(super) async fn of_topic(Path(name): Path<String>, visit: Visit) -> Result<M
 
 pub(super) async fn of_broker(visit: Visit) -> Result<Markup, Refusal> {
     let (inquiry, id) = (visit.inquire().await?, broker(&visit.fields)?);
-    let resource = Resource::Broker(id);
-    let mut entries = inquiry.ask(inquiry.admin.describe_configs_with_synonyms(&resource)).await;
-    if let (Ok(entries), None) = (&mut entries, id) {
-        add_unset(entries);
-    }
+    let (image, here) = (visit.broker.image(), visit.broker.node_id);
+    let example = image.brokers().active().map(|one| one.id).min_by_key(|id| *id != here);
+    let entries = match id {
+        Some(_) => describe(&inquiry, id).await,
+        None => {
+            let (set, own) =
+                Box::pin(join(describe(&inquiry, None), describe(&inquiry, example))).await;
+            set.map(|set| with_unset(set, &own.unwrap_or_default()))
+        }
+    };
     let sheet = Sheet {
         visit: &visit,
         path: "/settings".into(),
@@ -66,11 +78,16 @@ pub(super) async fn of_broker(visit: Visit) -> Result<Markup, Refusal> {
         needs: on_cluster(Operation::AlterConfigs),
     };
     let label = |id: Option<NodeId>| id.map_or("All brokers".into(), |id| format!("Broker {id}"));
-    let image = visit.broker.image();
     let ids = [None].into_iter().chain(image.brokers().iter().map(|broker| Some(broker.id)));
     let pages: Vec<_> = ids.map(|id| (broker_page(id), label(id))).collect();
-    let content =
-        html! { h1 { "Broker settings" } (tabs(&pages, &label(id))) (sheet.render(entries)) };
+    let content = html! {
+        h1 { "Broker settings" }
+        (tabs(&pages, &label(id)))
+        @if let (None, Some(example)) = (id, example) {
+            p.quiet { "These keys can be changed for all brokers at once. Until then, they show the values of broker " (example) "." }
+        }
+        (sheet.render(entries))
+    };
     Ok(layout("Broker settings", "/settings", &content))
 }
 
@@ -83,13 +100,18 @@ fn broker_page(id: Option<NodeId>) -> String {
     id.map_or("/settings".into(), |id| format!("/settings?broker={id}"))
 }
 
-/// Adds the keys that can be set for all brokers but are not. DescribeConfigs returns only those that are set.
-fn add_unset(entries: &mut Vec<ConfigEntry>) {
+async fn describe(inquiry: &Inquiry, id: Option<NodeId>) -> Result<Vec<ConfigEntry>, Error> {
+    inquiry.ask(inquiry.admin.describe_configs_with_synonyms(&Resource::Broker(id))).await
+}
+
+/// Adds the keys that can be set for all brokers but are not, as one broker has them. DescribeConfigs returns only those that are set.
+fn with_unset(mut entries: Vec<ConfigEntry>, example: &[ConfigEntry]) -> Vec<ConfigEntry> {
     let rows = catalogue::pages().filter(|page| page.owner == Owner::Broker).map(|page| page.row);
     for row in rows.filter(|row| row.update == Update::ClusterWide && row.class == Class::Supported)
     {
         if entries.iter().all(|entry| entry.name != row.key) {
-            entries.push(ConfigEntry {
+            let known = example.iter().find(|entry| entry.name == row.key).cloned();
+            entries.push(known.unwrap_or_else(|| ConfigEntry {
                 name: row.key.into(),
                 value: None,
                 source: ConfigSource::Unknown,
@@ -97,9 +119,10 @@ fn add_unset(entries: &mut Vec<ConfigEntry>) {
                 sensitive: false,
                 documentation: None,
                 synonyms: Vec::new(),
-            });
+            }));
         }
     }
+    entries
 }
 
 impl Sheet<'_> {
@@ -112,9 +135,12 @@ impl Sheet<'_> {
         let editor = entries.iter().find(|entry| entry.name == fields.text("key"));
         let editor = editor.map(|entry| self.editor(entry));
         entries.retain(|entry| entry.name.contains(fields.text("q").trim()));
-        let is_default = |source| matches!(source, ConfigSource::Default | ConfigSource::Unknown);
-        entries.sort_by_cached_key(|one| {
-            (one.source != self.source, is_default(one.source), one.name.clone())
+        let pages = catalogue::pages().filter(|page| page.owner == self.owner);
+        let pages: BTreeMap<_, _> = pages.map(|page| (page.row.key, page)).collect();
+        let mut lines: Vec<Line<'_>> =
+            entries.iter().map(|entry| (entry, pages.get(&*entry.name))).collect();
+        lines.sort_by_key(|line| {
+            (section(line), line.0.source != self.source, line.0.name.as_str())
         });
         html! {
             @if let Some(editor) = editor { (editor) }
@@ -123,7 +149,7 @@ impl Sheet<'_> {
                 (self.broker_field())
                 button { "Filter" }
             }
-            (self.table(&entries))
+            (self.table(&lines))
         }
     }
 
@@ -131,7 +157,7 @@ impl Sheet<'_> {
         html! { @if let Some(id) = self.visit.fields.get("broker") { input type="hidden" name="broker" value=(id); } }
     }
 
-    fn table(&self, entries: &[ConfigEntry]) -> Markup {
+    fn table(&self, lines: &[Line<'_>]) -> Markup {
         let broker = self.visit.fields.get("broker").map(|id| format!("&broker={}", in_path(id)));
         let (operation, resource, name) = self.needs;
         let can_change =
@@ -143,10 +169,14 @@ impl Sheet<'_> {
             th scope="col" { "Details" }
         };
         let body = html! {
-            @for entry in entries {
+            @for (at, line) in lines.iter().enumerate() {
+                @let (entry, page) = line;
+                @if at == 0 || section(&lines[at - 1]) != section(line) {
+                    tr { th colspan="4" scope="colgroup" { (section(line).unwrap_or("Explicitly set")) } }
+                }
                 tr {
-                    td.name.setting { code { (entry.name) } }
-                    td.name.setting { (value(entry)) }
+                    td.name.setting title=[page.map(|page| page.row.doc.trim())] { code { (entry.name) } }
+                    td.name.setting { (value(entry, *page)) }
                     td.wide {
                         @if entry.source != ConfigSource::Unknown { span.state.good[entry.source == self.source] { (entry.source) } }
                     }
@@ -194,13 +224,21 @@ impl Sheet<'_> {
     }
 }
 
-fn value(entry: &ConfigEntry) -> Markup {
+/// Returns the heading above a key that has its default value; `None` if the key is set.
+fn section((entry, page): &Line<'_>) -> Option<&'static str> {
+    let chapter = page.filter(|page| page.owner == Owner::Broker).map(|page| page.chapter);
+    let is_default = matches!(entry.source, ConfigSource::Default | ConfigSource::Unknown);
+    is_default.then(|| chapter.unwrap_or("Defaults"))
+}
+
+fn value(entry: &ConfigEntry, page: Option<&Page>) -> Markup {
+    let readable = |value: &str| numbers::setting(&entry.name, value.parse().ok()?, page?.unit());
     html! {
         @match entry.value.as_deref() {
             _ if entry.sensitive => i.quiet { "secret" },
             None => i.quiet { "not set" },
             Some("") => i.quiet { "empty" },
-            Some(value) => code { (value) },
+            Some(value) => { code { (value) } @if let Some(readable) = readable(value) { " " span.readable { (readable) } } }
         }
     }
 }
