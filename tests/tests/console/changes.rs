@@ -56,11 +56,16 @@ async fn any_broker_shows_and_changes_the_whole_cluster() {
 }
 
 fn change_a_topic(visitor: &Visitor) {
-    let new = [("name", "fresh"), ("partitions", "1"), ("settings", "retention.ms=60000\r\n")];
+    let typed = ("settings", "retention.ms=60000\r\n");
+    assert_fails(visitor.submit("/new-topic", &[typed, ("retention.ms", "-1")]), "is set twice");
+    let new = [("name", "fresh"), ("partitions", "1"), ("cleanup.policy", "compact,delete"), typed];
     assert_eq!(visitor.submit("/new-topic", &new), Ok("Created topic fresh.".into()));
     assert_fails(visitor.submit("/new-topic", &new), "TOPIC_ALREADY_EXISTS");
     let settings = "/topics/fresh/settings";
-    visitor.sees(settings, "Explicitly set retention.ms 60000 1 min topic");
+    visitor.sees(
+        settings,
+        "Explicitly set cleanup.policy compact,delete topic Change retention.ms 60000 1 min topic",
+    );
     let set = |value| visitor.submit(settings, &[("key", "retention.ms"), ("value", value)]);
     assert_fails(set("soon"), "INVALID_CONFIG");
     set("90000").expect("a change");

@@ -1,34 +1,65 @@
 //! `/new-topic`: a form that creates a topic.
 
 use axum::response::Redirect;
+use client::Error;
 use client::admin::NewTopic;
 use maud::{Markup, html};
 
 use super::form::{Done, Form};
 use super::layout::{in_path, layout};
 use super::visit::Visit;
+use super::widgets::title;
+
+const POLICIES: [(&str, &str); 4] = [
+    ("", "Default"),
+    ("delete", "Delete"),
+    ("compact", "Compact"),
+    ("compact,delete", "Compact and delete"),
+];
+
+const RETENTIONS: [(&str, &str); 6] = [
+    ("", "Default"),
+    ("3600000", "1 hour"),
+    ("86400000", "1 day"),
+    ("604800000", "7 days"),
+    ("2592000000", "30 days"),
+    ("-1", "Unlimited"),
+];
 
 pub(super) async fn page(visit: Visit) -> Markup {
+    let config = visit.broker.config();
+    let default = |number: i32| format!("default: {number}");
     let controls = html! {
         (visit.input("Name", "name", "letters, digits, . _ -"))
-        (visit.number("Partitions", "partitions", 1, "default"))
-        (visit.number("Replication factor", "replicas", 1, "default"))
-        (visit.lines("Settings, one on each line (optional)", "settings", 4, "retention.ms=86400000\ncleanup.policy=compact"))
+        (visit.number("Partitions", "partitions", 1, &default(config.topics.num_partitions)))
+        (visit.number("Replication factor", "replicas", 1, &default(config.topics.default_replication_factor)))
+        (visit.select("Cleanup policy", "cleanup.policy", &POLICIES))
+        (visit.select("Retention", "retention.ms", &RETENTIONS))
+        (visit.lines("Other settings, one on each line (optional)", "settings", 4, "min.insync.replicas=2\nretention.bytes=1073741824"))
         button.primary { "Create topic" }
     };
     // The permission depends on the name, so only the broker can check it.
-    let content =
-        html! { h1 { "Create a topic" } div.panel { (visit.form("/new-topic", None, &controls)) } };
+    let content = html! { (title("/topics", "Topics", "Create a topic")) div.panel { (visit.form("/new-topic", None, &controls)) } };
     layout("Create a topic", "/topics", &content)
 }
 
 pub(super) async fn create(form: Form) -> Redirect {
     let name = form.fields.text("name").trim();
     let change = async {
+        let mut configs = form.fields.pairs("settings")?;
+        for key in ["cleanup.policy", "retention.ms"] {
+            let Some(chosen) = form.fields.get(key) else { continue };
+            if configs.iter().any(|(typed, _)| typed == key) {
+                return Err(Error::Invalid(format!(
+                    "{key} is set twice: remove it from the other settings"
+                )));
+            }
+            configs.push((key.to_owned(), chosen.to_owned()));
+        }
         let topic = NewTopic {
             partitions: form.fields.number("partitions")?,
             replicas: form.fields.number("replicas")?,
-            configs: form.fields.pairs("settings")?,
+            configs,
             ..NewTopic::new(name)
         };
         for (_, created) in form.admin.create_topics(&[topic], false).await? {

@@ -9,6 +9,11 @@ use super::numbers;
 use crate::console::condition::Condition;
 use crate::console::report::Disk;
 
+/// Renders the heading of a page, after a link to the list that leads to it.
+pub(super) fn title(path: &str, list: &str, name: &str) -> Markup {
+    html! { div.trail { a href=(path) { (list) } h1 { (name) } } }
+}
+
 /// Renders a tile for a `dl.tiles`.
 pub(super) fn tile(name: &str, value: impl Render) -> Markup {
     html! { div { dt { (name) } dd { (value) } } }
