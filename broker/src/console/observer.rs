@@ -14,7 +14,7 @@ use tokio::time::timeout;
 
 use super::cached::Cached;
 use super::events::Events;
-use super::history::History;
+use super::history::{History, Track};
 use super::lag::LagReport;
 use super::lag_history::LagHistory;
 use super::report::{LogDir, Report, Usage};
@@ -57,6 +57,8 @@ pub(super) enum Question {
     Lag,
     /// Asks for its samples of the lag of this group.
     LagHistory(String),
+    /// Asks for the traffic of this topic over the last hour.
+    TopicHistory(String),
     /// Asks for the recent requests for changes, each with its age in milliseconds.
     Requesters,
 }
@@ -133,6 +135,9 @@ impl Reporter for Observer {
                     encode(&self.lag.get(MEASURE_WAIT, || LagReport::of(broker)).await?)
                 }
                 Question::LagHistory(group) => encode(&self.lag_history.lock().of(&group)),
+                Question::TopicHistory(topic) => {
+                    encode(&self.history.lock().topic(&topic).map(Track::rates).unwrap_or_default())
+                }
                 Question::Requesters => {
                     let all = broker.access.requesters.all().into_iter();
                     let now = broker.platform.clock.instant();

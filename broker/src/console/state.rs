@@ -5,14 +5,12 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use client::platform::Connector;
-use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 use tracing::info;
 
 use super::cached::Cached;
 use super::derived::Derived;
-use super::history::History;
 use super::observer::Observer;
 use super::sessions::Sessions;
 use super::startup::{Joining, MissingQuorum};
@@ -39,7 +37,6 @@ pub(crate) struct Console {
     /// True once the broker has begun to stop.
     pub(super) stopping: watch::Receiver<bool>,
     pub(super) compat: Arc<[Compat]>,
-    pub(super) history: Arc<Mutex<History>>,
     /// True if the port can only be reached from this machine.
     pub(super) is_local: bool,
     pub(super) observer: Arc<Observer>,
@@ -78,7 +75,6 @@ impl Console {
             stopping,
             compat: compat.into(),
             derived: Arc::default(),
-            history: Arc::clone(&observer.history),
             is_local: address.is_none_or(|address| address.ip().is_loopback()),
             observer,
             surveys: Arc::default(),
@@ -104,7 +100,7 @@ impl Console {
         if broker.access.authorizer.is_some() {
             info!("metrics and the console require a user with Describe permission on the cluster");
         }
-        let sampling = sampler::run(Arc::clone(broker), Arc::clone(&self.history));
+        let sampling = sampler::run(Arc::clone(broker), Arc::clone(&self.observer.history));
         let (broker, observer) = (Arc::clone(broker), Arc::clone(&self.observer));
         tokio::spawn(async move {
             let lag = sampler::run_for_lag(&broker, &observer);

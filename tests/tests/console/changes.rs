@@ -75,10 +75,11 @@ fn change_a_topic(visitor: &Visitor) {
 
     visitor.submit("/topics/fresh/partitions", &[("count", "2")]).expect("another partition");
     visitor.sees("/topics/fresh", "Partitions 2 Fully in sync 2");
+    visitor.sees("/topics/fresh", "Cleanup policy compact, delete Retention 7 d");
     let lead = |id| visitor.submit("/topics/fresh/leader", &[("partition", "0"), ("leader", id)]);
     for id in ["2", "3"] {
         lead(id).expect("another leader");
-        visitor.sees("/topics/fresh", &format!("relative size 0 {id} {id} "));
+        visitor.sees("/topics/fresh", &format!("Relative size 0 {id} {id} "));
     }
     assert_fails(lead("7"), "Broker 7 has no in-sync replica of fresh-0");
 
@@ -123,6 +124,26 @@ async fn reset_and_delete_a_group(visitor: &Visitor, client: &TestClient, topic:
     member.close().await.expect("the member leaves");
     assert_eq!(delete(), Ok("Deleted group py.".into()));
     assert_eq!(visitor.get("/groups/py").status, 404);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for a point of a chart"]
+async fn a_topic_has_charts_on_a_broker_without_its_partitions() {
+    let (mut cluster, [visitor, ..]) = cluster();
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = orders(&client).await;
+    // A chart begins with the traffic after a topic's first sample.
+    for _ in 0..60 {
+        let more = Record::new(topic.clone(), "more").partition(partition(&topic, 0).partition);
+        client.write([more]).await.expect("a record");
+        if visitor.get("/topics/orders").body.contains("Traffic over the last") {
+            break;
+        }
+        tokio::time::sleep(std::time::Duration::from_millis(500)).await;
+    }
+    assert!(!visitor.sees("/topics/orders", "Traffic in").contains("leave out"));
+    cluster.brokers[2].kill();
+    visitor.sees("/topics/orders", "The charts leave out broker 3, which gave no report.");
 }
 
 /// A stopped process accepts connections but never answers, like a machine that has lost power.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use axum::extract::Path;
 use client::admin::Isolation;
 use client::cluster::{Partition, Topic};
-use futures::future::join4;
+use futures::future::join5;
 use maud::{Markup, html};
 use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{NodeId, Offset, TopicPartition};
@@ -14,9 +14,12 @@ use super::chart::throughput;
 use super::controls::tabs;
 use super::layout::scrolling_table;
 use super::visit::{Refusal, Visit, with_notes};
-use super::{groups, numbers, records, topic_changes};
+use super::widgets::{tile, title};
+use super::{groups, numbers, records, topic_changes, words};
 use crate::console::consumers;
+use crate::console::history::{Rates, Track};
 use crate::console::inquiry::Inquiry;
+use crate::console::observer::{Answer, Question, ask_all};
 
 /// The number of records to show.
 const RECORDS: usize = 10;
@@ -29,20 +32,22 @@ pub(super) async fn page(Path(name): Path<String>, visit: Visit) -> Result<Marku
     let topic = inquiry.topic(&name).await?;
     let all: Vec<TopicPartition> = topic.topic_partitions().collect();
     let may_see = |group: &str| visit.may(Operation::Describe, ResourceType::Group, group);
-    let (extents, sizes, newest, readers) = Box::pin(join4(
+    let question = Question::TopicHistory(name.clone());
+    let (extents, sizes, newest, readers, traffic) = Box::pin(join5(
         inquiry.extents(&all, Isolation::ReadUncommitted),
         sizes(&inquiry, &all),
         records::newest(&visit, &inquiry, &topic, RECORDS),
         consumers::groups(&inquiry, Some(&topic.name), may_see),
+        ask_all(&visit.broker, &question),
     ))
     .await;
     let content = html! {
         (heading(&name, "Overview"))
-        (tiles(&topic, &extents, &sizes))
-        (charts(&visit, &name))
+        dl.tiles { (tiles(&topic, &extents, &sizes)) (retention(&visit, &topic)) }
+        (charts(traffic))
         h2 { "Partitions" }
         (partitions(&topic, &extents, &sizes))
-        (topic_changes::partition_forms(&visit, &topic))
+        div.actions { (topic_changes::partition_forms(&visit, &topic)) }
         h2 { "Consumer groups" }
         @if readers.is_empty() {
             p.quiet { "No group has committed offsets for this topic." }
@@ -63,7 +68,7 @@ pub(super) fn heading(name: &str, here: &str) -> Markup {
     let pages =
         [("", "Overview"), ("/records", "Records"), ("/send", "Send"), ("/settings", "Settings")];
     let pages = pages.map(|(path, label)| (format!("/topics/{name}{path}"), label.to_owned()));
-    html! { h1 { (name) } (tabs(&pages, here)) }
+    html! { (title("/topics", "Topics", name)) (tabs(&pages, here)) }
 }
 
 /// Returns the size of each partition on its leader.
@@ -80,22 +85,55 @@ fn tiles(topic: &Topic, extents: &Extents, sizes: &Sizes) -> Markup {
     let in_sync =
         topic.partitions.iter().filter(|one| one.in_sync.len() == one.replicas.len()).count();
     html! {
-        dl.tiles {
-            div { dt { "Records" } dd { (at_least(extents.len())) (numbers::whole(records)) } }
-            div { dt { "Size without replicas" } dd { (at_least(sizes.len())) (numbers::bytes(sizes.values().sum::<i64>() as f64)) } }
-            div { dt { "Partitions" } dd { (numbers::whole(count as u64)) } }
-            div { dt { "Fully in sync" } dd.bad[in_sync < count] { (numbers::whole(in_sync as u64)) } }
-            div { dt { "Replication factor" } dd { (topic.partitions.iter().map(|one| one.replicas.len()).min().unwrap_or(0)) } }
+        div { dt { "Records" } dd { (at_least(extents.len())) (numbers::whole(records)) } }
+        div { dt { "Size without replicas" } dd { (at_least(sizes.len())) (numbers::bytes(sizes.values().sum::<i64>() as f64)) } }
+        div { dt { "Partitions" } dd { (numbers::whole(count as u64)) } }
+        div { dt { "Fully in sync" } dd.bad[in_sync < count] { (numbers::whole(in_sync as u64)) } }
+        div { dt { "Replication factor" } dd { (topic.partitions.iter().map(|one| one.replicas.len()).min().unwrap_or(0)) } }
+    }
+}
+
+/// Renders the tiles that say how long records are kept, if the user may see the topic's configuration.
+fn retention(visit: &Visit, topic: &Topic) -> Markup {
+    if !visit.may(Operation::DescribeConfigs, ResourceType::Topic, &topic.name) {
+        return Markup::default();
+    }
+    let config = visit.broker.resolve_topic(&visit.broker.image(), &topic.name);
+    let (policy, ms, bytes) = (&config.cleanup_policy, config.retention_ms, config.retention_bytes);
+    let time = numbers::setting("retention.ms", ms, Some("milliseconds"));
+    html! {
+        (tile("Cleanup policy", match (policy.compact, policy.delete) {
+            (true, true) => "compact, delete",
+            (true, false) => "compact",
+            (false, true) => "delete",
+            (false, false) => "none",
+        }))
+        @if policy.delete {
+            (tile("Retention", time.unwrap_or_else(|| format!("{ms} ms"))))
+            @if bytes >= 0 { (tile("Partition size limit", numbers::bytes(bytes as f64))) }
         }
     }
 }
 
-fn charts(visit: &Visit, name: &str) -> Markup {
-    let history = visit.console.history.lock();
+/// Draws the sum of the topic's traffic on all brokers.
+fn charts(answers: Vec<(NodeId, Answer<Vec<Rates>>)>) -> Markup {
+    let (mut histories, mut missing) = (Vec::new(), Vec::new());
+    for (id, answer) in answers {
+        match answer.given() {
+            Some(history) => histories.push(history),
+            None => missing.push(id),
+        }
+    }
+    let track = Track::sum(histories.iter().map(Vec::as_slice));
     html! {
-        @if let Some(track) = history.topic(name).filter(|track| track.has_points()) {
-            h2 { "Traffic on broker " (visit.broker.node_id) }
-            div.charts { (throughput(track)) }
+        @if track.has_points() {
+            div.charts { (throughput(&track)) }
+            @if !missing.is_empty() {
+                p.quiet {
+                    "The charts leave out " (words::agree(missing.len(), "broker ", "brokers "))
+                    (words::list(&missing, "and")) ", which gave no report."
+                }
+            }
         }
     }
 }
@@ -110,7 +148,7 @@ fn partitions(topic: &Topic, extents: &Extents, sizes: &Sizes) -> Markup {
         th.number.wide scope="col" { "Start offset" }
         th.number scope="col" { "End offset" }
         th.number scope="col" { "Size" }
-        th.wide scope="col" { span.quiet { "relative size" } }
+        th.wide scope="col" { "Relative size" }
     };
     let body = html! {
         @for (of, partition) in topic.topic_partitions().zip(&topic.partitions) {
