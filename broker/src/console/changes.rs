@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use protocol::ids::{NodeId, TopicName, TopicPartition};
+use protocol::ids::{TopicName, TopicPartition};
+use serde::{Deserialize, Serialize};
 
 use crate::config::{Target, alter};
 use crate::metadata::{
@@ -13,20 +14,20 @@ use crate::metadata::{
 /// The maximum number of characters that are kept of a configuration value.
 const VALUE_CHARS_MAX: usize = 120;
 
-/// A change in the cluster.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// A change in the cluster. Brokers exchange it as JSON, so it has plain node ids and topic names.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub(super) enum Change {
-    Broker(NodeId, BrokerChange),
+    Broker(i32, BrokerChange),
     /// This node has a new active controller, or has none.
-    Controller(Option<NodeId>),
+    Controller(Option<i32>),
     TopicCreated {
-        name: TopicName,
+        name: String,
         partitions: usize,
         replicas: usize,
     },
-    TopicDeleted(TopicName),
+    TopicDeleted(String),
     /// A topic has grown to this number of partitions.
-    TopicGrown(TopicName, usize),
+    TopicGrown(String, usize),
     /// The keys have these new values; `None` if they were reset.
     Configured(ConfigResource, Vec<(Arc<str>, Option<String>)>),
     /// The same has happened to some partitions.
@@ -34,7 +35,7 @@ pub(super) enum Change {
 }
 
 /// A change to a broker.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 pub(super) enum BrokerChange {
     Joined,
     Restarted,
@@ -47,16 +48,16 @@ pub(super) enum BrokerChange {
 }
 
 /// A change to a partition.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 pub(super) enum PartitionChange {
     MoveBegan,
     /// Another broker has taken over from this leader.
-    LeaderMoved(NodeId),
+    LeaderMoved(i32),
     LeaderLost,
     /// The partition has a leader again.
     LeaderFound,
-    LeftIsr(NodeId),
-    JoinedIsr(NodeId),
+    LeftIsr(i32),
+    JoinedIsr(i32),
     MoveEnded,
 }
 
@@ -72,7 +73,9 @@ impl Changes {
         let (diff, mut changes) = (Diff::between(old, new), Self::default());
         for id in &diff.brokers {
             let found = of_broker(old.brokers().get(*id), new.brokers().get(*id));
-            changes.general.extend(found.into_iter().map(|change| Change::Broker(*id, change)));
+            changes
+                .general
+                .extend(found.into_iter().map(|change| Change::Broker(id.get(), change)));
         }
         diff.topics.iter().for_each(|topic| changes.add_topic(topic, old, new));
         // The configuration that comes or goes with a topic is not a change of its own.
@@ -86,11 +89,11 @@ impl Changes {
     fn add_topic(&mut self, diff: &TopicDiff, old: &Image, new: &Image) {
         match diff {
             TopicDiff::Removed { name, .. } => {
-                self.general.push(Change::TopicDeleted(name.clone()))
+                self.general.push(Change::TopicDeleted(name.to_string()))
             }
             TopicDiff::Added { name, .. } => {
                 self.general.extend(new.topic(name).map(|topic| Change::TopicCreated {
-                    name: name.clone(),
+                    name: name.to_string(),
                     partitions: topic.partitions.len(),
                     replicas: topic.replication_factor(),
                 }));
@@ -98,7 +101,7 @@ impl Changes {
             TopicDiff::Changed { name, partitions, .. } => {
                 let (Some(was), Some(is)) = (old.topic(name), new.topic(name)) else { return };
                 if is.partitions.len() > was.partitions.len() {
-                    self.general.push(Change::TopicGrown(name.clone(), is.partitions.len()));
+                    self.general.push(Change::TopicGrown(name.to_string(), is.partitions.len()));
                 }
                 for index in partitions {
                     let Some((was, is)) = was.partition(*index).zip(is.partition(*index)) else {
@@ -128,7 +131,7 @@ fn of_broker(was: Option<&Arc<Broker>>, is: Option<&Arc<Broker>>) -> Vec<BrokerC
 
 fn of_partition(was: &Partition, is: &Partition) -> impl Iterator<Item = PartitionChange> {
     let leader = match (was.leader, is.leader) {
-        (Some(from), Some(to)) if from != to => Some(PartitionChange::LeaderMoved(from)),
+        (Some(from), Some(to)) if from != to => Some(PartitionChange::LeaderMoved(from.get())),
         (Some(_), None) => Some(PartitionChange::LeaderLost),
         (None, Some(_)) => Some(PartitionChange::LeaderFound),
         _ => None,
@@ -143,8 +146,8 @@ fn of_partition(was: &Partition, is: &Partition) -> impl Iterator<Item = Partiti
     // A replica that a reassignment has removed has not fallen behind.
     let left = was.isr.iter().filter(|id| !is.isr.contains(id) && is.replicas.contains(id));
     let joined = is.isr.iter().filter(|id| !was.isr.contains(id));
-    let isr = left.copied().map(PartitionChange::LeftIsr);
-    isr.chain(joined.copied().map(PartitionChange::JoinedIsr)).chain(leader).chain(moved)
+    let isr = left.map(|id| PartitionChange::LeftIsr(id.get()));
+    isr.chain(joined.map(|id| PartitionChange::JoinedIsr(id.get()))).chain(leader).chain(moved)
 }
 
 fn configured(resource: &ConfigResource, old: &Image, new: &Image) -> Change {

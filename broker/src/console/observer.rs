@@ -13,8 +13,8 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use super::cached::Cached;
-use super::events::Events;
-use super::history::{History, Track};
+use super::events::{Events, EventsCopy};
+use super::history::{History, SAMPLE_INTERVAL, Track};
 use super::lag::LagReport;
 use super::lag_history::LagHistory;
 use super::report::{LogDir, Report, Usage};
@@ -61,6 +61,8 @@ pub(super) enum Question {
     TopicHistory(String),
     /// Asks for the recent requests for changes, each with its age in milliseconds.
     Requesters,
+    /// Asks for a copy of its events.
+    Events,
 }
 
 /// A broker's reaction to a question.
@@ -138,6 +140,10 @@ impl Reporter for Observer {
                 Question::TopicHistory(topic) => {
                     encode(&self.history.lock().topic(&topic).map(Track::rates).unwrap_or_default())
                 }
+                Question::Events => {
+                    let copy = self.events.lock().copy();
+                    encode(&copy)
+                }
                 Question::Requesters => {
                     let all = broker.access.requesters.all().into_iter();
                     let now = broker.platform.clock.instant();
@@ -153,6 +159,22 @@ impl Observer {
     /// Creates the observer of a broker whose HTTP port has this address.
     pub(super) fn new(http: Option<SocketAddr>) -> Self {
         Self { http, ..Self::default() }
+    }
+
+    /// Copies the events of the broker that remembers the most, so that they outlast a rolling restart.
+    pub(super) async fn copy_events(&self, broker: &Arc<Broker>) {
+        // A cluster without topics is new, and has no history.
+        if broker.image().topics().partition_count() == 0 {
+            return;
+        }
+        // This broker's own start causes events. Let the others record them first.
+        tokio::time::sleep(SAMPLE_INTERVAL).await;
+        let asked = broker.date();
+        let answers = ask_all::<EventsCopy>(broker, &Question::Events).await.into_iter();
+        let copies = answers.filter_map(|(id, answer)| Some((id, answer.given()?)));
+        if let Some((id, copy)) = copies.min_by_key(|(_, copy)| copy.complete_since) {
+            self.events.lock().adopt(id, copy, asked);
+        }
     }
 
     async fn report(&self, broker: &Arc<Broker>) -> Report {

@@ -104,7 +104,8 @@ impl Console {
         let (broker, observer) = (Arc::clone(broker), Arc::clone(&self.observer));
         tokio::spawn(async move {
             let lag = sampler::run_for_lag(&broker, &observer);
-            tokio::join!(sampling, lag, events::record(&broker, &observer.events));
+            let events = events::record(&broker, &observer.events);
+            tokio::join!(sampling, lag, events, observer.copy_events(&broker));
         })
     }
 

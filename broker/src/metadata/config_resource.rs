@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 use protocol::ConfigResourceKind;
 use protocol::ids::{NodeId, TopicName};
+use serde::{Deserialize, Serialize};
 
 use super::codec::{codes, structs};
 
 /// The owner of a configuration.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize)]
 pub struct ConfigResource {
     /// The kind of resource.
     pub kind: ResourceKind,
@@ -55,7 +56,7 @@ codes! {
 }
 
 /// The kinds of resources whose configuration the cluster stores. Loggers are not among them: a log level belongs to a process.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize)]
 pub enum ResourceKind {
     /// A topic.
     Topic,

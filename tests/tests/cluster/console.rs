@@ -231,6 +231,24 @@ async fn a_reassignment_a_full_disk_and_a_broker_that_is_cut_off_are_told_apart(
 }
 
 #[tokio::test]
+#[ignore = "slow: restarts three brokers, one at a time"]
+async fn events_outlast_a_rolling_restart() {
+    let mut watched = Watched::start(|_, _| ());
+    watched.create("orders", 1, &[1, 2, 3]).await;
+    for id in 1..=3 {
+        watched.cluster.brokers[id - 1].kill();
+        watched.shows(id % 3 + 1, "/events", &format!("Broker {id} left the ISR"));
+        watched.cluster.brokers[id - 1].restart().expect("it starts");
+        let events = format!(
+            r"Broker {id} left the ISR of 1 partition: orders-0\. .* Topic orders was created .* copied the earlier"
+        );
+        let page = watched.shows(id, "/events", &events);
+        assert_eq!(page.matches("was created").count(), 1, "{page}");
+        watched.shows(id, "/", &first(HEALTHY));
+    }
+}
+
+#[tokio::test]
 async fn a_user_sees_who_changed_a_topic_but_no_topic_or_group_that_is_hidden() {
     let users = SocketAddr::from(([127, 0, 0, 1], free_port()));
     let mut watched = Watched::start(|id, properties| {
@@ -258,7 +276,7 @@ async fn a_user_sees_who_changed_a_topic_but_no_topic_or_group_that_is_hidden() 
     watched.run("topic alter secret -c retention.ms=7654321");
     watched.cluster.brokers[2].kill();
 
-    let events = r"The configuration of topic orders changed\..* Topic orders was created with 1 partition and replication factor 1\. Requested by User:ANONYMOUS\.";
+    let events = r"The configuration of topic orders changed\..* Topic orders was created with 1 partition and replication factor 1\. Probably requested by User:ANONYMOUS\.";
     for (path, pattern) in [
         ("/", r"2 partitions are offline and reject reads and writes: orders-0 and 1 more\."),
         ("/topics?internal=1", "orders offline"),

@@ -55,17 +55,18 @@ pub(super) async fn page(
     viewer: Viewer,
 ) -> Response {
     let Some(broker) = console.broker() else { return starting() };
-    let now = broker.platform.clock.instant();
+    let now = broker.date();
     let requests = answers::<Vec<(u64, Requested)>>(broker, &Question::Requesters).await.concat();
     let requests = index(&requests);
-    let (events, since) = {
+    let (events, since, copied_from) = {
         let events = console.observer.events.lock();
-        (events.list.clone(), events.complete_since)
+        (events.list.clone(), events.complete_since, events.copied_from)
     };
     let wanted = params.q.to_lowercase();
     let rows = events.iter().rev().filter_map(|event| {
         let described = describe(event, &viewer)?;
-        let by = requester(&event.change, now.since(event.at.instant), &requests);
+        let age = Duration::from_millis(now.get().abs_diff(event.at.get()));
+        let by = requester(&event.change, age, &requests);
         let named = event.named.iter().map(|(_, id)| id);
         let is_match = |text: &str| text.to_lowercase().contains(&wanted);
         let has_text = is_match(&described.text)
@@ -74,7 +75,7 @@ pub(super) async fn page(
                 .filter(|id| is_match(&id.to_string()))
                 .any(|id| viewer.may_name_topic(&id.topic));
         let has_kind = params.kind.is_empty() || params.kind == described.kind;
-        (has_text && has_kind).then_some((event.at.wall, described, by))
+        (has_text && has_kind).then_some((event.at, described, by))
     });
     let rows: Vec<_> = rows.take(ROWS_MAX).collect();
     let head = html! { th scope="col" { "Time (UTC)" } th.wide scope="col" { "Kind" } th scope="col" { "Event" } };
@@ -83,7 +84,7 @@ pub(super) async fn page(
             tr {
                 td.time { span.wide { (words::utc(*at, "%F ")) } (words::utc(*at, "%T")) }
                 td.wide { (badge(if described.is_bad { "degraded" } else { "planned" }, described.kind)) }
-                td.name { (described.text) @if let Some(by) = by { " " span.quiet { "Requested by " (by) "." } } }
+                td.name { (described.text) @if let Some(by) = by { " " small { "Probably requested by " (by) "." } } }
             }
         }
     };
@@ -93,8 +94,10 @@ pub(super) async fn page(
         @if rows.is_empty() { p { "There are no events to show." } } @else { (scrolling_table("Events", &head, &body)) }
         p.quiet {
             @if rows.len() == ROWS_MAX { "These are the newest " (ROWS_MAX) " matches. " }
-            "The list reaches back to " (words::time(since, broker.date())) ". Node " (broker.node_id) " keeps the last "
-            (count(EVENTS_MAX, "event")) " in memory, and starts a new list when it restarts."
+            "The list reaches back to " (words::time(since, now)) ". Node " (broker.node_id)
+            " derives events from the metadata log and keeps the last " (count(EVENTS_MAX, "event")) " in memory. "
+            @if let Some(id) = copied_from { "It copied the earlier ones from broker " (id) " when it started. " }
+            "Users are inferred from requests at about the same time. For a lasting record of requests, use the audit log."
         }
     };
     layout("Events", "/events", &content).into_response()
@@ -108,7 +111,7 @@ fn filter(params: &Params) -> maud::Markup {
                 option value="" { "all kinds" }
                 @for kind in KINDS { option selected[params.kind == kind] { (kind) } }
             }
-            button { "Show" }
+            button { "Filter" }
         }
     }
 }
