@@ -92,7 +92,7 @@ fn acls(mut acls: Vec<Acl>, part: &str) -> Markup {
             td { (acl.operation) }
             td { (acl.resource) }
             td { code { (acl.name) } @if acl.pattern == PatternType::Prefixed { " " span.state { "prefix" } } }
-            td { (acl.host) }
+            td.host { (acl.host) }
         }
     };
     let columns = ["Principal", "Permission", "Operation", "Resource", "Name", "Host"];

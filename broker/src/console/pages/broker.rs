@@ -12,7 +12,7 @@ use protocol::ids::{NodeId, TimestampMs};
 use super::layout::{layout, missing, scrolling_table};
 use super::viewer::Viewer;
 use super::widgets::{badge, fullness, or_dash, overloaded, size, tile};
-use super::{brokers, chart, numbers, words};
+use super::{brokers, chart, numbers, widgets, words};
 use crate::console::history::Track;
 use crate::console::report::{LogDir, Report};
 use crate::console::state::{Console, SURVEY_WAIT};
@@ -29,7 +29,11 @@ pub(super) async fn page(
     };
     let title = format!("Broker {}", member.id);
     let content = html! {
-        div.title { h1 { (title) } p { (brokers::status(&survey, member)) } }
+        div.title {
+            (widgets::title("/brokers", "Brokers", &title))
+            p { (brokers::status(&survey, member)) }
+            a.button href={ "/settings?broker=" (member.id) } { "Settings" }
+        }
         @match &member.report {
             Some(report) => {
                 (tiles(member, report))
@@ -42,7 +46,7 @@ pub(super) async fn page(
             }
             None => p.quiet { "It gives no report: it runs an older release, or this node lacks the ClusterAction permission." }
         }
-        h2 { "Partitions that it affects" }
+        h2 { "Unhealthy partitions that it affects" }
         (brokers::troubled(&survey, &viewer, Some(member.id)))
         h2 { "About this broker" }
         (facts(&survey, member))

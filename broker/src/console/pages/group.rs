@@ -1,5 +1,7 @@
 //! `/groups/{group}`: the members of a group, and its committed offsets.
 
+use std::collections::BTreeMap;
+
 use axum::extract::Path;
 use axum::http::StatusCode;
 use axum::response::Redirect;
@@ -15,6 +17,7 @@ use super::controls::tabs;
 use super::form::{Done, Form};
 use super::layout::{in_path, scrolling_table};
 use super::visit::{Refusal, Visit, with_notes};
+use super::widgets::title;
 use super::{groups, numbers};
 use crate::console::consumers::{self, GroupLag, Position};
 use crate::console::inquiry::Inquiry;
@@ -74,7 +77,7 @@ pub(super) async fn find(
 pub(super) fn heading(name: &str, here: &str) -> Markup {
     let page =
         |(path, label): (&str, &str)| (format!("/groups/{}{path}", in_path(name)), label.into());
-    html! { h1 { (name) } (tabs(&[("", "Overview"), ("/reset", "Reset offsets")].map(page), here)) }
+    html! { (title("/groups", "Groups", name)) (tabs(&[("", "Overview"), ("/reset", "Reset offsets")].map(page), here)) }
 }
 
 pub(super) async fn delete(Path(name): Path<String>, form: Form) -> Redirect {
@@ -106,14 +109,18 @@ fn positions(group: &GroupLag) -> Markup {
     if group.positions.is_empty() {
         return html! { p.quiet { "The group has not committed any offsets." } };
     }
+    let members = group.description.members.iter();
+    let owners: BTreeMap<_, _> =
+        members.flat_map(|member| member.assignment.iter().map(move |of| (of, member))).collect();
     let furthest = group.positions.iter().filter_map(Position::lag).max().unwrap_or(0);
     let head = html! {
         th scope="col" { "Topic" }
         th.number scope="col" { "Partition" }
+        th.wide scope="col" { "Consumer" }
         th.number scope="col" { "Offset" }
         th.number.wide scope="col" { "End offset" }
         th.number scope="col" { "Lag" }
-        th.wide scope="col" { span.quiet { "relative lag" } }
+        th.wide scope="col" { "Relative lag" }
     };
     let body = html! {
         @for position in &group.positions {
@@ -121,6 +128,7 @@ fn positions(group: &GroupLag) -> Markup {
             tr {
                 td.name { a href={ "/topics/" (topic) } { (topic) } }
                 td.number { (index) }
+                td.name.wide { @match owners.get(&position.partition) { Some(member) => { (member.client_id) " " span.quiet { (member.host) } } None => "–" } }
                 td.number {
                     a.cell href={ "/topics/" (topic) "/records?order=oldest&partition=" (index) "&offset=" (position.committed) } {
                         (numbers::whole(position.committed.get()))

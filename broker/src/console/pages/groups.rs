@@ -9,6 +9,9 @@ use super::numbers;
 use super::visit::{Refusal, Visit, with_notes};
 use crate::console::consumers::{self, GroupLag};
 
+/// The maximum number of topics that a row names.
+const TOPICS_MAX: usize = 3;
+
 pub(super) async fn page(visit: Visit) -> Result<Markup, Refusal> {
     let inquiry = visit.inquire().await?;
     let part = visit.fields.text("q").trim();
@@ -51,7 +54,13 @@ pub(super) fn table(groups: &[GroupLag]) -> Markup {
                 td.name { a href={ "/groups/" (in_path(&description.group)) } { (description.group) } }
                 td { (badge(&description.state)) }
                 td.number.wide { (description.members.len()) }
-                td.wide { @match topics[..] { [topic] => (topic), _ => { (topics.len()) " topics" } } }
+                td.name.wide {
+                    @for (at, topic) in topics.iter().take(TOPICS_MAX).enumerate() {
+                        @if at > 0 { ", " }
+                        (topic)
+                    }
+                    @if topics.len() > TOPICS_MAX { " and " (topics.len() - TOPICS_MAX) " more" }
+                }
                 td.number.wide { (description.coordinator) }
                 td.number { (lag(group)) }
             }

@@ -32,7 +32,7 @@ pub(super) fn layout(title: &str, here: &str, content: &Markup) -> Markup {
                 header {
                     a.skip href="#content" { "Skip to content" }
                     nav aria-label="Pages" {
-                        a.brand href="/" { img src="/icon.svg" alt="" width="24" height="24"; "Sapwood" }
+                        a.brand href="/" { img src="/icon.svg" alt="" width="24" height="24"; span { "Sapwood" } }
                         (entry("/", "Overview"))
                         (entry("/topics", "Topics"))
                         (entry("/groups", "Groups"))

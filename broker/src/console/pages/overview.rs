@@ -9,7 +9,7 @@ use super::layout::{in_path, layout, scrolling_table, starting};
 use super::viewer::Viewer;
 use super::widgets::{overloaded, tile};
 use super::words::count;
-use super::{brokers, chart, findings, numbers, topics, warnings};
+use super::{brokers, chart, controls, findings, numbers, topics, warnings};
 use crate::console::history::{Rates, Track};
 use crate::console::lag::{self, GroupLag};
 use crate::console::observer::{Question, answers};
@@ -117,7 +117,7 @@ fn lagging(groups: &[GroupLag]) -> Markup {
         @for group in groups {
             tr {
                 td.name { a href={ "/groups/" (in_path(&group.id)) } { (group.id) } }
-                td { (group.state) }
+                td { (controls::badge(&group.state)) }
                 td.number.wide { (group.members) }
                 td.number {
                     @match (group.is_complete(), group.lag) {

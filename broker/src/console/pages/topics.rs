@@ -106,8 +106,8 @@ pub(super) async fn page(
         div.title { h1 { "Topics" } a.button.primary href="/new-topic" { "Create a topic" } }
         form.filter method="get" {
             input type="search" name="q" value=(params.q) placeholder="Part of a name" aria-label="Part of a name";
-            label { input type="checkbox" name="internal" value="1" checked[wants_internal]; " include internal topics" }
-            button { "Show" }
+            label { input type="checkbox" name="internal" value="1" checked[wants_internal]; " Show internal topics" }
+            button { "Filter" }
         }
         @if shown.is_empty() {
             p { "No topic matches. " a href="/topics?internal=1" { "Show all " (all.len()) } }

@@ -127,7 +127,7 @@ fn open_table(visit: &Visit, open: &Open) -> Markup {
 fn blocked_table(visit: &Visit, blocked: &[Blocked], open: &Open) -> Markup {
     let head = html! {
         th scope="col" { "Partition" }
-        th.number scope="col" { "From offset" }
+        th.number.wide scope="col" { "From offset" }
         th.wide scope="col" { "Producer" }
         th.number scope="col" { "Last record" }
         th scope="col" { "Status" }
@@ -136,7 +136,7 @@ fn blocked_table(visit: &Visit, blocked: &[Blocked], open: &Open) -> Markup {
         @for (partition, offset, blocking) in blocked {
             tr {
                 td.name { a href={ "/topics/" (partition.topic) } { (partition) } }
-                td.number { (numbers::whole(offset.get())) }
+                td.number.wide { (numbers::whole(offset.get())) }
                 @if let Some(one) = blocking {
                     // The timestamp of a record can be older than its transaction, so the coordinator has the last word.
                     @let known = open.iter().find(|(_, known)| known.producer == one.producer && known.partitions.contains(partition));
