@@ -258,6 +258,15 @@ tests:
       - *silent_at_first
       - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodLogDirOffline", instance="a", directory="/d"}', value: 1}]}
 
+  - name: a disk hangs
+    interval: 1m
+    input_series:
+      - {series: 'sapwood_log_dir_hung{job="sapwood", instance="a", directory="/d"}', values: 0x19 1x39}
+      - {series: 'sapwood_under_replicated_partitions{job="sapwood", instance="b"}', values: 0x19 9x39}
+    promql_expr_test:
+      - *silent_at_first
+      - {expr: *fired, eval_time: 56m, exp_samples: [{labels: '{alertname="SapwoodLogDirHangs", instance="a", directory="/d"}', value: 1}]}
+
   - name: a disk is full
     interval: 1m
     input_series:

@@ -70,7 +70,8 @@ groups:
         expr: |
           max by (job, namespace, cluster) (sapwood_raft_responsive_voters < sapwood_raft_voters
             and (sapwood_raft_responsive_voters - 1) * 2 <= sapwood_raft_voters)
-          unless on (job, namespace, cluster) (up{job="sapwood"} == 0 or sapwood_cluster_fenced_brokers > 0 or sapwood_log_dirs_offline > 0)
+          unless on (job, namespace, cluster) (up{job="sapwood"} == 0 or sapwood_cluster_fenced_brokers > 0)
+          unless on (job, namespace, cluster) (sapwood_log_dirs_offline > 0 or sapwood_log_dir_hung > 0)
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -128,7 +129,8 @@ groups:
       - alert: SapwoodUnderReplicated
         expr: |
           sum by (job, namespace, cluster) (sapwood_under_replicated_partitions) > 0
-          unless on (job, namespace, cluster) (up{job="sapwood"} == 0 or sapwood_cluster_fenced_brokers > 0 or sapwood_log_dirs_offline > 0)
+          unless on (job, namespace, cluster) (up{job="sapwood"} == 0 or sapwood_cluster_fenced_brokers > 0)
+          unless on (job, namespace, cluster) (sapwood_log_dirs_offline > 0 or sapwood_log_dir_hung > 0)
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -152,7 +154,8 @@ groups:
       - alert: SapwoodLeaderImbalance
         expr: |
           max by (job, namespace, cluster) (sapwood_cluster_preferred_replica_imbalance / sapwood_cluster_partitions) > 0.1
-          unless on (job, namespace, cluster) (up{job="sapwood"} == 0 or sapwood_cluster_fenced_brokers > 0 or sapwood_log_dirs_offline > 0)
+          unless on (job, namespace, cluster) (up{job="sapwood"} == 0 or sapwood_cluster_fenced_brokers > 0)
+          unless on (job, namespace, cluster) (sapwood_log_dirs_offline > 0 or sapwood_log_dir_hung > 0)
           unless on (job, namespace, cluster) (sapwood_under_replicated_partitions > 0 or sapwood_reassigning_partitions > 0)
         for: 30m
         labels: {severity: warning}
@@ -190,6 +193,15 @@ groups:
           summary: Log directory {{ $labels.directory }} on {{ $labels.instance }} is offline
           description: A write or a sync has failed. Check the disk, then restart the broker.
           runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodlogdiroffline
+
+      - alert: SapwoodLogDirHangs
+        expr: sapwood_log_dir_hung > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The disk of {{ $labels.directory }} on {{ $labels.instance }} does not respond
+          description: A write to it has been blocked for more than a minute.
+          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodlogdirhangs
 
       - alert: SapwoodDiskNearlyFull
         expr: sapwood_log_dir_free_bytes / sapwood_log_dir_total_bytes < 0.05

@@ -53,7 +53,7 @@ fn hosted(broker: &Broker, image: &Image, page: &mut Page) {
     for hosted in &all {
         let known = image.partition(&hosted.id.topic, hosted.id.partition);
         let adding = known.map_or(&[][..], |known| &known.reassignment.adding);
-        let Ok(leads) = partition(hosted, adding, &mut lag, page) else { continue };
+        let Some(leads) = partition(broker, hosted, adding, &mut lag, page) else { continue };
         if !leads {
             continue;
         }
@@ -84,12 +84,13 @@ fn hosted(broker: &Broker, image: &Image, page: &mut Page) {
 /// Adds the metrics of a partition. Returns whether this broker leads it, and raises `most_lag` to its largest follower lag. The
 /// replicas in `adding` are expected to lag.
 fn partition(
+    broker: &Broker,
     hosted: &Hosted,
     adding: &[NodeId],
     most_lag: &mut i64,
     page: &mut Page,
-) -> Result<bool, protocol::ErrorCode> {
-    let partition = hosted.lock()?;
+) -> Option<bool> {
+    let partition = broker.partitions.observe(hosted)?;
     let (offsets, leads) = (partition.offsets(), partition.leader().is_ok());
     let (size, segments) = (partition.log().size_bytes(), partition.log().segments().count());
     let lost = partition.log().lost();
@@ -113,17 +114,19 @@ fn partition(
     ] {
         page.sample(row, &labels, offset.get() as f64);
     }
-    Ok(leads)
+    Some(leads)
 }
 
 fn log_dirs(broker: &Broker, page: &mut Page) {
     let mut all_offline = 0;
-    for dir in broker.partitions.logs.dirs() {
+    for (number, dir) in broker.partitions.logs.dirs().enumerate() {
         let path = dir.path().display().to_string();
         let offline = dir.health().failure().is_some();
         all_offline += u32::from(offline);
         page.sample(&DIR_OFFLINE, &[&path], f64::from(offline));
-        if let Ok(space) = space(dir.path()) {
+        let is_hung = !broker.partitions.is_responsive(number);
+        page.sample(&DIR_HUNG, &[&path], f64::from(is_hung));
+        if !is_hung && let Ok(space) = space(dir.path()) {
             page.sample(&DISK_FREE, &[&path], space.usable as f64);
             page.sample(&DISK_TOTAL, &[&path], space.total as f64);
         }

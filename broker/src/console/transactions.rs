@@ -50,7 +50,7 @@ pub(super) struct BlockingTransaction {
 
 /// Returns the transaction that blocks consumers of a partition, if this broker leads it.
 fn blocking_transaction(broker: &Broker, hosted: &Hosted) -> Option<BlockingTransaction> {
-    let partition = hosted.lock().ok()?;
+    let partition = broker.partitions.observe(hosted)?;
     partition.leader().ok()?;
     let offsets = partition.offsets();
     if offsets.last_stable == offsets.high_watermark {

@@ -1,7 +1,8 @@
 //! The partitions that this broker hosts, and the log dirs that contain them.
 
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, MutexGuard};
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
@@ -13,7 +14,7 @@ use tokio::sync::Semaphore;
 use super::disk_space::{DiskSpace, WriteMode};
 use super::fetch_sessions::Sessions;
 use super::flush_queue::FlushQueue;
-use super::hosted::{Hosted, Registry};
+use super::hosted::{Hosted, Partition, Registry};
 use super::logs::Logs;
 use super::moves::Moves;
 use super::removals::Removals;
@@ -22,6 +23,9 @@ use crate::config::Settings;
 use crate::partition::AppendError;
 use crate::platform::{Clock, Platform, watch};
 use crate::telemetry::Metrics;
+
+/// The maximum time that monitoring waits for a partition's lock, while the disk is not known to hang.
+const OBSERVE_WAIT: Duration = Duration::from_secs(1);
 
 /// See the module documentation.
 #[derive(Debug)]
@@ -101,6 +105,12 @@ impl Partitions {
     pub(crate) fn is_responsive(&self, log_dir: usize) -> bool {
         let timeout = self.settings.load().broker().node.broker_session_timeout;
         self.disk_space.is_responsive(log_dir, self.clock.instant(), timeout)
+    }
+
+    /// Locks a partition for monitoring. Returns `None` if it is out of service, or if an append to a hung disk holds the lock.
+    pub(crate) fn observe<'a>(&self, hosted: &'a Hosted) -> Option<MutexGuard<'a, Partition>> {
+        let wait = if self.is_responsive(hosted.log_dir()) { OBSERVE_WAIT } else { Duration::ZERO };
+        hosted.lock_within(wait)?.ok()
     }
 
     /// Refuses an append to a log dir with little free space: the rest is reserved for offsets, metadata and deletions.
