@@ -308,8 +308,8 @@ groups:
           runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodproduceslow
 
       # Counts the partitions in which the group has not reached the high watermark of ten minutes ago, unless it reads 10% faster
-      # than producers write. It allows for ten offsets, because some clients do not commit past transaction markers. It does not
-      # use sapwood_group_lag, which lacks the partitions that are not on the coordinator.
+      # than producers write. It allows for ten offsets, because some clients do not commit past transaction markers. A threshold
+      # for sapwood_group_lag would suit only one rate of traffic.
       - alert: SapwoodGroupLagging
         expr: |
           count by (job, namespace, cluster, group) (

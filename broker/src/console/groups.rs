@@ -7,11 +7,10 @@ use futures::future;
 use protocol::ids::{Offset, PartitionIndex, TopicName};
 use tokio::time::timeout;
 
-use super::consumers::between;
 use crate::group::consumer::ConsumerGroupState;
 use crate::group::{
-    DescribeConsumers, DescribeGroup, FetchedPartition, GroupId, GroupState, ListGroups,
-    OffsetFetch, OffsetFetchReply,
+    DescribeConsumers, DescribeGroup, GroupId, GroupState, ListGroups, OffsetFetch,
+    OffsetFetchReply,
 };
 use crate::node::Broker;
 use crate::node::groups::in_turn;
@@ -19,9 +18,6 @@ use crate::node::groups::in_turn;
 /// The maximum time to wait for a coordinator. A coordinator responds only after its last write has been synced, and a hung disk
 /// must not block the page that would report the problem.
 pub(super) const COORDINATOR_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// The maximum time to wait for a partition's lock, which an append to a hung disk holds indefinitely.
-const LOCK_WAIT_MAX: Duration = Duration::from_millis(20);
 
 /// The current state of a group.
 #[derive(Debug)]
@@ -39,6 +35,11 @@ impl Group {
     pub(super) fn lag(&self) -> i64 {
         self.positions.iter().filter_map(|position| position.lag).sum()
     }
+
+    /// Returns whether the lag is known in every partition.
+    pub(super) fn is_complete(&self) -> bool {
+        self.positions.iter().all(|position| position.lag.is_some())
+    }
 }
 
 /// The committed offset of a group in a partition.
@@ -47,7 +48,7 @@ pub(super) struct Position {
     pub(super) topic: TopicName,
     pub(super) partition: PartitionIndex,
     pub(super) committed: Offset,
-    /// The number of records after the committed offset; `None` if the partition is on another broker.
+    /// The number of records after the committed offset; `None` unless the partition's leader has reported its extent.
     pub(super) lag: Option<i64>,
 }
 
@@ -80,25 +81,21 @@ fn group(broker: &Broker, id: GroupId) -> impl Future<Output = Option<Group>> {
             (GroupState::Dead, state) => (state.name(), consumers.members.len()),
             (state, _) => (state.name(), classic.members.len()),
         };
-        Some(Group { id, state, members, positions: positions(broker, fetched) })
+        Some(Group { id, state, members, positions: positions(fetched) })
     }
 }
 
-fn positions(broker: &Broker, fetched: OffsetFetchReply) -> Vec<Position> {
+fn positions(fetched: OffsetFetchReply) -> Vec<Position> {
     let mut positions = Vec::new();
     for topic in fetched.topics {
         let kept = topic.partitions.iter().filter(|kept| kept.offset >= Offset::ZERO);
-        positions.extend(kept.map(|kept| position(broker, &topic.name, kept)));
+        positions.extend(kept.map(|kept| Position {
+            topic: topic.name.clone(),
+            partition: kept.partition,
+            committed: kept.offset,
+            lag: None,
+        }));
     }
     positions.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
     positions
-}
-
-fn position(broker: &Broker, topic: &TopicName, kept: &FetchedPartition) -> Position {
-    let topics = broker.partitions.registry.topics();
-    let hosted = topics.by_name(topic).and_then(|topic| topic.partition(kept.partition));
-    let offsets =
-        hosted.and_then(|hosted| Some(hosted.lock_within(LOCK_WAIT_MAX)?.ok()?.offsets()));
-    let lag = offsets.map(|log| between(kept.offset, (log.start, log.high_watermark)));
-    Position { topic: topic.clone(), partition: kept.partition, committed: kept.offset, lag }
 }

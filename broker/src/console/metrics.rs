@@ -6,8 +6,9 @@ use axum::response::{IntoResponse, Response};
 use tokio::task::JoinError;
 
 use super::derived::Threads;
+use super::observer::{ANSWER_WAIT, groups_with_lag};
 use super::state::Console;
-use super::{groups, observe, transactions};
+use super::{observe, transactions};
 use crate::telemetry::rows::DROPPED_SERIES;
 use crate::telemetry::{Compat, Page};
 
@@ -30,7 +31,7 @@ pub(super) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
         observe::process(console.state(), &mut page);
         return Ok(page.finish(&DROPPED_SERIES));
     };
-    let groups = groups::survey(broker).await;
+    let groups = groups_with_lag(broker, ANSWER_WAIT).await;
     let transactions = transactions::coordinated(broker).await;
     let (broker, compat, state) = (broker.clone(), compat.to_vec(), console.state());
     let (derived, threads) = (console.derived.clone(), Threads::now());

@@ -226,12 +226,12 @@ pub(super) fn groups(groups: &[Group], page: &mut Page) {
         for position in &group.positions {
             let labels = [&*group.id, &*position.topic, &*position.partition.to_string()];
             page.sample(&GROUP_OFFSET, &labels, position.committed.get() as f64);
-            let (committed, lag) = by_topic.entry(&position.topic).or_default();
+            let (committed, lag) = by_topic.entry(&position.topic).or_insert((0, Some(0)));
             *committed += position.committed.get();
             if let Some(behind) = position.lag {
                 page.sample(&GROUP_LAG, &labels, behind as f64);
-                *lag = Some(lag.unwrap_or_default() + behind);
             }
+            *lag = lag.zip(position.lag).map(|(sum, behind)| sum + behind);
         }
         for (topic, (committed, lag)) in by_topic {
             page.sample(&GROUP_OFFSET_SUM, &[&group.id, topic], committed as f64);

@@ -14,20 +14,24 @@ use tokio::time::timeout;
 
 use super::cached::Cached;
 use super::events::{Events, EventsCopy};
+use super::groups::{self, Group};
 use super::history::{History, SAMPLE_INTERVAL, Track};
-use super::lag::LagReport;
+use super::lag::{self, Extents, LagReport, Wanted};
 use super::lag_history::LagHistory;
 use super::report::{LogDir, Report, Usage};
 use crate::machine::Instant;
 use crate::node::Broker;
 use crate::node::clock_check::Skew;
-use crate::node::reports::{Reporter, Unreachable};
+use crate::node::reports::Reporter;
 
 /// The time that a broker waits for its own disks and coordinators before it answers without them.
 const MEASURE_WAIT: Duration = Duration::from_millis(800);
 
+/// The time that a [`LagReport`] waits for the leaders. It is shorter than [`MEASURE_WAIT`], so that a silent leader hides no group.
+const EXTENTS_WAIT: Duration = Duration::from_millis(500);
+
 /// The time that a broker may take to answer.
-const ANSWER_WAIT: Duration = Duration::from_secs(2);
+pub(super) const ANSWER_WAIT: Duration = Duration::from_secs(2);
 
 /// The time that a fenced broker may take. It is probably down, and should not slow down every page.
 const FENCED_WAIT: Duration = Duration::from_millis(300);
@@ -55,6 +59,8 @@ pub(super) enum Question {
     Report,
     /// Asks for its [`LagReport`].
     Lag,
+    /// Asks for the [`Extents`] of these partitions.
+    Extents(Wanted),
     /// Asks for its samples of the lag of this group.
     LagHistory(String),
     /// Asks for the traffic of this topic over the last hour.
@@ -89,27 +95,47 @@ pub(super) async fn ask_all<T: DeserializeOwned>(
     broker: &Arc<Broker>,
     question: &Question,
 ) -> Vec<(NodeId, Answer<T>)> {
-    let question = encode(question).unwrap_or_default();
-    let ask = |(id, is_fenced): (NodeId, bool)| {
-        let (broker, question) = (Arc::clone(broker), question.clone());
-        async move {
-            let workers = broker.platform.workers.clone();
-            let wait = if is_fenced { FENCED_WAIT } else { ANSWER_WAIT };
-            let answer = match id == broker.node_id {
-                true => Ok(Ok(broker.report(question).await)),
-                false => timeout(wait, Box::pin(broker.ask_for_report(id, question))).await,
-            };
-            let Ok(json) = answer.unwrap_or(Err(Unreachable)) else { return (id, Answer::Silence) };
-            let answer = json.and_then(|json| {
-                workers.block_in_place_if(json.len() > INLINE_BYTES_MAX, || {
-                    serde_json::from_slice(&json).ok()
-                })
-            });
-            (id, answer.map_or(Answer::Withheld, Answer::Given))
-        }
+    let ask_one = |(id, is_fenced): (NodeId, bool)| async move {
+        let wait = if is_fenced { FENCED_WAIT } else { ANSWER_WAIT };
+        let wait = if id == broker.node_id { Duration::MAX } else { wait };
+        (id, ask(broker, id, question, wait).await)
     };
     let all: Vec<_> = broker.image().brokers().iter().map(|one| (one.id, one.fenced)).collect();
-    join_all(all.into_iter().map(ask)).await
+    join_all(all.into_iter().map(ask_one)).await
+}
+
+/// Asks one broker, which may be this one.
+async fn ask<T: DeserializeOwned>(
+    broker: &Arc<Broker>,
+    id: NodeId,
+    question: &Question,
+    wait: Duration,
+) -> Answer<T> {
+    let question = encode(question).unwrap_or_default();
+    let answer = async {
+        match id == broker.node_id {
+            true => Ok(Arc::clone(broker).report(question).await),
+            false => Box::pin(broker.ask_for_report(id, question)).await,
+        }
+    };
+    let Ok(Ok(json)) = timeout(wait, answer).await else { return Answer::Silence };
+    let answer = json.and_then(|json| {
+        let parse = || serde_json::from_slice(&json).ok();
+        broker.platform.workers.block_in_place_if(json.len() > INLINE_BYTES_MAX, parse)
+    });
+    answer.map_or(Answer::Withheld, Answer::Given)
+}
+
+/// Returns the groups that this broker coordinates, with their lag in each partition whose leader answers within `wait`.
+pub(super) async fn groups_with_lag(broker: &Arc<Broker>, wait: Duration) -> Vec<Group> {
+    let mut groups = groups::survey(broker).await;
+    let ask_leader = |(id, wanted): (NodeId, Wanted)| async move {
+        ask::<Extents>(broker, id, &Question::Extents(wanted), wait).await.given()
+    };
+    let wanted = lag::by_leader(&broker.image(), &groups);
+    let answers = join_all(wanted.into_iter().map(ask_leader)).await;
+    lag::fill(&mut groups, &Vec::from_iter(answers.into_iter().flatten()));
+    groups
 }
 
 /// Asks all brokers, and returns the answers that they give.
@@ -134,7 +160,14 @@ impl Reporter for Observer {
             match serde_json::from_slice(&question).ok()? {
                 Question::Report => encode(&self.report(&broker).await),
                 Question::Lag => {
-                    encode(&self.lag.get(MEASURE_WAIT, || LagReport::of(broker)).await?)
+                    let measure = move || async move {
+                        Some(LagReport::of(groups_with_lag(&broker, EXTENTS_WAIT).await))
+                    };
+                    encode(&self.lag.get(MEASURE_WAIT, measure).await?)
+                }
+                Question::Extents(wanted) => {
+                    let answer = broker.blocking(|broker| encode(&lag::extents(broker, wanted)));
+                    answer.await.ok()?
                 }
                 Question::LagHistory(group) => encode(&self.lag_history.lock().of(&group)),
                 Question::TopicHistory(topic) => {

@@ -1,14 +1,12 @@
 //! Samples the counters every two seconds, and the lag of groups every ten, for the charts.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio::time::MissedTickBehavior;
 
 use super::history::{Counts, History, POINT, SAMPLE_INTERVAL};
-use super::observer::{Observer, Question, answers};
-use super::{groups, lag};
+use super::observer::{ANSWER_WAIT, Observer, groups_with_lag};
 use crate::node::Broker;
 use crate::telemetry::{Metrics, TopicMetrics};
 
@@ -30,23 +28,14 @@ pub(super) async fn run(broker: Arc<Broker>, history: Arc<Mutex<History>>) {
 
 /// Samples the lag of the groups that this broker coordinates, until the task is aborted.
 pub(super) async fn run_for_lag(broker: &Arc<Broker>, observer: &Observer) {
-    /// Asking all brokers for the ends of their logs is expensive, so it happens only in every third round.
-    const REMOTE_ROUNDS: usize = 3;
     let mut samples = tokio::time::interval(POINT);
     samples.set_missed_tick_behavior(MissedTickBehavior::Delay);
     samples.tick().await;
-    for round in (0..REMOTE_ROUNDS).cycle() {
+    loop {
         samples.tick().await;
-        let own = groups::survey(broker).await;
-        let local = own.iter().filter(|group| group.positions.iter().all(|at| at.lag.is_some()));
-        let mut lags: BTreeMap<_, _> =
-            local.map(|group| (group.id.to_string(), group.lag())).collect();
-        if lags.len() < own.len() && round == 0 {
-            let mut all = lag::combine(&answers(broker, &Question::Lag).await);
-            let is_own = |id: &str| own.binary_search_by(|group| str::cmp(&group.id, id)).is_ok();
-            all.retain(|group| group.is_complete() && is_own(&group.id));
-            lags.extend(all.into_iter().map(|group| (group.id, group.lag)));
-        }
+        let groups = groups_with_lag(broker, ANSWER_WAIT).await;
+        let complete = groups.iter().filter(|group| group.is_complete());
+        let lags = complete.map(|group| (group.id.to_string(), group.lag())).collect();
         observer.lag_history.lock().add(broker.date(), lags);
     }
 }

@@ -225,11 +225,11 @@ observed! {
     /// The committed offset of a consumer group in a partition.
     GROUP_OFFSET: Gauge ["group", "topic", "partition"] = "sapwood_group_committed_offset", exporter_as("kafka_consumergroup_current_offset", &["consumergroup", "topic", "partition"]);
     /// The lag of a consumer group in a partition: the number of records from its committed offset to the high watermark, excluding those
-    /// that retention has deleted. Only reported if the group's coordinator has a replica of the partition.
+    /// that retention has deleted. The group's coordinator reports it, unless the partition's leader does not respond.
     GROUP_LAG: Gauge ["group", "topic", "partition"] = "sapwood_group_lag", exporter_as("kafka_consumergroup_lag", &["consumergroup", "topic", "partition"]);
     /// The sum of a consumer group's committed offsets in the partitions of a topic.
     GROUP_OFFSET_SUM: Gauge ["group", "topic"] = "sapwood_group_topic_committed_offset", exporter_as("kafka_consumergroup_current_offset_sum", &["consumergroup", "topic"]);
-    /// The total lag of a consumer group in the partitions of a topic of which the group's coordinator has a replica.
+    /// The total lag of a consumer group in a topic. Omitted while the lag in one of the partitions is unknown.
     GROUP_LAG_SUM: Gauge ["group", "topic"] = "sapwood_group_topic_lag", exporter_as("kafka_consumergroup_lag_sum", &["consumergroup", "topic"]);
 
     /// Transactional IDs coordinated by this broker, by the state of their last transaction.

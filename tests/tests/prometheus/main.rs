@@ -1,5 +1,6 @@
 //! Debian's Prometheus with live brokers, and with the committed rules, runbooks and Grafana dashboard.
 
+mod hung_disk;
 mod situations;
 mod targets;
 

@@ -121,6 +121,27 @@ async fn replication_and_reassignments_have_their_own_metrics() {
     assert_zero(&["sapwood_unclean_elections_total", "sapwood_topic_bytes_out_total"]);
 }
 
+/// Regression test: the lag omitted the partitions of which the group's coordinator had no replica.
+#[test]
+fn the_lag_covers_partitions_on_all_brokers_and_has_no_total_while_one_is_unknown() {
+    let mut brokers = Monitored::start();
+    brokers.run("topic create orders --replica-assignment 1,2,3 -c min.insync.replicas=1");
+    brokers.run("group seek billing --topics orders --to start --execute");
+    brokers.run("bench produce -t orders --no-create -s 1000 -n 300");
+    for metric in ["sapwood_group_lag", "sapwood_group_topic_lag", "kafka_consumergroup_lag_sum"] {
+        brokers.await_sum(metric, |lag| lag == 300.0);
+    }
+    let counts = |http: SocketAddr| {
+        let page = Samples::of(http).expect("the page");
+        ["sapwood_group_lag", "sapwood_group_topic_lag"].map(|name| page.of_metric(name).count())
+    };
+    let coordinator = brokers.http.iter().position(|http| counts(*http) == [3, 1]);
+    let coordinator = coordinator.expect("one broker reports all three partitions");
+    brokers.cluster.brokers[(coordinator + 1) % 3].kill();
+    let is_partial = || (counts(brokers.http[coordinator]) == [2, 0]).then_some(());
+    wait::until("the total to disappear", LIMIT, is_partial).expect("in time");
+}
+
 #[tokio::test]
 #[ignore = "slow: Prometheus has to scrape each situation several times"]
 async fn traffic_an_idle_group_and_a_reassignment_raise_no_alert() {
