@@ -7,12 +7,14 @@ mod targets;
 use broker::telemetry::{MetricRow, rows};
 use regex::Regex;
 use sapwood_tests::metrics::{AFTER_A_LOSS, MetricsFixture};
+use sapwood_tests::peers::go_program;
 use sapwood_tests::peers::prometheus::{Prometheus, lint, promtool};
 use sapwood_tests::process::http::get;
 use sapwood_tests::process::{CmdOutput, workspace};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fs;
+use std::process::Command;
 use tempfile::TempDir;
 
 /// Metrics that the JMX exporter exports for Kafka with Strimzi's rules, in the form that dashboards use. Metrics that our broker lacks are
@@ -269,6 +271,15 @@ fn grafana_can_import_the_dashboard() {
             assert_eq!(panel["datasource"]["uid"], "${datasource}", "{}", panel["title"]);
         }
     }
+}
+
+#[test]
+#[ignore = "slow: it builds a Go program"]
+fn the_dashboard_matches_the_schema_of_grafana() {
+    let mut check = Command::new(go_program("grafana-schema").expect("the program"));
+    check.arg(workspace().join("packaging/grafana/sapwood.json"));
+    let output = CmdOutput::by(&mut check).expect("the program runs");
+    assert_eq!(output.code, Some(0), "{}", output.err);
 }
 
 #[test]
