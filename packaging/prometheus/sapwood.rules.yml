@@ -3,6 +3,7 @@
 # Severity: critical means act now, even at night; warning means act today.
 # The job must be named sapwood, and must scrape every broker and controller. Targets with the same job, namespace and cluster
 # labels form a cluster; the last two are optional. An `unless` clause keeps a symptom silent while another alert names its cause.
+# Every node serves the runbooks. `runbook_url` points to one in the same cluster that is up, unless `--runbook-url` was given.
 groups:
   - name: sapwood-nodes
     rules:
@@ -15,8 +16,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No node of the cluster responds
-          description: The cluster is down, or Prometheus cannot reach it or log in.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodclusterdown
+          description: Run `sapwood cluster health`. If it fails, start all nodes, in any order. Otherwise, Prometheus cannot reach them or log in, and shows why under Status > Targets.
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodclusterdown{{ end }}'
 
       - alert: SapwoodDown
         expr: up{job="sapwood"} == 0 and on (job, namespace, cluster) up{job="sapwood"} == 1
@@ -25,7 +26,7 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} is down or unreachable
           description: Prometheus has not been able to scrape it for five minutes.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwooddown
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwooddown{{ end }}'
 
       - alert: SapwoodBrokerFenced
         expr: |
@@ -36,7 +37,7 @@ groups:
         annotations:
           summary: Broker {{ $labels.id }} is missing from the cluster
           description: The active controller does not hear from it, although all targets of Prometheus respond. Its pod may be gone, or the network may be split.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodbrokerfenced
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodbrokerfenced{{ end }}'
 
       - alert: SapwoodNotServing
         expr: sapwood_broker_state != 3
@@ -45,7 +46,7 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} is running, but does not serve clients
           description: It has been {{ if eq $value 6.0 }}stopping{{ else }}starting{{ end }} for ten minutes.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodnotserving
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodnotserving{{ end }}'
 
       - alert: SapwoodRestarting
         expr: changes(process_start_time_seconds{job="sapwood"}[30m]) > 3
@@ -53,7 +54,7 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} keeps restarting
           description: It has restarted {{ $value }} times in half an hour.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodrestarting
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodrestarting{{ end }}'
 
       - alert: SapwoodNoController
         expr: |
@@ -64,7 +65,7 @@ groups:
         annotations:
           summary: The cluster has no active controller
           description: Partitions cannot get new leaders, and topics cannot change. Start a majority of the controllers.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodnocontroller
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodnocontroller{{ end }}'
 
       - alert: SapwoodQuorumAtRisk
         expr: |
@@ -77,7 +78,7 @@ groups:
         annotations:
           summary: The controllers lose their majority if one more fails
           description: Only {{ $value }} voters respond to the active controller.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodquorumatrisk
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodquorumatrisk{{ end }}'
 
       - alert: SapwoodClockWrong
         expr: sapwood_clock_wrong > 0
@@ -86,7 +87,7 @@ groups:
         annotations:
           summary: The clock of {{ $labels.instance }} differs from those of the other nodes
           description: Records on this node do not expire by age until its clock agrees with the majority, so its disk may fill up.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodclockwrong
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodclockwrong{{ end }}'
 
       - alert: SapwoodCertificateExpiresSoon
         expr: min by (job, namespace, cluster) (sapwood_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 86400 >= 2 * 86400
@@ -95,7 +96,7 @@ groups:
         annotations:
           summary: A certificate expires in {{ $value | humanizeDuration }}
           description: Replace its file. The node needs no restart.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodcertificateexpiressoon
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodcertificateexpiressoon{{ end }}'
 
       - alert: SapwoodCertificateExpiresNow
         expr: min by (job, namespace, cluster) (sapwood_certificate_expiry_timestamp_seconds > 0) - time() < 2 * 86400
@@ -104,7 +105,7 @@ groups:
         annotations:
           summary: A certificate {{ if lt $value 0.0 }}has expired{{ else }}expires in {{ $value | humanizeDuration }}{{ end }}
           description: Clients and other nodes reject an expired certificate. Replace its file. The node needs no restart.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodcertificateexpiresnow
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodcertificateexpiresnow{{ end }}'
 
   - name: sapwood-partitions
     rules:
@@ -115,7 +116,7 @@ groups:
         annotations:
           summary: "Unavailable partitions: {{ $value }}"
           description: Clients can neither write to them nor read from them.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodofflinepartitions
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodofflinepartitions{{ end }}'
 
       - alert: SapwoodUnderMinIsr
         expr: sum by (job, namespace, cluster) (sapwood_under_min_isr_partitions) > 0
@@ -124,7 +125,7 @@ groups:
         annotations:
           summary: "Partitions that reject acks=all: {{ $value }}"
           description: They have fewer in-sync replicas than min.insync.replicas requires.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodunderminisr
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodunderminisr{{ end }}'
 
       - alert: SapwoodUnderReplicated
         expr: |
@@ -136,7 +137,7 @@ groups:
         annotations:
           summary: "Under-replicated partitions: {{ $value }}"
           description: All brokers are running, but some replicas do not catch up.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodunderreplicated
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodunderreplicated{{ end }}'
 
       # The lag must also exceed the records that the leader receives in a second.
       - alert: SapwoodFollowerLag
@@ -149,7 +150,7 @@ groups:
         annotations:
           summary: A follower is {{ $value | humanize }} records behind its leader
           description: It is still in sync, so it delays consumers, and producers with acks=all.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodfollowerlag
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodfollowerlag{{ end }}'
 
       - alert: SapwoodLeaderImbalance
         expr: |
@@ -162,7 +163,7 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the partitions are not led by their preferred replica"
           description: Some brokers do more than their share of the work.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodleaderimbalance
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodleaderimbalance{{ end }}'
 
       # A broker often wins such an election as soon as it starts, before Prometheus has seen its counter at zero.
       - alert: SapwoodUncleanElection
@@ -173,7 +174,7 @@ groups:
         annotations:
           summary: An unclean leader election may have lost records
           description: A replica that was not in sync has become a leader within the last hour.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwooduncleanelection
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwooduncleanelection{{ end }}'
 
       - alert: SapwoodTransactionHangs
         expr: sum by (job, namespace, cluster) (sapwood_late_transaction_partitions) > 0
@@ -182,7 +183,7 @@ groups:
         annotations:
           summary: "Partitions with a hanging transaction: {{ $value }}"
           description: Consumers with isolation.level=read_committed cannot read past it.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodtransactionhangs
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodtransactionhangs{{ end }}'
 
   - name: sapwood-disks
     rules:
@@ -192,7 +193,7 @@ groups:
         annotations:
           summary: Log directory {{ $labels.directory }} on {{ $labels.instance }} is offline
           description: A write or a sync has failed. Check the disk, then restart the broker.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodlogdiroffline
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodlogdiroffline{{ end }}'
 
       - alert: SapwoodLogDirHangs
         expr: sapwood_log_dir_hung > 0
@@ -201,7 +202,7 @@ groups:
         annotations:
           summary: The disk of {{ $labels.directory }} on {{ $labels.instance }} does not respond
           description: A write to it has been blocked for more than a minute.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodlogdirhangs
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodlogdirhangs{{ end }}'
 
       - alert: SapwoodDiskNearlyFull
         expr: sapwood_log_dir_free_bytes / sapwood_log_dir_total_bytes < 0.05
@@ -210,7 +211,7 @@ groups:
         annotations:
           summary: "{{ $labels.directory }} on {{ $labels.instance }} has only {{ $value | humanizePercentage }} free space"
           description: The broker refuses records when less than storage.min.free.bytes is free.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwooddisknearlyfull
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwooddisknearlyfull{{ end }}'
 
       # Ignores disks with plenty of room: every new topic grows until its retention takes effect.
       - alert: SapwoodDiskFullSoon
@@ -222,7 +223,7 @@ groups:
         annotations:
           summary: "{{ $labels.directory }} on {{ $labels.instance }} will be full within a day"
           description: This is a forecast from the last six hours. {{ $value | humanizePercentage }} of the disk is free.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwooddiskfullsoon
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwooddiskfullsoon{{ end }}'
 
       - alert: SapwoodDiskFullRefusals
         expr: |
@@ -232,7 +233,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses records because its disk is full"
           description: Less than storage.min.free.bytes is free. Producers get KAFKA_STORAGE_ERROR and retry.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwooddiskfullrefusals
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwooddiskfullrefusals{{ end }}'
 
       - alert: SapwoodRecordsLost
         expr: sum without (topic, partition) (sapwood_partition_lost_records) > 0
@@ -240,7 +241,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has lost {{ $value }} records"
           description: Files of its logs were truncated or removed while the broker was down.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodrecordslost
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodrecordslost{{ end }}'
 
       - alert: SapwoodSegmentDamaged
         expr: |
@@ -251,7 +252,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has found a damaged segment"
           description: The broker restores it from another replica, but the disk may be failing.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodsegmentdamaged
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodsegmentdamaged{{ end }}'
 
       - alert: SapwoodSegmentRepairFailed
         expr: increase(sapwood_failed_segment_repairs_total[12h]) > 0
@@ -259,7 +260,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot repair a damaged segment"
           description: No other replica has provided an intact copy, so its records may be lost.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodsegmentrepairfailed
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodsegmentrepairfailed{{ end }}'
 
       - alert: SapwoodFlushSlow
         expr: histogram_quantile(0.99, rate(sapwood_flush_seconds_bucket[5m])) > 1
@@ -268,7 +269,7 @@ groups:
         annotations:
           summary: Flushes to disk on {{ $labels.instance }} take {{ $value | humanizeDuration }} (p99)
           description: Produce requests with acks=all wait for a flush. The disk is slow, or busy with other work.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodflushslow
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodflushslow{{ end }}'
 
   - name: sapwood-clients
     rules:
@@ -282,7 +283,7 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of produce requests fail"
           description: sapwood_response_errors_total shows the errors.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodproduceerrors
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodproduceerrors{{ end }}'
 
       - alert: SapwoodFetchErrors
         expr: |
@@ -294,7 +295,7 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of consumers' fetch requests fail"
           description: sapwood_response_errors_total shows the errors.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodfetcherrors
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodfetcherrors{{ end }}'
 
       - alert: SapwoodProduceSlow
         expr: |
@@ -305,7 +306,7 @@ groups:
         annotations:
           summary: Produce requests take {{ $value | humanizeDuration }} (p99)
           description: The disks are not the cause. Check the followers, the network threads and the quotas.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodproduceslow
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodproduceslow{{ end }}'
 
       # Counts the partitions in which the group has not reached the high watermark of ten minutes ago, unless it reads 10% faster
       # than producers write. It allows for ten offsets, because some clients do not commit past transaction markers. A threshold
@@ -327,7 +328,7 @@ groups:
         annotations:
           summary: Consumer group {{ $labels.group }} is stuck or falling behind
           description: "Partitions in which it is more than ten minutes behind and not catching up: {{ $value }}."
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodgrouplagging
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodgrouplagging{{ end }}'
 
       - alert: SapwoodConnectionsRefused
         expr: sum by (job, namespace, cluster, reason) (increase(sapwood_connections_refused_total[5m])) > 0
@@ -336,7 +337,7 @@ groups:
         annotations:
           summary: "Brokers refuse connections (limit: {{ $labels.reason }})"
           description: Clients have kept reaching this limit for ten minutes.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodconnectionsrefused
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodconnectionsrefused{{ end }}'
 
       - alert: SapwoodMemoryForRequestsTaken
         expr: rate(sapwood_network_reads_paused_total[5m]) > 1
@@ -345,7 +346,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} delays clients because too many requests are in progress"
           description: They take up all of queued.max.request.bytes.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodmemoryforrequeststaken
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodmemoryforrequeststaken{{ end }}'
 
       - alert: SapwoodFewFileDescriptorsLeft
         expr: process_open_fds{job="sapwood"} / process_max_fds{job="sapwood"} > 0.8
@@ -354,7 +355,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
           description: The broker refuses connections when none are left.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodfewfiledescriptorsleft
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodfewfiledescriptorsleft{{ end }}'
 
       - alert: SapwoodSeriesDropped
         expr: max by (job, namespace, cluster) (sapwood_dropped_series) > 0
@@ -363,4 +364,4 @@ groups:
         annotations:
           summary: A metrics page omits {{ $value }} series
           description: A metric has too many series. Dashboards and alerts do not see the omitted ones.
-          runbook_url: https://sapwood.invalid/docs/runbooks.md#sapwoodseriesdropped
+          runbook_url: '{{ range printf `topk(1, sapwood_http_info{job="sapwood",namespace=%q,cluster=%q,scheme=~"https?"})` $labels.namespace $labels.cluster | query }}{{ .Labels.scheme }}://{{ .Labels.instance }}/runbooks#sapwoodseriesdropped{{ end }}'

@@ -8,6 +8,7 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use cli::Failure;
+use regex::{Captures, Regex};
 
 const DASHBOARD: &str = include_str!("../../../packaging/grafana/sapwood.json");
 const ALERTS: &str = include_str!("../../../packaging/prometheus/sapwood.rules.yml");
@@ -25,7 +26,7 @@ pub enum Generate {
     /// Write a dashboard for Grafana, to import at Dashboards > New > Import
     GrafanaDashboard(OutputFile),
     /// Write alert rules for Prometheus, to list under `rule_files` in its configuration
-    Alerts(OutputFile),
+    Alerts(Alerts),
     /// Write a Prometheus configuration that scrapes brokers and uses the alert rules
     PrometheusConfig(PrometheusConfig),
 }
@@ -38,11 +39,21 @@ pub struct OutputFile {
     file: Option<PathBuf>,
 }
 
+/// The arguments of `alerts`.
+#[derive(Clone, Debug, Args)]
+pub struct Alerts {
+    /// The address of the runbooks: /runbooks on a node's HTTP port, or your copy of docs/runbooks.md [default: any node that is up]
+    #[arg(long, value_name = "URL", value_parser = page_url)]
+    runbook_url: Option<String>,
+    #[command(flatten)]
+    output: OutputFile,
+}
+
 /// The arguments of `prometheus-config`.
 #[derive(Clone, Debug, Default, Args)]
 pub struct PrometheusConfig {
     /// The address of a node's `http.listener`, as Prometheus reaches it; repeat it for each broker and controller
-    #[arg(long = "target", value_name = "HOST:PORT", default_value = TARGET)]
+    #[arg(long = "target", value_name = "HOST:PORT", default_value = TARGET, value_delimiter = ',')]
     targets: Vec<String>,
     /// The value of the label `cluster`, which tells several clusters in one Prometheus apart
     #[arg(long, value_name = "NAME")]
@@ -68,8 +79,29 @@ impl Generate {
     pub fn run(&self) -> ExitCode {
         match self {
             Self::GrafanaDashboard(output) => output.write(DASHBOARD),
-            Self::Alerts(output) => output.write(ALERTS),
+            Self::Alerts(alerts) => alerts.output.write(&alerts.text()),
             Self::PrometheusConfig(config) => config.output.write(&config.text()),
+        }
+    }
+}
+
+impl Alerts {
+    fn text(&self) -> String {
+        let Some(url) = &self.runbook_url else { return ALERTS.to_owned() };
+        let link = Regex::new("runbook_url: .*(#[a-z]+).*").expect("the pattern is valid");
+        let fixed = |found: &Captures<'_>| {
+            format!("runbook_url: {}", quoted(&[url.as_str(), &found[1]].concat()))
+        };
+        link.replace_all(ALERTS, fixed).into_owned()
+    }
+}
+
+/// Accepts a URL to which an alert can append its anchor. Prometheus would read braces as a template.
+fn page_url(text: &str) -> Result<String, &'static str> {
+    match text.contains("://") && !text.contains(['#', ' ', '{']) {
+        true => Ok(text.to_owned()),
+        false => {
+            Err("expected a URL without an anchor, such as https://kafka.example.org:9644/runbooks")
         }
     }
 }

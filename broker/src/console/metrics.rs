@@ -28,21 +28,21 @@ pub(super) async fn page(State(console): State<Console>) -> Response {
 pub(super) async fn text(console: &Console, compat: &[Compat]) -> Result<String, JoinError> {
     let Some(broker) = console.broker() else {
         let mut page = Page::new(compat);
-        observe::process(console.state(), &mut page);
+        observe::process(console, &mut page);
         return Ok(page.finish(&DROPPED_SERIES));
     };
     let groups = groups_with_lag(broker, ANSWER_WAIT).await;
     let transactions = transactions::coordinated(broker).await;
-    let (broker, compat, state) = (broker.clone(), compat.to_vec(), console.state());
-    let (derived, threads) = (console.derived.clone(), Threads::now());
+    let (broker, compat, console) = (broker.clone(), compat.to_vec(), console.clone());
+    let threads = Threads::now();
     // This looks at every partition and at the file systems, which could block a thread that serves clients.
     let write = move || {
         broker.metrics.page(&compat, |page| {
-            observe::process(state, page);
+            observe::process(&console, page);
             observe::broker(&broker, page);
             observe::groups(&groups, page);
             observe::transactions(&broker, &transactions, page);
-            derived.observe(&broker, threads, page);
+            console.derived.observe(&broker, threads, page);
         })
     };
     tokio::task::spawn_blocking(write).await

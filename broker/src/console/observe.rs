@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use protocol::ids::NodeId;
 
 use super::groups::Group;
-use super::state::State;
+use super::state::Console;
 use super::transactions::{Coordinated, blocking_transactions};
 use crate::config::required_in_sync;
 use crate::group::GroupState;
@@ -21,8 +21,9 @@ use crate::telemetry::{MetricRow, Page, observe_process};
 use crate::txn;
 
 /// Adds the metrics of the process, and the state of its broker.
-pub(super) fn process(state: State, page: &mut Page) {
-    page.sample(&BROKER_STATE, &[], f64::from(state as u8));
+pub(super) fn process(console: &Console, page: &mut Page) {
+    page.sample(&BROKER_STATE, &[], f64::from(console.state() as u8));
+    page.sample(&HTTP_INFO, &[if console.is_https { "https" } else { "http" }], 1.0);
     observe_process(page);
 }
 

@@ -39,6 +39,7 @@ pub(crate) struct Console {
     pub(super) compat: Arc<[Compat]>,
     /// True if the port can only be reached from this machine.
     pub(super) is_local: bool,
+    pub(super) is_https: bool,
     pub(super) observer: Arc<Observer>,
     surveys: Arc<Cached<Survey>>,
     /// Empty until the metadata log is open.
@@ -67,6 +68,7 @@ impl Console {
     pub(crate) fn new(
         compat: &[Compat],
         address: Option<SocketAddr>,
+        is_https: bool,
         stopping: watch::Receiver<bool>,
     ) -> Self {
         let observer = Arc::new(Observer::new(address));
@@ -76,6 +78,7 @@ impl Console {
             compat: compat.into(),
             derived: Arc::default(),
             is_local: address.is_none_or(|address| address.ip().is_loopback()),
+            is_https,
             observer,
             surveys: Arc::default(),
             joining: Arc::default(),

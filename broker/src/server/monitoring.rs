@@ -33,7 +33,8 @@ pub(super) async fn serve_console(
     let bound = console::bind(&telemetry.http_listener, tls).await.map_err(failed)?;
     let address = bound.as_ref().map(console::Bound::address);
     let compat = Compat::named(&telemetry.metrics_compat);
-    let console = Console::new(&compat, address, shutdown.subscribe());
+    let console =
+        Console::new(&compat, address, telemetry.http_listener.is_secure, shutdown.subscribe());
     if let Some(bound) = bound {
         bound.serve(console.clone());
     }

@@ -129,6 +129,8 @@ monitoring:
   # These two need the Prometheus Operator.
   podMonitor: false
   prometheusRule: false
+  # The address of the runbooks, to which the alerts link. The default is /runbooks on localhost:9644, for `kubectl port-forward`.
+  runbookUrl: ""
   # Labels by which your Prometheus selects them.
   labels: {}
   # A ConfigMap for the sidecar of Grafana's chart.

@@ -94,6 +94,15 @@ fn the_chart_explains_values_that_cannot_work() {
 }
 
 #[test]
+fn the_alerts_of_the_chart_link_to_the_runbooks() {
+    for (value, url) in [("", "http://localhost:9644/runbooks"), ("https://a/$b", "https://a/$b")] {
+        let values = "guard.enabled=false,monitoring.prometheusRule=true,monitoring.runbookUrl";
+        let (_, output) = helm_with("template sapwood", &format!("{values}={value}"));
+        assert!(output.contains(&format!("runbook_url: \"{url}#sapwooddown\"\n")), "{output}");
+    }
+}
+
+#[test]
 fn the_chart_has_the_version_of_the_binary() {
     let chart = fs::read_to_string(workspace().join("packaging/helm/sapwood/Chart.yaml"));
     let version = env!("CARGO_PKG_VERSION");

@@ -215,19 +215,27 @@ fn each_alert_fires_only_when_it_should() {
     }
 }
 
-#[test]
-fn each_alert_links_to_its_runbook() {
-    let (manifest, runbooks) = (committed("Cargo.toml"), committed("docs/runbooks.md"));
-    let repository = manifest.lines().find_map(|line| line.strip_prefix("repository = "));
-    let repository = repository.expect("a repository").trim_matches(['"', '/']);
-    let rules = committed("packaging/prometheus/sapwood.rules.yml");
+#[tokio::test]
+async fn each_alert_links_to_its_runbook() {
+    let broker = MetricsFixture::begin(&[]).await.expect("a broker with metrics");
+    let page = get(broker.http, "/runbooks").expect("the page").body;
+    for markdown in ["`", "**", "](", "<p>#", "<p>- ", "<p>|", "<p>1. "] {
+        assert!(!page.contains(markdown), "the page does not render {markdown}");
+    }
+    let runbooks = committed("docs/runbooks.md");
+    let generate = |url| CmdOutput::by_sapwood(&["generate", "alerts", "--runbook-url", url]);
+    assert_eq!(generate("wiki/kafka").expect("sapwood runs").code, Some(2));
+    let rules = generate("https://wiki/$kafka").expect("sapwood runs").out;
     for rule in rules.split("- alert: ").skip(1) {
         let alert = rule.lines().next().expect("a name");
-        let url = format!("runbook_url: {repository}/docs/runbooks.md#{}\n", alert.to_lowercase());
+        let anchor = alert.to_lowercase();
+        let url = format!("runbook_url: \"https://wiki/$kafka#{anchor}\"\n");
         assert!(rule.contains(&url), "{alert} needs {url}");
         let severity = if rule.contains("severity: critical") { "Critical" } else { "Warning" };
         let section = format!("\n### {alert}\n\n**{severity}.**");
         assert!(runbooks.contains(&section), "docs/runbooks.md needs {section}");
+        let section = format!("<h3 id=\"{anchor}\">{alert}</h3><p><strong>{severity}.</strong>");
+        assert!(page.contains(&section), "/runbooks needs {section}");
     }
     assert_eq!(runbooks.matches("\n### ").count(), rules.matches("- alert: ").count());
 }
@@ -299,13 +307,17 @@ fn generate_writes_the_committed_files_and_a_valid_configuration() {
     let (config, password) = (path("prometheus.yml"), path("a \"password\""));
     fs::write(&password, "secret").expect("a file");
     let arguments =
-        "prometheus-config --target a:9644 --target b:9644 --cluster a:b --tls --user no";
+        "prometheus-config --target a:9644 --target b:9644,c:9644 --cluster a:b --tls --user no";
     let arguments: Vec<&str> = arguments.split(' ').collect();
     generate(&[&arguments[..], &["--password-file", &password, "--file", &config]].concat());
     let output = promtool(&["check", "config", &config]).expect("the configuration");
     let count = committed("prometheus/sapwood.rules.yml").matches("- alert: ").count();
     assert!(output.contains(&format!("{count} rules found")), "{output}");
-    assert!(fs::read_to_string(&config).expect("the file").contains("[\"a:9644\", \"b:9644\"]"));
+    assert!(
+        fs::read_to_string(&config)
+            .expect("the file")
+            .contains(r#"["a:9644", "b:9644", "c:9644"]"#)
+    );
     let output = CmdOutput::by_sapwood(&["generate", "alerts", "--file", "/no/such/folder/x"])
         .expect("sapwood runs");
     assert_eq!(output.code, Some(1), "{}", output.err);

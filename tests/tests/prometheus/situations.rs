@@ -174,6 +174,10 @@ fn dead_brokers_raise_alerts_for_causes_but_not_for_symptoms() {
     brokers.cluster.brokers[1].kill();
     let expected = ["SapwoodDown", "SapwoodDown", "SapwoodNoController"];
     prometheus.assert_alerts("sum(up) == 1", &expected);
+    let rules = prometheus.rules().expect("the rules");
+    let down = rules.iter().find(|rule| rule["name"] == "SapwoodDown").expect("the rule");
+    let link = format!("http://{}/runbooks#sapwooddown", brokers.http[0]);
+    assert_eq!(down["alerts"][0]["annotations"]["runbook_url"], link, "the node that is up");
     brokers.cluster.brokers[0].kill();
     prometheus.assert_alerts("sum(up) == 0", &["SapwoodClusterDown"]);
     std::thread::scope(|scope| {

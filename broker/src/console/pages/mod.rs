@@ -22,6 +22,7 @@ mod record_query;
 mod record_row;
 mod records;
 mod reset;
+mod runbooks;
 mod send;
 mod settings;
 mod tail;
@@ -63,6 +64,8 @@ pub(super) fn router(console: &Console) -> Router<Console> {
         .merge(forms())
         .route_layer(middleware::from_fn_with_state(console.clone(), form::with_result))
         .route_layer(middleware::from_fn_with_state(console.clone(), findings::with_banner))
+        // This page has no banner, so it is also served while the broker waits for a controller.
+        .route("/runbooks", get(runbooks::page))
         .route("/forms.css", file("text/css; charset=utf-8", include_str!("forms.css")))
         .route("/style.css", file("text/css; charset=utf-8", include_str!("style.css")))
         .route("/tail.js", file("text/javascript; charset=utf-8", include_str!("tail.js")))

@@ -36,7 +36,10 @@ metadata:
   {{- include "sapwood.metadata" (list . "") | nindent 2 }}
     {{- with $monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
-  {{- .Files.Get "files/sapwood.rules.yml" | nindent 2 }}
+  {{- /* A browser cannot reach a pod by its name, so the default is the address of `kubectl port-forward`. */}}
+  {{- $url := $monitoring.runbookUrl | default (printf "%s://localhost:9644/runbooks" (ternary "https" "http" .Values.security.enabled)) }}
+  {{- $link := printf "runbook_url: \"%s${1}\"" (replace "$" "$$" $url) }}
+  {{- regexReplaceAll "runbook_url: .*(#[a-z]+).*" (.Files.Get "files/sapwood.rules.yml") $link | nindent 2 }}
 {{- end }}
 {{- if $monitoring.dashboard }}
 ---
