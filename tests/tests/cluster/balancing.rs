@@ -109,7 +109,9 @@ fn a_cordoned_broker_gets_no_replicas() {
     is_refused(&cluster, "topic create wide -r 3", "cordoned");
     is_refused(&cluster, "topic create placed --replica-assignment 3", "cordoned");
     assert!(does(&cluster, "cluster balance --yes").out.contains("nothing to move"));
-    does(&cluster, "cluster drain 2 --yes --wait");
+    is_refused(&cluster, "cluster drain 1 2 --yes", "brokers 1, 2 cannot be drained");
+    assert_eq!(column(&cluster, "cluster brokers", "cordoned"), [false, false, true]);
+    does(&cluster, "cluster drain 2 3 --yes --wait");
     until("the drain", || column(&cluster, "cluster brokers", "replicas") == [6, 0, 0]);
 
     // The controller cannot see a cordon in a broker's file, so the broker reports it.

@@ -6,7 +6,6 @@ use std::io;
 
 use clap::Args;
 use cli::Failure;
-use client::cluster::{ClusterView, Partition};
 use protocol::ids::NodeId;
 use serde_json::{Value, json};
 
@@ -56,7 +55,6 @@ impl PreUpgrade {
         }
         // Any other upgrade must work while the cluster is down, because it may be the repair.
         if has_surplus(&set, self.replicas) {
-            check_replication_factors(&*self.cluster.view().await?, self.replicas)?;
             drain_surplus(&self.cluster, self.replicas).await?;
         }
         Ok(())
@@ -117,19 +115,6 @@ fn has_surplus(set: &Value, replicas: u16) -> bool {
     ["spec", "status"].iter().any(|part| set[part]["replicas"].as_u64() > Some(replicas.into()))
 }
 
-/// Refuses a number of brokers that is too small for a topic, before any partition has moved.
-fn check_replication_factors(view: &ClusterView, brokers: u16) -> Result<(), Failure> {
-    // During a move, a partition lists its old and its new replicas, but the new ones are not in sync yet.
-    let is_too_wide = |partition: &Partition| partition.in_sync.len() > brokers.into();
-    let topic = view.topics.values().find(|topic| topic.partitions.iter().any(is_too_wide));
-    match topic.map(|topic| &topic.name) {
-        Some(name) => Err(Failure::usage(format!("cannot scale down to {brokers} brokers"))
-            .because(format!("topic {name} has more replicas than that"))
-            .advise(format!("sapwood topic alter {name} --replicas {brokers}"))),
-        None => Ok(()),
-    }
-}
-
 /// Moves all partitions to the first `replicas` brokers, and returns the other brokers.
 async fn drain_surplus(cluster: &Cluster, replicas: u16) -> Result<Vec<NodeId>, Failure> {
     let registered = cluster.admin()?.describe_cluster().await?.brokers;
@@ -139,22 +124,9 @@ async fn drain_surplus(cluster: &Cluster, replicas: u16) -> Result<Vec<NodeId>, 
         .filter(|id| id.get() >= replicas.into())
         .collect();
     let view = cluster.view().await?;
-    if !surplus.iter().any(|id| has_replicas(&view, *id)) {
-        return Ok(surplus);
+    if surplus.iter().any(|id| has_replicas(&view, *id)) {
+        let ids = surplus.iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ");
+        cluster.run(&format!("drain {ids} --yes --wait"), &mut io::stdout()).await?;
     }
-    for id in &surplus {
-        // The cordons keep these brokers from receiving each other's partitions. Without them, the check below still applies.
-        if let Err(failure) = cluster.run(&format!("cordon {id}"), &mut io::stdout()).await {
-            eprintln!("{failure}");
-        }
-    }
-    for id in &surplus {
-        cluster.run(&format!("drain {id} --yes --wait"), &mut io::stdout()).await?;
-    }
-    let view = cluster.view().await?;
-    match surplus.iter().find(|id| has_replicas(&view, **id)) {
-        Some(id) => Err(Failure::failed(format!("broker {id} has received new partitions"))
-            .advise("repeat the upgrade, or remove one broker at a time")),
-        None => Ok(surplus),
-    }
+    Ok(surplus)
 }

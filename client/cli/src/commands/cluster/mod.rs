@@ -66,7 +66,7 @@ pub enum Cluster {
     Cordon(cordon::Cordon),
     /// Open a cordoned broker, or some of its log directories, to new replicas again
     Uncordon(cordon::Cordon),
-    /// Cordon a broker or a log directory and move all its replicas elsewhere, before it is removed
+    /// Cordon brokers or log directories and move all their replicas elsewhere, before removal
     Drain(moves::Drain),
     /// Spread the partitions and their traffic evenly over the brokers and their disks
     Balance(moves::Balance),

@@ -1,5 +1,6 @@
 //! `sapwood cluster drain`, `balance` and `forget`: moving partitions between brokers, and removing brokers.
 
+use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::Path;
 use std::time::Duration;
@@ -32,9 +33,9 @@ const ATTEMPTS_MAX: usize = 20;
 /// The arguments of `drain`.
 #[derive(Debug, Args)]
 pub struct Drain {
-    /// Broker to move all partitions from
-    #[arg(value_name = "BROKER")]
-    broker: i32,
+    /// Brokers to move all partitions from
+    #[arg(value_name = "BROKER", required = true)]
+    leaving: Vec<i32>,
     /// Only empty this log directory, into the broker's other ones; may be repeated
     #[arg(long = "log-dir", value_name = "PATH")]
     log_dirs: Vec<String>,
@@ -78,47 +79,41 @@ pub struct Forget {
 
 impl Drain {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        let (admin, leaving) = (self.moving.brokers.admin()?, NodeId(self.broker));
-        let is_up = registered(&admin, leaving).await?;
+        let (admin, mut leaving) = (self.moving.brokers.admin()?, BTreeMap::new());
+        for id in self.leaving.iter().copied().map(NodeId) {
+            leaving.insert(id, registered(&admin, id).await?);
+        }
+        let ids = leaving.keys().map(NodeId::to_string).collect::<Vec<_>>();
+        let (named, has) = match ids.as_slice() {
+            [id] => (format!("broker {id}"), "has"),
+            _ => (format!("brokers {}", ids.join(", ")), "have"),
+        };
         let survey = placement::survey(&admin).await?;
         let mut plan = Plan::new(&survey);
         if !self.log_dirs.is_empty() {
             return self.drain_log_dirs(&admin, plan, out).await;
         }
-        plan.planner.drain(leaving).map_err(|stuck| {
-            Failure::usage(format!("broker {leaving} cannot be drained"))
-                .because(format!("no other live broker can take its replica of {stuck}"))
+        // One plan covers all brokers, so a refusal comes before the first cordon.
+        leaving.keys().try_for_each(|id| plan.planner.drain(*id)).map_err(|stuck| {
+            Failure::usage(format!("{named} cannot be drained"))
+                .because(format!("no other live broker can take a replica of {stuck}"))
                 .advise(format!(
                     "start or uncordon another broker, free disk space, or run `sapwood topic alter {} --replicas N`",
                     stuck.topic
                 ))
         })?;
-        let nothing = format!("broker {leaving} has no partitions");
-        if !self
-            .moving
-            .approve(&admin, &plan, &nothing, Some(format!("broker {leaving}")), out)
-            .await?
-        {
+        let nothing = format!("{named} {has} no partitions");
+        if !self.moving.approve(&admin, &plan, &nothing, Some(named.clone()), out).await? {
             return Ok(());
         }
-        match cordon::set(&admin, leaving, ALL, is_up).await {
-            Ok(()) => writeln!(
-                out,
-                "cordoned broker {leaving}; `sapwood cluster uncordon {leaving}` reopens it"
-            )?,
-            // Older brokers have no cordons, and the user may lack the right to change settings.
-            Err(error) if error.code().is_some() => {
-                terminal::note(format!(
-                    "warning: broker {leaving} may still get new replicas: {error}"
-                ));
-            }
-            Err(error) => return Err(error.into()),
+        for (id, is_up) in &leaving {
+            close(&admin, *id, *is_up, out).await?;
         }
-        let is_gone = |view: &ClusterView| replicas_on(view, leaving) == 0;
+        let is_gone = |view: &ClusterView| leaving.keys().all(|id| replicas_on(view, *id) == 0);
         if !self.moving.carry_out(&admin, &plan, is_gone, out).await? {
-            return Err(Failure::failed(format!("broker {leaving} still has replicas"))
+            return Err(Failure::failed(format!("{named} still {has} replicas"))
                 .because("moves were cancelled, or partitions were created after the plan was made")
-                .advise(format!("sapwood cluster drain {leaving}")));
+                .advise(format!("sapwood cluster drain {}", ids.join(" "))));
         }
         Ok(())
     }
@@ -129,7 +124,11 @@ impl Drain {
         mut plan: Plan<'_>,
         out: &mut (dyn Write + Send),
     ) -> Result<(), Failure> {
-        let id = NodeId(self.broker);
+        let [id] = self.leaving[..] else {
+            return Err(Failure::usage("--log-dir applies to one broker")
+                .advise("drain one broker at a time"));
+        };
+        let id = NodeId(id);
         let what = format!("{} on broker {id}", self.log_dirs.join(", "));
         let refused = || Failure::usage(format!("{what} cannot be drained"));
         let Some(broker) = plan.survey.brokers.get(&id) else {
@@ -177,6 +176,26 @@ impl Drain {
         }
         Ok(())
     }
+}
+
+/// Cordons a broker that is being drained.
+async fn close(
+    admin: &Admin,
+    id: NodeId,
+    is_up: bool,
+    out: &mut (dyn Write + Send),
+) -> Result<(), Failure> {
+    match cordon::set(admin, id, ALL, is_up).await {
+        Ok(()) => {
+            writeln!(out, "cordoned broker {id}; `sapwood cluster uncordon {id}` reopens it")?
+        }
+        // Older brokers have no cordons, and the user may lack the right to change settings.
+        Err(error) if error.code().is_some() => {
+            terminal::note(format!("warning: broker {id} may still get new replicas: {error}"));
+        }
+        Err(error) => return Err(error.into()),
+    }
+    Ok(())
 }
 
 impl Balance {
