@@ -102,9 +102,10 @@ external:
   # Annotations of the Services.
   annotations: {}
   loadBalancerSourceRanges: []
-  # For TLSRoute: the Gateways, which need a listener in Passthrough mode, and the version of the Gateway API.
+  # For NodePort: the bootstrap port. Broker N gets this port + 1 + N. With 0, Kubernetes chooses the ports.
+  nodePort: 0
+  # For TLSRoute: the Gateways, which need a listener in Passthrough mode.
   parentRefs: []
-  routeApiVersion: gateway.networking.k8s.io/v1alpha2
   # Without security.enabled, anyone who can reach these addresses can do everything. This value confirms that you accept that.
   allowUnauthenticated: false
 
@@ -126,7 +127,7 @@ apply:
   schedule: "*/10 * * * *"
 
 monitoring:
-  # These two need the Prometheus Operator.
+  # These two need the Prometheus Operator. Without it, Helm reports "no matches for kind".
   podMonitor: false
   prometheusRule: false
   # The address of the runbooks, to which the alerts link. The default is /runbooks on localhost:9644, for `kubectl port-forward`.

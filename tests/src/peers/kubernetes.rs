@@ -1,13 +1,14 @@
 //! Helm, and a Kubernetes cluster of one node that runs real pods in namespaces of its own (`tests/peers/kubernetes/`).
 
+use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, ensure};
 
-use super::conda;
 use super::debian::Root;
+use super::{conda, install};
 use crate::process::lab::Keeper;
 use crate::process::{Child, binary, ran, run, wait, workspace};
 
@@ -17,6 +18,47 @@ const CONDA_PACKAGES: &[&str] =
     &["kubernetes-server=1.34", "kubernetes-client=1.34", "etcd", "coredns"];
 const DEBIAN_PACKAGES: &str = "containerd runc containernetworking-plugins nftables libnftables1 libnftnl11 libmnl0 libjansson4 \
                                libxtables12 libedit2";
+
+/// The Go module and the file of each custom resource definition, by the name that the tests use for it.
+const DEFINITIONS: [(&str, &str, &str); 5] = [
+    ("certificate", CERT_MANAGER, "deploy/crds/cert-manager.io_certificates.yaml"),
+    (
+        "monitor",
+        PROMETHEUS,
+        "example/prometheus-operator-crd/monitoring.coreos.com_podmonitors.yaml",
+    ),
+    (
+        "rule",
+        PROMETHEUS,
+        "example/prometheus-operator-crd/monitoring.coreos.com_prometheusrules.yaml",
+    ),
+    (
+        "route",
+        "sigs.k8s.io/gateway-api@v1.5.1",
+        "config/crd/standard/gateway.networking.k8s.io_tlsroutes.yaml",
+    ),
+    (
+        "alpha-route",
+        "sigs.k8s.io/gateway-api@v1.4.0",
+        "config/crd/experimental/gateway.networking.k8s.io_tlsroutes.yaml",
+    ),
+];
+const CERT_MANAGER: &str = "github.com/cert-manager/cert-manager@v1.19.1";
+const PROMETHEUS: &str = "github.com/prometheus-operator/prometheus-operator@v0.86.1";
+
+/// Returns a directory with the definitions of the custom resources that the chart creates, as `NAME.yaml`.
+pub fn custom_resource_definitions() -> Result<PathBuf> {
+    install::once("custom-resources", &format!("{DEFINITIONS:?}"), |dir| {
+        let cache = dir.join("modules");
+        for (name, module, file) in DEFINITIONS {
+            let mut go = Command::new("go");
+            go.current_dir(dir).env("GOTOOLCHAIN", "local").env("GOMODCACHE", &cache);
+            ran("go mod download", go.args(["mod", "download", "-modcacherw", module]), LIMIT)?;
+            fs::copy(cache.join(module).join(file), dir.join(format!("{name}.yaml")))?;
+        }
+        Ok(fs::remove_dir_all(cache)?)
+    })
+}
 
 /// Returns the path of `helm`.
 pub fn helm() -> Result<PathBuf> {

@@ -43,7 +43,7 @@ pub use fake_clock::FakeClock;
 pub use flink::flink_job;
 pub use franz_go::franz_go_tests;
 pub use kafka_tools::{KafkaTools, ToolOutput};
-pub use kubernetes::{Kubernetes, helm};
+pub use kubernetes::{Kubernetes, custom_resource_definitions, helm};
 pub use librdkafka::Suite;
 pub use program::{CODECS, Peer, Scenario};
 pub use stored::{stored_batches, stored_codecs};

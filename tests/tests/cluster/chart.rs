@@ -1,11 +1,11 @@
-//! The Helm chart without a cluster: its values, and the configurations that it renders.
+//! The Helm chart without running brokers: its values, the configurations and objects that it renders, and the placement of its pods.
 
 use std::fs;
 use std::process::Command;
 use std::time::Duration;
 
 use sapwood_tests::authority::Authority;
-use sapwood_tests::peers::helm;
+use sapwood_tests::peers::{Kubernetes, custom_resource_definitions, helm};
 use sapwood_tests::process::{ran, run, sapwood_command, workspace};
 
 const LIMIT: Duration = Duration::from_secs(120);
@@ -18,10 +18,14 @@ fn helm_with(command: &str, values: &str) -> (bool, String) {
     (status.success(), output)
 }
 
-/// Returns a file of the rendered ConfigMap.
+/// Returns a file from the annotations of the rendered pods.
 fn file_in(rendered: &str, name: &str) -> String {
-    let (_, rest) = rendered.split_once(&format!("  {name}: |\n")).expect(name);
-    rest.lines().map_while(|line| line.strip_prefix("    ")).flat_map(|line| [line, "\n"]).collect()
+    let (_, rest) = rendered.split_once(&format!("sapwood/{name}: |\n")).expect(name);
+    let indent = " ".repeat(10);
+    rest.lines()
+        .map_while(|line| line.strip_prefix(&indent))
+        .flat_map(|line| [line, "\n"])
+        .collect()
 }
 
 #[test]
@@ -84,6 +88,7 @@ fn the_chart_explains_values_that_cannot_work() {
         ("fullnameOverride=a.b", "invalid name \"a.b\""),
         ("external.type=NodePort", "open to everyone"),
         ("external.type=LoadBalancer,security.enabled=true", "needs external.domain"),
+        ("external.nodePort=30000", "needs external.type=NodePort"),
         ("security.tls.secretName=ours", "no effect without security.enabled"),
         (r"config.node\.id=7", "the chart sets config.node.id itself"),
     ] {
@@ -109,4 +114,57 @@ fn the_chart_has_the_version_of_the_binary() {
     assert!(
         chart.expect("the chart").contains(&format!("version: {version}\nappVersion: {version}\n"))
     );
+}
+
+#[test]
+#[ignore = "slow: it runs Kubernetes, and needs root"]
+fn the_custom_resources_of_the_chart_match_their_schemas() {
+    let Some(node) = Kubernetes::start_or_skip("custom resources") else { return };
+    let dir = custom_resource_definitions().expect("the definitions");
+    let values = "--set security.enabled=true,security.tls.issuerRef.name=ours,guard.enabled=false \
+                  --set external.type=TLSRoute,external.domain=example.org,external.parentRefs[0].name=gateway \
+                  --set monitoring.podMonitor=true,monitoring.prometheusRule=true,monitoring.dashboard=true";
+    for (route, version) in [("route", "v1"), ("alpha-route", "v1alpha2")] {
+        let files =
+            format!("--filename={}/{{certificate,monitor,rule,{route}}}.yaml", dir.display());
+        node.shell(&format!("kubectl create {files}"));
+        node.eventually("kubectl get certificates,podmonitors,prometheusrules,tlsroutes");
+        let created = node.shell(&format!(
+            "helm template sapwood $CHART --dry-run=server {values} > objects.yaml
+             grep -x 'apiVersion: gateway.networking.k8s.io/{version}' objects.yaml
+             kubectl create --dry-run=server --validate=strict --filename objects.yaml"
+        ));
+        for kind in ["certificate.", "podmonitor.", "prometheusrule.", "tlsroute."] {
+            assert!(created.contains(kind), "{kind} in {created}");
+        }
+        node.shell(&format!("kubectl delete {files}; rm -r .kube/cache"));
+    }
+}
+
+#[test]
+#[ignore = "slow: it runs Kubernetes, and needs root"]
+fn the_scheduler_spreads_the_brokers_over_nodes_and_zones() {
+    let Some(node) = Kubernetes::start_or_skip("placement") else { return };
+    // The nodes have no kubelet. Zone a has the most nodes, and the only node of zone d keeps its taint.
+    node.shell(
+        r#"for name in a1 a2 a3 a4 b1 b2 c1 c2 d1; do
+               echo "{apiVersion: v1, kind: Node, status: {allocatable: {cpu: 8, memory: 32Gi, pods: 99}}, metadata: {name: $name,
+                   labels: {pool: kafka, kubernetes.io/hostname: $name, topology.kubernetes.io/zone: ${name:0:1}}}}" |
+                   sed '1i ---'
+           done | kubectl create --filename -
+           kubectl taint node a1 a2 a3 a4 b1 b2 c1 c2 node.kubernetes.io/not-ready-"#,
+    );
+    let nodes = "kubectl get pods --selector app.kubernetes.io/component=broker \
+                 -o jsonpath='{range .items[?(@.spec.nodeName)]}{.spec.nodeName}{\"\\n\"}{end}'";
+    for (values, zones) in
+        [("replicas=3", "abc"), ("replicas=6,antiAffinity=required,zoneSpread=required", "aabbcc")]
+    {
+        node.shell(&format!(
+            "helm install sapwood $CHART --no-hooks --set guard.enabled=false,nodeSelector.pool=kafka,{values}"
+        ));
+        node.eventually(&format!("test $({nodes} | wc -l) = {}", zones.len()));
+        let placed = node.shell(&format!("{nodes} | sort -u | cut -c1 | tr -d '\\n'"));
+        assert_eq!(placed, zones, "{values}");
+        node.shell("helm uninstall sapwood --wait; kubectl delete pods --all --force");
+    }
 }

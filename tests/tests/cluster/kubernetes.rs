@@ -6,7 +6,6 @@ use sapwood_tests::authority::Authority;
 use sapwood_tests::peers::Kubernetes;
 
 const UPGRADE: &str = "helm upgrade --install sapwood $CHART --values $CHART/../../../tests/peers/kubernetes/secured.yaml";
-const ADMIN: &str = "--command-config /etc/sapwood/config/client.properties";
 const UNSAFE: &str = "cannot be stopped safely";
 const BROKERS: &str = "--selector app.kubernetes.io/component=broker";
 
@@ -30,6 +29,7 @@ fn a_secured_cluster_on_kubernetes_keeps_its_records_through_every_operation() {
         evict_two_at_once,
         scale_up_and_down,
         replace_the_secrets,
+        replace_a_volume,
         bypass_helm,
     ];
     for step in steps {
@@ -106,7 +106,9 @@ fn scale_up_and_down(release: &Release, node: &Kubernetes) {
         release.write_and_read_everything();
 
         node.shell(&sapwood("topic create wide --replicas 4"));
-        node.refuses(UPGRADE, "topic wide has more replicas");
+        node.refuses(UPGRADE, "no other live broker can take a replica of wide-0");
+        let brokers = node.shell(&sapwood("cluster brokers -o json"));
+        assert_eq!(brokers.matches(r#""cordoned": false"#).count(), replicas, "{brokers}");
         assert_eq!(pod_ids(node).len(), replicas);
         node.shell(&sapwood("topic delete wide --yes"));
 
@@ -136,6 +138,11 @@ fn replace_the_secrets(release: &Release, node: &Kubernetes) {
     );
     node.eventually(&as_ada("topic list"));
     assert_eq!(pod_ids(node), before);
+}
+
+fn replace_a_volume(_: &Release, node: &Kubernetes) {
+    node.shell("kubectl delete pvc data-sapwood-1 --wait=false && kubectl delete pod sapwood-1");
+    wait_until_healthy(node);
 }
 
 fn bypass_helm(_: &Release, node: &Kubernetes) {
@@ -195,6 +202,56 @@ fn brokers_on_kubernetes_advertise_their_external_addresses() {
     node.eventually(&evict_in("other", "sapwood-2", ""));
 }
 
+#[test]
+#[ignore = "slow: it runs Kubernetes, and needs root"]
+fn helm_explains_mistakes_and_a_new_installation_keeps_the_credentials() {
+    let Some(node) = Kubernetes::start_or_skip("mistakes") else { return };
+    let example = |first: &str| {
+        format!("sed -n '/^{first}/,/^```/p' $CHART/../../../docs/kubernetes.md | sed '$d'")
+    };
+    node.shell("kubectl config set-context --current --namespace kafka");
+    node.shell(&format!("{} > values.yaml", example("security: ")));
+    let install = "helm upgrade --install sapwood $CHART --namespace kafka --create-namespace --values values.yaml \
+                   --set image.repository=sapwood.test/sapwood,image.tag=test,resources.requests.cpu=10m \
+                   --set external.type=NodePort,external.domain=outside.test,external.nodePort=30000";
+    node.refuses(install, "secret/ada/password");
+    node.shell(&format!(
+        "kubectl create secret generic ada --from-literal password=hers; {install}"
+    ));
+    node.shell(&format!(
+        "{} | sed 's,image: .*,image: sapwood.test/sapwood:test,' | kubectl create --filename -",
+        example("apiVersion: v1")
+    ));
+    node.shell(&format!("echo hello | {}", sapwood("topic produce orders")));
+    node.eventually("kubectl logs billing | grep hello");
+
+    node.refuses(
+        &format!(r"{install} --set 'config.log\.retention\.hours=abc'"),
+        "log.retention.hours=abc",
+    );
+    // A pod that restarts in the meantime keeps the configuration of its own revision.
+    node.shell("kubectl delete pod sapwood-0");
+    node.eventually(
+        "kubectl exec sapwood-0 -- sapwood server check-config /run/sapwood/server.properties",
+    );
+    node.shell("helm rollback sapwood");
+    wait_until_healthy(&node);
+
+    node.shell(
+        r"kubectl get secret sapwood-tls -o 'jsonpath={.data.ca\.crt}' | base64 --decode > trusted.crt
+          kubectl get secret sapwood-admin -o jsonpath={.data.password} | base64 --decode > password
+          helm uninstall sapwood",
+    );
+    node.eventually(&format!("test -z \"$(kubectl get pods {BROKERS} -o name)\""));
+    node.shell(install);
+    node.shell(&format!("{} | grep hello", as_ada("topic consume orders -o start -e")));
+    node.shell("kubectl get service sapwood-2 | grep 9094:30003");
+    node.shell(
+        "curl --fail --cacert trusted.crt --user admin:$(cat password) https://localhost:9644/ \
+         --connect-to ::$(kubectl get service sapwood -o jsonpath={.spec.clusterIP}):",
+    );
+}
+
 impl Release {
     /// Stores a new certificate, which also names `mark`, as cert-manager would.
     fn issue_certificate(&self, mark: &str) {
@@ -224,7 +281,7 @@ impl Release {
 
 /// Returns a command that runs as a super user.
 fn sapwood(arguments: &str) -> String {
-    format!("kubectl exec -i sapwood-2 -- sapwood {arguments} {ADMIN}")
+    format!("kubectl exec -i sapwood-2 -- sapwood {arguments}")
 }
 
 /// Returns a command that runs as the user `ada`, through the external addresses.

@@ -17,7 +17,7 @@ pub(super) struct Cluster {
     /// Name of the StatefulSet and of the Lease
     #[arg(long)]
     pub(super) name: String,
-    /// Arguments for the connection to the brokers, such as `--command-config FILE`
+    /// Arguments for the connection to the brokers, such as `--timeout 8s`
     #[arg(last = true)]
     connection: Vec<String>,
 }

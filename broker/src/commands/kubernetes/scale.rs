@@ -5,7 +5,7 @@
 use std::io;
 
 use clap::Args;
-use cli::Failure;
+use cli::{Exit, Failure};
 use protocol::ids::NodeId;
 use serde_json::{Value, json};
 
@@ -40,6 +40,9 @@ pub struct PostUpgrade {
     /// Move partitions to new brokers
     #[arg(long)]
     balance: bool,
+    /// Arguments of a `sapwood cluster` command to run at the end
+    #[arg(long, value_name = "ARGUMENTS")]
+    then: Option<String>,
     #[command(flatten)]
     cluster: Cluster,
 }
@@ -82,12 +85,16 @@ impl PostUpgrade {
             cluster.run("balance --yes --wait", &mut io::stdout()).await?;
         }
         let patch = json!({"metadata": {"annotations": {BROKERS: self.replicas.to_string()}}});
-        api.patch(Object::Lease(&cluster.name), &patch).await
+        api.patch(Object::Lease(&cluster.name), &patch).await?;
+        match &self.then {
+            Some(arguments) => cluster.run(arguments, &mut io::stdout()).await,
+            None => Ok(()),
+        }
     }
 
     /// Waits until exactly the wanted pods exist, and all of them are up to date and ready.
     async fn wait_for_pods(&self, api: &Api) -> Result<(), Failure> {
-        let mut reported = None;
+        let mut reported = String::new();
         loop {
             let set = api.get(Object::StatefulSet(&self.cluster.name)).await?;
             if set["spec"]["replicas"] != self.replicas {
@@ -99,15 +106,49 @@ impl PostUpgrade {
             if is_current && counts == [u64::from(self.replicas); 3] {
                 return Ok(());
             }
-            if reported.replace(counts) != Some(counts) {
-                let ([pods, updated, ready], wanted) = (counts, self.replicas);
-                println!(
-                    "waiting for {wanted} pods: {pods} exist, {updated} updated, {ready} ready"
-                );
+            let ([pods, updated, ready], wanted) = (counts, self.replicas);
+            let mut lines = vec![format!(
+                "waiting for {wanted} pods: {pods} exist, {updated} updated, {ready} ready"
+            )];
+            for index in (0..wanted).filter(|_| is_current) {
+                let pod = api.find(Object::Pod(&format!("{}-{index}", self.cluster.name))).await?;
+                lines.extend(obstacle(&pod, &set["status"]["updateRevision"])?);
+            }
+            let report = lines.join("\n  ");
+            if report != reported {
+                println!("{report}");
+                reported = report;
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
+}
+
+/// Returns the reason why a pod cannot run, if Kubernetes gives one. Fails if its broker has refused the configuration of this revision.
+fn obstacle(pod: &Value, revision: &Value) -> Result<Option<String>, Failure> {
+    let list = |name: &str| pod["status"][name].as_array().into_iter().flatten();
+    let name = pod["metadata"]["name"].as_str().unwrap_or_default();
+    let explain = |state: &Value| {
+        let (reason, message) = (state["reason"].as_str()?, state["message"].as_str()?);
+        Some(format!("pod {name}: {reason}: {}", message.trim()))
+    };
+    let mut containers = list("initContainerStatuses").chain(list("containerStatuses"));
+    let Some(container) = containers.find(|container| container["ready"] == false) else {
+        return Ok(list("conditions").find(|one| one["type"] == "PodScheduled").and_then(explain));
+    };
+    let state = &container["state"];
+    let ended = match state.get("waiting") {
+        Some(_) => &container["lastState"]["terminated"],
+        None => &state["terminated"],
+    };
+    let is_updated = pod["metadata"]["labels"]["controller-revision-hash"] == *revision;
+    if is_updated && ended["exitCode"] == Exit::Usage as u8 {
+        let output = ended["message"].as_str().unwrap_or_default();
+        return Err(Failure::usage(format!("pod {name} cannot start with these values"))
+            .because(output.trim().trim_start_matches("error: "))
+            .advise("correct the values and repeat the upgrade, or run `helm rollback`"));
+    }
+    Ok(explain(ended).or_else(|| explain(&state["waiting"])))
 }
 
 /// Returns whether a StatefulSet wants more than this many pods, or still has more.

@@ -86,8 +86,9 @@ securityContext:
 {{- define "sapwood.tool" -}}
 {{ include "sapwood.container" . }}
 resources: {{ toJson .Values.toolResources }}
+env: [{name: XDG_CONFIG_HOME, value: /etc/xdg}]
 volumeMounts:
-  - {name: config, mountPath: /etc/sapwood/config, readOnly: true}
+  - {name: config, mountPath: /etc/xdg/sapwood, readOnly: true}
   {{- if .Values.security.enabled }}
   - {name: tls, mountPath: /etc/sapwood/tls, readOnly: true}
   {{- end }}

@@ -18,7 +18,15 @@ spec:
     metadata:
       labels: {{ merge (dict) $selector .Values.podLabels | toJson }}
       annotations:
-        sapwood/config-checksum: {{ include "sapwood.properties" (list . true) | sha256sum | quote }}
+        # With a shared ConfigMap, a pod that restarts during a stalled update would get the new, perhaps invalid, configuration.
+        sapwood/controller.properties: |
+          {{- include "sapwood.properties" (list . true) | nindent 10 }}
+        sapwood/broker.properties: |
+          {{- include "sapwood.properties" (list . false) | nindent 10 }}
+        {{- with .Values.external.nodePort }}
+        # A broker reads its node port when it starts, so a change must restart it.
+        sapwood/node-port: {{ quote . }}
+        {{- end }}
         kubectl.kubernetes.io/default-container: broker
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
@@ -44,6 +52,8 @@ spec:
       topologySpreadConstraints:
         - topologyKey: {{ . }}
           maxSkew: 1
+          # A zone counts only if the brokers can run on one of its nodes.
+          nodeTaintsPolicy: Honor
           whenUnsatisfiable: {{ ternary "DoNotSchedule" "ScheduleAnyway" (eq $.Values.zoneSpread "required") }}
           labelSelector: {matchLabels: {{ toJson $selector }}}
       {{- end }}
@@ -59,21 +69,21 @@ spec:
             {{- with .Values.rackLabel }}
             - --rack-label={{ . }}
             {{- end }}
-            - --templates=/etc/sapwood/config
+            - --templates=/etc/sapwood/templates
             - --output=/run/sapwood/server.properties
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
           resources: {{ toJson .Values.resources }}
           volumeMounts:
-            - {name: config, mountPath: /etc/sapwood/config, readOnly: true}
+            - {name: templates, mountPath: /etc/sapwood/templates, readOnly: true}
             - {name: prepared, mountPath: /run/sapwood}
             - {name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
       containers:
         - name: broker
           {{- include "sapwood.container" . | nindent 10 }}
           args: [server, start, --config, /run/sapwood/server.properties]
-          env: {{ toJson .Values.extraEnv }}
+          env: {{ prepend .Values.extraEnv (dict "name" "XDG_CONFIG_HOME" "value" "/etc/xdg") | toJson }}
           ports:
             - {name: internal, containerPort: 9091}
             - {name: client, containerPort: 9092}
@@ -99,7 +109,7 @@ spec:
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/sapwood}
-            - {name: config, mountPath: /etc/sapwood/config, readOnly: true}
+            - {name: config, mountPath: /etc/xdg/sapwood, readOnly: true}
             - {name: prepared, mountPath: /run/sapwood, readOnly: true}
             {{- if .Values.security.enabled }}
             - {name: tls, mountPath: /etc/sapwood/tls, readOnly: true}
@@ -109,6 +119,12 @@ spec:
             {{- end }}
       volumes:
         {{- include "sapwood.volumes" (list . false) | nindent 8 }}
+        - name: templates
+          downwardAPI:
+            items:
+              {{- range list "controller.properties" "broker.properties" }}
+              - {path: {{ . }}, fieldRef: {fieldPath: "metadata.annotations['sapwood/{{ . }}']"}}
+              {{- end }}
         - {name: prepared, emptyDir: {}}
         - name: account
           projected:

@@ -16,6 +16,9 @@
     {{- fail "external.type=TLSRoute needs security.enabled and external.parentRefs" }}
   {{- end }}
 {{- end }}
+{{- if and $external.nodePort (ne $external.type "NodePort") }}
+  {{- fail "external.nodePort needs external.type=NodePort" }}
+{{- end }}
 {{- if and (not .Values.security.enabled) (or .Values.users .Values.acls (compact (values .Values.security.tls))) }}
   {{- fail "users, acls and security.tls have no effect without security.enabled" }}
 {{- end }}

@@ -3,22 +3,21 @@ kind: ConfigMap
 metadata:
   {{- include "sapwood.metadata" (list . "") | nindent 2 }}
 data:
-  controller.properties: |
-    {{- include "sapwood.properties" (list . true) | nindent 4 }}
-  broker.properties: |
-    {{- include "sapwood.properties" (list . false) | nindent 4 }}
-  # The guards and the jobs use the brokers' certificate, so they work before any user exists.
-  client.properties: |
+  # The profile of `sapwood` in all pods. It uses the brokers' certificate, so it works before any user exists.
+  profiles.toml: |
     {{- $servers := list }}
     {{- range until (int .Values.controllers) }}
       {{- $servers = append $servers (printf "%s-%d.%s:9091" (include "sapwood.name" $) . (include "sapwood.domain" $)) }}
     {{- end }}
-    bootstrap.servers={{ join "," $servers }}
+    current = "cluster"
+    [profiles.cluster]
+    brokers = "{{ join "," $servers }}"
     {{- if .Values.security.enabled }}
-    security.protocol=SSL
-    ssl.certificate.location=/etc/sapwood/tls/tls.crt
-    ssl.key.location=/etc/sapwood/tls/tls.key
-    ssl.truststore.location=/etc/sapwood/tls/ca.crt
+    [profiles.cluster.settings]
+    "security.protocol" = "SSL"
+    "ssl.certificate.location" = "/etc/sapwood/tls/tls.crt"
+    "ssl.key.location" = "/etc/sapwood/tls/tls.key"
+    "ssl.truststore.location" = "/etc/sapwood/tls/ca.crt"
     {{- end }}
   {{- with include "sapwood.clusterFile" . }}
   cluster.yaml: |

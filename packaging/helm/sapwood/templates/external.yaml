@@ -1,6 +1,11 @@
 {{- $name := include "sapwood.name" . }}
 {{- $external := .Values.external }}
 {{- if ne $external.type "none" }}
+{{- /* The Gateway API serves TLSRoute as v1 since its release 1.5, and as v1alpha2 before that. */}}
+{{- $routeVersion := "v1" }}
+{{- range list "v1alpha2" "v1" }}
+  {{- if $.Capabilities.APIVersions.Has (printf "gateway.networking.k8s.io/%s/TLSRoute" .) }}{{ $routeVersion = . }}{{ end }}
+{{- end }}
 {{- /* Index -1 is the bootstrap address, which leads to any ready broker. */}}
 {{- range $index := untilStep -1 (int .Values.replicas) 1 }}
 {{- $isBroker := ge $index 0 }}
@@ -29,10 +34,15 @@ spec:
     statefulset.kubernetes.io/pod-name: {{ $name }}{{ $suffix }}
     {{- end }}
   ports:
-    - {name: external, port: {{ $external.port }}, targetPort: external}
+    - name: external
+      port: {{ $external.port }}
+      targetPort: external
+      {{- with $external.nodePort }}
+      nodePort: {{ add . 1 $index }}
+      {{- end }}
 {{- if eq $external.type "TLSRoute" }}
 ---
-apiVersion: {{ $external.routeApiVersion }}
+apiVersion: gateway.networking.k8s.io/{{ $routeVersion }}
 kind: TLSRoute
 metadata:
   {{- include "sapwood.metadata" (list $ $suffix) | nindent 2 }}

@@ -81,7 +81,6 @@ spec:
             - --port=10250
             - --tls=/etc/sapwood/guard
             - --
-            - --command-config=/etc/sapwood/config/client.properties
             - --timeout=8s
           # The firewalls of managed clusters let the API server reach this port, because it is also the kubelet's.
           ports: [{name: https, containerPort: 10250}]

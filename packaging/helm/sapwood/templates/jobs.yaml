@@ -26,8 +26,6 @@ spec:
             - --name={{ $name }}
             - --replicas={{ .Values.replicas }}
             - --fixed-values={{ include "sapwood.fixedValues" . }}
-            - --
-            - --command-config=/etc/sapwood/config/client.properties
           {{- include "sapwood.tool" . | nindent 10 }}
       volumes:
         {{- include "sapwood.volumes" (list . true) | nindent 8 }}
@@ -43,6 +41,9 @@ metadata:
     helm.sh/hook-output-log-policy: hook-failed
 spec:
   backoffLimit: 2
+  # Exit code 2 means invalid values, which another attempt would not cure.
+  podFailurePolicy:
+    rules: [{action: FailJob, onExitCodes: {operator: In, values: [2]}}]
   template:
     metadata:
       labels: {{ $labels }}
@@ -50,8 +51,8 @@ spec:
       {{- include "sapwood.pod" . | nindent 6 }}
       serviceAccountName: {{ $name }}-tools
       restartPolicy: Never
-      {{- $applies := include "sapwood.clusterFile" . }}
-      {{ if $applies }}initContainers{{ else }}containers{{ end }}:
+      # Helm prints the output of a failed container, but not that of an init container.
+      containers:
         - name: post-upgrade
           args:
             - kubernetes
@@ -61,15 +62,10 @@ spec:
             {{- if .Values.hooks.balance }}
             - --balance
             {{- end }}
-            - --
-            - --command-config=/etc/sapwood/config/client.properties
-          {{- include "sapwood.tool" . | nindent 10 }}
-      {{- if $applies }}
-      containers:
-        {{- include "sapwood.applyContainer" . | nindent 8 }}
-      {{- end }}
-      volumes:
-        {{- include "sapwood.applyVolumes" . | nindent 8 }}
+            {{- if include "sapwood.clusterFile" . }}
+            - --then={{ include "sapwood.applyArguments" . }}
+            {{- end }}
+      {{- include "sapwood.applyContainerAndVolumes" . | nindent 6 }}
 {{- if and .Values.security.enabled .Values.apply.schedule }}
 ---
 apiVersion: batch/v1
@@ -91,7 +87,7 @@ spec:
           automountServiceAccountToken: false
           restartPolicy: Never
           containers:
-            {{- include "sapwood.applyContainer" . | nindent 12 }}
-          volumes:
-            {{- include "sapwood.applyVolumes" . | nindent 12 }}
+            - name: apply
+              args: {{ printf "cluster %s" (include "sapwood.applyArguments" .) | splitList " " | toJson }}
+          {{- include "sapwood.applyContainerAndVolumes" . | nindent 10 }}
 {{- end }}

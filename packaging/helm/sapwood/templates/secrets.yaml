@@ -1,3 +1,4 @@
+{{- /* Generated Secrets outlast `helm uninstall`, like the volumes, so that clients can still connect after a new installation. */ -}}
 {{- if .Values.security.enabled }}
 {{- $name := include "sapwood.name" . }}
 {{- $tls := .Values.security.tls }}
@@ -10,6 +11,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   {{- include "sapwood.metadata" (list $ (printf "-%s" $user)) | nindent 2 }}
+  annotations: {helm.sh/resource-policy: keep}
 type: kubernetes.io/basic-auth
 data:
   username: {{ b64enc $user }}
@@ -35,7 +37,10 @@ apiVersion: v1
 kind: Secret
 metadata:
   {{- include "sapwood.metadata" (list . "-tls") | nindent 2 }}
+  annotations: {helm.sh/resource-policy: keep}
 type: kubernetes.io/tls
-data: {{ include "sapwood.certificate" (list . (include "sapwood.tlsSecret" .) (include "sapwood.globalName" .) (include "sapwood.hosts" .)) }}
+{{- /* The console is reached through `kubectl port-forward`. */}}
+{{- $hosts := printf "%s localhost" (include "sapwood.hosts" .) }}
+data: {{ include "sapwood.certificate" (list . (include "sapwood.tlsSecret" .) (include "sapwood.globalName" .) $hosts) }}
 {{- end }}
 {{- end }}

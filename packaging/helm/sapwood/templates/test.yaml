@@ -20,9 +20,8 @@ spec:
         - -Xssl.ca.location=/etc/sapwood/tls/ca.crt
         - -Xsasl.mechanism=SCRAM-SHA-512
         - -Xsasl.username=admin
-        - -Xsasl.password=$(PASSWORD)
-      env:
-        - {name: PASSWORD, valueFrom: {secretKeyRef: {name: {{ include "sapwood.adminSecret" . }}, key: password}}}
+        - -Xsasl.password=$(ADMIN_password)
+      envFrom: [{prefix: ADMIN_, secretRef: {name: {{ include "sapwood.adminSecret" . }}}}]
         {{- end }}
       {{- include "sapwood.tool" . | nindent 6 }}
   volumes:
