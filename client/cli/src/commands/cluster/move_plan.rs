@@ -155,7 +155,11 @@ impl<'a> Plan<'a> {
             let left: BTreeSet<_> = moves.iter().map(|one| (&one.from, &one.partition)).collect();
             let partitions: Vec<_> = moves.iter().map(|one| one.partition.clone()).collect();
             for (path, dir) in admin.log_dirs_with(*id, &partitions).await? {
-                if dir?.partitions.iter().any(|one| left.contains(&(&path, &one.partition))) {
+                // The failure of a directory that no replica leaves does not matter.
+                let is_source = moves.iter().any(|one| one.from == path);
+                if is_source
+                    && dir?.partitions.iter().any(|one| left.contains(&(&path, &one.partition)))
+                {
                     return Ok(false);
                 }
             }
