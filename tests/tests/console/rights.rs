@@ -112,6 +112,9 @@ fn a_user_sees_and_changes_only_what_the_acls_allow() {
         assert_eq!(ada.get(path).status, 403, "{path}");
     }
     assert!(!ada.sees("/groups", "ours Empty 0 logs").contains("theirs"));
+    assert!(!ada.sees("/topics/logs/acls", "User:ada ALLOW READ TOPIC logs").contains("listed"));
+    assert_eq!(ada.get("/topics/secret/acls").status, 403);
+    assert!(!ada.sees("/topics/logs", "Replication factor").contains("Retention"));
     let access = ada.sees("/access", "User:ada ALLOW READ TOPIC logs");
     assert!(access.contains("bob SCRAM") && access.contains("Cannot list the quotas"), "{access}");
 

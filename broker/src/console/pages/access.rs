@@ -1,14 +1,16 @@
-//! `/access`: the users, ACLs and quotas of the cluster.
+//! `/access` and `/topics/{topic}/acls`: the users, ACLs and quotas of the cluster, and the ACLs of a topic.
 
+use axum::extract::Path;
 use client::Error;
-use client::admin::{Acl, AclFilter, Credentials, Each, QuotaEntity, QuotaValues};
+use client::admin::{Acl, AclFilter, Credentials, Each, PatternFilter, QuotaEntity, QuotaValues};
 use futures::future::join3;
 use maud::{Markup, html};
-use protocol::acl::PatternType;
+use protocol::acl::{PatternType, ResourceType};
 
 use super::controls::badge;
 use super::layout::{in_path, layout, scrolling_table};
 use super::numbers;
+use super::topic::heading;
 use super::visit::{Refusal, Visit};
 use crate::console::inquiry::sentence;
 
@@ -39,17 +41,40 @@ pub(super) async fn page(visit: Visit) -> Result<Markup, Refusal> {
         h2 { "Users" }
         (section(all_users.map(|all| users(all, part))))
         h2 { "Access control lists" }
-        @if has_authorizer {
-            (section(all_acls.map(|all| acls(all, part))))
-        } @else {
-            p.quiet { "Every client may do everything, because " code { "authorizer.class.name" } " is not set." }
-        }
+        (acl_section(&visit, all_acls, part))
         h2 { "Quotas" }
         (section(all_quotas.map(|all| quotas(all, part))))
         h2 { "On the command line" }
         pre.command { "sapwood user create NAME\nsapwood acl create --allow NAME --operation read --topic TOPIC\nsapwood quota --help" }
     };
     Ok(layout("Users, ACLs and quotas", "/access", &content))
+}
+
+/// Renders the ACLs that apply to a topic: by its name, by a prefix, or by the wildcard.
+pub(super) async fn of_topic(Path(name): Path<String>, visit: Visit) -> Result<Markup, Refusal> {
+    let inquiry = visit.inquire().await?;
+    inquiry.topic(&name).await?;
+    let filter = AclFilter {
+        resource: Some(ResourceType::Topic),
+        name: Some(name.clone()),
+        pattern: PatternFilter::Match,
+        ..AclFilter::default()
+    };
+    let matching = inquiry.ask(inquiry.admin.describe_acls(&filter)).await;
+    let content = html! {
+        (heading(&name, "ACLs"))
+        (acl_section(&visit, matching, ""))
+        h2 { "On the command line" }
+        pre.command { "sapwood acl create --allow NAME --producer --topic " (name) }
+    };
+    Ok(layout(&name, "/topics", &content))
+}
+
+fn acl_section(visit: &Visit, all: Result<Vec<Acl>, Error>, part: &str) -> Markup {
+    if visit.broker.access.authorizer.is_some() {
+        return section(all.map(|all| acls(all, part)));
+    }
+    html! { p.quiet { "Every client may do everything, because " code { "authorizer.class.name" } " is not set." } }
 }
 
 fn section(content: Result<Markup, Error>) -> Markup {

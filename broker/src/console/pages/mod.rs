@@ -81,6 +81,7 @@ fn forms() -> Router<Console> {
         .route("/topics/{topic}/records/{partition}/{offset}", get(records::one))
         .route("/topics/{topic}/send", get(send::page).post(send::send))
         .route("/topics/{topic}/settings", get(settings::of_topic).post(settings::change_topic))
+        .route("/topics/{topic}/acls", get(access::of_topic))
         .route("/topics/{topic}/partitions", post(topic_changes::add_partitions))
         .route("/topics/{topic}/leader", post(topic_changes::move_leader))
         .route("/topics/{topic}/delete", post(topic_changes::delete))

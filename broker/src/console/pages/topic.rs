@@ -65,8 +65,13 @@ pub(super) async fn page(Path(name): Path<String>, visit: Visit) -> Result<Marku
 
 /// Renders the name of a topic, and the links to its pages. `here` is the label of the current one.
 pub(super) fn heading(name: &str, here: &str) -> Markup {
-    let pages =
-        [("", "Overview"), ("/records", "Records"), ("/send", "Send"), ("/settings", "Settings")];
+    let pages = [
+        ("", "Overview"),
+        ("/records", "Records"),
+        ("/send", "Send"),
+        ("/settings", "Settings"),
+        ("/acls", "ACLs"),
+    ];
     let pages = pages.map(|(path, label)| (format!("/topics/{name}{path}"), label.to_owned()));
     html! { (title("/topics", "Topics", name)) (tabs(&pages, here)) }
 }
