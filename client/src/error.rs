@@ -172,6 +172,11 @@ impl Error {
         }
     }
 
+    /// Returns whether a broker accepted the connection, but one side rejected the other's TLS certificate.
+    pub fn is_about_certificate(&self) -> bool {
+        matches!(self, Self::Unreachable { cause, .. } if cause.contains("certificate"))
+    }
+
     /// Returns the kind of failure.
     pub fn kind(&self) -> Kind {
         match self {
@@ -236,6 +241,9 @@ impl Error {
     /// Returns the third part: how to fix it, if there is advice.
     pub fn advice(&self) -> Option<String> {
         let advice = match self {
+            _ if self.is_about_certificate() => {
+                "check the certificate in the broker's ssl.keystore.location, and the ssl.* settings of this client"
+            }
             Self::Unreachable { .. } => {
                 "is a broker running there? `sapwood dev` starts one; -b HOST:PORT or \
                  SAPWOOD_BROKERS selects another"

@@ -184,7 +184,9 @@ fn dead_brokers_are_named_as_the_cause() {
         "acks=all writes are possible | false | orders-0; orders-1; orders-2",
     ];
     await_rows(&expected, failed);
-    assert_eq!(doctor(&at)[0], format!("cause | wrong | {cause} | start broker 1 or 2"));
+    let advice = "start broker 1 or 2; if it is running, check its log and the network; \
+        if the disks are lost for good, see `sapwood server recover-quorum --help`";
+    assert_eq!(doctor(&at)[0], format!("cause | wrong | {cause} | {advice}"));
     for command in
         [&["doctor"][..], &["cluster", "health"], &["cluster", "health", "--can-stop", "3"]]
     {
@@ -196,6 +198,26 @@ fn dead_brokers_are_named_as_the_cause() {
     await_rows(&expected, || {
         health(&at).into_iter().filter(|row| row.contains("| false |")).collect()
     });
+}
+
+/// Previously, all brokers were up and nothing said that the partition would wait for an operator forever.
+#[test]
+#[ignore = "slow: the controllers have to replace a voter"]
+fn the_loss_of_an_only_replica_is_named_with_its_remedy() {
+    let mut cluster = Cluster::start(3).expect("three brokers");
+    let at = cluster.bootstrap();
+    run_sapwood(&at, "topic create single --replica-assignment 3").expect("a topic");
+    cluster.brokers[2].kill();
+    std::fs::remove_dir_all(cluster.brokers[2].properties().log_dir()).expect("remove the data");
+    cluster.brokers[2].restart().expect("the broker starts with an empty disk");
+    let cause = "cause | false | partitions of single have no replica that is known to have every acknowledged record: \
+        if the lost disk cannot be brought back, accept the loss with `sapwood topic elect --unclean single`";
+    await_rows(&[cause], || health(&at).into_iter().take(1).collect());
+    let elect = ["topic", "elect", "--unclean", "single", "--dry-run"];
+    let shown = run_cli(&cluster, &elect).out;
+    assert!(shown.lines().any(|row| row.contains("would lead") && row.ends_with('-')), "{shown}");
+    run_sapwood(&at, "topic elect --unclean single --yes").expect("an election");
+    succeeds_in_time(&cluster, &["cluster", "health"]);
 }
 
 /// KIP-352. The new replica cannot catch up, because its broker is down.

@@ -4,10 +4,10 @@ use std::path::Path;
 use std::process::Command;
 
 use sapwood_tests::authority::{Authority, text};
-use sapwood_tests::process::{CmdOutput, Properties, Sapwood, free_port, ran};
+use sapwood_tests::process::{Cluster, CmdOutput, Properties, Sapwood, free_port, ran, wait};
 
 use super::rights::AUTHORIZER;
-use super::{LIMIT, add};
+use super::{LIMIT, add, add_tls};
 
 #[test]
 fn doctor_distinguishes_bad_certificates_wrong_passwords_and_missing_permissions() {
@@ -46,6 +46,28 @@ fn doctor_distinguishes_bad_certificates_wrong_passwords_and_missing_permissions
     assert!(password.contains("Invalid username or password"), "{password}");
     let right = doctor(&ours, "hers");
     assert!(right.contains("sapwood acl create --allow USER --cluster"), "{right}");
+}
+
+/// Previously, the advice was to start the broker.
+#[test]
+fn an_expired_certificate_of_one_broker_is_named_as_the_cause() {
+    let authority = Authority::new("ours").expect("an authority");
+    let valid = authority.sign("valid", &["127.0.0.1"]).expect("a certificate");
+    let expired = authority.sign_for_the_past("expired", &["127.0.0.1"]).expect("a certificate");
+    let cluster = Cluster::start_with(3, |id, properties| {
+        add_tls(properties, if id == 3 { &expired } else { &valid });
+    });
+    let cluster = cluster.expect("three brokers");
+    let listeners = cluster.brokers[0].properties().get("advertised.listeners");
+    let (_, address) = listeners.rsplit_once("SSL://").expect("a TLS listener");
+    let ca = format!("ssl.ca.location={}", text(&authority.certificate()));
+    let words = ["cluster", "health", "-b", address, "-X", "security.protocol=SSL", "-X", &ca];
+    let health = || CmdOutput::by_sapwood(&words).expect("sapwood runs").out;
+    let is_cause = |row: &str| {
+        row.contains("broker 3 is running, but TLS fails") && row.contains("certificate has expired")
+    };
+    wait::until("the cause", LIMIT, || health().lines().any(is_cause).then_some(()))
+        .unwrap_or_else(|late| panic!("{late}\n{}", health()));
 }
 
 /// Fetches a page over TLS, trusting this authority.

@@ -166,6 +166,7 @@ fn a_replaced_certificate_is_used_for_new_connections() {
     });
     let refused = refused.expect("the new certificate is used");
     assert!(refused.err.contains("its certificate is for another host"), "{refused:?}");
+    assert!(refused.err.contains("try: check the certificate in the broker's"), "{refused:?}");
     authority.sign("broker", &["127.0.0.1"]).expect("a valid certificate");
     let taken = wait::until("the good certificate", LIMIT, || {
         (list(&address, &[("ssl.ca.location", &ca)]).code == Some(0)).then_some(())

@@ -171,12 +171,14 @@ pub(super) fn controllers_left(quorum: &Quorum, id: NodeId) -> Check {
 /// Checks that every log directory of the responding brokers works and has free space.
 async fn disks(admin: &Admin, survey: &Survey) -> Check {
     let requests = survey.responding().map(|broker| admin.log_dirs_with(broker.id, &[]));
-    let problems = join_all(requests).await.into_iter().flat_map(|dirs| {
+    let answers = join_all(requests).await;
+    let problems = survey.responding().zip(answers).flat_map(|(broker, dirs)| {
         let dirs = dirs.unwrap_or_else(|error| vec![(String::new(), Err(error))]);
-        dirs.into_iter().filter_map(|(_, dir)| match dir {
+        let problems = dirs.into_iter().filter_map(|(_, dir)| match dir {
             Ok(dir) => nearly_full(&dir),
             Err(error) => Some(error.to_string()),
-        })
+        });
+        problems.map(move |problem| format!("broker {}: {problem}", broker.id))
     });
     Check { name: "log directories work and have room", problems: problems.collect() }
 }

@@ -31,6 +31,8 @@ pub(crate) struct Survey {
     pub(crate) unreachable: BTreeMap<NodeId, Unreachable>,
     /// The registered brokers that are fenced.
     pub(crate) fenced: Result<Vec<RegisteredBroker>, Error>,
+    /// The number of brokers, including those that are down.
+    pub(crate) broker_count: usize,
     /// The active controller, if there is one.
     pub(crate) controller: Result<Option<NodeId>, Error>,
     /// The voters of the quorum, if they are known.
@@ -43,6 +45,8 @@ pub(crate) struct Survey {
 pub(crate) struct Unreachable {
     pub(crate) detail: String,
     pub(crate) advice: Option<String>,
+    /// True if the broker is running, but a TLS certificate was rejected.
+    pub(crate) is_about_certificate: bool,
 }
 
 impl Survey {
@@ -55,12 +59,15 @@ impl Survey {
             tokio::join!(unreachable(admin, &view), Reassignments::unless(is_complete, admin));
         // The quorum is described last: it has had time to notice the brokers that did not respond.
         let (described, quorum) = tokio::join!(admin.describe_cluster(), admin.quorum());
+        // A broker that is cut off omits itself from its Metadata responses.
+        let registered = described.iter().flat_map(|cluster| &cluster.brokers).map(|one| &one.id);
+        let broker_count = view.brokers.keys().chain(registered).collect::<BTreeSet<_>>().len();
         let fenced = described
             .map(|cluster| cluster.brokers.into_iter().filter(|broker| broker.fenced).collect());
         let voters = quorum.iter().flat_map(|quorum| &quorum.voters).map(|voter| voter.node);
         let voters = voters.collect();
         let mut survey =
-            Self { view, unreachable, fenced, controller: Ok(None), voters, reassignments };
+            Self { view, unreachable, fenced, broker_count, controller: Ok(None), voters, reassignments };
         survey.controller = match quorum {
             Ok(quorum) => Ok(quorum.leader.filter(|_| survey.has_majority(&quorum))),
             Err(Error::Unsupported { .. }) => Ok(survey.view.controller),
@@ -80,12 +87,6 @@ impl Survey {
         let silent = live.filter(|broker| self.unreachable.contains_key(&broker.id));
         let fenced = self.fenced.iter().flatten().map(|broker| (broker.id, &broker.address));
         silent.map(|broker| (broker.id, &broker.address)).chain(fenced).collect()
-    }
-
-    /// Returns the number of brokers, including those that are down.
-    pub(crate) fn broker_count(&self) -> usize {
-        let fenced = self.fenced.iter().flatten().map(|broker| &broker.id);
-        self.view.brokers.keys().chain(fenced).collect::<BTreeSet<_>>().len()
     }
 
     /// Returns whether the cluster is known to have no active controller.
@@ -133,12 +134,19 @@ pub(super) async fn unreachable(
 ) -> BTreeMap<NodeId, Unreachable> {
     let probe = async |(id, broker): (&NodeId, &Broker)| {
         let connecting = admin.cluster().node(*id, Lane::Ordinary);
-        let (detail, advice) = match timeout(CONNECT_TIMEOUT, connecting).await {
+        let error = match timeout(CONNECT_TIMEOUT, connecting).await {
             Ok(Ok(_)) => return None,
-            Ok(Err(error)) => (error.to_string(), error.advice()),
-            Err(_) => (format!("broker {id} does not respond at {}", broker.address), None),
+            Ok(Err(error)) => Some(error),
+            Err(_) => None,
         };
-        Some((*id, Unreachable { detail, advice }))
+        let is_about_certificate = error.as_ref().is_some_and(Error::is_about_certificate);
+        let (detail, advice) = match error {
+            // The usual advice is about a wrong bootstrap address.
+            Some(error @ Error::Unreachable { .. }) if !is_about_certificate => (error.to_string(), None),
+            Some(error) => (error.to_string(), error.advice()),
+            None => (format!("broker {id} does not respond at {}", broker.address), None),
+        };
+        Some((*id, Unreachable { detail, advice, is_about_certificate }))
     };
     join_all(view.brokers.iter().map(probe)).await.into_iter().flatten().collect()
 }

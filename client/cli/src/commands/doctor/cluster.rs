@@ -64,7 +64,7 @@ fn finding(Check { name, problems }: Check) -> Finding {
 /// Checks that a broker is reachable at its advertised address, and supports the APIs that are needed.
 async fn advertised(cluster: &Cluster, survey: &Survey, broker: &Broker) -> Finding {
     let check = format!("broker {} at {}", broker.id, broker.address);
-    if let Some(Unreachable { detail, advice }) = survey.unreachable.get(&broker.id) {
+    if let Some(Unreachable { detail, advice, .. }) = survey.unreachable.get(&broker.id) {
         return Finding::error(check, detail, advice.clone());
     }
     let connection = match cluster.node(broker.id, Lane::Ordinary).await {

@@ -43,7 +43,9 @@ pub(super) async fn list(
         let known = |id: &NodeId| ends.get(&(of.clone(), *id)).copied();
         let all = replicas(view, of);
         let best = all.iter().filter_map(known).max();
-        let high_watermark = all.iter().filter_map(known).map(|end| end.high_watermark).max();
+        // Empty logs know nothing about the records that the partition had.
+        let with_records = all.iter().filter_map(known).filter(|end| end.offset.get() > 0);
+        let high_watermark = with_records.map(|end| end.high_watermark).max();
         for id in all {
             let end = known(id);
             let state = match end {
