@@ -71,19 +71,24 @@ pub(super) fn diagnose(survey: &Survey, may_name: &dyn Fn(&str) -> bool) -> Vec<
 
 /// Returns the only finding of a node that is cut off, because its view of the other nodes is out of date.
 fn cut_off(here: NodeId, controller: Option<NodeId>) -> Finding {
-    let from = controller.map_or_else(
-        || "the other nodes".to_owned(),
-        |id| format!("the active controller, node {id}"),
-    );
+    let (cause, effect, advice) = match controller {
+        Some(id) => (
+            format!("This node ({here}) is cut off from the active controller, node {id}."),
+            "Its view of the cluster is out of date. The other nodes may still serve clients.",
+            "Open the console of another broker, and check the network between the nodes.",
+        ),
+        // A machine without power is as silent as one behind a broken network.
+        None => (
+            format!("No other node responds to this node ({here})."),
+            "Either their machines are down, or this node is cut off from them and its view of the cluster is out of date.",
+            "Open the console of another broker. If it loads, check the network between the nodes. Otherwise, start the other nodes.",
+        ),
+    };
     Finding {
         severity: Severity::Critical,
-        cause: format!("This node ({here}) is cut off from {from}."),
-        effects: vec![
-            "Its view of the cluster is out of date. The other nodes may still serve clients."
-                .into(),
-        ],
-        advice: "Open the console of another broker, and check the network between the nodes."
-            .into(),
+        cause,
+        effects: vec![effect.into()],
+        advice: advice.into(),
         details: "/brokers".into(),
     }
 }
@@ -219,6 +224,12 @@ impl<'a> Diagnosis<'a> {
     }
 
     fn remaining_partitions(&mut self) {
+        let mut offline = self.claim(|troubled| troubled.condition == Condition::Offline).sentences();
+        if !offline.is_empty() {
+            let advice = "Check the logs of the brokers that have these partitions. If the last complete replica was on a disk that \
+                          is lost for good, accept the loss with `sapwood topic elect --unclean TOPIC`.";
+            self.add(Severity::Critical, offline.remove(0), offline, advice, "/brokers");
+        }
         let effects = self.claim(|_| true);
         let mut sentences = effects.sentences();
         if !sentences.is_empty() {

@@ -106,7 +106,7 @@ fn a_node_that_is_cut_off_does_not_blame_the_others() {
     let causes = |survey: &Survey| -> Vec<String> {
         diagnose(survey, &|_| true).into_iter().map(|finding| finding.cause).collect()
     };
-    assert_eq!(causes(&survey), ["This node (1) is cut off from the other nodes."]);
+    assert_eq!(causes(&survey), ["No other node responds to this node (1)."]);
     survey.is_cut_off = false;
     survey.members[1].report = Some(Report { is_active_controller: true, ..Report::default() });
     assert_eq!(causes(&survey), ["This node (1) is cut off from the active controller, node 2."]);
@@ -153,4 +153,13 @@ fn partitions_without_a_known_cause_are_still_reported() {
     trouble(&mut survey, "orders", 1, Condition::BelowMinIsr, 2);
     let expected = "Critical: 1 partition is below min.insync.replicas and rejects writes with acks=all: orders-0.";
     assert!(read(&survey).concat().starts_with(expected));
+}
+
+#[test]
+fn an_offline_partition_on_running_brokers_is_not_expected_to_catch_up() {
+    let mut survey = cluster();
+    trouble(&mut survey, "single", 1, Condition::Offline, 3);
+    let [found] = &read(&survey)[..] else { panic!("{:?}", read(&survey)) };
+    assert!(found.starts_with("Critical: 1 partition is offline"), "{found}");
+    assert!(found.ends_with("`sapwood topic elect --unclean TOPIC`."), "{found}");
 }
