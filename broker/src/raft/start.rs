@@ -84,6 +84,7 @@ impl RaftHost {
         let request = Bootstrap { cluster_id, fresh_cluster_id };
         let with_users =
             (!users.is_empty()).then(|| BootstrapWithUsers { cluster: request.clone(), users });
+        let mut is_logged = false;
         loop {
             // Without users, send the plain request: controllers of the previous release do not support `BootstrapWithUsers`.
             let answer = match &with_users {
@@ -102,7 +103,9 @@ impl RaftHost {
                 }
                 // Not enough controllers are running yet. The request is idempotent, so retry it.
                 Err(error) => {
-                    tracing::warn!(%error, "no active controller yet; waiting for the other controllers");
+                    if !std::mem::replace(&mut is_logged, true) {
+                        tracing::warn!(%error, "no active controller yet; waiting for the other controllers");
+                    }
                     continue;
                 }
             };
