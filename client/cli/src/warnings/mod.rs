@@ -1,4 +1,4 @@
-//! Warnings about settings and trends that will cause an outage if nobody acts.
+//! Warnings about settings and trends that lead to an outage unless they are corrected.
 //!
 //! The rules are pure functions of plain facts. `sapwood doctor` collects the facts over the network, `sapwood server check-config`
 //! from a file, and the web console from the state of its broker. A caller fills in the [`Facts`] that it knows and leaves out the
