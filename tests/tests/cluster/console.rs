@@ -153,6 +153,7 @@ async fn outages(mut browser: Browser) {
     for id in 1..=3 {
         watched.shows(id, "/", &first(&format!("{HEALTHY} .* py Empty 0 26 ")));
         watched.shows(id, "/topics", r"old-audit healthy 3 1 30 .* orders healthy 2 3 20 ");
+        watched.shows(id, "/groups/py", "State Empty Lag 26 ");
     }
 
     let address = watched.cluster.brokers[2].address();

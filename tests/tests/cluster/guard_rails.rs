@@ -13,7 +13,7 @@ use sapwood_tests::process::{
 use sapwood_tests::test_client::{TestClient, partition};
 use serde_json::Value;
 
-use super::replicas::{create, nodes};
+use super::replicas::{create, nodes, until, write};
 use super::{run_cli, succeeds_in_time};
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -218,6 +218,25 @@ fn the_loss_of_an_only_replica_is_named_with_its_remedy() {
     assert!(shown.lines().any(|row| row.contains("would lead") && row.ends_with('-')), "{shown}");
     run_sapwood(&at, "topic elect --unclean single --yes").expect("an election");
     succeeds_in_time(&cluster, &["cluster", "health"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: waits for a session timeout"]
+async fn a_broker_that_advertises_an_unreachable_address_does_not_lead() {
+    let nowhere = format!("127.0.0.1:{}", free_port());
+    let cluster = Cluster::start_with(3, |id, properties| {
+        if id == 3 {
+            properties.set("advertised.listeners", &format!("PLAINTEXT://{nowhere}"));
+        }
+    });
+    let cluster = cluster.expect("three brokers");
+    let client = TestClient::to(cluster.brokers[0].address());
+    let topic = create(&client, 1, &[3, 1, 2], 2).await;
+    until(&client, &topic, |leader, isr| leader.is_some() && isr == nodes(&[1, 2])).await;
+    write(&client, &topic, 1, 0..10).await;
+    let cause = format!("cause | false | broker 3 at {nowhere} is down or unreachable");
+    let at = cluster.brokers[0].address().to_string();
+    await_rows(&[&cause], || health(&at).into_iter().take(1).collect());
 }
 
 /// KIP-352. The new replica cannot catch up, because its broker is down.

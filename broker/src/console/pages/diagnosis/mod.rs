@@ -224,7 +224,8 @@ impl<'a> Diagnosis<'a> {
     }
 
     fn remaining_partitions(&mut self) {
-        let mut offline = self.claim(|troubled| troubled.condition == Condition::Offline).sentences();
+        let mut offline =
+            self.claim(|troubled| troubled.condition == Condition::Offline).sentences();
         if !offline.is_empty() {
             let advice = "Check the logs of the brokers that have these partitions. If the last complete replica was on a disk that \
                           is lost for good, accept the loss with `sapwood topic elect --unclean TOPIC`.";

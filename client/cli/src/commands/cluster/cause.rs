@@ -20,7 +20,9 @@ pub(crate) struct Cause {
 impl Cause {
     /// Returns the cause, if there is one.
     pub(crate) fn of(survey: &Survey) -> Option<Self> {
-        Self::certificate(survey).or_else(|| Self::outage(survey)).or_else(|| Self::lost_replicas(survey))
+        Self::certificate(survey)
+            .or_else(|| Self::outage(survey))
+            .or_else(|| Self::lost_replicas(survey))
     }
 
     /// Finds a broker that is running, but fails the TLS handshake.
@@ -32,9 +34,11 @@ impl Cause {
 
     /// Finds partitions that wait for an unclean election: all their replicas are online, but none is eligible to lead.
     fn lost_replicas(survey: &Survey) -> Option<Self> {
-        let is_lost =
-            |one: &Partition| one.leader.is_none() && one.in_sync.is_empty() && one.offline.is_empty();
-        let topics = survey.view.topics.values().filter(|topic| topic.partitions.iter().any(is_lost));
+        let is_lost = |one: &Partition| {
+            one.leader.is_none() && one.in_sync.is_empty() && one.offline.is_empty()
+        };
+        let topics =
+            survey.view.topics.values().filter(|topic| topic.partitions.iter().any(is_lost));
         let names = shortened(topics.map(|topic| topic.name.to_string()).collect());
         let first = names.first()?;
         Some(Self {
@@ -68,9 +72,10 @@ impl Cause {
                 format!("{brokers} down and there is no active controller"),
                 restore_quorum(survey, &ids),
             ),
-            (false, false) if ids.iter().all(is_fenced) => {
-                (format!("{brokers} down"), format!("start broker {}; {IF_RUNNING}", joined(&ids, " and ")))
-            }
+            (false, false) if ids.iter().all(is_fenced) => (
+                format!("{brokers} down"),
+                format!("start broker {}; {IF_RUNNING}", joined(&ids, " and ")),
+            ),
             (false, false) => (
                 format!("{brokers} down or unreachable from this machine"),
                 format!("start broker {}, or check advertised.listeners", joined(&ids, " and ")),
@@ -90,7 +95,9 @@ fn restore_quorum(survey: &Survey, down: &[NodeId]) -> String {
                 .to_owned()
         }
         0 | 1 => format!("start broker {}; {IF_RUNNING}; {IF_LOST}", joined(&missing, " or ")),
-        needed => format!("start at least {needed} of the brokers {}; {IF_LOST}", joined(&missing, ", ")),
+        needed => {
+            format!("start at least {needed} of the brokers {}; {IF_LOST}", joined(&missing, ", "))
+        }
     }
 }
 

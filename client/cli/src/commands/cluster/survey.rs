@@ -66,8 +66,15 @@ impl Survey {
             .map(|cluster| cluster.brokers.into_iter().filter(|broker| broker.fenced).collect());
         let voters = quorum.iter().flat_map(|quorum| &quorum.voters).map(|voter| voter.node);
         let voters = voters.collect();
-        let mut survey =
-            Self { view, unreachable, fenced, broker_count, controller: Ok(None), voters, reassignments };
+        let mut survey = Self {
+            view,
+            unreachable,
+            fenced,
+            broker_count,
+            controller: Ok(None),
+            voters,
+            reassignments,
+        };
         survey.controller = match quorum {
             Ok(quorum) => Ok(quorum.leader.filter(|_| survey.has_majority(&quorum))),
             Err(Error::Unsupported { .. }) => Ok(survey.view.controller),
@@ -142,7 +149,9 @@ pub(super) async fn unreachable(
         let is_about_certificate = error.as_ref().is_some_and(Error::is_about_certificate);
         let (detail, advice) = match error {
             // The usual advice is about a wrong bootstrap address.
-            Some(error @ Error::Unreachable { .. }) if !is_about_certificate => (error.to_string(), None),
+            Some(error @ Error::Unreachable { .. }) if !is_about_certificate => {
+                (error.to_string(), None)
+            }
             Some(error) => (error.to_string(), error.advice()),
             None => (format!("broker {id} does not respond at {}", broker.address), None),
         };
