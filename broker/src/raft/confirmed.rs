@@ -48,7 +48,7 @@ impl Known {
         Ok(Self { members, is_written: true, written_at: None })
     }
 
-    fn to_text(&self) -> String {
+    pub(super) fn to_text(&self) -> String {
         let line = |(member, confirmed): (&DirectoryId, &Confirmed)| {
             let Confirmed { term, leader, entries } = confirmed;
             format!("{member} {term} {leader} {entries}\n")
@@ -57,7 +57,7 @@ impl Known {
     }
 
     /// Updates the state of a member. Ignores older states, since responses may arrive out of order.
-    fn note(&mut self, member: DirectoryId, confirmed: Confirmed) {
+    pub(super) fn note(&mut self, member: DirectoryId, confirmed: Confirmed) {
         let known = self.members.get(&member).copied();
         if Some(confirmed) > known {
             self.members.insert(member, confirmed);

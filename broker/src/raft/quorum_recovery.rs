@@ -2,26 +2,40 @@
 //!
 //! Raft needs a majority to change its voters, so the change is written straight to the journal, as an entry of a new term. This
 //! gives up Raft's guarantee: entries that only the lost voters had are gone. `docs/decisions/quorum-recovery.md` has the reasons.
+//!
+//! No other member may keep its disk, because it may have acted on those entries. A recovery is therefore limited to clusters in
+//! which the loss of the majority leaves a single node, and the disks of all other members are refused from then on.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::io;
+use std::path::{Path, PathBuf};
 
-use protocol::ids::NodeId;
+use protocol::ids::{NodeId, ProducerId};
 use storage::dir::DirectoryId;
-use storage::disk::Disk;
+use storage::disk::{Disk, write_file};
 
 use super::journal::{JournalOptions, JournalRecord};
 use super::options::METADATA_DIR_NAME;
 use super::recovered::{Recovered, check_consistent, membership};
+use super::snapshot::AppliedState;
 use super::start_error::StartError;
-use super::types::{Entry, LeaderId, LogId, Membership, Payload, Vote};
-use crate::metadata::Endpoint;
+use super::types::{Batch, Confirmed, Entry, LeaderId, LogId, Membership, Payload, Vote};
+use super::writer::CONFIRMED_FILE;
+use crate::metadata::{Endpoint, MetadataVersion, ProducerIdsRecord, framing};
 
 /// The number of terms that a recovery skips, because the lost voters may have held elections that this node never saw.
 const TERMS_SKIPPED: u64 = 1_000;
 
+/// The number of producer ids that a recovery skips. With a reused id, a new producer's batch could be dropped as a duplicate.
+const PRODUCER_IDS_SKIPPED: i64 = 1 << 32;
+
+/// The size of the largest cluster in which the loss of a majority leaves only one node.
+const MEMBERS_MAX: usize = 3;
+
 /// The metadata log of a stopped node. The caller holds the lock of its directory.
 pub(crate) struct QuorumRecovery<D: Disk> {
+    disk: D,
+    dir: PathBuf,
     log: Recovered<D>,
     last: LogId,
     membership: Membership,
@@ -31,7 +45,7 @@ impl<D: Disk> QuorumRecovery<D> {
     /// Reads the metadata log in this log dir. Blocks on the disk.
     pub(crate) fn open(disk: D, log_dir: &Path) -> Result<Self, StartError> {
         let dir = log_dir.join(METADATA_DIR_NAME);
-        let log = Recovered::read(disk, &dir, JournalOptions::default())?;
+        let log = Recovered::read(disk.clone(), &dir, JournalOptions::default())?;
         let (contents, saved) = (&log.contents, log.saved.as_ref());
         check_consistent(contents, saved, &dir)?;
         if contents.last() < saved.and_then(|saved| saved.last_applied) {
@@ -40,14 +54,15 @@ impl<D: Disk> QuorumRecovery<D> {
             return Err(StartError::Unreadable(why.into()));
         }
         match contents.last().zip(membership(contents, saved).cloned()) {
-            Some((last, membership)) => Ok(Self { log, last, membership }),
+            Some((last, membership)) => Ok(Self { disk, dir, log, last, membership }),
             None => Err(StartError::Unreadable("this node has never joined a cluster".into())),
         }
     }
 
-    /// Returns the term and the index of the last entry. The log with the greatest pair is the most complete one.
-    pub(crate) fn last_entry(&self) -> (u64, u64) {
-        (self.last.leader_id.term, self.last.index)
+    /// Returns whether the loss of a majority leaves no node but this one: all members are voters, and there are at most three.
+    pub(crate) fn has_single_survivor(&self) -> bool {
+        let members = self.membership.nodes().count();
+        members <= MEMBERS_MAX && self.voters().len() == members
     }
 
     /// Returns the voters according to the log.
@@ -61,20 +76,49 @@ impl<D: Disk> QuorumRecovery<D> {
         self.membership.nodes().flat_map(|(_, member)| &member.endpoints)
     }
 
-    /// Makes `me` the only voter. The other members become observers, so a lost voter that returns follows this log.
-    pub(crate) fn keep_only(mut self, me: DirectoryId) -> std::io::Result<()> {
+    /// Makes `me` the only voter. The membership changes last, so that a recovery can be repeated after a crash.
+    pub(crate) fn keep_only(mut self, me: DirectoryId) -> io::Result<()> {
         let members: BTreeMap<_, _> =
             self.membership.nodes().map(|(id, member)| (*id, member.clone())).collect();
+        members
+            .keys()
+            .filter(|id| **id != me)
+            .for_each(|id| self.log.known.note(*id, Confirmed::abandoned(me)));
         let membership = Membership::new(vec![BTreeSet::from([me])], members)
-            .map_err(|error| std::io::Error::other(error.to_string()))?;
+            .map_err(|error| io::Error::other(error.to_string()))?;
         let voted = self.log.contents.vote.map_or(0, |vote| vote.leader_id.term);
         let term = voted.max(self.last.leader_id.term) + TERMS_SKIPPED;
-        let log_id =
-            LogId { leader_id: LeaderId { term, node_id: me }, index: self.last.index + 1 };
-        let entry = Entry { log_id, payload: Payload::Membership(membership) };
-        // The vote comes first: after a crash in between, the log is valid and the recovery can be repeated.
-        let records = [JournalRecord::Vote(Vote::new(term, me)), JournalRecord::Entry(entry)];
+        let entry = |index, payload| {
+            let log_id = LogId { leader_id: LeaderId { term, node_id: me }, index };
+            JournalRecord::Entry(Entry { log_id, payload })
+        };
+        let records = [
+            JournalRecord::Vote(Vote::new(term, me)),
+            entry(self.last.index + 1, Payload::Normal(self.skip_producer_ids()?)),
+            entry(self.last.index + 2, Payload::Membership(membership)),
+        ];
+        write_file(
+            &self.disk,
+            &self.dir.join(CONFIRMED_FILE),
+            self.log.known.to_text().as_bytes(),
+        )?;
+        self.disk.sync_dir(&self.dir)?;
         self.log.journal.write(&records)?;
         self.log.journal.sync()
+    }
+
+    /// Replays the log, and returns a record that skips the producer ids that the lost voters may have allocated.
+    fn skip_producer_ids(&self) -> io::Result<Batch> {
+        let saved = self.log.saved.as_ref();
+        let mut image = saved.map(|saved| saved.image.clone()).unwrap_or_default();
+        for (_, entry) in self.log.contents.entries.range(saved.map_or(0, AppliedState::next)..) {
+            if let Payload::Normal(batch) = &entry.payload {
+                image = image.apply(&framing::decode(&batch.records).map_err(io::Error::other)?);
+            }
+        }
+        let next = ProducerId(image.producer_ids().next.get().saturating_add(PRODUCER_IDS_SKIPPED));
+        let mut records = Vec::new();
+        framing::encode(&[ProducerIdsRecord { next }.into()], MetadataVersion::FIRST, &mut records);
+        Ok(Batch { records: records.into() })
     }
 }

@@ -118,6 +118,12 @@ impl StaleDiskCheck {
         if on_disk >= confirmed {
             return Ok(());
         }
+        if confirmed.is_some_and(|state| state == Confirmed::abandoned(state.leader)) {
+            return Err(format!(
+                "node {by} has recovered the quorum without this disk, so their metadata and partitions may differ. Keep the disk if you \
+                 need its records, and start this node with an empty one: it copies everything from the others"
+            ));
+        }
         let (here, there) = (described(on_disk), described(confirmed));
         let dir = self.directory.1.display();
         Err(format!(

@@ -87,6 +87,11 @@ pub(super) struct Confirmed {
 }
 
 impl Confirmed {
+    /// Returns a state that no disk can reach, for a member that `by` has given up in a [recovery](super::quorum_recovery).
+    pub(super) fn abandoned(by: DirectoryId) -> Self {
+        Self { term: u64::MAX, leader: by, entries: 0 }
+    }
+
     /// Creates the state from a vote and a last entry.
     pub(super) fn new(vote: &Vote, last: Option<LogId>) -> Self {
         let (term, leader) = (vote.leader_id.term, vote.leader_id.node_id);

@@ -23,17 +23,16 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Make a stopped controller the only voter, after a majority of the controllers is lost for good
 ///
-/// Use this only if the disks of the lost controllers cannot be brought back. Changes that only they had stored are lost, such as new
-/// topics, settings and ACLs, and so are records that only their brokers had.
+/// Use this only if the disks of the lost nodes cannot be brought back. Changes and records that only they had are lost. The command
+/// supports clusters of up to three nodes that are all controllers; restore other clusters from backups.
 ///
-/// Stop all nodes, and run the command on each surviving node, with the arguments that the node is started with. It prints the last
-/// entry of the node's metadata log. Run it with --execute on one node only: the controller with the highest term, and then the highest
-/// index. Start that node first, then the other survivors, and then the replacements with empty disks.
+/// Stop all nodes, and run the command on the survivor, with the arguments that the node is started with. Then start the survivor,
+/// and the replacements with empty disks. The old disks of the other nodes are refused from then on.
 #[derive(Debug, clap::Args)]
 pub struct RecoverQuorum {
     #[command(flatten)]
     node: StartArguments,
-    /// Make this node the only voter; without this flag, only show the state of its metadata log
+    /// Make this node the only voter; without this flag, only check that this is possible
     #[arg(long)]
     execute: bool,
 }
@@ -60,19 +59,15 @@ impl RecoverQuorum {
         let me = directory_id(&path)?;
         let log = QuorumRecovery::open(OsDisk, &path)
             .map_err(|error| Failure::other("recover the quorum", &error))?;
-        let ((term, index), voters) = (log.last_entry(), log.voters());
-        let nodes: BTreeSet<_> = voters.values().collect();
-        let nodes: Vec<_> = nodes.iter().map(ToString::to_string).collect();
-        let nodes = nodes.join(", ");
-        writeln!(
-            out,
-            "node {node}: the last entry has term {term} and index {index}; voters: {nodes}"
-        )?;
-        if !self.execute {
-            return Ok(writeln!(
-                out,
-                "nothing was changed; --execute makes this node the only voter"
-            )?);
+        let voters = log.voters();
+        if !log.has_single_survivor() {
+            return Err(Failure::failed(
+                "only a cluster of up to three nodes that are all voters can be recovered",
+            )
+            .because("another surviving node may have acted on changes that this node lacks")
+            .advise(
+                "bring back a majority of the controllers, or restore the cluster from backups",
+            ));
         }
         if voters.get(&me) != Some(&node) {
             return Err(Failure::failed(format!("node {node} is not a voter"))
@@ -81,6 +76,12 @@ impl RecoverQuorum {
         let configured = config.cluster.controllers().map(|at| (at.host.as_str(), at.port));
         refuse_running(configured.chain(log.endpoints().map(|at| (&*at.host, at.port))).collect())
             .await?;
+        if !self.execute {
+            return Ok(writeln!(
+                out,
+                "nothing was changed; --execute makes node {node} the only voter"
+            )?);
+        }
         log.keep_only(me).map_err(|error| Failure::other("write the metadata log", &error))?;
         Ok(writeln!(out, "node {node} is now the only voter. Start it before the other nodes")?)
     }

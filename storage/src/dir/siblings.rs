@@ -154,7 +154,10 @@ fn missing<D: Disk>(
         let value = |key: &str| lines().find(|(what, _)| *what == key).map(|(_, value)| value);
         let metadata_id = value(METADATA_ID).and_then(|id| id.parse::<DirectoryId>().ok());
         if let Some(id) = metadata_id.filter(|id| has_metadata && is_lost(id)) {
-            return Err(SiblingsError::NotLost { id, path: value(METADATA).unwrap_or_default().into() });
+            return Err(SiblingsError::NotLost {
+                id,
+                path: value(METADATA).unwrap_or_default().into(),
+            });
         }
         let mut metadata = value(METADATA).filter(|_| !has_metadata);
         for (what, path) in lines() {
@@ -165,7 +168,10 @@ fn missing<D: Disk>(
                 missing.push(SiblingsError::Missing { id, last_path: path.into(), had_metadata });
             }
         }
-        missing.extend(metadata.map(|path| SiblingsError::NoMetadata { id: metadata_id, last_path: path.into() }));
+        missing.extend(
+            metadata
+                .map(|path| SiblingsError::NoMetadata { id: metadata_id, last_path: path.into() }),
+        );
     }
     Ok(missing)
 }

@@ -12,7 +12,7 @@ const LIMIT: Duration = Duration::from_secs(60);
 const COULD_NOT_START: i32 = 1;
 
 /// Starts a broker that must refuse to serve, and returns the end of its output.
-fn refuses(broker: &mut Sapwood) -> String {
+pub(super) fn refuses(broker: &mut Sapwood) -> String {
     broker.restart_alone().expect("sapwood starts");
     let status = broker.child().wait(LIMIT).expect("sapwood exits by itself");
     let output = broker.child().output_tail();

@@ -5,10 +5,12 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use protocol::ids::{NodeId, TopicName};
+use protocol::messages::InitProducerIdRequest;
 use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, free_port, http, wait};
+use sapwood_tests::raw_client::RawClient;
 use sapwood_tests::test_client::TestClient;
 
-use super::identity::{accept_loss_of, copy};
+use super::identity::{accept_loss_of, copy, refuses};
 use super::replicas::{count, create, until, write};
 use super::{run_cli, succeeds_in_time};
 
@@ -170,32 +172,47 @@ fn recover_quorum(broker: &Sapwood, flags: &[&str]) -> CmdOutput {
     CmdOutput::by_sapwood(&words).expect("the command runs")
 }
 
+fn refuses_recovery(broker: &Sapwood, why: &str) {
+    let output = recover_quorum(broker, &["--execute"]);
+    assert!(output.code == Some(1) && output.err.contains(why), "{output:?}");
+}
+
+fn new_producer_id(broker: &Sapwood) -> i64 {
+    let request = InitProducerIdRequest::default().with_transactional_id(None);
+    let ask = || {
+        let answer = RawClient::connect(broker.address()).ask(4, &request);
+        (answer.error_code == 0).then_some(answer.producer_id.0)
+    };
+    wait::until("a producer id", LIMIT, ask).expect("the broker has a block of ids")
+}
+
+/// The survivor misses the last changes, among them the allocation of producer ids.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: the lost brokers have to be fenced and replaced"]
 async fn a_lost_quorum_is_recovered_from_one_survivor() {
     let mut cluster = Cluster::start(3).expect("three brokers");
     let (_, topic) = fill(&cluster).await;
-    let refuses = |broker: &Sapwood, why: &str| {
-        let output = recover_quorum(broker, &["--execute"]);
-        assert!(output.code == Some(1) && output.err.contains(why), "{output:?}");
-    };
-    refuses(&cluster.brokers[0], "stop all nodes first");
+    refuses_recovery(&cluster.brokers[0], "stop all nodes first");
     cluster.brokers[0].kill();
-    refuses(&cluster.brokers[0], "a controller is running at");
-    for lost in &mut cluster.brokers[1..] {
-        lost.kill();
-        fs::remove_dir_all(lost.properties().log_dir()).expect("remove the disk's data");
-    }
-    refuses(&cluster.brokers[1], "has no metadata log");
-    let voters = |flags: &[&str], expected: &str| {
+    refuses_recovery(&cluster.brokers[0], "a controller is running at");
+    let used = cluster.brokers[1..].iter().map(new_producer_id).max();
+    cluster.brokers[1..].iter_mut().for_each(Sapwood::kill);
+    let wipe = |broker: &Sapwood| fs::remove_dir_all(broker.properties().log_dir());
+    wipe(&cluster.brokers[1]).expect("remove the disk's data");
+    refuses_recovery(&cluster.brokers[1], "has no metadata log");
+    for (flags, expected) in
+        [(&[][..], "nothing was changed"), (&["--execute"][..], "is now the only voter")]
+    {
         let output = recover_quorum(&cluster.brokers[0], flags);
         assert!(output.code == Some(0) && output.out.contains(expected), "{output:?}");
-    };
-    voters(&[], "voters: 1, 2, 3\n");
-    voters(&["--execute"], "voters: 1, 2, 3\n");
-    voters(&[], "voters: 1\n");
+    }
+    cluster.brokers[0].restart().expect("the survivor starts");
+    assert!(Some(new_producer_id(&cluster.brokers[0])) > used);
 
-    cluster.brokers.iter_mut().for_each(|broker| broker.restart().expect("the broker starts"));
+    let refusal = refuses(&mut cluster.brokers[2]);
+    assert!(refusal.contains("node 1 has recovered the quorum without this disk"), "{refusal}");
+    wipe(&cluster.brokers[2]).expect("remove the disk's data");
+    cluster.brokers[1..].iter_mut().for_each(|new| new.restart().expect("the broker starts"));
     succeeds_in_time(&cluster, &["cluster", "health"]);
     succeeds_in_time(&cluster, &["cluster", "health", "--can-stop", "1"]);
     // The replacements have the votes and the records to do without the survivor.
@@ -203,6 +220,15 @@ async fn a_lost_quorum_is_recovered_from_one_survivor() {
     let client = TestClient::to(cluster.brokers[1].address());
     write(&client, &topic, PARTITIONS, 100..200).await;
     assert_eq!(count(&client, &topic, PARTITIONS).await, 200);
+}
+
+/// A broker-only node may be ahead of the surviving controller.
+#[test]
+fn a_quorum_is_not_recovered_if_a_broker_could_survive_too() {
+    let mut cluster = Cluster::of_one().expect("a controller");
+    cluster.join("broker").expect("a broker");
+    cluster.brokers.iter_mut().for_each(Sapwood::kill);
+    cluster.brokers.iter().for_each(|node| refuses_recovery(node, "all voters can be recovered"));
 }
 
 #[test]
