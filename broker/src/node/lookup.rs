@@ -32,12 +32,13 @@ impl Broker {
     }
 
     /// Returns the number of partitions in the cluster that are not served: those without a leader,
-    /// and those that this broker should lead but whose log is not open or has failed.
+    /// and those that this broker should lead but whose log is not open, has failed or is blocked by a hung disk.
     pub(crate) fn offline_partitions(&self, image: &Image) -> usize {
         let topics = self.partitions.registry.topics();
         let is_served = |topic: TopicId, index| {
             let hosted = topics.by_id(topic).and_then(|topic| topic.partition(index));
-            hosted.and_then(|hosted| hosted.lock().ok()).is_some_and(|held| held.leader().is_ok())
+            let held = hosted.and_then(|hosted| self.partitions.observe(hosted));
+            held.is_some_and(|held| held.leader().is_ok())
         };
         let partitions = image.topics().iter().flat_map(|topic| {
             topic.numbered().map(|(index, partition)| (topic.id, index, partition.leader))

@@ -162,7 +162,8 @@ observed! {
     DISK_TOTAL: Gauge ["directory"] = "sapwood_log_dir_total_bytes";
     /// 1 if a log directory is offline, otherwise 0.
     DIR_OFFLINE: Gauge ["directory"] = "sapwood_log_dir_offline", jmx_as("kafka_log_logmanager_logdirectoryoffline", &["logDirectory"]);
-    /// 1 if the disk of a log directory has not completed a write for `broker.session.timeout.ms`, otherwise 0.
+    /// 1 if the disk of a log directory has not completed a write for `broker.session.timeout.ms`, otherwise 0. A single broker
+    /// does not check this.
     DIR_HUNG: Gauge ["directory"] = "sapwood_log_dir_hung";
     /// Log directories that are offline.
     DIRS_OFFLINE: Gauge [] = "sapwood_log_dirs_offline", jmx("kafka_log_logmanager_offlinelogdirectorycount");

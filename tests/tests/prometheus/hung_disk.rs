@@ -17,6 +17,9 @@ fn with_a_second_disk(host: Host, properties: &mut Properties) {
     let log_dirs = format!("{},{second}", properties.get("log.dirs"));
     properties
         .set("log.dirs", &log_dirs)
+        .set("default.replication.factor", "1")
+        .set("offsets.topic.replication.factor", "1")
+        .set("min.insync.replicas", "1")
         .set("metadata.log.dir", &second)
         .set("http.listener", &format!("{}:{HTTP_PORT}", host.ip()));
 }
@@ -25,14 +28,15 @@ fn with_a_second_disk(host: Host, properties: &mut Properties) {
 #[test]
 #[ignore = "slow: the broker samples the lag every ten seconds"]
 fn metrics_and_lag_samples_continue_while_an_append_hangs() {
-    let Some(mut lab) = Lab::start_or_skip(1, "a hung append", with_a_second_disk) else { return };
+    let Some(mut lab) = Lab::start_or_skip(2, "a hung append", with_a_second_disk) else { return };
     let address = SocketAddr::from((lab.machines[0].host.ip(), HTTP_PORT));
     let dir = lab.machines[0].disk.path().join("data").display().to_string();
     let run = |lab: &Lab, words: &str| {
         let output = lab.run_cli(&words.split(' ').collect::<Vec<_>>());
         assert_eq!(output.code, Some(0), "{words}: {output:?}");
     };
-    // Only the topic `held` is on the disk that hangs.
+    // Broker 2 stays empty; it exists because a single broker does not check its disks. Only `held` is on the disk that hangs.
+    run(&lab, "cluster cordon 2");
     run(&lab, &format!("cluster cordon 1 --log-dir {dir}"));
     run(&lab, "topic create free -p 1");
     run(&lab, "group seek early --topics free --to start --execute");
