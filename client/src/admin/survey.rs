@@ -65,9 +65,12 @@ impl Survey {
         sizes
     }
 
-    /// Returns the traffic of each partition, or `None` if a replica has not reported it. With partial figures, the planner would take
-    /// busy brokers for idle ones.
+    /// Returns the traffic of each partition, or `None` if a broker or a replica has not reported it. With partial figures, the planner
+    /// would take busy brokers for idle ones.
     pub fn traffic(&self) -> Option<BTreeMap<&TopicPartition, Traffic>> {
+        if self.brokers.values().any(|broker| broker.dirs.is_empty()) {
+            return None;
+        }
         let mut rates = BTreeMap::new();
         let dirs = self.brokers.values().flat_map(|broker| &broker.dirs);
         for replica in dirs.flat_map(|dir| &dir.partitions).filter(|one| !one.is_future) {

@@ -68,7 +68,8 @@ impl Planner {
         self.balance_layout();
         let (is_significant, before) = (self.is_significant(&before), self.loads());
         // An exchange harms no other goal, but may open up a move that improves one.
-        while self.level_traffic(Means::Leaders) || self.level_traffic(Means::Replicas) {
+        let means = [Means::Leaders, Means::Replicas, Means::WarmLeaders];
+        while means.into_iter().any(|means| self.level_traffic(means)) {
             while self.level_traffic(Means::Leaders) {}
             self.balance_layout();
         }

@@ -3,6 +3,7 @@
 //! A busy broker hands a hot partition to a quiet broker, and takes a cooler one in return if a count would otherwise become less even.
 //! So traffic only chooses among layouts that meet the other goals, and those never undo its choice when the traffic fades or is unknown.
 
+use std::cmp::Reverse;
 use std::ops::RangeInclusive;
 
 use super::State;
@@ -17,6 +18,9 @@ const TOLERANCE_MIN: u64 = 64 << 10;
 /// The least traffic that is worth copying a replica for, in bytes per second.
 const COPY_GAIN_MIN: u64 = 1 << 20;
 
+/// The number of a broker's hottest partitions that are considered for one exchange. This limits the time for planning.
+const CANDIDATES_MAX: usize = 64;
+
 /// The means by which a pass may shift traffic.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Means {
@@ -24,6 +28,8 @@ pub(super) enum Means {
     Leaders,
     /// It moves replicas.
     Replicas,
+    /// It changes the preferred leaders of many partitions, of which none is hot by itself.
+    WarmLeaders,
 }
 
 /// The transfer of a broker's role in one partition to another broker.
@@ -46,7 +52,7 @@ struct Bounds {
     traffic: RangeInclusive<u64>,
     /// The range in which a broker's bytes count as balanced.
     bytes: RangeInclusive<u64>,
-    /// The least traffic that an exchange must shift. This limits the number of moves, and the time for planning.
+    /// The least traffic that an exchange must shift. This limits the number of moves.
     gain_min: u64,
 }
 
@@ -56,7 +62,7 @@ impl Planner {
         let Some(bytes) = self.bytes_band() else { return false };
         let (average, tolerance) = self.traffic_share();
         let gain_min = match means {
-            Means::Leaders => (average / 100).max(1),
+            Means::Leaders | Means::WarmLeaders => (average / 100).max(1),
             Means::Replicas => (tolerance / 2).max(COPY_GAIN_MIN),
         };
         let traffic = average.saturating_sub(tolerance)..=average + tolerance;
@@ -65,13 +71,18 @@ impl Planner {
         by_traffic.sort_by_key(|node| self.nodes[*node].load.traffic);
         let mut has_changed = false;
         for from in by_traffic.iter().rev().copied() {
-            // One exchange per broker and pass, so that the next one goes to the broker that is then the quietest.
+            // One large exchange per broker and pass, so that the next one goes to the broker that is then the quietest.
             let mut each = by_traffic.iter().copied();
-            let found = each.find_map(|to| Some((to, self.best_exchange(from, to, &bounds)?)));
-            let Some((to, (given, taken))) = found else { continue };
-            self.hand_over(given, from, to);
-            taken.into_iter().for_each(|taken| self.hand_over(taken, to, from));
-            has_changed = true;
+            let mut found = each.find_map(|to| Some((to, self.best_exchange(from, to, &bounds)?)));
+            while let Some((to, (given, taken))) = found.take() {
+                self.hand_over(given, from, to);
+                taken.into_iter().for_each(|taken| self.hand_over(taken, to, from));
+                has_changed = true;
+                // A pass for each small exchange would take too long.
+                if means == Means::WarmLeaders && self.nodes[to].load.traffic < average {
+                    found = self.best_exchange(from, to, &bounds).map(|next| (to, next));
+                }
+            }
         }
         has_changed
     }
@@ -96,6 +107,10 @@ impl Planner {
             return None;
         }
         let gap = busy.load.traffic - quiet.load.traffic;
+        let gain_min = match bounds.means {
+            Means::WarmLeaders => (busy.load.traffic / busy.load.leaders.max(1) / 4).max(1),
+            Means::Leaders | Means::Replicas => bounds.gain_min,
+        };
         let worth = |given: Handover, taken: Option<Handover>| {
             let back = taken.map_or(Load::default(), |taken| taken.load);
             let gain = given.load.traffic.checked_sub(back.traffic)?;
@@ -112,17 +127,22 @@ impl Planner {
             let keeps_bytes = after.iter().all(|weight| bounds.bytes.contains(weight))
                 || after[0].abs_diff(after[1]) <= busy.weight.abs_diff(quiet.weight);
             // Shifting almost as much as the gap would only reverse the imbalance.
-            let narrows = gain >= bounds.gain_min && gain + gain.div_ceil(4) <= gap;
+            let narrows = gain >= gain_min && gain + gain.div_ceil(4) <= gap;
             let cost = given.copied + 1 + taken.map_or(0, |taken| taken.copied + 1);
             (narrows && keeps_counts && keeps_bytes)
                 .then(|| gain as f64 * (gap - gain) as f64 / cost as f64)
         };
         let returns = self.handovers(to, from, bounds.means).map(Some);
         let returns: Vec<_> = returns.chain([None]).collect();
-        let hot = self
+        let mut hot: Vec<_> = self
             .handovers(from, to, bounds.means)
-            .filter(|one| one.load.traffic >= bounds.gain_min);
-        let pairs = hot.flat_map(|given| returns.iter().map(move |taken| (given, *taken)));
+            .filter(|one| one.load.traffic >= gain_min)
+            .collect();
+        hot.sort_by_key(|one| Reverse(one.load.traffic));
+        let pairs = hot
+            .into_iter()
+            .take(CANDIDATES_MAX)
+            .flat_map(|given| returns.iter().map(move |taken| (given, *taken)));
         let useful = pairs.filter_map(|(given, taken)| Some((worth(given, taken)?, given, taken)));
         let (_, given, taken) = useful.max_by(|one, other| one.0.total_cmp(&other.0))?;
         Some((given.index, taken.map(|taken| taken.index)))
@@ -137,7 +157,7 @@ impl Planner {
             let position = replicas.iter().position(|node| *node == from)?;
             let (traffic, leaders) = (partition.traffic(position), u64::from(position == 0));
             let (load, copied) = match means {
-                Means::Leaders
+                Means::Leaders | Means::WarmLeaders
                     if position == 0
                         && may_lead
                         && replicas.contains(&to)

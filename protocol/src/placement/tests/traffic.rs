@@ -32,6 +32,16 @@ fn hot_leaders_are_spread_without_copying() {
 }
 
 #[test]
+fn many_warm_leaders_are_spread_too() {
+    let mut partitions = created(&brokers("----"), 3, &[vec![MB; 2_000]]);
+    for warm in partitions.iter_mut().filter(|one| one.replicas[0] == NodeId(1)) {
+        warm.traffic.bytes_out = MB;
+    }
+    let traffic = each(&balanced(brokers("----"), partitions), |load| load.traffic);
+    assert!(traffic.iter().all(|one| one.abs_diff(125 * MB) <= 13 * MB), "{traffic:?}");
+}
+
+#[test]
 fn hot_replicas_are_exchanged_for_cold_ones_if_that_is_worth_a_copy() {
     let planner = balanced(brokers("----"), skewed(1, 10 * MB, 0));
     assert_eq!(each(&planner, |load| load.traffic), [10 * MB; 4]);
