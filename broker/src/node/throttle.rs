@@ -9,6 +9,9 @@ use crate::machine::Instant;
 /// The burst that is allowed beyond the rate: a single fetch can return a lot of data.
 const AHEAD: Duration = Duration::from_secs(1);
 
+/// The time without activity after which a move counts as stalled.
+const STALL: Duration = Duration::from_secs(10);
+
 /// Tells callers how long to pause to stay within a rate. It tracks the excess in bytes, not time, so a rate increase applies at once.
 #[derive(Debug, Default)]
 pub(crate) struct Throttle(Mutex<Excess>);
@@ -70,12 +73,23 @@ impl Throttle {
 /// The smallest lag that a moving replica has had, in offsets or in bytes. Only progress below it counts against the throttle of moves.
 /// A move therefore copies new records on top of the throttle, and ends however fast producers write.
 #[derive(Debug, Default)]
-pub(crate) struct Backlog(Mutex<Option<u64>>);
+pub(crate) struct Backlog {
+    least: Mutex<Option<u64>>,
+    /// When the move was last running, or waiting for the throttle.
+    active_at: Mutex<Instant>,
+}
 
 impl Backlog {
+    /// Notes that the move is running, or waiting for the throttle. After a stall for any other reason, the backlog is reset.
+    pub(crate) fn note_active(&self, now: Instant) {
+        if now.since(std::mem::replace(&mut *self.active_at.lock(), now)) > STALL {
+            self.reset();
+        }
+    }
+
     /// Notes that `lag` is left after `copied` was copied, and returns the part of `copied` that has reduced the backlog.
     pub(crate) fn reduce(&self, copied: u64, lag: u64) -> u64 {
-        let mut least = self.0.lock();
+        let mut least = self.least.lock();
         let before = least.unwrap_or(u64::MAX);
         *least = Some(before.min(lag));
         before.saturating_sub(lag).min(copied)
@@ -83,12 +97,12 @@ impl Backlog {
 
     /// Returns the part of a lag that has arrived on top of the backlog.
     pub(crate) fn arrivals(&self, lag: u64) -> u64 {
-        self.0.lock().map_or(0, |least| lag.saturating_sub(least))
+        self.least.lock().map_or(0, |least| lag.saturating_sub(least))
     }
 
     /// Makes the whole lag count as backlog again. Otherwise, the records that arrive during a pause would be copied at full speed.
     pub(crate) fn reset(&self) {
-        *self.0.lock() = None;
+        *self.least.lock() = None;
     }
 }
 
@@ -126,8 +140,9 @@ mod tests {
         let backlog = Backlog::default();
         let lags = [1_000, 900, 1_050, 950, 870, 0];
         assert_eq!(lags.map(|lag| backlog.reduce(100, lag)), [100, 100, 0, 0, 30, 100]);
+        backlog.note_active(Instant(STALL));
         assert_eq!(backlog.arrivals(500), 500);
-        backlog.reset();
+        backlog.note_active(Instant(3 * STALL));
         assert_eq!((backlog.arrivals(500), backlog.reduce(100, 400)), (0, 100));
     }
 

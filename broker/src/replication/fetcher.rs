@@ -191,7 +191,6 @@ impl Fetcher {
         let image = self.broker.image();
         let known = image.partition(&hosted.id.topic, hosted.id.partition)?;
         if known.isr.contains(node_id) {
-            hosted.backlog.reset();
             return None;
         }
         let (config, topics) = (self.broker.config(), partitions.registry.topics());
@@ -200,14 +199,12 @@ impl Fetcher {
         let is_added = known.reassignment.adding.contains(node_id);
         let mut bytes = copied.map_or(0, |copied| copied.bytes);
         let (throttle, rate) = match limits.follower_replication_throttled_rate {
-            _ if is_added && limits.cluster_moves_paused => {
-                hosted.backlog.reset();
-                return Some(Duration::MAX);
-            }
+            _ if is_added && limits.cluster_moves_paused => return Some(Duration::MAX),
             rate if rate < i64::MAX && listed.has(hosted.id.partition, *node_id) => {
                 (&throttles.fetched, rate)
             }
             _ if is_added => {
+                hosted.backlog.note_active(platform.clock.instant());
                 if let Some(Copied { offsets, lag, .. }) = copied {
                     // A replica that has only kept up with the producers continues at once.
                     let reduced = NonZero::new(hosted.backlog.reduce(offsets, lag))?;
