@@ -18,14 +18,10 @@ fn helm_with(command: &str, values: &str) -> (bool, String) {
     (status.success(), output)
 }
 
-/// Returns a file from the annotations of the rendered pods.
+/// Returns a file of the rendered ConfigMap.
 fn file_in(rendered: &str, name: &str) -> String {
-    let (_, rest) = rendered.split_once(&format!("sapwood/{name}: |\n")).expect(name);
-    let indent = " ".repeat(10);
-    rest.lines()
-        .map_while(|line| line.strip_prefix(&indent))
-        .flat_map(|line| [line, "\n"])
-        .collect()
+    let (_, rest) = rendered.split_once(&format!("  {name}: |\n")).expect(name);
+    rest.lines().map_while(|line| line.strip_prefix("    ")).flat_map(|line| [line, "\n"]).collect()
 }
 
 #[test]

@@ -225,16 +225,12 @@ fn helm_explains_mistakes_and_a_new_installation_keeps_the_credentials() {
     node.shell(&format!("echo hello | {}", sapwood("topic produce orders")));
     node.eventually("kubectl logs billing | grep hello");
 
-    node.refuses(
-        &format!(r"{install} --set 'config.log\.retention\.hours=abc'"),
-        "log.retention.hours=abc",
-    );
-    // A pod that restarts in the meantime keeps the configuration of its own revision.
-    node.shell("kubectl delete pod sapwood-0");
-    node.eventually(
-        "kubectl exec sapwood-0 -- sapwood server check-config /run/sapwood/server.properties",
-    );
-    node.shell("helm rollback sapwood");
+    let (invalid, before) =
+        (format!(r"{install} --set 'config.log\.retention\.hours=abc'"), pod_ids(&node));
+    node.refuses(&invalid, "log.retention.hours=abc");
+    assert_eq!(pod_ids(&node), before);
+    node.refuses(&format!("{invalid},hooks.preUpgrade=false"), "cannot start with these values");
+    node.shell(install);
     wait_until_healthy(&node);
 
     node.shell(

@@ -18,11 +18,7 @@ spec:
     metadata:
       labels: {{ merge (dict) $selector .Values.podLabels | toJson }}
       annotations:
-        # With a shared ConfigMap, a pod that restarts during a stalled update would get the new, perhaps invalid, configuration.
-        sapwood/controller.properties: |
-          {{- include "sapwood.properties" (list . true) | nindent 10 }}
-        sapwood/broker.properties: |
-          {{- include "sapwood.properties" (list . false) | nindent 10 }}
+        sapwood/config-checksum: {{ include "sapwood.properties" (list . true) | sha256sum | quote }}
         {{- with .Values.external.nodePort }}
         # A broker reads its node port when it starts, so a change must restart it.
         sapwood/node-port: {{ quote . }}
@@ -69,14 +65,14 @@ spec:
             {{- with .Values.rackLabel }}
             - --rack-label={{ . }}
             {{- end }}
-            - --templates=/etc/sapwood/templates
+            - --templates=/etc/xdg/sapwood
             - --output=/run/sapwood/server.properties
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
           resources: {{ toJson .Values.resources }}
           volumeMounts:
-            - {name: templates, mountPath: /etc/sapwood/templates, readOnly: true}
+            - {name: config, mountPath: /etc/xdg/sapwood, readOnly: true}
             - {name: prepared, mountPath: /run/sapwood}
             - {name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
       containers:
@@ -119,12 +115,6 @@ spec:
             {{- end }}
       volumes:
         {{- include "sapwood.volumes" (list . false) | nindent 8 }}
-        - name: templates
-          downwardAPI:
-            items:
-              {{- range list "controller.properties" "broker.properties" }}
-              - {path: {{ . }}, fieldRef: {fieldPath: "metadata.annotations['sapwood/{{ . }}']"}}
-              {{- end }}
         - {name: prepared, emptyDir: {}}
         - name: account
           projected:
