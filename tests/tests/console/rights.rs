@@ -115,6 +115,10 @@ fn a_user_sees_and_changes_only_what_the_acls_allow() {
     assert!(!ada.sees("/topics/logs/acls", "User:ada ALLOW READ TOPIC logs").contains("listed"));
     assert_eq!(ada.get("/topics/secret/acls").status, 403);
     assert!(!ada.sees("/topics/logs", "Replication factor").contains("Retention"));
+    assert_eq!(
+        [&root, &ada].map(|user| user.get("/new-topic").body.contains("default: ")),
+        [true, false]
+    );
     let access = ada.sees("/access", "User:ada ALLOW READ TOPIC logs");
     assert!(access.contains("bob SCRAM") && access.contains("Cannot list the quotas"), "{access}");
 

@@ -4,6 +4,7 @@ use axum::response::Redirect;
 use client::Error;
 use client::admin::NewTopic;
 use maud::{Markup, html};
+use protocol::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 use super::form::{Done, Form};
 use super::layout::{in_path, layout};
@@ -28,7 +29,9 @@ const RETENTIONS: [(&str, &str); 6] = [
 
 pub(super) async fn page(visit: Visit) -> Markup {
     let config = visit.broker.config();
-    let default = |number: i32| format!("default: {number}");
+    let may_see = visit.may(Operation::DescribeConfigs, ResourceType::Cluster, CLUSTER_NAME);
+    let default =
+        |number: i32| if may_see { format!("default: {number}") } else { "default".into() };
     let controls = html! {
         (visit.input("Name", "name", "letters, digits, . _ -"))
         (visit.number("Partitions", "partitions", 1, &default(config.topics.num_partitions)))
