@@ -111,11 +111,13 @@ async fn ask<T: DeserializeOwned>(
     question: &Question,
     wait: Duration,
 ) -> Answer<T> {
+    // Extents have their own connection, because they would otherwise queue behind a `Lag` question that waits for a silent broker.
+    let task = if matches!(question, Question::Extents(_)) { "lag" } else { "console" };
     let question = encode(question).unwrap_or_default();
     let answer = async {
         match id == broker.node_id {
             true => Ok(Arc::clone(broker).report(question).await),
-            false => Box::pin(broker.ask_for_report(id, question)).await,
+            false => Box::pin(broker.ask_for_report(task, id, question)).await,
         }
     };
     let Ok(Ok(json)) = timeout(wait, answer).await else { return Answer::Silence };

@@ -33,6 +33,9 @@ const REFUSAL_WAIT_MAX: Duration = Duration::from_millis(500);
 /// The extra time that a replica or a controller gets after its next message is due, before it counts as silent.
 const SILENCE_MIN: Duration = Duration::from_secs(1);
 
+/// The broker, the API key and the task of a shared connection.
+type ConnectionKey = (NodeId, i16, &'static str);
+
 /// See the module documentation.
 #[derive(Debug)]
 pub(crate) struct Peers {
@@ -46,7 +49,7 @@ pub(crate) struct Peers {
     pub(crate) reporter: OnceLock<Arc<dyn Reporter>>,
     /// One connection for each broker and API that was used recently. Responses are sent in order, and the response to adding partitions
     /// to a transaction may wait until markers are written. Sending those markers on the same connection would deadlock.
-    connections: Mutex<BTreeMap<(NodeId, i16), Arc<Connection>>>,
+    connections: Mutex<BTreeMap<ConnectionKey, Arc<Connection>>>,
     /// The brokers that this node reached on its latest connection attempt, each with its broker epoch.
     reached: Mutex<BTreeMap<NodeId, i64>>,
     node_id: NodeId,
@@ -143,12 +146,23 @@ impl Peers {
         request: &R,
         version: i16,
     ) -> Result<R::Response, ErrorCode> {
-        let key = (peer, R::KEY as i16);
+        self.ask_for("colleague", peer, request, version).await
+    }
+
+    /// Like [`Self::ask`], but the connection belongs to one task, so the requests of other tasks cannot delay this one.
+    pub(super) async fn ask_for<R: client::connection::Call>(
+        &self,
+        task: &'static str,
+        peer: NodeId,
+        request: &R,
+        version: i16,
+    ) -> Result<R::Response, ErrorCode> {
+        let key = (peer, R::KEY as i16, task);
         let known = self.connections.lock().get(&key).filter(|known| !known.is_spent()).cloned();
         let connection = match known {
             Some(known) => known,
             None => {
-                let opened = self.connect(peer, "colleague").await;
+                let opened = self.connect(peer, task).await;
                 let connection =
                     opened.and_then(Result::ok).ok_or(ErrorCode::BrokerNotAvailable)?;
                 let connection = Arc::new(connection);

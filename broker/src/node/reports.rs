@@ -42,9 +42,10 @@ impl Broker {
         reporter.answer(self, question).await
     }
 
-    /// Asks another broker a question. Returns `None` if it responds without an answer.
+    /// Asks another broker a question. Returns `None` if it responds without an answer. It answers the questions of a task in order.
     pub(crate) async fn ask_for_report(
         &self,
+        task: &'static str,
         peer: NodeId,
         question: Bytes,
     ) -> Result<Option<Bytes>, Unreachable> {
@@ -52,10 +53,10 @@ impl Broker {
             .with_topics(Some(Vec::new()))
             .with_unknown_tagged_fields(BTreeMap::from([(REPORT_TAG, question)]));
         let response = if self.image().brokers().is_active(peer) {
-            self.peers.ask(peer, &request, VERSION).await.ok()
+            self.peers.ask_for(task, peer, &request, VERSION).await.ok()
         } else {
             // The shared connections do not wait for a fenced broker, although it may be running.
-            let connection = self.peers.connect(peer, "console").await;
+            let connection = self.peers.connect(peer, task).await;
             let connection = connection.and_then(Result::ok).ok_or(Unreachable)?;
             async { connection.send(&request, VERSION, Duration::ZERO).await?.await }.await.ok()
         };
