@@ -102,6 +102,13 @@ fn not_stopping(console: &Console) -> Check {
 }
 
 fn controller(broker: &Broker) -> Check {
+    if broker.peers.is_unanswered() {
+        return Check::new(
+            "controller",
+            false,
+            "no controller responds to this broker's heartbeats",
+        );
+    }
     let leader = broker.controller.quorum().leader;
     let detail = match leader {
         Some(leader) => format!("node {leader} is the active controller"),
