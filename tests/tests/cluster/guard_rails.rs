@@ -8,7 +8,7 @@ use client::producer::Record;
 use sapwood_tests::peers::FakeClock;
 use sapwood_tests::process::loop_fs::LoopFs;
 use sapwood_tests::process::{
-    Child, Cluster, CmdOutput, Sapwood, free_port, run_sapwood, sapwood_command, signal, wait,
+    Child, Cluster, CmdOutput, Sapwood, free_port, ran, run_sapwood, sapwood_command, signal, wait,
 };
 use sapwood_tests::test_client::{TestClient, partition};
 use serde_json::Value;
@@ -207,12 +207,16 @@ fn the_loss_of_an_only_replica_is_named_with_its_remedy() {
     let mut cluster = Cluster::start(3).expect("three brokers");
     let at = cluster.bootstrap();
     run_sapwood(&at, "topic create single --replica-assignment 3").expect("a topic");
+    run_sapwood(&at, "group seek reader --topics single --to start --execute").expect("an offset");
     cluster.brokers[2].kill();
     std::fs::remove_dir_all(cluster.brokers[2].properties().log_dir()).expect("remove the data");
     cluster.brokers[2].restart().expect("the broker starts with an empty disk");
     let cause = "cause | false | partitions of single have no replica that is known to have every acknowledged record: \
         if the lost disk cannot be brought back, accept the loss with `sapwood topic elect --unclean single`";
     await_rows(&[cause], || health(&at).into_iter().take(1).collect());
+    let mut describe = sapwood_command().expect("the binary");
+    describe.args(["group", "describe", "reader", "--timeout", "1h", "-b", &at]);
+    ran("group describe", &mut describe, LIMIT).expect("it does not wait for a leader");
     let elect = ["topic", "elect", "--unclean", "single", "--dry-run"];
     let shown = run_cli(&cluster, &elect).out;
     assert!(shown.lines().any(|row| row.contains("would lead") && row.ends_with('-')), "{shown}");

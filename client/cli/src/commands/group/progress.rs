@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use protocol::ids::{Offset, TopicPartition};
 
 use client::admin::{Admin, CommittedOffset, Extent, GroupDescription, GroupMember};
+use client::cluster::Wanted;
 use client::error::Error;
 
 /// The progress in a partition that has a committed offset or is assigned to a member.
@@ -30,7 +31,14 @@ impl<'a> Progress<'a> {
         }
         let partitions: BTreeSet<&TopicPartition> =
             readers.keys().copied().chain(committed.keys()).collect();
-        let extents = admin.extents(partitions.iter().copied()).await?;
+        let topics: BTreeSet<_> = partitions.iter().map(|of| of.topic.clone()).collect();
+        let (cluster, wanted) = (admin.cluster(), Wanted::Topics(Vec::from_iter(topics)));
+        let view = cluster.retrying(|| cluster.refresh(wanted.clone())).await?;
+        // Leave out offline partitions, because asking for their offsets would take until the timeout.
+        let is_online =
+            |of: &&TopicPartition| view.partition(of).is_none_or(|known| known.leader.is_some());
+        let online: Vec<&TopicPartition> = partitions.iter().copied().filter(is_online).collect();
+        let extents = admin.extents(online).await?;
         let line = |partition: &TopicPartition| Self {
             committed: committed.get(partition).cloned().flatten(),
             extent: extents.get(partition).copied().unwrap_or_default(),
