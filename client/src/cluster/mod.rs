@@ -21,6 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::{Mutex, RwLock};
+use protocol::ErrorCode;
 use protocol::ids::{NodeId, TopicPartition};
 
 use crate::address::Address;
@@ -301,7 +302,6 @@ async fn detached<T: Send + 'static>(
 impl Error {
     /// Explains why a partition has no leader: it does not exist, or it is leaderless now.
     fn no_leader(view: &ClusterView, partition: &TopicPartition) -> Self {
-        use protocol::ErrorCode;
         let doing = format!("find the leader of {partition}");
         match view.topics.get(&partition.topic) {
             Some(topic) if topic.partition(partition.partition).is_none() => {
@@ -317,9 +317,12 @@ impl Error {
         }
     }
 
-    /// Combines the failures of all addresses into the last error. If that is `Unreachable`, it lists every address that was tried.
-    fn none_of(failures: Vec<(&Address, Self)>) -> Self {
+    /// Combines the failures of all addresses into one: a rejected login if there is one, or else the last error. If that is
+    /// `Unreachable`, it lists every address that was tried.
+    fn none_of(mut failures: Vec<(&Address, Self)>) -> Self {
         let tried: Vec<String> = failures.iter().map(|(address, _)| address.to_string()).collect();
+        failures
+            .sort_by_key(|(_, error)| error.code() == Some(ErrorCode::SaslAuthenticationFailed));
         let last = failures.into_iter().next_back().map(|(_, error)| error);
         match last {
             Some(Self::Unreachable { cause, .. }) => {

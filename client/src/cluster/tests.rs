@@ -2,7 +2,6 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use protocol::ErrorCode;
 use protocol::StrBytes;
 use protocol::frame::{FrameDecoder, FrameLimits};
 use protocol::header::decode_request_head;
@@ -268,4 +267,12 @@ async fn an_unreachable_cluster_is_reported_with_all_addresses() {
     let error = Cluster::connect(options).await.expect_err("nothing listens there");
     let said = error.to_string();
     assert!(said.contains("nowhere:9092") && said.contains("elsewhere:1"), "{said}");
+}
+
+#[test]
+fn a_rejected_login_is_reported_even_if_another_broker_is_down() {
+    let rejected = Error::refused("log in", ErrorCode::SaslAuthenticationFailed, None);
+    let down = Error::Unreachable { address: nowhere().to_string(), cause: "refused".into() };
+    let error = Error::none_of(vec![(&here(), rejected), (&nowhere(), down)]);
+    assert_eq!(error.code(), Some(ErrorCode::SaslAuthenticationFailed));
 }
