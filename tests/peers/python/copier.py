@@ -9,8 +9,10 @@
 import sys
 import time
 
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
+
+from watermarks import end_offset
 
 FROM, TO, PARTITIONS = "from", "to", 4
 LIMIT = 60.0
@@ -58,19 +60,6 @@ def copy(bootstrap, name):
                 reader.seek(TopicPartition(place.topic, place.partition, max(place.offset, 0)))
 
 
-def end_offset(reader, place):
-    """Returns the end offset of a partition. librdkafka does not retry this request if the leader has just changed."""
-    deadline = time.monotonic() + LIMIT
-    while True:
-        try:
-            return reader.get_watermark_offsets(place, LIMIT)[1]
-        except KafkaException as failure:
-            if failure.args[0].code() != KafkaError.NOT_LEADER_FOR_PARTITION or time.monotonic() > deadline:
-                raise
-        reader.list_topics(place.topic, LIMIT)
-        time.sleep(0.1)
-
-
 def committed(bootstrap):
     """Reads the committed records of each partition up to its end."""
     reader = consumer(bootstrap, "checker")
@@ -78,7 +67,7 @@ def committed(bootstrap):
     found = {partition: [] for partition in range(PARTITIONS)}
     for place in places:
         reader.assign([place])
-        end = end_offset(reader, place)
+        end = end_offset(reader, place, LIMIT)
         deadline = time.monotonic() + LIMIT
         # The log may end with control records, which are not returned: only the position shows that they were read.
         while end > 0 and time.monotonic() < deadline:

@@ -17,6 +17,8 @@ import time
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from watermarks import end_offset
+
 LIMIT = 120.0
 PARTITIONS = 3
 # The errors that a group gets while its coordinator moves.
@@ -166,7 +168,7 @@ def messages(bootstrap, topic):
     consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "verify", "auto.offset.reset": "earliest", **PATIENT})
     for partition in range(PARTITIONS):
         place = TopicPartition(topic, partition, 0)
-        _, end = consumer.get_watermark_offsets(place, LIMIT)
+        end = end_offset(consumer, place, LIMIT)
         consumer.assign([place])
         offset, limit = 0, time.monotonic() + LIMIT
         while offset < end:
