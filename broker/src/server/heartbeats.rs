@@ -54,6 +54,8 @@ async fn send_heartbeats(
     let mut logged = Logged::default();
     loop {
         if broker.controller.is_alone() {
+            // No later heartbeat would clear a failure of the last one.
+            broker.peers.isolation.tried(broker.platform.clock.instant(), true);
             if images.changed().await.is_err() {
                 return;
             }
