@@ -120,6 +120,7 @@ acls: []
 quotas: []
 apply:
   # Delete the topics, with their records, and the users, ACLs and quotas that these values do not list. An empty list deletes nothing.
+  # With security.enabled, users must not be empty; with monitoring.podMonitor as well, acls must not be empty either.
   prune: false
   # Patterns of topics that are never deleted, such as "connect-.*".
   keepTopics: []

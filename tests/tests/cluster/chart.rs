@@ -86,6 +86,7 @@ fn the_chart_explains_values_that_cannot_work() {
         ("external.type=LoadBalancer,security.enabled=true", "needs external.domain"),
         ("external.nodePort=30000", "needs external.type=NodePort"),
         ("security.tls.secretName=ours", "no effect without security.enabled"),
+        ("security.enabled=true,apply.prune=true", "would delete all users"),
         (r"config.node\.id=7", "the chart sets config.node.id itself"),
     ] {
         let (is_ok, output) =

@@ -22,6 +22,10 @@
 {{- if and (not .Values.security.enabled) (or .Values.users .Values.acls (compact (values .Values.security.tls))) }}
   {{- fail "users, acls and security.tls have no effect without security.enabled" }}
 {{- end }}
+{{- /* The chart adds entries of its own to these lists, so --prune would not see that they are empty. */}}
+{{- if and .Values.apply.prune .Values.security.enabled (or (not .Values.users) (and .Values.monitoring.podMonitor (not .Values.acls))) }}
+  {{- fail "apply.prune would delete all users or ACLs except the chart's own. List yours in users and acls, or disable apply.prune" }}
+{{- end }}
 {{- if and .Values.security.tls.subject (or .Values.security.tls.issuerRef (not .Values.security.tls.secretName)) }}
   {{- fail "security.tls.subject describes a certificate of your own: set security.tls.secretName, and not issuerRef" }}
 {{- end }}
