@@ -132,7 +132,7 @@ records! {
         isr: Arc<[NodeId]>,
         /// The leader; `None` while no in-sync replica is alive.
         leader: Option<NodeId>,
-        /// Increases by one with each change of the leadership.
+        /// Increases with each change of the leadership.
         leader_epoch: LeaderEpoch,
         /// Increases by one with each change of the partition. An AlterPartition request must carry the current value (KIP-497).
         partition_epoch: i32,
@@ -289,7 +289,7 @@ fields! {
     LeaderChange {
         /// `None` while no in-sync replica is alive.
         leader: Option<NodeId>,
-        /// One higher than before.
+        /// Higher than before.
         epoch: LeaderEpoch,
     }
 }

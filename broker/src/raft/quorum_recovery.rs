@@ -4,13 +4,13 @@
 //! gives up Raft's guarantee: entries that only the lost voters had are gone. `docs/decisions/quorum-recovery.md` has the reasons.
 //!
 //! No other member may keep its disk, because it may have acted on those entries. A recovery is therefore limited to clusters in
-//! which the loss of the majority leaves a single node, and the disks of all other members are refused from then on.
+//! which the loss of the majority leaves a single node, and the metadata logs of all other members are refused from then on.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use protocol::ids::{NodeId, ProducerId};
+use protocol::ids::{LeaderEpoch, NodeId, ProducerId};
 use storage::dir::DirectoryId;
 use storage::disk::{Disk, write_file};
 
@@ -21,13 +21,20 @@ use super::snapshot::AppliedState;
 use super::start_error::StartError;
 use super::types::{Batch, Confirmed, Entry, LeaderId, LogId, Membership, Payload, Vote};
 use super::writer::CONFIRMED_FILE;
-use crate::metadata::{Endpoint, MetadataVersion, ProducerIdsRecord, framing};
+use crate::metadata::{
+    Endpoint, Image, LeaderChange, MetadataVersion, PartitionChangeRecord, ProducerIdsRecord,
+    Record, framing,
+};
 
 /// The number of terms that a recovery skips, because the lost voters may have held elections that this node never saw.
 const TERMS_SKIPPED: u64 = 1_000;
 
 /// The number of producer ids that a recovery skips. With a reused id, a new producer's batch could be dropped as a duplicate.
 const PRODUCER_IDS_SKIPPED: i64 = 1 << 32;
+
+/// The number of leader epochs that a recovery skips. With a reused epoch, a replica on a surviving data disk of a lost node
+/// would not notice that its log has diverged from the leader's.
+const LEADER_EPOCHS_SKIPPED: i32 = 100_000;
 
 /// The size of the largest cluster in which the loss of a majority leaves only one node.
 const MEMBERS_MAX: usize = 3;
@@ -94,7 +101,7 @@ impl<D: Disk> QuorumRecovery<D> {
         };
         let records = [
             JournalRecord::Vote(Vote::new(term, me)),
-            entry(self.last.index + 1, Payload::Normal(self.skip_producer_ids()?)),
+            entry(self.last.index + 1, Payload::Normal(skip_used_ids(&self.replay()?))),
             entry(self.last.index + 2, Payload::Membership(membership)),
         ];
         write_file(
@@ -107,8 +114,8 @@ impl<D: Disk> QuorumRecovery<D> {
         self.log.journal.sync()
     }
 
-    /// Replays the log, and returns a record that skips the producer ids that the lost voters may have allocated.
-    fn skip_producer_ids(&self) -> io::Result<Batch> {
+    /// Returns the image at the end of the log.
+    fn replay(&self) -> io::Result<Image> {
         let saved = self.log.saved.as_ref();
         let mut image = saved.map(|saved| saved.image.clone()).unwrap_or_default();
         for (_, entry) in self.log.contents.entries.range(saved.map_or(0, AppliedState::next)..) {
@@ -116,9 +123,23 @@ impl<D: Disk> QuorumRecovery<D> {
                 image = image.apply(&framing::decode(&batch.records).map_err(io::Error::other)?);
             }
         }
-        let next = ProducerId(image.producer_ids().next.get().saturating_add(PRODUCER_IDS_SKIPPED));
-        let mut records = Vec::new();
-        framing::encode(&[ProducerIdsRecord { next }.into()], MetadataVersion::FIRST, &mut records);
-        Ok(Batch { records: records.into() })
+        Ok(image)
     }
+}
+
+/// Returns records that skip the producer ids and the leader epochs that the lost voters may have assigned.
+fn skip_used_ids(image: &Image) -> Batch {
+    let next = ProducerId(image.producer_ids().next.get().saturating_add(PRODUCER_IDS_SKIPPED));
+    let mut skips = vec![Record::from(ProducerIdsRecord { next })];
+    for topic in image.topics().iter() {
+        for (index, partition) in topic.numbered() {
+            let epoch = LeaderEpoch(partition.leader_epoch.get() + LEADER_EPOCHS_SKIPPED);
+            let leader = Some(LeaderChange { leader: partition.leader, epoch });
+            let change = partition.next_change(topic.id, index);
+            skips.push(PartitionChangeRecord { leader, ..change }.into());
+        }
+    }
+    let mut records = Vec::new();
+    framing::encode(&skips, MetadataVersion::FIRST, &mut records);
+    Batch { records: records.into() }
 }

@@ -27,7 +27,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// supports clusters of up to three nodes that are all controllers; restore other clusters from backups.
 ///
 /// Stop all nodes, and run the command on the survivor, with the arguments that the node is started with. Then start the survivor,
-/// and the replacements with empty disks. The old disks of the other nodes are refused from then on.
+/// and the replacements with empty disks. The old metadata logs of the other nodes are refused from then on.
 #[derive(Debug, clap::Args)]
 pub struct RecoverQuorum {
     #[command(flatten)]
@@ -60,6 +60,12 @@ impl RecoverQuorum {
         let log = QuorumRecovery::open(OsDisk, &path)
             .map_err(|error| Failure::other("recover the quorum", &error))?;
         let voters = log.voters();
+        if voters.keys().eq([&me]) {
+            return Ok(writeln!(
+                out,
+                "nothing was changed: node {node} is already the only voter"
+            )?);
+        }
         if !log.has_single_survivor() {
             return Err(Failure::failed(
                 "only a cluster of up to three nodes that are all voters can be recovered",

@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use protocol::ids::{NodeId, TopicName};
-use protocol::messages::InitProducerIdRequest;
+use protocol::messages::{InitProducerIdRequest, MetadataRequest};
 use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, free_port, http, wait};
 use sapwood_tests::raw_client::RawClient;
 use sapwood_tests::test_client::TestClient;
@@ -200,14 +200,20 @@ async fn a_lost_quorum_is_recovered_from_one_survivor() {
     let wipe = |broker: &Sapwood| fs::remove_dir_all(broker.properties().log_dir());
     wipe(&cluster.brokers[1]).expect("remove the disk's data");
     refuses_recovery(&cluster.brokers[1], "has no metadata log");
-    for (flags, expected) in
-        [(&[][..], "nothing was changed"), (&["--execute"][..], "is now the only voter")]
-    {
+    for (flags, expected) in [
+        (&[][..], "nothing was changed"),
+        (&["--execute"][..], "is now the only voter"),
+        (&["--execute"][..], "is already the only voter"),
+    ] {
         let output = recover_quorum(&cluster.brokers[0], flags);
         assert!(output.code == Some(0) && output.out.contains(expected), "{output:?}");
     }
     cluster.brokers[0].restart().expect("the survivor starts");
     assert!(Some(new_producer_id(&cluster.brokers[0])) > used);
+    let all = MetadataRequest::default().with_topics(None);
+    let topics = RawClient::connect(cluster.brokers[0].address()).ask(12, &all).topics;
+    let epochs = topics.iter().flat_map(|topic| &topic.partitions).map(|one| one.leader_epoch);
+    assert!(epochs.min() >= Some(100_000), "the lost nodes may have used these epochs: {topics:?}");
 
     let refusal = refuses(&mut cluster.brokers[2]);
     assert!(refusal.contains("node 1 has recovered the quorum without this disk"), "{refusal}");
@@ -228,7 +234,9 @@ fn a_quorum_is_not_recovered_if_a_broker_could_survive_too() {
     let mut cluster = Cluster::of_one().expect("a controller");
     cluster.join("broker").expect("a broker");
     cluster.brokers.iter_mut().for_each(Sapwood::kill);
-    cluster.brokers.iter().for_each(|node| refuses_recovery(node, "all voters can be recovered"));
+    refuses_recovery(&cluster.brokers[1], "all voters can be recovered");
+    let output = recover_quorum(&cluster.brokers[0], &["--execute"]);
+    assert!(output.code == Some(0) && output.out.contains("nothing was changed"), "{output:?}");
 }
 
 #[test]
