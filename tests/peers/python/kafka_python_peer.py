@@ -38,8 +38,7 @@ def create(bootstrap, topic, partitions=3):
 
 
 def produce(bootstrap, topic, lines, **settings):
-    # Batches that are too small to compress well are sent uncompressed, so linger long enough to fill them. flush() ends the linger.
-    producer = KafkaProducer(bootstrap_servers=bootstrap, linger_ms=500, **ACCESS, **settings)
+    producer = KafkaProducer(bootstrap_servers=bootstrap, **ACCESS, **{"linger_ms": 500, **settings})
     sent = [
         producer.send(topic, key=line.key.encode(), value=line.text.encode(), headers=headers_of(line)) for line in lines
     ]
@@ -64,6 +63,15 @@ def consumer(bootstrap, group, **settings):
     )
 
 
+def subscribe(client, topic):
+    """Subscribes, and fetches the topic's metadata before the consumer joins its group.
+
+    Otherwise the consumer joins again when the metadata arrives, and kafka-python 3.0 hangs if a poll times out during that join.
+    """
+    client.subscribe([topic])
+    client.partitions_for_topic(topic)
+
+
 def poll(client):
     return [record(found) for some in client.poll(timeout_ms=100).values() for found in some]
 
@@ -83,13 +91,15 @@ def round_trip(bootstrap, topic, lines, **settings):
     create(bootstrap, topic)
     produce(bootstrap, topic, lines, **settings)
     client = consumer(bootstrap, topic)
-    client.subscribe([topic])
+    subscribe(client, topic)
     check(read(client, len(lines)), lines)
     client.close()
 
 
 def codec(name):
-    return lambda bootstrap, lines, topic: round_trip(bootstrap, topic, lines, compression_type=name)
+    # A batch that is too small to compress well is sent uncompressed, so no batch may leave before flush().
+    settings = {"compression_type": name, "linger_ms": 60_000, "batch_size": 1 << 19}
+    return lambda bootstrap, lines, topic: round_trip(bootstrap, topic, lines, **settings)
 
 
 def acks(level):
@@ -99,7 +109,7 @@ def acks(level):
 class GroupConsumer:
     def __init__(self, client, topic):
         self.client = client
-        client.subscribe([topic])
+        subscribe(client, topic)
 
     def poll_records(self):
         return poll(self.client)
@@ -133,13 +143,13 @@ def commit_resume(bootstrap, lines, topic):
     half = len(lines) // 2
     partition = TopicPartition(topic, 0)
     first = consumer(bootstrap, topic, enable_auto_commit=False)
-    first.subscribe([topic])
+    subscribe(first, topic)
     read(first, half)
     first.commit({partition: place(half, "half-way")})
     expect(first.committed(partition) == half, f"committed {first.committed(partition)}")
     first.close()
     second = consumer(bootstrap, topic)
-    second.subscribe([topic])
+    subscribe(second, topic)
     check(read(second, len(lines) - half), lines[half:])
     second.close()
 
@@ -171,7 +181,7 @@ def auto_create(bootstrap, lines, topic):
     # By default, older versions do not retry when the new partition has no leader yet.
     produce(bootstrap, topic, lines, retries=20)
     client = consumer(bootstrap, topic)
-    client.subscribe([topic])
+    subscribe(client, topic)
     check(read(client, len(lines)), lines)
     client.close()
 

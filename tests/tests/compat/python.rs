@@ -39,21 +39,10 @@ fn kafka_python(version: &str, codecs: &[Scenario]) -> anyhow::Result<()> {
     peer.run(&[codecs, &scenarios])
 }
 
-/// The maximum number of attempts with the newest kafka-python. Its consumers sometimes hang after joining, even with Apache Kafka 4.3.1
-/// (in 4 of 18 runs).
-const TRIES: usize = 4;
-
 #[test]
 #[ignore = "slow tier"]
 fn the_newest_kafka_python_produces_and_consumes_in_groups() {
-    let mut last = kafka_python("3.0.12", &CODECS);
-    for _ in 1..TRIES {
-        if let Err(stopped) = last {
-            eprintln!("retrying kafka-python after: {stopped:#}");
-            last = kafka_python("3.0.12", &CODECS);
-        }
-    }
-    last.expect("kafka-python 3.0");
+    kafka_python("3.0.12", &CODECS).expect("kafka-python 3.0");
 }
 
 #[test]
