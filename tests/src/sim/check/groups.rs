@@ -29,6 +29,8 @@ fn check_group(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
 
 /// A commit, from the request to the response.
 struct Commit<'a> {
+    /// The position of the request in the history. Unlike the time, it also orders the events of one instant.
+    position: usize,
     asked: Duration,
     /// The latest time at which it could have taken effect.
     settled: Duration,
@@ -43,11 +45,12 @@ struct Commit<'a> {
 
 fn commits<'a>(evidence: &'a Evidence<'_>, group: &Group) -> Vec<Commit<'a>> {
     let mut commits: Vec<Commit<'a>> = Vec::new();
-    for timed in evidence.events {
+    for (position, timed) in evidence.events.iter().enumerate() {
         match &timed.event {
             Event::Commits { member, .. } | Event::Committed { member, .. }
                 if !group.members.contains(member) => {}
             Event::Commits { member, generation, offsets } => commits.push(Commit {
+                position,
                 asked: timed.at,
                 settled: timed.at + IN_FLIGHT_MAX,
                 repeated: Duration::ZERO,
@@ -165,7 +168,7 @@ fn commits_for_others(
     let (mut violations, since) = (Vec::new(), recreated(evidence, group));
     for commit in commits.iter().filter(|commit| commit.is_accepted) {
         for partition in commit.offsets.keys() {
-            let before = evidence.events.iter().take_while(|timed| timed.at < commit.asked);
+            let before = evidence.events.iter().take(commit.position);
             let claims = before.filter_map(|timed| match &timed.event {
                 Event::Owns { member, generation, partitions }
                     if group.members.contains(member) && partitions.contains(partition) =>

@@ -274,6 +274,16 @@ fn a_subscriber_may_not_commit_for_another_members_partition() {
     assert_eq!(own.broken(), [""; 0]);
 }
 
+/// Previously, the check missed an assignment that arrived in the same instant as the commit (seed 9651 of the clusters).
+#[test]
+fn a_subscriber_may_commit_as_soon_as_it_gets_a_partition() {
+    let [one, other] = SUBSCRIBERS;
+    let mut case = good().all_read().owns(one, 1).owns(other, 2).commits(other, 2, 1);
+    let [.., assigned, commit] = case.events.as_mut_slice() else { panic!("two events") };
+    commit.at = assigned.at;
+    assert_eq!(case.committed(other, false).broken(), [""; 0]);
+}
+
 #[test]
 fn a_delayed_assignment_does_not_make_a_fenced_subscriber_the_owner() {
     let [fenced, owner] = SUBSCRIBERS;
