@@ -19,6 +19,7 @@ pub mod header;
 pub mod ids;
 pub mod impersonation;
 mod layout;
+pub mod link;
 pub mod log_end;
 pub mod log_growth;
 pub mod lost_records;

@@ -9,7 +9,7 @@ use super::draft::Draft;
 use super::{AlterCredentials, Controller, Refusal, UserChange};
 use crate::metadata::codec::structs;
 use crate::metadata::{
-    ClusterRecord, FeatureRecord, KnownFeature, METADATA_VERSION, MetadataVersion,
+    ClusterRecord, FeatureRecord, KnownFeature, LINK_VERSION, METADATA_VERSION, MetadataVersion,
 };
 
 /// The first request of a node that starts or rejoins a cluster. The reply is the cluster id.
@@ -77,7 +77,7 @@ impl Controller {
             (None, wanted) => {
                 let cluster_id = wanted.unwrap_or(fresh_cluster_id);
                 draft.add(ClusterRecord { cluster_id: cluster_id.clone() });
-                for feature in &self.options.features {
+                for feature in self.options.features.iter().filter(|one| one.name != LINK_VERSION) {
                     let mut chosen = self.options.first_levels.iter();
                     let chosen = chosen.find(|(name, _)| *name == feature.name);
                     let level = chosen.map_or(*feature.levels.end(), |(_, level)| *level);
@@ -143,6 +143,13 @@ impl Controller {
         if is_before_security && image.has_security() {
             let message = format!(
                 "feature {name} cannot be set to level {level} while the cluster has users, access control lists or quotas"
+            );
+            return Err(Refusal::new(ErrorCode::InvalidUpdateVersion, message));
+        }
+        let disables_links = is_before_security || (*name == *LINK_VERSION && level == 0);
+        if disables_links && !image.links().is_empty() {
+            let message = format!(
+                "feature {name} cannot be set to level {level} while the cluster has links; finish them first"
             );
             return Err(Refusal::new(ErrorCode::InvalidUpdateVersion, message));
         }

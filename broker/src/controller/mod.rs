@@ -39,6 +39,7 @@ mod eligible;
 mod failures;
 mod features;
 mod leaders;
+mod links;
 mod partitions;
 mod placement;
 mod producer_ids;
@@ -71,6 +72,10 @@ pub use credentials::{AlterCredentials, UserChange};
 pub use elections::{ElectLeaders, Election, UncleanElection, UncleanElections};
 pub use failures::{ReplicasFailed, ReplicasLost};
 pub use features::{Bootstrap, BootstrapWithUsers, FeatureUpdate, UpdateFeatures};
+pub use links::{
+    ChangeLinkState, FinishLink, PutLink, RaiseLeaderEpochs, StopLinkedTopic, check_unlinked,
+    find_link,
+};
 pub use partitions::{AlterPartition, CreatePartitions, IsrChange, MorePartitions, PartitionState};
 pub use producer_ids::{AllocateProducerIds, PRODUCER_IDS_BLOCK, ProducerIdBlock};
 pub use quotas::{AlterQuotas, QuotaChange};

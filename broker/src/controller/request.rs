@@ -10,7 +10,8 @@ use super::{
     IncrementalAlterConfigs, PartitionState, ProducerIdBlock, Refusal, RegisterBroker,
     ReplicasFailed, ReplicasLost, UncleanElections, UnregisterBroker, UpdateFeatures,
 };
-use super::{Controller, Draft, completion, eligible};
+use super::{ChangeLinkState, FinishLink, PutLink, RaiseLeaderEpochs, StopLinkedTopic};
+use super::{Controller, Draft, completion, eligible, links};
 use crate::machine::{Now, requests};
 use crate::metadata::codec::enums;
 use crate::metadata::{AclEntry, ResourcePattern};
@@ -82,6 +83,16 @@ numbered! {
     17: CreateAcls => Vec<Result<(), Refusal>>;
     /// DeleteAcls. Each item lists the entries that one filter deleted.
     18: DeleteAcls => Vec<Vec<(ResourcePattern, AclEntry)>>;
+    /// Creates a link, or replaces its definition.
+    27: PutLink => Result<(), Refusal>;
+    /// Changes the state of linked topics.
+    28: ChangeLinkState => Result<(), Refusal>;
+    /// Ends a link.
+    29: FinishLink => Result<(), Refusal>;
+    /// A broker has found that a topic cannot be copied any further. The reply is false if it was not being copied.
+    30: StopLinkedTopic => bool;
+    /// The leader of copied partitions has seen later epochs at the source.
+    31: RaiseLeaderEpochs => Result<(), Refusal>;
 }
 
 impl Request {
@@ -103,6 +114,10 @@ impl Request {
             | Self::AlterPartition(_)
             | Self::ElectLeaders(_)
             | Self::DeleteAcls(_)
+            | Self::ChangeLinkState(_)
+            | Self::FinishLink(_)
+            | Self::StopLinkedTopic(_)
+            | Self::RaiseLeaderEpochs(_)
             | Self::AllocateProducerIds(_) => true,
             Self::CreateTopics(_)
             | Self::AlterReassignments(_)
@@ -114,6 +129,7 @@ impl Request {
             | Self::AlterCredentials(_)
             | Self::AlterQuotas(_)
             | Self::ChangeToken(_)
+            | Self::PutLink(_)
             | Self::CreateAcls(_) => false,
         }
     }
@@ -177,6 +193,15 @@ impl Controller {
             Request::ChangeToken(ask) => Reply::ChangeToken(self.change_token(now, ask, draft)),
             Request::CreateAcls(request) => Reply::CreateAcls(self.create_acls(request, draft)),
             Request::DeleteAcls(request) => Reply::DeleteAcls(self.delete_acls(request, draft)),
+            Request::PutLink(ask) => Reply::PutLink(links::put(ask, draft)),
+            Request::ChangeLinkState(ask) => {
+                Reply::ChangeLinkState(links::change_state(now, &ask, draft))
+            }
+            Request::FinishLink(ask) => Reply::FinishLink(links::finish(&ask, draft)),
+            Request::StopLinkedTopic(ask) => Reply::StopLinkedTopic(links::stop_topic(ask, draft)),
+            Request::RaiseLeaderEpochs(ask) => {
+                Reply::RaiseLeaderEpochs(links::raise_epochs(&ask, draft))
+            }
         }
     }
 }

@@ -18,7 +18,9 @@
 
 use std::sync::Arc;
 
-use protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, TopicId, TopicName};
+use protocol::ids::{
+    LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId, TimestampMs, TopicId, TopicName,
+};
 use uuid::Uuid;
 
 /// An error in decoding metadata records.
@@ -237,7 +239,7 @@ macro_rules! named_numbers {
     )*};
 }
 
-named_numbers!(NodeId PartitionIndex LeaderEpoch Offset ProducerId);
+named_numbers!(NodeId PartitionIndex LeaderEpoch Offset ProducerId TimestampMs);
 
 impl Field for bool {
     fn put(&self, out: &mut Vec<u8>) {

@@ -22,6 +22,10 @@ const TRANSACTION_VERSION: &str = "transaction.version";
 /// Determines whether groups may use the consumer protocol (KIP-848).
 const GROUP_VERSION: &str = "group.version";
 
+/// Determines whether the metadata may contain links. It is enabled with the first link and disabled with the last, so a cluster
+/// without links can still be rolled back to a release that lacks them. Clients do not see it.
+pub const LINK_VERSION: &str = "sapwood.link.version";
+
 /// A feature that a release supports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KnownFeature {
@@ -36,6 +40,7 @@ pub const KNOWN_FEATURES: &[KnownFeature] = &[
     known(METADATA_VERSION, 30, 33),
     known(TRANSACTION_VERSION, 0, 2),
     known(GROUP_VERSION, 0, 1),
+    known(LINK_VERSION, 0, 1),
 ];
 
 const fn known(name: &'static str, first: i16, last: i16) -> KnownFeature {

@@ -26,6 +26,7 @@ mod diff;
 mod feature;
 pub mod framing;
 mod image;
+mod link;
 mod map;
 mod quota;
 mod record;
@@ -37,19 +38,22 @@ pub use acl_filter::{AclFilter, PatternFilter};
 pub use config_resource::{ConfigResource, ResourceKind};
 pub use diff::{Diff, TopicDiff};
 pub use feature::{
-    Features, KNOWN_FEATURES, KnownFeature, METADATA_VERSION, MetadataVersion, UnknownFeature,
+    Features, KNOWN_FEATURES, KnownFeature, LINK_VERSION, METADATA_VERSION, MetadataVersion,
+    UnknownFeature,
 };
 pub use image::{
-    Acls, Broker, Brokers, ConfigValues, Configs, Credentials, Entries, Image, Partition,
+    Acls, Broker, Brokers, ConfigValues, Configs, Credentials, Entries, Image, Links, Partition,
     ProducerIds, QuotaValues, Quotas, Tokens, Topic, Topics, Users,
 };
+pub use link::{Link, LinkedItem, LinkedTopic};
 pub use map::{Change, ChunkedMap};
 pub use quota::{EntityName, Quota, QuotaClient, QuotaEntity, QuotaKey};
 pub use record::{
     AclRecord, BrokerChangeRecord, BrokerEpochsRecord, BrokerRecord, ClusterRecord, ConfigRecord,
-    DelegationTokenRecord, Endpoint, FeatureRecord, LeaderChange, PartitionChangeRecord,
-    PartitionRecord, ProducerIdsRecord, QuotaRecord, Reassignment, Record, RemoveBrokerRecord,
-    RemoveTopicRecord, ScramCredentialRecord, TopicRecord,
+    DelegationTokenRecord, Endpoint, FeatureRecord, LeaderChange, LinkRecord, LinkedItemRecord,
+    LinkedTopicRecord, PartitionChangeRecord, PartitionRecord, ProducerIdsRecord, QuotaRecord,
+    Reassignment, Record, RemoveBrokerRecord, RemoveTopicRecord, ScramCredentialRecord,
+    TopicRecord,
 };
 pub use security::{AclEntry, DelegationToken, ResourcePattern, ScramCredential};
 pub use snapshot_schedule::SnapshotSchedule;

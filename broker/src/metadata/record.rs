@@ -16,6 +16,7 @@ use uuid::Uuid;
 use super::codec::{CodecError, Field, Reader, structs};
 use super::config_resource::ConfigResource;
 use super::feature::MetadataVersion;
+use super::link::{Link, LinkedItem, LinkedTopic};
 use super::quota::{Quota, QuotaEntity, QuotaKey};
 use super::security::{AclEntry, DelegationToken, ResourcePattern, ScramCredential};
 
@@ -259,6 +260,30 @@ records! {
         entry: AclEntry,
         /// False if the entry is removed.
         is_present: bool,
+    }
+
+    /// A link to another cluster, or its end. The three kinds of link records also require the feature `sapwood.link.version`.
+    Link(LinkRecord) = 17, since [33] {
+        /// The name of the link.
+        name: Arc<str>,
+        /// `None` ends the link. Its topics and items become ordinary ones.
+        link: Option<Arc<Link>>,
+    }
+
+    /// The state of a topic that belongs to a link.
+    LinkedTopic(LinkedTopicRecord) = 18, since [33] {
+        /// The topic, which exists.
+        topic_id: TopicId,
+        /// The link, which exists, and the topic's state.
+        topic: LinkedTopic,
+    }
+
+    /// The origin of an ACL entry or a quota.
+    LinkedItem(LinkedItemRecord) = 19, since [33] {
+        /// The entry or the quota.
+        item: LinkedItem,
+        /// The link that has copied it; `None` if no link manages it any more.
+        link: Option<Arc<str>>,
     }
 }
 

@@ -1,7 +1,7 @@
 //! A node: the state of a running broker, which all its tasks share.
 //!
 //! Request handlers, housekeeping and the reconciler work on a [`Broker`]. It has the node's identity, configuration and metadata,
-//! and six parts that do not depend on each other. Its own methods are those that need several parts.
+//! and seven parts that do not depend on each other. Its own methods are those that need several parts.
 
 pub(crate) mod access;
 pub(crate) mod audit;
@@ -23,6 +23,7 @@ mod growth;
 pub(crate) mod hosted;
 pub(crate) mod isolation;
 pub(crate) mod leaderless;
+pub(crate) mod links;
 mod log_limit;
 pub(crate) mod logs;
 pub(crate) mod lookup;
@@ -56,6 +57,7 @@ use self::access::Access;
 use self::coordinators::Coordinators;
 use self::disk_space::WriteMode;
 use self::hosted::Hosted;
+use self::links::Sources;
 use self::partitions::Partitions;
 use self::peers::Peers;
 use self::replication::Replication;
@@ -82,6 +84,7 @@ pub struct Broker {
     pub(crate) coordinators: Coordinators,
     pub(crate) replication: Replication,
     pub(crate) peers: Peers,
+    pub(crate) sources: Sources,
     pub(crate) access: Arc<Access>,
 }
 

@@ -29,6 +29,7 @@ use crate::housekeeping::cleaner::{self, Cleaner};
 use crate::metadata::{Endpoint, Image};
 use crate::net::tls;
 use crate::node::Broker;
+use crate::node::links::Sources;
 use crate::node::logs::{Logs, LogsError};
 use crate::node::wake_queue::WakeQueue;
 use crate::platform::{Platform, Vital, watch};
@@ -119,10 +120,20 @@ impl OpenedNode {
         let mut background = Vec::new();
         let wakes = wake_queue(&platform, &mut background)?;
         let cluster_id = cluster_id.into();
+        let sources = Sources::new(Arc::clone(&platform.connector));
         let connector = connector("other brokers", config.cluster.to_brokers(), &platform)?;
         let platform = Platform { connector, ..platform };
-        let parts =
-            Parts { platform, settings, logs, cluster_id, controller, metrics, epoch, wakes };
+        let parts = Parts {
+            platform,
+            settings,
+            logs,
+            cluster_id,
+            controller,
+            metrics,
+            epoch,
+            wakes,
+            sources,
+        };
         let broker = Arc::new(parts.into_broker(&config));
         broker_handle.set(&broker);
         let registration = registration.map(|registration| (registration, process));

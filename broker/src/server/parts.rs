@@ -10,6 +10,7 @@ use crate::node::Broker;
 use crate::node::access::Access;
 use crate::node::coordinator_map::Services;
 use crate::node::coordinators::Coordinators;
+use crate::node::links::Sources;
 use crate::node::logs::Logs;
 use crate::node::partitions::Partitions;
 use crate::node::peers::Peers;
@@ -29,12 +30,23 @@ pub(super) struct Parts {
     /// The broker epoch that the controller gave this process.
     pub(super) epoch: i64,
     pub(super) wakes: Arc<WakeQueue>,
+    pub(super) sources: Sources,
 }
 
 impl Parts {
     /// Returns the broker, with an empty registry.
     pub(super) fn into_broker(self, config: &BrokerConfig) -> Broker {
-        let Self { platform, settings, logs, cluster_id, controller, metrics, epoch, wakes } = self;
+        let Self {
+            platform,
+            settings,
+            logs,
+            cluster_id,
+            controller,
+            metrics,
+            epoch,
+            wakes,
+            sources,
+        } = self;
         let partitions = Partitions::new(&platform, &settings, &metrics, logs, wakes);
         let peers = Peers::new(&platform, &settings, &controller);
         let services = Services {
@@ -56,6 +68,7 @@ impl Parts {
             coordinators: Coordinators::new(config, services),
             replication: Replication::default(),
             peers,
+            sources,
             access: Arc::new(Access::new(config, platform.clock)),
             platform,
         }

@@ -12,6 +12,7 @@ mod elections;
 mod features;
 mod groups;
 mod hanging;
+mod links;
 mod log_dirs;
 mod offsets;
 mod producers;
@@ -53,6 +54,10 @@ pub use hanging::{OpenTransaction, open_transactions};
 pub use log_dirs::{LogDir, LogDirPartition};
 pub use offsets::Extent;
 pub use producers::{ActiveProducer, ProducersByPartition, TransactionInPartition};
+pub use protocol::link::{
+    LinkAction, LinkChange, LinkCheck, LinkDescription, LinkSetting, LinkSpec, LinkState, LinkUser,
+    LinkedPartitionDescription, LinkedTopicDescription,
+};
 pub use quorum::{Quorum, QuorumReplica, RaftVoter};
 pub use quotas::{QuotaEntity, QuotaValues};
 pub use reassignments::{Reassignment, ReplicationFactor, Target};

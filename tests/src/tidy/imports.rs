@@ -75,8 +75,13 @@ const MODULES: &[(&str, &[&str])] = &[
         ],
     ),
     (
+        "link",
+        &["platform", "machine", "metadata", "controller", "group", "partition", "node", "config"],
+    ),
+    (
         "api",
         &[
+            "link",
             "platform",
             "machine",
             "metadata",
@@ -130,6 +135,7 @@ const MODULES: &[(&str, &[&str])] = &[
             "node",
             "housekeeping",
             "replication",
+            "link",
             "api",
             "net",
             "console",

@@ -20,7 +20,7 @@ use protocol::messages::{ApiVersionsRequest, ApiVersionsResponse};
 
 use crate::api::peer::EndpointType;
 use crate::api::prelude::*;
-use crate::metadata::KNOWN_FEATURES;
+use crate::metadata::{KNOWN_FEATURES, LINK_VERSION};
 use crate::node::audit::Interface;
 use crate::raft::RaftHost;
 
@@ -87,7 +87,7 @@ fn refused(code: ErrorCode) -> Stage<ApiVersionsResponse> {
 /// Adds the features that this node supports, and the cluster's finalized levels (KIP-584). Clients
 /// use the response with the highest epoch.
 fn with_features(response: ApiVersionsResponse, controller: &RaftHost) -> ApiVersionsResponse {
-    let supported = KNOWN_FEATURES.iter().map(|known| {
+    let supported = KNOWN_FEATURES.iter().filter(|known| known.name != LINK_VERSION).map(|known| {
         SupportedFeatureKey::default()
             .with_name(StrBytes::from_string(known.name.to_string()))
             .with_min_version(*known.levels.start())
@@ -95,7 +95,8 @@ fn with_features(response: ApiVersionsResponse, controller: &RaftHost) -> ApiVer
     });
     let epoch = i64::try_from(controller.applied()).unwrap_or(i64::MAX);
     let image = controller.image();
-    let finalized = image.features().iter().map(|(name, level)| {
+    let finalized = image.features().iter().filter(|(name, _)| ***name != *LINK_VERSION);
+    let finalized = finalized.map(|(name, level)| {
         FinalizedFeatureKey::default()
             .with_name(StrBytes::from_string(name.to_string()))
             .with_min_version_level(level)

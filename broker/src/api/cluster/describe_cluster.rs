@@ -1,4 +1,5 @@
 //! DescribeCluster (key 60): returns the cluster's id, its controller, and its brokers or its controllers (KIP-700, KIP-919).
+//! It also carries the requests that manage [links](super::links).
 
 use protocol::acl::CLUSTER_NAME;
 use protocol::ids::NodeId;
@@ -32,6 +33,9 @@ impl Api for DescribeClusterRequest {
     }
 
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeClusterResponse> {
+        if let Some(field) = request.unknown_tagged_fields.get(&protocol::link::TAG) {
+            return super::links::handle(&call, field.clone());
+        }
         let allowed =
             operations::CLUSTER.if_requested(request.include_cluster_authorized_operations);
         let here = call.peer.endpoint_type;

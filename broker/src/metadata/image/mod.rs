@@ -14,6 +14,7 @@ mod acls;
 mod brokers;
 mod check;
 mod configs;
+mod links;
 mod quotas;
 mod tokens;
 mod topics;
@@ -30,6 +31,7 @@ use crate::machine::partition_for;
 pub use acls::{Acls, Entries};
 pub use brokers::{Broker, Brokers};
 pub use configs::{ConfigValues, Configs};
+pub use links::Links;
 pub use quotas::{QuotaValues, Quotas};
 pub use tokens::Tokens;
 pub use topics::{Partition, Topic, Topics};
@@ -48,6 +50,7 @@ pub struct Image {
     acls: Acls,
     quotas: Quotas,
     tokens: Tokens,
+    links: Links,
 }
 
 impl Image {
@@ -73,6 +76,7 @@ impl Image {
             Record::RemoveTopic(record) => {
                 let topic = self.topics.remove(record.id);
                 self.configs.forget_topic(&topic.name);
+                self.links.forget_topic(record.id);
             }
             Record::Partition(record) => self.topics.add_partition(record),
             Record::PartitionChange(record) => self.topics.change_partition(record),
@@ -86,6 +90,9 @@ impl Image {
             Record::Acl(record) => self.acls.fold(record),
             Record::Quota(record) => self.quotas.fold(record),
             Record::DelegationToken(record) => self.tokens.fold(record),
+            Record::Link(record) => self.links.fold_link(record),
+            Record::LinkedTopic(record) => self.links.fold_topic(record),
+            Record::LinkedItem(record) => self.links.fold_item(record),
         }
     }
 
@@ -106,6 +113,7 @@ impl Image {
         self.acls.list(&mut records);
         self.quotas.list(&mut records);
         self.tokens.list(&mut records);
+        self.links.list(&mut records);
         records
     }
 
@@ -182,6 +190,11 @@ impl Image {
     /// Returns the delegation tokens.
     pub fn tokens(&self) -> &Tokens {
         &self.tokens
+    }
+
+    /// Returns the links to other clusters.
+    pub fn links(&self) -> &Links {
+        &self.links
     }
 
     /// Returns the quotas of clients.

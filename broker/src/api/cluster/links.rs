@@ -1,0 +1,61 @@
+//! The requests that manage links. They travel in a tagged field of DescribeCluster; see [`protocol::link`].
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use protocol::acl::CLUSTER_NAME;
+use protocol::link::{LinkMessage, LinkRequest, LinkResponse, REQUEST_BYTES_MAX};
+use protocol::messages::{BrokerId, DescribeClusterResponse};
+
+use crate::api::prelude::*;
+use crate::controller::Refusal;
+use crate::link;
+use crate::node::rights::Rights;
+
+/// Handles the content of the tagged field.
+pub(super) fn handle(call: &Call<'_>, field: Bytes) -> Stage<DescribeClusterResponse> {
+    let request = decode(field).and_then(|request| {
+        let denied = |denial: Denial| Refusal::new(denial.code(), denial.to_string());
+        authorize(&request, &call.rights).map(|()| request).map_err(denied)
+    });
+    let broker = Arc::clone(call.broker);
+    match request {
+        Ok(request) => {
+            Stage::running(async move { respond(link::admin::handle(&broker, request).await) })
+        }
+        Err(refusal) => Stage::Ready(respond(Err(refusal))),
+    }
+}
+
+fn decode(field: Bytes) -> Result<LinkRequest, Refusal> {
+    let invalid = |message| Refusal::new(ErrorCode::InvalidRequest, message);
+    if field.len() > REQUEST_BYTES_MAX {
+        let size = field.len();
+        return Err(invalid(format!(
+            "the link request has {size} bytes; the maximum is {REQUEST_BYTES_MAX}"
+        )));
+    }
+    LinkRequest::from_field(field)
+        .map_err(|error| invalid(format!("invalid link request: {error}")))
+}
+
+/// A link creates topics and ACLs, changes quotas, and reads the broker's certificates, so changing one takes both permissions.
+fn authorize(request: &LinkRequest, rights: &Rights) -> Result<(), Denial> {
+    let cluster = ResourceType::Cluster;
+    if matches!(request, LinkRequest::Describe(_)) {
+        let (of_users, of_brokers) = (Operation::DescribeConfigs, Operation::ClusterAction);
+        return rights.require_or_cluster(of_users, cluster, CLUSTER_NAME, of_brokers);
+    }
+    rights.require(Operation::Alter, cluster, CLUSTER_NAME)?;
+    rights.require(Operation::AlterConfigs, cluster, CLUSTER_NAME)
+}
+
+fn respond(outcome: Result<LinkResponse, Refusal>) -> DescribeClusterResponse {
+    let response = DescribeClusterResponse::default().with_controller_id(BrokerId(-1));
+    match outcome {
+        Ok(answer) => response.with_unknown_tagged_fields(answer.to_fields()),
+        Err(refusal) => response
+            .with_error_code(refusal.code.code())
+            .with_error_message(Some(StrBytes::from_string(refusal.message))),
+    }
+}

@@ -1,0 +1,80 @@
+//! Descriptions of links. Each broker contributes the partitions that it leads, and its own problems.
+
+use std::sync::Arc;
+
+use client::settings::Settings;
+use protocol::link::{LinkDescription, LinkedPartitionDescription, LinkedTopicDescription};
+
+use crate::controller::{Refusal, find_link};
+use crate::metadata::{Image, Link, LinkedTopic, Topic};
+use crate::node::Broker;
+use crate::node::hosted::Hosted;
+use crate::node::links::LinkSource;
+
+/// Describes one link, or all of them, as this broker sees them.
+pub(super) fn here(broker: &Broker, name: Option<&str>) -> Result<Vec<LinkDescription>, Refusal> {
+    let image = broker.image();
+    match name {
+        Some(name) => Ok(vec![link(broker, find_link(name, &image)?, &image)]),
+        None => Ok(image.links().iter().map(|one| link(broker, one, &image)).collect()),
+    }
+}
+
+fn link(broker: &Broker, link: &Link, image: &Image) -> LinkDescription {
+    let mut spec = link.spec.clone();
+    for setting in spec.settings.iter_mut().filter(|setting| Settings::is_secret(&setting.key)) {
+        setting.value = "[hidden]".into();
+    }
+    let source = broker.link_source(&spec.name);
+    let (problems, events) = match &source {
+        Ok(source) => (source.problems(), source.events()),
+        Err(refusal) => {
+            (vec![format!("broker {}: {}", broker.node_id, refusal.message)], Vec::new())
+        }
+    };
+    let topics = image.links().topics_of(&link.spec.name).filter_map(|(id, linked)| {
+        Some(topic(broker, source.as_deref().ok(), image.topics().by_id(id)?, linked))
+    });
+    let mut topics: Vec<_> = topics.collect();
+    topics.sort_by(|one, other| one.name.cmp(&other.name));
+    let source_cluster_id = link.source_cluster_id.to_string();
+    LinkDescription { spec, source_cluster_id, topics, problems, events }
+}
+
+fn topic(
+    broker: &Broker,
+    source: Option<&LinkSource>,
+    topic: &Topic,
+    linked: &LinkedTopic,
+) -> LinkedTopicDescription {
+    let registry = broker.partitions.registry.topics();
+    let hosted =
+        registry.by_id(topic.id).into_iter().flat_map(|topic| topic.partitions.iter().flatten());
+    let partitions = hosted.filter_map(|hosted| partition(broker, source, hosted)).collect();
+    LinkedTopicDescription {
+        name: topic.name.to_string(),
+        state: linked.state,
+        since_ms: linked.since.get(),
+        stopped: linked.stopped.as_deref().map(str::to_owned),
+        partition_count: i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX),
+        partitions,
+    }
+}
+
+/// Describes a partition, if this broker leads it.
+fn partition(
+    broker: &Broker,
+    source: Option<&LinkSource>,
+    hosted: &Arc<Hosted>,
+) -> Option<LinkedPartitionDescription> {
+    let led = broker.partitions.observe(hosted).filter(|partition| partition.leader().is_ok());
+    let high_watermark = led?.offsets().high_watermark.get();
+    let progress = source.and_then(|source| source.progress.lock().get(&hosted.key()).cloned());
+    let progress = progress.unwrap_or_default();
+    Some(LinkedPartitionDescription {
+        index: hosted.id.partition.get(),
+        high_watermark,
+        source_high_watermark: progress.source_high_watermark.map(|offset| offset.get()),
+        problem: progress.problem,
+    })
+}

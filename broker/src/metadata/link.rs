@@ -1,0 +1,78 @@
+//! Links to other clusters, as stored in metadata records.
+
+use std::sync::Arc;
+
+use protocol::ids::{ProducerId, TimestampMs, TopicId};
+use protocol::link::{LinkSetting, LinkSpec, LinkState};
+
+use super::codec::{CodecError, Field, Reader, codes, enums, structs};
+use super::quota::{QuotaEntity, QuotaKey};
+use super::security::{AclEntry, ResourcePattern};
+
+/// A link to another cluster, which is called its source.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Link {
+    /// The definition that an operator has given.
+    pub spec: LinkSpec,
+    /// The cluster id of the source. Nothing is copied from a cluster with another id.
+    pub source_cluster_id: Arc<str>,
+    /// The lowest producer id that this cluster may assign without colliding with those of the source; 0 until that matters.
+    pub producer_ids_from: ProducerId,
+}
+
+/// The link of a topic, and the topic's state in it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LinkedTopic {
+    /// The name of the link.
+    pub link: Arc<str>,
+    /// The topic id at the source. It is also the id here, unless it is [`TopicId::ZERO`] because the source has no ids.
+    pub source_id: TopicId,
+    /// The state.
+    pub state: LinkState,
+    /// The time at which the topic entered the state. It increases with every change, so it also identifies the change.
+    pub since: TimestampMs,
+    /// The amount that is added to the leader epoch of each copied batch. It is 0 until the topic is switched back: the log then ends
+    /// with this cluster's epochs, which are above the source's, and the epochs in a log must not decrease.
+    pub epoch_shift: i32,
+    /// The reason why copying has stopped permanently, if it has.
+    pub stopped: Option<Arc<str>>,
+}
+
+/// An ACL entry or a quota that a link has copied. The link removes it when the source does, and leaves all others alone.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum LinkedItem {
+    /// An ACL entry.
+    Acl((ResourcePattern, AclEntry)),
+    /// A quota.
+    Quota((QuotaEntity, QuotaKey)),
+}
+
+structs! {
+    Link { spec, source_cluster_id, producer_ids_from }
+    LinkSetting { key, value }
+    LinkSpec {
+        name, bootstrap, settings, topics, exclude_topics, groups, exclude_groups, skip_acls, skip_quotas,
+        replication_factor, bytes_per_second_max, fetch_bytes_max
+    }
+    LinkedTopic { link, source_id, state, since, epoch_shift, stopped }
+}
+
+impl Field for Arc<Link> {
+    fn put(&self, out: &mut Vec<u8>) {
+        Link::put(self, out);
+    }
+    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Link::take(input).map(Self::new)
+    }
+}
+
+enums! {
+    LinkedItem: "unknown kind of linked item" {
+        0 => Acl(it),
+        1 => Quota(it),
+    }
+}
+
+codes! {
+    LinkState: "unknown state of a linked topic"
+}

@@ -1,0 +1,130 @@
+//! Links to other clusters. Only Sapwood has them.
+
+use std::time::Duration;
+
+use futures::future::join_all;
+use protocol::ApiKey;
+use protocol::ids::NodeId;
+use protocol::link::{
+    LinkChange, LinkCheck, LinkDescription, LinkMessage, LinkRequest, LinkResponse, LinkSpec,
+    LinkUser, TAG,
+};
+use protocol::messages::DescribeClusterRequest;
+
+use super::Admin;
+use crate::cluster::{Lane, Wanted};
+use crate::connection::Connection;
+use crate::error::Error;
+
+/// The time that a broker may spend on a change, in addition to the request timeout. It has to wait for the source.
+const CHANGE_WAIT: Duration = Duration::from_secs(90);
+
+/// The maximum number of credentials in one request.
+const USERS_PER_REQUEST: usize = 500;
+
+impl Admin {
+    /// Creates a link. The broker connects to the source first, and fails if it cannot.
+    pub async fn create_link(&self, spec: LinkSpec) -> Result<(), Error> {
+        let doing = format!("create link \"{}\"", spec.name);
+        self.change_links(&LinkRequest::Create(spec), &doing).await.map(drop)
+    }
+
+    /// Replaces the definition of a link, for example to change its credentials or its topics.
+    pub async fn update_link(&self, spec: LinkSpec) -> Result<(), Error> {
+        let doing = format!("update link \"{}\"", spec.name);
+        self.change_links(&LinkRequest::Update(spec), &doing).await.map(drop)
+    }
+
+    /// Changes the state of linked topics, and returns the checks. If one of them has failed, nothing was changed.
+    pub async fn change_link(&self, change: LinkChange) -> Result<Vec<LinkCheck>, Error> {
+        let doing = format!("{} link \"{}\"", change.action, change.link);
+        Ok(self.change_links(&LinkRequest::Change(change), &doing).await?.checks)
+    }
+
+    /// Stores SCRAM credentials that were read from the metadata of another cluster. They replace existing ones.
+    pub async fn import_users(&self, users: &[LinkUser]) -> Result<(), Error> {
+        for users in users.chunks(USERS_PER_REQUEST) {
+            self.change_links(&LinkRequest::ImportUsers(users.to_vec()), "import users").await?;
+        }
+        Ok(())
+    }
+
+    /// Describes one link, or all of them. Asks every broker, and lists those that do not respond among the problems.
+    pub async fn describe_links(&self, name: Option<&str>) -> Result<Vec<LinkDescription>, Error> {
+        let request = LinkRequest::Describe(name.map(str::to_owned));
+        let view = self.cluster.refresh(Wanted::Brokers).await?;
+        let responses = join_all(view.brokers.keys().map(|id| self.links_of(*id, &request))).await;
+        let (mut links, mut failures, mut has_response) = (Vec::new(), Vec::new(), false);
+        for (id, response) in view.brokers.keys().zip(responses) {
+            has_response |= response.is_ok();
+            match response {
+                Ok(response) => response.links.into_iter().for_each(|link| merge(&mut links, link)),
+                Err(error) => failures.push((id, error)),
+            }
+        }
+        if !has_response && let Some((_, error)) = failures.pop() {
+            return Err(error);
+        }
+        for link in &mut links {
+            let failures = failures.iter().map(|(id, error)| format!("broker {id}: {error}"));
+            link.problems.extend(failures);
+            link.problems.sort();
+            link.problems.dedup();
+        }
+        Ok(links)
+    }
+
+    async fn links_of(&self, broker: NodeId, request: &LinkRequest) -> Result<LinkResponse, Error> {
+        let connection = self.cluster.node(broker, Lane::Ordinary).await?;
+        ask(&connection, request, "describe links", Duration::ZERO).await
+    }
+
+    /// Sends a change to any broker. It is not retried, because the first attempt may have succeeded.
+    async fn change_links(
+        &self,
+        request: &LinkRequest,
+        doing: &str,
+    ) -> Result<LinkResponse, Error> {
+        ask(&self.cluster.any().await?, request, doing, CHANGE_WAIT).await
+    }
+}
+
+async fn ask(
+    connection: &Connection,
+    request: &LinkRequest,
+    doing: &str,
+    wait: Duration,
+) -> Result<LinkResponse, Error> {
+    let address = connection.address().clone();
+    let version = connection.versions().pick(ApiKey::DescribeCluster, &address)?;
+    let request = DescribeClusterRequest::default().with_unknown_tagged_fields(request.to_fields());
+    let mut response = connection.send(&request, version, wait).await?.await?;
+    Error::check(response.error_code, response.error_message.as_deref(), || doing.to_owned())?;
+    let Some(field) = response.unknown_tagged_fields.remove(&TAG) else {
+        let what = "it has no links; connect to the Sapwood cluster, not to the source".into();
+        return Err(Error::Unsupported { address, what });
+    };
+    LinkResponse::from_field(field)
+        .map_err(|error| Error::Malformed { address, cause: error.to_string() })
+}
+
+/// Adds one broker's description of a link to those of the other brokers.
+fn merge(links: &mut Vec<LinkDescription>, more: LinkDescription) {
+    let link = match links.binary_search_by(|link| link.spec.name.cmp(&more.spec.name)) {
+        Ok(at) => &mut links[at],
+        Err(at) => return links.insert(at, more),
+    };
+    link.problems.extend(more.problems);
+    link.events.extend(more.events);
+    for topic in more.topics {
+        match link.topics.binary_search_by(|known| known.name.cmp(&topic.name)) {
+            Ok(at) => {
+                let partitions = &mut link.topics[at].partitions;
+                partitions.extend(topic.partitions);
+                partitions.sort_by_key(|partition| partition.index);
+                partitions.dedup_by_key(|partition| partition.index);
+            }
+            Err(at) => link.topics.insert(at, topic),
+        }
+    }
+}

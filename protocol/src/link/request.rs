@@ -1,0 +1,157 @@
+//! The requests that manage links.
+
+use std::fmt;
+
+use bytes::Bytes;
+use serde_json::Value;
+
+use super::codec::{coded, messages};
+use crate::fields::{Field, FieldError, Reader, Writer};
+
+/// A request about links.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LinkRequest {
+    /// Creates a link, after the broker has reached its source.
+    Create(LinkSpec),
+    /// Replaces the definition of a link. The source must be the same cluster.
+    Update(LinkSpec),
+    /// Describes one link, or all of them. A broker reports only the partitions that it leads, and only its own notices.
+    Describe(Option<String>),
+    /// Changes the state of linked topics.
+    Change(LinkChange),
+    /// Stores SCRAM credentials of the source's users. Kafka's own API requires the salted password, which no broker keeps.
+    ImportUsers(Vec<LinkUser>),
+}
+
+messages! {
+    /// The definition of a link. Patterns are regular expressions that must match the whole name.
+    #[derive(Debug)]
+    LinkSpec {
+        /// The name of the link.
+        name: String,
+        /// The addresses of the source, as in `bootstrap.servers`.
+        bootstrap: String,
+        /// The client settings for the source, such as `security.protocol`. Paths refer to files on each broker.
+        settings: Vec<LinkSetting>,
+        /// The patterns of the topics to copy; empty for all. Topics whose names begin with `__` are never copied.
+        topics: Vec<String>,
+        /// The patterns of the topics to leave out.
+        exclude_topics: Vec<String>,
+        /// The patterns of the groups that belong to the link; empty for all.
+        groups: Vec<String>,
+        /// The patterns of the groups to leave out.
+        exclude_groups: Vec<String>,
+        /// True if ACLs are not copied.
+        skip_acls: bool,
+        /// True if quotas are not copied.
+        skip_quotas: bool,
+        /// The replication factor of new topics. By default it is the source's, capped at the number of brokers.
+        replication_factor: Option<i16>,
+        /// The limit on the bytes that each broker copies per second.
+        bytes_per_second_max: Option<i64>,
+        /// The limit on the size of a fetch response. Each broker has at most one fetch in flight to each broker of the source.
+        fetch_bytes_max: Option<i32>,
+    }
+
+    /// A client setting.
+    LinkSetting {
+        /// The key, as the Java client or librdkafka names it.
+        key: String,
+        /// The value. Responses have `[hidden]` in place of a secret.
+        value: String,
+    }
+
+    /// A change to the state of linked topics.
+    #[derive(Debug)]
+    LinkChange {
+        /// The name of the link.
+        link: String,
+        /// The change.
+        action: LinkAction,
+        /// The names of the topics; empty for all topics of the link.
+        topics: Vec<String>,
+        /// True to run the checks without changing anything.
+        dry_run: bool,
+        /// True if a switch denies WRITE at the source to all users but the link's.
+        fence: bool,
+        /// True to finish a link whose topics have not all been switched, for example because the source is lost.
+        force: bool,
+    }
+
+    /// A SCRAM credential, as brokers store it.
+    LinkUser {
+        /// The user's name.
+        name: String,
+        /// Kafka's code for the mechanism (KIP-554).
+        mechanism: i8,
+        /// The number of iterations.
+        iterations: i32,
+        /// The salt.
+        salt: Bytes,
+        /// The key that verifies the client's proof.
+        stored_key: Bytes,
+        /// The key that signs the server's proof.
+        server_key: Bytes,
+    }
+}
+
+coded! {
+    /// A step in the life of a link.
+    LinkAction {
+        /// Starts to forward producers and groups to the source.
+        Join = 0 "join",
+        /// Stops forwarding.
+        Leave = 1 "leave",
+        /// Makes this cluster the origin of new records.
+        Switch = 2 "switch",
+        /// Makes the source the origin of new records again.
+        SwitchBack = 3 "switch-back",
+        /// Ends the link. Its topics become ordinary topics.
+        Finish = 4 "finish",
+    }
+}
+
+impl Field for LinkRequest {
+    fn read(input: &mut Reader) -> Result<Self, FieldError> {
+        match input.read::<i8>()? {
+            0 => input.read().map(Self::Create),
+            1 => input.read().map(Self::Update),
+            2 => input.read().map(Self::Describe),
+            3 => input.read().map(Self::Change),
+            4 => input.read().map(Self::ImportUsers),
+            unknown => Err(FieldError::State(unknown)),
+        }
+    }
+
+    fn write(&self, out: &mut Writer) {
+        match self {
+            Self::Create(spec) => write_variant(0, spec, out),
+            Self::Update(spec) => write_variant(1, spec, out),
+            Self::Describe(name) => write_variant(2, name, out),
+            Self::Change(change) => write_variant(3, change, out),
+            Self::ImportUsers(users) => write_variant(4, users, out),
+        }
+    }
+
+    /// Returns the debug output, which has no secrets.
+    fn to_json(&self, _: i16) -> Value {
+        format!("{self:?}").into()
+    }
+}
+
+fn write_variant(code: i8, content: &impl Field, out: &mut Writer) {
+    out.write(&code);
+    out.write(content);
+}
+
+impl fmt::Debug for LinkSetting {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("LinkSetting").field("key", &self.key).finish_non_exhaustive()
+    }
+}
+
+impl fmt::Debug for LinkUser {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("LinkUser").field("name", &self.name).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,78 @@
+//! The responses to link requests. An error is reported in the error code and the message of DescribeCluster.
+
+use super::codec::messages;
+use super::{LinkSpec, LinkState};
+
+messages! {
+    /// The response to any link request.
+    #[derive(Debug)]
+    LinkResponse {
+        /// The links that were to be described, sorted by name.
+        links: Vec<LinkDescription>,
+        /// The checks of a change. If one has failed, nothing was changed.
+        checks: Vec<LinkCheck>,
+    }
+
+    /// The result of a check before a change.
+    #[derive(Debug)]
+    LinkCheck {
+        /// The condition, such as "no client writes to the source directly".
+        check: String,
+        /// True if the condition holds.
+        passed: bool,
+        /// The findings, and what to do about them. May be empty.
+        text: String,
+    }
+
+    /// A link and its topics.
+    #[derive(Debug)]
+    LinkDescription {
+        /// The definition, without secrets.
+        spec: LinkSpec,
+        /// The cluster id of the source.
+        source_cluster_id: String,
+        /// The linked topics, sorted by name.
+        topics: Vec<LinkedTopicDescription>,
+        /// The current problems, such as an unreachable source or a setting that cannot be copied.
+        problems: Vec<String>,
+        /// The most recent events that an operator should know about, such as a truncation or a manual change that was reverted.
+        events: Vec<String>,
+    }
+
+    /// A linked topic.
+    #[derive(Debug)]
+    LinkedTopicDescription {
+        /// The name, which is the same in both clusters.
+        name: String,
+        /// The state.
+        state: LinkState,
+        /// The time at which it entered this state, in milliseconds since 1970.
+        since_ms: i64,
+        /// The reason why copying has stopped permanently, if it has.
+        stopped: Option<String>,
+        /// The number of partitions here.
+        partition_count: i32,
+        /// The partitions whose leaders have responded, sorted by index.
+        partitions: Vec<LinkedPartitionDescription>,
+    }
+
+    /// A partition of a linked topic, as its leader sees it.
+    #[derive(Debug)]
+    LinkedPartitionDescription {
+        /// The index.
+        index: i32,
+        /// The high watermark here.
+        high_watermark: i64,
+        /// The high watermark of the source in its latest fetch response, if there has been one.
+        source_high_watermark: Option<i64>,
+        /// The reason why the partition is not being copied at the moment.
+        problem: Option<String>,
+    }
+}
+
+impl LinkedPartitionDescription {
+    /// Returns the number of offsets by which the copy is behind the source, if that is known.
+    pub fn lag(&self) -> Option<i64> {
+        self.source_high_watermark.map(|source| source.saturating_sub(self.high_watermark).max(0))
+    }
+}
