@@ -12,6 +12,7 @@ pub mod controller;
 pub mod coordinator;
 pub mod group;
 mod housekeeping;
+pub mod kraft;
 mod link;
 pub mod machine;
 pub mod metadata;

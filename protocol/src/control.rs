@@ -63,6 +63,12 @@ impl ControlKind {
         }
     }
 
+    /// Returns the key of a control record of this kind.
+    pub const fn key(self) -> [u8; 4] {
+        let [high, low] = self.code().to_be_bytes();
+        [0, 0, high, low]
+    }
+
     /// Returns the kind of the control record with this key; `None` if the key is damaged.
     pub fn of_key(mut key: &[u8]) -> Option<Self> {
         let version = key.try_get_i16().ok()?;
@@ -128,8 +134,6 @@ impl EndTransactionMarker {
             Outcome::Abort => ControlKind::Abort,
             Outcome::Commit => ControlKind::Commit,
         };
-        let mut key = [0; 4];
-        key[2..].copy_from_slice(&kind.code().to_be_bytes());
         let mut value = [0; 6];
         value[2..].copy_from_slice(&self.coordinator_epoch.to_be_bytes());
         let mut builder = BatchBuilder::new(BatchOptions {
@@ -142,7 +146,7 @@ impl EndTransactionMarker {
             leader_epoch,
             ..BatchOptions::default()
         });
-        builder.append(timestamp, Some(&key), Some(&value), &[]);
+        builder.append(timestamp, Some(&kind.key()), Some(&value), &[]);
         builder.build(base_offset).expect("one small record makes a batch")
     }
 }

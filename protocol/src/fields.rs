@@ -236,10 +236,28 @@ macro_rules! fixed {
 fixed! {
     i8: Self::from_be_bytes, Self::to_be_bytes, Value::from;
     i16: Self::from_be_bytes, Self::to_be_bytes, Value::from;
+    u16: Self::from_be_bytes, Self::to_be_bytes, Value::from;
     i32: Self::from_be_bytes, Self::to_be_bytes, Value::from;
     i64: Self::from_be_bytes, Self::to_be_bytes, Value::from;
     bool: |[byte]: [u8; 1]| byte != 0, |is_set| [u8::from(is_set)], Value::from;
     Uuid: Self::from_bytes, Self::into_bytes, |id| Value::from(URL_SAFE_NO_PAD.encode(id));
+    Float64: Self, |number: Self| number.0, |number: Self| Value::from(number.get());
+}
+
+/// A floating-point number, stored as its encoding so that it can implement `Eq`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Float64([u8; 8]);
+
+impl Float64 {
+    /// Wraps a number.
+    pub const fn new(number: f64) -> Self {
+        Self(number.to_be_bytes())
+    }
+
+    /// Returns the number.
+    pub const fn get(self) -> f64 {
+        f64::from_be_bytes(self.0)
+    }
 }
 
 /// Implements [`Field::read`] and [`Field::write`] for a length-prefixed type, where a special length encodes null.

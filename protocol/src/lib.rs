@@ -18,6 +18,7 @@ pub mod guard;
 pub mod header;
 pub mod ids;
 pub mod impersonation;
+pub mod kraft;
 mod layout;
 pub mod link;
 pub mod log_end;

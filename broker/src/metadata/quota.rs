@@ -1,8 +1,14 @@
 //! Quotas, as stored in metadata records.
 
+use core::net::IpAddr;
 use std::sync::Arc;
 
 use super::codec::{CodecError, Field, Reader, enums, structs};
+
+const USER: &str = "user";
+const CLIENT_ID: &str = "client-id";
+const IP: &str = "ip";
+const TOPIC: &str = "topic";
 
 /// The entity that a quota applies to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -13,6 +19,57 @@ pub enum QuotaEntity {
     Address(EntityName),
     /// All clients of a topic.
     Topic(EntityName),
+}
+
+impl QuotaEntity {
+    /// The types of an entity's parts, as Kafka names them. `topic` is a Sapwood extension.
+    pub const TYPES: [&'static str; 4] = [USER, CLIENT_ID, IP, TOPIC];
+
+    /// Returns the entity with these types and names. The error says why there is none.
+    pub fn from_parts<'a>(
+        parts: impl IntoIterator<Item = (&'a str, EntityName)>,
+    ) -> Result<Self, String> {
+        let (mut user, mut client_id, mut address, mut topic) = (None, None, None, None);
+        for (kind, named) in parts {
+            let place = match kind {
+                USER => &mut user,
+                CLIENT_ID => &mut client_id,
+                IP => &mut address,
+                TOPIC => &mut topic,
+                other => return Err(format!("unknown quota entity type {other:?}")),
+            };
+            if place.replace(named).is_some() {
+                return Err(format!("duplicate entity type {kind:?}"));
+            }
+        }
+        match (user, client_id, address, topic) {
+            (None, None, None, None) => Err("empty quota entity".into()),
+            (user, client_id, None, None) => Ok(Self::Client(QuotaClient { user, client_id })),
+            (None, None, Some(from), None) => normalize(from).map(Self::Address),
+            (None, None, None, Some(topic)) => Ok(Self::Topic(topic)),
+            _ => Err("ip and topic cannot be combined with other entity types".into()),
+        }
+    }
+
+    /// Returns the type and the name of each part.
+    pub fn parts(&self) -> Vec<(&'static str, &EntityName)> {
+        match self {
+            Self::Client(QuotaClient { user, client_id }) => {
+                let user = user.as_ref().map(|named| (USER, named));
+                let client = client_id.as_ref().map(|named| (CLIENT_ID, named));
+                user.into_iter().chain(client).collect()
+            }
+            Self::Address(named) => vec![(IP, named)],
+            Self::Topic(named) => vec![(TOPIC, named)],
+        }
+    }
+}
+
+/// Normalizes an IP address to the form in which connections are looked up.
+fn normalize(address: EntityName) -> Result<EntityName, String> {
+    let EntityName::Name(text) = address else { return Ok(address) };
+    let parsed = text.parse::<IpAddr>().map_err(|_| format!("invalid IP address {text:?}"))?;
+    Ok(EntityName::Name(parsed.to_canonical().to_string().into()))
 }
 
 /// A user, a client, or a client of a user.

@@ -25,6 +25,7 @@ const MODULES: &[(&str, &[&str])] = &[
     ("config", &[]),
     ("telemetry", &["config"]),
     ("metadata", &["machine", "config"]),
+    ("kraft", &["metadata", "config"]),
     ("controller", &["machine", "metadata", "config"]),
     ("group", &["machine", "metadata", "config"]),
     ("txn", &["machine", "config"]),
@@ -123,6 +124,7 @@ const MODULES: &[(&str, &[&str])] = &[
             "platform",
             "machine",
             "metadata",
+            "kraft",
             "controller",
             "group",
             "txn",
@@ -143,7 +145,7 @@ const MODULES: &[(&str, &[&str])] = &[
             "telemetry",
         ],
     ),
-    ("commands", &["server", "metadata", "config"]),
+    ("commands", &["server", "kraft", "metadata", "config"]),
 ];
 
 /// Restricted libraries, each with the only paths where it may be used.

@@ -14,6 +14,7 @@ const RINGS: &[&str] = &[
     "storage/src",
     "broker/src/machine",
     "broker/src/metadata",
+    "broker/src/kraft",
     "broker/src/controller",
     "broker/src/group",
     "broker/src/txn",

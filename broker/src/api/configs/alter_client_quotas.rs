@@ -1,6 +1,5 @@
 //! AlterClientQuotas (key 49): sets and removes client quotas (KIP-546).
 
-use std::net::IpAddr;
 use std::sync::Arc;
 
 use protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
@@ -8,13 +7,12 @@ use protocol::messages::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, alter_client_quotas_response as response,
 };
 
-use super::describe_client_quotas::{CLIENT_ID, IP, TOPIC, USER};
 use crate::api::call::CHANGES_MAX;
 use crate::api::forward::decide;
 use crate::api::prelude::*;
 use crate::controller::{AlterQuotas, QuotaChange, Refusal};
 use crate::machine::fields::TEXT_BYTES_MAX;
-use crate::metadata::{EntityName, Quota, QuotaClient, QuotaEntity, QuotaKey};
+use crate::metadata::{EntityName, Quota, QuotaEntity, QuotaKey};
 
 impl Api for AlterClientQuotasRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=1;
@@ -58,46 +56,22 @@ fn result(entity: impl Iterator<Item = EntityData>) -> response::EntryData {
 }
 
 fn change(entry: &EntryData) -> Result<QuotaChange, Refusal> {
-    let (mut user, mut client_id, mut address, mut topic) = (None, None, None, None);
-    for part in &entry.entity {
-        let place = match &*part.entity_type {
-            USER => &mut user,
-            CLIENT_ID => &mut client_id,
-            IP => &mut address,
-            TOPIC => &mut topic,
-            other => return Err(invalid(format!("unknown quota entity type {other:?}"))),
-        };
-        let named = match &part.entity_name {
-            None => EntityName::Default,
-            Some(name) if name.is_empty() => return Err(invalid("empty entity name".into())),
-            Some(name) if name.len() > TEXT_BYTES_MAX => {
-                return Err(invalid(format!(
-                    "an entity name may have at most {TEXT_BYTES_MAX} bytes"
-                )));
-            }
-            Some(name) => EntityName::Name(name.as_str().into()),
-        };
-        if place.replace(named).is_some() {
-            return Err(invalid(format!("duplicate entity type {:?}", &*part.entity_type)));
-        }
-    }
-    let entity = match (user, client_id, address, topic) {
-        (None, None, None, None) => return Err(invalid("empty quota entity".into())),
-        (user, client_id, None, None) => QuotaEntity::Client(QuotaClient { user, client_id }),
-        (None, None, Some(from), None) => QuotaEntity::Address(normalize(from)?),
-        (None, None, None, Some(topic)) => QuotaEntity::Topic(topic),
-        _ => return Err(invalid("ip and topic cannot be combined with other entity types".into())),
-    };
+    let parts = entry.entity.iter().map(part).collect::<Result<Vec<_>, _>>()?;
+    let entity = QuotaEntity::from_parts(parts).map_err(invalid)?;
     let quotas = entry.ops.iter().map(|asked| quota(asked, &entity)).collect::<Result<_, _>>()?;
     Ok(QuotaChange { entity, quotas })
 }
 
-/// Normalizes an IP address to the form in which connections are looked up.
-fn normalize(address: EntityName) -> Result<EntityName, Refusal> {
-    let EntityName::Name(text) = address else { return Ok(address) };
-    let parsed = text.parse::<IpAddr>();
-    let parsed = parsed.map_err(|_| invalid(format!("invalid IP address {text:?}")))?;
-    Ok(EntityName::Name(parsed.to_canonical().to_string().into()))
+fn part(part: &EntityData) -> Result<(&str, EntityName), Refusal> {
+    let named = match &part.entity_name {
+        None => EntityName::Default,
+        Some(name) if name.is_empty() => return Err(invalid("empty entity name".into())),
+        Some(name) if name.len() > TEXT_BYTES_MAX => {
+            return Err(invalid(format!("an entity name may have at most {TEXT_BYTES_MAX} bytes")));
+        }
+        Some(name) => EntityName::Name(name.as_str().into()),
+    };
+    Ok((part.entity_type.as_str(), named))
 }
 
 fn quota(asked: &OpData, entity: &QuotaEntity) -> Result<(QuotaKey, Option<Quota>), Refusal> {

@@ -6,13 +6,7 @@ use protocol::messages::{DescribeClientQuotasRequest, DescribeClientQuotasRespon
 
 use crate::api::call::FILTERS_MAX;
 use crate::api::prelude::*;
-use crate::metadata::{EntityName, QuotaClient, QuotaEntity, QuotaValues};
-
-/// The types of a quota's entities, as named on the wire. `topic` is a Sapwood extension.
-pub(super) const USER: &str = "user";
-pub(super) const CLIENT_ID: &str = "client-id";
-pub(super) const IP: &str = "ip";
-pub(super) const TOPIC: &str = "topic";
+use crate::metadata::{EntityName, QuotaEntity, QuotaValues};
 
 /// The ways in which a component of the filter is matched.
 const EXACT: i8 = 0;
@@ -29,7 +23,7 @@ impl Api for DescribeClientQuotasRequest {
     fn handle(call: Call<'_>, request: Self) -> Stage<DescribeClientQuotasResponse> {
         let response = DescribeClientQuotasResponse::default().with_error_message(None);
         let is_known = |component: &ComponentData| {
-            [USER, CLIENT_ID, IP, TOPIC].contains(&&*component.entity_type)
+            QuotaEntity::TYPES.contains(&&*component.entity_type)
                 && (EXACT..=ANY).contains(&component.match_type)
         };
         if !request.components.iter().all(is_known) {
@@ -46,7 +40,7 @@ impl Api for DescribeClientQuotasRequest {
 
 /// Returns whether the entity matches every component of the filter and, with `strict`, has no other parts.
 fn matches_filter(request: &DescribeClientQuotasRequest, entity: &QuotaEntity) -> bool {
-    let parts = parts(entity);
+    let parts = entity.parts();
     let is_found = |component: &ComponentData| {
         let part = parts.iter().find(|(kind, _)| *kind == &*component.entity_type);
         part.is_some_and(|(_, named)| match (component.match_type, named) {
@@ -59,20 +53,8 @@ fn matches_filter(request: &DescribeClientQuotasRequest, entity: &QuotaEntity) -
         && (!request.strict || request.components.len() == parts.len())
 }
 
-fn parts(entity: &QuotaEntity) -> Vec<(&'static str, &EntityName)> {
-    match entity {
-        QuotaEntity::Client(QuotaClient { user, client_id }) => {
-            let user = user.as_ref().map(|named| (USER, named));
-            let client = client_id.as_ref().map(|named| (CLIENT_ID, named));
-            user.into_iter().chain(client).collect()
-        }
-        QuotaEntity::Address(named) => vec![(IP, named)],
-        QuotaEntity::Topic(named) => vec![(TOPIC, named)],
-    }
-}
-
 fn entry(entity: &QuotaEntity, values: &QuotaValues) -> EntryData {
-    let entity = parts(entity).into_iter().map(|(kind, named)| {
+    let entity = entity.parts().into_iter().map(|(kind, named)| {
         let name = match named {
             EntityName::Default => None,
             EntityName::Name(name) => Some(wire(name)),

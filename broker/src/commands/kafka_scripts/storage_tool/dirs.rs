@@ -8,8 +8,9 @@ use storage::dir::{ClusterId, DirectoryId, Identity, LogDir, Owner};
 use storage::disk::OsDisk;
 use uuid::Uuid;
 
-use super::releases::{FEATURES, Release, terse};
+use super::releases::terse;
 use crate::config::{BrokerConfig, InitialControllers};
+use crate::kraft::releases::{FEATURES, Release};
 use crate::server::{BootstrapMetadata, set_initial_controllers};
 
 const FILE_NAME: &str = "meta.properties";

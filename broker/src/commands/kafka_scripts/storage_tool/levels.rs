@@ -2,7 +2,8 @@
 
 use cli::kafka_scripts::Thrown;
 
-use super::releases::{self, FEATURES, LATEST, Release, terse};
+use super::releases::{self, terse};
+use crate::kraft::releases::{FEATURES, LATEST, Release};
 use crate::metadata::{KNOWN_FEATURES, METADATA_VERSION, MetadataVersion};
 
 /// Kafka features whose level is fixed in Sapwood, with the levels that `format` accepts. Both levels of `kraft.version` are accepted,

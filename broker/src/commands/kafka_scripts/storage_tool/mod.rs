@@ -17,6 +17,7 @@ use protocol::ids::TopicId;
 use uuid::Uuid;
 
 use crate::config::{BrokerConfig, InitialControllers, Sources, load};
+use crate::kraft::releases::LATEST;
 use crate::server::BootstrapMetadata;
 use options::PARSER;
 
@@ -122,7 +123,7 @@ fn format(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {
 
 fn version_mapping(parsed: &Parsed, screen: &mut Screen) -> Result<(), Thrown> {
     let name = parsed.text(&options::MAPPED_VERSION);
-    let lines = releases::mapping(name.as_deref().unwrap_or(releases::LATEST))?;
+    let lines = releases::mapping(name.as_deref().unwrap_or(LATEST))?;
     lines.iter().for_each(|line| screen.line(line));
     Ok(())
 }
