@@ -120,6 +120,7 @@ mod tests {
     use storage::dir::DirectoryId;
 
     use super::*;
+    use crate::raft::adopted::AdoptedEnd;
 
     fn introduction(id: i32, cluster: &str) -> Introduction {
         Introduction {
@@ -129,6 +130,7 @@ mod tests {
             has_log: true,
             endpoints: Vec::new(),
             features: Vec::new(),
+            adopted: AdoptedEnd::default(),
         }
     }
 

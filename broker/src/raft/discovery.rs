@@ -7,6 +7,8 @@
 //!   node that has lost its disk would otherwise start another cluster under the same name.
 //! - If all have answered and none has a log, the one with the lowest id writes the first entry, which lists them all, and the
 //!   others copy it. If two nodes each wrote a first entry, a disk replaced in between would make their entries differ.
+//! - If controllers have [adopted](super::adopted) the metadata of Apache Kafka, the one with the most recent copy takes the place of the
+//!   one with the lowest id.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -15,18 +17,17 @@ use std::time::Duration;
 
 use client::platform::is_loopback;
 use futures::future::{join, join_all};
-use protocol::ids::NodeId;
 use storage::dir::DirectoryId;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 
-use super::cluster_check::belongs_elsewhere;
 use super::configured::{ASK_AGAIN, Answers, ConfiguredController, JoinOptions, address};
 use super::host::RaftHost;
 use super::message::{Answer, Fetch, Introduction, Joining, Message, QuorumRole, RelayedMessage};
 use super::network::Lane;
 use super::start_error::StartError;
 use super::types::Member;
+use super::verdict::{Verdict, judge};
 use crate::metadata::Endpoint;
 
 /// The timeout for another controller's introduction.
@@ -47,21 +48,6 @@ const FAILED_CHECKS_MAX: usize = 5;
 /// The timeout for fetching a relayed message. Must exceed the time for which the controller holds a fetch open.
 const FETCH_WAIT_MAX: Duration = Duration::from_secs(15);
 
-/// The next step after a round of introductions.
-#[derive(Debug, PartialEq, Eq)]
-enum Verdict {
-    /// All have answered, and none has a log: this node creates the cluster, with these voters.
-    Create(BTreeMap<DirectoryId, Member>),
-    /// The cluster exists, and these controllers have its log.
-    Join(Vec<Arc<[Endpoint]>>),
-    /// Another node has to act first.
-    Wait(String),
-    /// The configuration contradicts the answers.
-    Refuse(String),
-    /// The configuration contains a controller of another cluster.
-    OtherCluster(String),
-}
-
 impl RaftHost {
     /// Creates a cluster, or waits until this node is a member of one. A node that is a member already only checks that
     /// the controllers in its configuration belong to the same cluster.
@@ -80,7 +66,7 @@ impl RaftHost {
         }
         let mut last_logged = String::new();
         loop {
-            match judge(&me, options, &answers) {
+            match judge(&me, self.local.adopted(), options, &answers) {
                 Verdict::Create(founders) => {
                     self.local.initialize(founders).await.map_err(StartError::Failed)?;
                 }
@@ -296,161 +282,5 @@ fn log_if_new(last_logged: &mut String, what: String) {
     if *last_logged != what {
         tracing::info!("{what}");
         *last_logged = what;
-    }
-}
-
-fn judge(
-    me: &Introduction,
-    options: &JoinOptions,
-    answers: &[(&ConfiguredController, Result<Introduction, String>)],
-) -> Verdict {
-    let mut missing = Vec::new();
-    let mut members = Vec::new();
-    let mut founders = BTreeMap::new();
-    if let Some(named) = options.controllers.iter().find(|named| named.id == Some(me.node_id)) {
-        founders.insert(me.directory_id, founder(me, named));
-    }
-    for (named, answer) in answers {
-        let at = address(&named.endpoints);
-        let other = match answer {
-            Ok(other) => other,
-            Err(why) => {
-                missing.push(match named.id {
-                    Some(id) => format!("{id} ({at}: {why})"),
-                    None => format!("{at} ({why})"),
-                });
-                continue;
-            }
-        };
-        if let Some(verdict) = contradiction(me, named, other) {
-            return verdict;
-        }
-        if other.has_log && other.directory_id != me.directory_id {
-            members.push(Arc::clone(&named.endpoints));
-        }
-        founders.insert(other.directory_id, founder(other, named));
-    }
-    if !members.is_empty() {
-        return Verdict::Join(members);
-    }
-    if !missing.is_empty() {
-        return wait_for(&missing.join(", "), options);
-    }
-    if !options.may_bootstrap || !founders.contains_key(&me.directory_id) {
-        return Verdict::Wait("none of the configured controllers belongs to a cluster yet".into());
-    }
-    let mut ids: Vec<NodeId> = founders.values().map(|member| member.node_id).collect();
-    ids.sort_unstable();
-    match ids.as_slice() {
-        [first, ..] if *first != me.node_id => {
-            Verdict::Wait(format!("all controllers are up; node {first} creates the cluster"))
-        }
-        [first, second, ..] if first == second => Verdict::Refuse(format!(
-            "two controllers have node.id {first}; give each controller its own node.id"
-        )),
-        _ => Verdict::Create(founders),
-    }
-}
-
-fn wait_for(missing: &str, options: &JoinOptions) -> Verdict {
-    Verdict::Wait(match options.may_bootstrap {
-        true => format!("waiting for all controllers to create a new cluster; missing: {missing}"),
-        false => format!(
-            "waiting for a controller to let this node join; missing: {missing}. If a controller closes the connection, its log says why"
-        ),
-    })
-}
-
-/// Returns a verdict if another controller's answer contradicts the configuration.
-fn contradiction(
-    me: &Introduction,
-    named: &ConfiguredController,
-    other: &Introduction,
-) -> Option<Verdict> {
-    let (at, found) = (address(&named.endpoints), other.node_id);
-    if let Some(id) = named.id.filter(|id| found != *id) {
-        let why = format!("expected node {id} at {at}, but found node {found}");
-        return Some(Verdict::Refuse(why));
-    }
-    belongs_elsewhere(me, other, &at).map(Verdict::OtherCluster)
-}
-
-/// Returns a controller's entry in the first membership. The address of a controller with a configured id comes from the configuration.
-fn founder(introduction: &Introduction, named: &ConfiguredController) -> Member {
-    let advertises = named.id.is_none() && !introduction.endpoints.is_empty();
-    let endpoints =
-        if advertises { introduction.endpoints.clone() } else { named.endpoints.to_vec() };
-    Member { node_id: introduction.node_id, endpoints, features: introduction.features.clone() }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn introduction(id: i32, has_log: bool) -> Introduction {
-        let directory_id = DirectoryId::from_random(u128::try_from(id).expect("small") << 8);
-        Introduction {
-            node_id: NodeId(id),
-            directory_id,
-            cluster_id: None,
-            has_log,
-            endpoints: Vec::new(),
-            features: Vec::new(),
-        }
-    }
-
-    fn options(controllers: Vec<ConfiguredController>) -> JoinOptions {
-        JoinOptions { controllers, may_bootstrap: true, role: QuorumRole::Voter }
-    }
-
-    fn named(id: i32) -> ConfiguredController {
-        ConfiguredController { id: Some(NodeId(id)), endpoints: Vec::new().into() }
-    }
-
-    fn judged(me: i32, answers: [Result<Introduction, String>; 2]) -> Verdict {
-        let options = options([1, 2, 3].map(named).into());
-        let others = options.controllers.iter().filter(|named| named.id != Some(NodeId(me)));
-        judge(&introduction(me, false), &options, &others.zip(answers).collect::<Vec<_>>())
-    }
-
-    #[test]
-    fn one_node_creates_the_cluster_once_all_controllers_are_up_and_empty() {
-        let empty = |id| Ok(introduction(id, false));
-        assert!(matches!(judged(1, [empty(2), empty(3)]), Verdict::Create(all) if all.len() == 3));
-        assert!(matches!(judged(2, [empty(1), empty(3)]), Verdict::Wait(_)));
-        assert!(matches!(judged(1, [empty(2), Err("refused".into())]), Verdict::Wait(_)));
-        let there = judged(1, [empty(2), Ok(introduction(3, true))]);
-        assert!(matches!(there, Verdict::Join(members) if members.len() == 1));
-        assert!(matches!(judged(1, [empty(2), empty(5)]), Verdict::Refuse(_)));
-    }
-
-    #[test]
-    fn a_controller_configured_without_an_id_is_identified_by_its_introduction() {
-        let here = || ConfiguredController { id: None, endpoints: Vec::new().into() };
-        let judge = |me: i32, others: &[i32]| {
-            let options = options(others.iter().map(|_| here()).collect());
-            let answers = others.iter().map(|id| Ok(introduction(*id, false)));
-            let answers: Vec<_> = options.controllers.iter().zip(answers).collect();
-            judge(&introduction(me, false), &options, &answers)
-        };
-        assert!(matches!(judge(1, &[1]), Verdict::Create(all) if all.len() == 1));
-        assert!(matches!(judge(1, &[1, 2, 3]), Verdict::Create(all) if all.len() == 3));
-        assert!(matches!(judge(2, &[1, 2, 3]), Verdict::Wait(_)));
-        // Node 1 is not one of the configured controllers.
-        assert!(matches!(judge(1, &[2]), Verdict::Wait(_)));
-    }
-
-    #[test]
-    fn controllers_of_different_clusters_do_not_merge() {
-        let of = |id, cluster: &str| Introduction {
-            cluster_id: Some(cluster.into()),
-            ..introduction(id, false)
-        };
-        let options = options([1, 2].map(named).into());
-        let theirs = |theirs| {
-            judge(&of(1, "ours"), &options, &[(&options.controllers[1], Ok(of(2, theirs)))])
-        };
-        assert!(matches!(theirs("theirs"), Verdict::OtherCluster(_)));
-        assert!(matches!(theirs("ours"), Verdict::Create(_)));
     }
 }

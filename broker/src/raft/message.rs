@@ -19,6 +19,7 @@ use openraft::raft::{
 use protocol::ids::NodeId;
 use storage::dir::DirectoryId;
 
+use super::adopted::AdoptedEnd;
 use super::clocks::{ClockReading, ClocksHeard};
 use super::quorum::QuorumInfo;
 use super::types::{Confirmed, LogId, Member, SnapshotMeta, Types, Vote};
@@ -122,6 +123,8 @@ pub(super) struct Introduction {
     pub(super) endpoints: Vec<Endpoint>,
     /// The features that its release supports.
     pub(super) features: Vec<KnownFeature>,
+    /// The end of the Kafka log that it has adopted. Absent once it has the metadata of its cluster.
+    pub(super) adopted: AdoptedEnd,
 }
 
 /// The state of a member's disk, as the member reports it.
@@ -261,7 +264,7 @@ structs! {
     SnapshotChunk { vote, meta, at, bytes, is_last }
     Submit { request, wait_ms }
     Submitted { reply, applied }
-    Introduction { node_id, directory_id, cluster_id, has_log, endpoints, features }
+    Introduction { node_id, directory_id, cluster_id, has_log, endpoints, features, adopted }
     Joining { directory_id, member, role }
     Fetch { directory_id, answered }
     RelayedMessage { number, bytes }
@@ -361,9 +364,11 @@ impl Field for TransferLeaderRequest<Types> {
 #[cfg(test)]
 mod tests {
     use openraft::EntryPayload;
+    use protocol::ids::{LeaderEpoch, Offset};
 
     use super::*;
     use crate::metadata::KNOWN_FEATURES;
+    use crate::raft::LogEnd;
     use crate::raft::types::{Batch, Entry, log_id};
 
     fn dir(number: u128) -> DirectoryId {
@@ -389,11 +394,14 @@ mod tests {
             has_log: true,
             endpoints: Vec::new(),
             features: KNOWN_FEATURES.to_vec(),
+            adopted: AdoptedEnd::default(),
         };
+        let adopted = AdoptedEnd(Some(LogEnd { epoch: LeaderEpoch(2), offset: Offset(9) }));
         let relayed = RelayedMessage { number: 5, bytes: vec![6, 7] };
         let member = Member { node_id: NodeId(3), endpoints: Vec::new(), features: Vec::new() };
         let messages = [
             Message::Introduce(introduction.clone()),
+            Message::Introduce(Introduction { adopted, ..introduction.clone() }),
             Message::Describe,
             Message::CompareClocks(ClockReading { node: NodeId(9), wall_ms: 8 }),
             Message::Join(Joining { directory_id: dir(3), member, role: QuorumRole::VoterNow }),

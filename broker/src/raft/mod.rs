@@ -29,6 +29,7 @@
 //! joins or creates a cluster.
 
 mod addresses;
+mod adopted;
 mod clocks;
 mod cluster_check;
 mod commit;
@@ -69,11 +70,13 @@ pub(crate) mod test_support;
 #[cfg(test)]
 mod tests;
 mod types;
+mod verdict;
 mod voters;
 mod watch;
 mod writer;
 
 pub use crate::controller::SubmitError;
+pub use adopted::{Adopted, LogEnd};
 pub use clocks::ClocksCompared;
 pub use configured::{ConfiguredController, JoinOptions};
 pub use connections::{ControllerConnections, RAFT_API};

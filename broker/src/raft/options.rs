@@ -7,6 +7,7 @@ use std::sync::Arc;
 use protocol::ids::NodeId;
 use storage::dir::DirectoryId;
 
+use super::adopted::Adopted;
 use super::network::Transport;
 use super::types::Member;
 use crate::controller::{self, ConfigRules};
@@ -14,7 +15,7 @@ use crate::metadata::{Endpoint, KNOWN_FEATURES};
 use crate::platform::Platform;
 
 /// The directory of the metadata log within its log dir, named as in Kafka.
-pub const METADATA_DIR_NAME: &str = "__cluster_metadata-0";
+pub const METADATA_DIR_NAME: &str = storage::dir::METADATA_DIR;
 
 /// The location of the metadata log, and the identity of the node.
 #[derive(Clone, Debug)]
@@ -30,6 +31,8 @@ pub struct RaftOptions {
     /// The initial voters of a new cluster, including this node. If empty, this node creates no cluster, and waits
     /// until it has joined an existing cluster. Ignored if there is a log.
     pub founders: BTreeMap<DirectoryId, Member>,
+    /// The metadata that this node has adopted from Apache Kafka. If this node creates the cluster, it begins with this metadata.
+    pub adopted: Option<Arc<Adopted>>,
     /// The addresses of this node's controller listener; empty if it has none.
     pub endpoints: Vec<Endpoint>,
     /// The configured addresses of controllers by id. They take precedence over the log.
@@ -54,6 +57,7 @@ impl RaftOptions {
                 directory_id,
                 Member { node_id, endpoints: Vec::new(), features: KNOWN_FEATURES.to_vec() },
             )]),
+            adopted: None,
             endpoints: Vec::new(),
             addresses: BTreeMap::new(),
             controllers: Vec::new(),

@@ -10,6 +10,7 @@ use storage::dir::DirectoryId;
 use storage::disk::Disk;
 
 use super::addresses::Addresses;
+use super::adopted::Adopted;
 use super::confirmed::Confirmations;
 use super::log_store::LogStore;
 use super::mailboxes::Mailboxes;
@@ -31,6 +32,8 @@ pub(super) struct Parts<D: Disk> {
     pub(super) stale_disk: Arc<StaleDiskCheck>,
     /// The initial voters for an empty log; empty if this node waits to join a cluster.
     pub(super) founders: BTreeMap<DirectoryId, Member>,
+    /// The metadata with which this node would create a cluster.
+    pub(super) adopted: Option<Arc<Adopted>>,
     /// The number of bytes that the journal keeps preallocated.
     pub(super) headroom: u64,
 }
@@ -44,7 +47,7 @@ impl<D: Disk> Parts<D> {
     ) -> Result<BoxFuture<'static, Result<(), String>>, String> {
         let silent = self.stale_disk.run().await?;
         is_participating.send_replace(true);
-        begin(&self.raft, &self.founders).await?;
+        begin(&self.raft, &self.founders, self.adopted.as_deref()).await?;
         let stale_disk = Arc::clone(&self.stale_disk);
         Ok(async move { stale_disk.ask_again(silent).await }.boxed())
     }
@@ -54,23 +57,33 @@ impl<D: Disk> Parts<D> {
 async fn begin<D: Disk>(
     raft: &Raft<D>,
     founders: &BTreeMap<DirectoryId, Member>,
+    adopted: Option<&Adopted>,
 ) -> Result<(), String> {
-    if raft.is_initialized().await.map_err(error_text)? {
+    let is_initialized = raft.is_initialized().await.map_err(error_text)?;
+    // A crash may have left the vote that precedes the adopted snapshot.
+    let is_interrupted = adopted.is_some() && raft.voter_ids().next().is_none();
+    if is_initialized && !is_interrupted {
         let me = raft.metrics().borrow().id;
         if raft.voter_ids().eq([me]) {
             raft.trigger().elect(false).await.map_err(error_text)?;
         }
     } else if !founders.is_empty() {
-        initialize(raft, founders.clone()).await?;
+        initialize(raft, founders.clone(), adopted).await?;
     }
     Ok(())
 }
 
-/// Writes the first entry of the log, which lists the voters of a new cluster.
+/// Writes the first entry of the log, which lists the voters of a new cluster, or the first snapshot if metadata was adopted.
 pub(super) async fn initialize<D: Disk>(
     raft: &Raft<D>,
     voters: BTreeMap<DirectoryId, Member>,
+    adopted: Option<&Adopted>,
 ) -> Result<(), String> {
+    if let Some(adopted) = adopted {
+        let (vote, snapshot) = adopted.first_snapshot(voters)?;
+        raft.install_full_snapshot(vote, snapshot).await.map_err(error_text)?;
+        return raft.trigger().elect(false).await.map_err(error_text);
+    }
     match raft.initialize(voters).await {
         // Another node was faster: it has already requested a vote, or sent the first entry.
         Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),

@@ -13,6 +13,7 @@ use storage::dir::DirectoryId;
 use storage::disk::Disk;
 
 use super::addresses::Addresses;
+use super::adopted::{Adopted, AdoptedEnd};
 use super::clocks::Clocks;
 use super::confirmed::Confirmations;
 use super::inbox::ControllerInbox;
@@ -48,6 +49,8 @@ pub(super) trait LocalMember: Send + Sync {
     fn introduction(&self) -> BoxFuture<'_, Result<Introduction, String>>;
     /// Returns this node's entry in the membership and whether it votes, or `None` if it is not a member.
     fn membership_entry(&self) -> BoxFuture<'_, Result<Option<(Member, bool)>, String>>;
+    /// Returns the metadata that this node has adopted from Apache Kafka.
+    fn adopted(&self) -> Option<&Adopted>;
     /// Returns the controllers that have introduced themselves to this node.
     fn introduced(&self) -> Vec<Introduction>;
     /// Returns whether the active controller still sends this node the metadata log.
@@ -83,6 +86,7 @@ struct Receiver<D: Disk> {
     confirmations: Confirmations,
     /// The cluster id in this node's log dirs, if they already belong to a cluster.
     cluster_id: Option<Arc<str>>,
+    adopted: Option<Arc<Adopted>>,
     introduced: Mutex<BTreeMap<DirectoryId, Introduction>>,
     /// True if this node votes and accepts entries. False until its disk has passed the stale disk check.
     is_participating: watch::Receiver<bool>,
@@ -122,6 +126,7 @@ pub(super) fn new<D: Disk>(
         mailboxes: parts.mailboxes.clone(),
         confirmations: parts.confirmations.clone(),
         cluster_id: options.cluster_id.clone(),
+        adopted: options.adopted.clone(),
         introduced: Mutex::default(),
         is_participating,
         candidates: VoterCandidates { clock: deps.platform.clock, asked_at: Mutex::default() },
@@ -151,7 +156,7 @@ impl<D: Disk> LocalMember for Receiver<D> {
         &self,
         voters: BTreeMap<DirectoryId, Member>,
     ) -> BoxFuture<'_, Result<(), String>> {
-        initialize(&self.raft, voters).boxed()
+        initialize(&self.raft, voters, self.adopted.as_deref()).boxed()
     }
 
     fn take_over(&self) -> BoxFuture<'_, Result<(), String>> {
@@ -170,10 +175,16 @@ impl<D: Disk> LocalMember for Receiver<D> {
             let has_log = self.raft.is_initialized().await.map_err(error_text)?;
             // After startup, the image is empty until a leader reports the committed entries.
             let in_image = self.images.borrow().cluster_id().map(Arc::from);
-            let cluster_id = in_image.or_else(|| self.cluster_id.clone());
-            let (node_id, directory_id) = (self.node_id, self.me);
-            let (endpoints, features) = (self.endpoints.clone(), self.features.clone());
-            Ok(Introduction { node_id, directory_id, cluster_id, has_log, endpoints, features })
+            let adopted = self.adopted.as_ref().filter(|_| in_image.is_none());
+            Ok(Introduction {
+                node_id: self.node_id,
+                directory_id: self.me,
+                cluster_id: in_image.or_else(|| self.cluster_id.clone()),
+                has_log,
+                endpoints: self.endpoints.clone(),
+                features: self.features.clone(),
+                adopted: AdoptedEnd(adopted.map(|adopted| adopted.end)),
+            })
         }
         .boxed()
     }
@@ -189,6 +200,10 @@ impl<D: Disk> LocalMember for Receiver<D> {
             Ok(membership.get_node(&self.me).map(|member| (member.clone(), votes)))
         }
         .boxed()
+    }
+
+    fn adopted(&self) -> Option<&Adopted> {
+        self.adopted.as_deref()
     }
 
     fn hears_leader(&self) -> bool {

@@ -56,7 +56,7 @@ impl AppliedState {
     }
 
     /// Returns openraft's description of a snapshot of this state.
-    fn meta(&self) -> SnapshotMeta {
+    pub(super) fn meta(&self) -> SnapshotMeta {
         SnapshotMeta { last_log_id: self.last_applied, last_membership: self.membership.clone() }
     }
 
@@ -68,33 +68,44 @@ impl AppliedState {
         self.membership.put(&mut checked);
         let level = self.image.features().metadata_version();
         framing::encode(&self.image.to_records(), level, &mut checked);
-        let mut bytes = Vec::with_capacity(checked.len() + 8);
-        MAGIC.put(&mut bytes);
-        crc32fast::hash(&checked).put(&mut bytes);
-        bytes.extend_from_slice(&checked);
-        bytes
+        seal(MAGIC, &checked)
     }
 
     /// Decodes a snapshot.
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
-        let mut input = Reader::new(bytes);
-        let magic = u32::take(&mut input)?;
-        let crc = u32::take(&mut input)?;
-        let checked = input.bytes(input.left())?;
-        if magic != MAGIC || crc32fast::hash(checked) != crc {
-            return Err(DecodeError::Damaged);
-        }
-        let mut input = Reader::new(checked);
-        match u8::take(&mut input)? {
-            VERSION => {}
-            version => {
-                let what = "the metadata snapshot";
-                return Err(CodecError::UnknownVersion { what, version, known: VERSION }.into());
-            }
-        }
+        let mut input = unseal(bytes, MAGIC, VERSION, "the metadata snapshot")?;
         let (last_applied, membership) = (Field::take(&mut input)?, Field::take(&mut input)?);
         let records: Vec<Record> = framing::decode(input.bytes(input.left())?)?;
         Ok(Self { last_applied, membership, image: Image::default().apply(&records) })
+    }
+}
+
+/// Returns the content of a file, preceded by its magic number and its checksum.
+pub(super) fn seal(magic: u32, checked: &[u8]) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(checked.len() + 8);
+    magic.put(&mut bytes);
+    crc32fast::hash(checked).put(&mut bytes);
+    bytes.extend_from_slice(checked);
+    bytes
+}
+
+/// Checks the magic number, the checksum and the version of a [sealed](seal) file, and returns the rest.
+pub(super) fn unseal<'a>(
+    bytes: &'a [u8],
+    magic: u32,
+    known: u8,
+    what: &'static str,
+) -> Result<Reader<'a>, DecodeError> {
+    let mut input = Reader::new(bytes);
+    let (found, crc) = (u32::take(&mut input)?, u32::take(&mut input)?);
+    let checked = input.bytes(input.left())?;
+    if found != magic || crc32fast::hash(checked) != crc {
+        return Err(DecodeError::Damaged);
+    }
+    let mut input = Reader::new(checked);
+    match u8::take(&mut input)? {
+        version if version == known => Ok(input),
+        version => Err(CodecError::UnknownVersion { what, version, known }.into()),
     }
 }
 

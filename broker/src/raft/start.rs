@@ -185,6 +185,7 @@ pub(super) async fn open<D: Disk>(
         confirmations,
         stale_disk: Arc::new(stale_disk),
         founders: options.founders.clone(),
+        adopted: options.adopted.clone(),
         headroom: JournalOptions::default().headroom_bytes,
     };
     Ok(ControllerLoop::new(parts, options, deps))
@@ -218,9 +219,16 @@ fn config() -> Config {
 
 impl RaftOptions {
     fn check(&self) -> Result<(), StartError> {
-        match self.founders.is_empty() || self.founders.contains_key(&self.directory_id) {
-            true => Ok(()),
-            false => Err(StartError::NotAVoter(self.node_id)),
+        if self.founders.is_empty() {
+            return Ok(());
+        }
+        if !self.founders.contains_key(&self.directory_id) {
+            return Err(StartError::NotAVoter(self.node_id));
+        }
+        // Without discovery, this node knows no adopted log but its own.
+        match &self.adopted {
+            Some(adopted) => adopted.check_majority(&[self.node_id]).map_err(StartError::Voters),
+            None => Ok(()),
         }
     }
 }

@@ -17,6 +17,12 @@ pub enum StartError {
     /// The metadata log cannot be used.
     #[error(transparent)]
     Raft(#[from] raft::StartError),
+    /// This node has adopted Kafka's data, but its controllers have not.
+    #[error(
+        "the cluster has none of the topics that this node has adopted from Apache Kafka, so its controllers were probably started \
+         with empty directories. The partitions are unchanged. See \"Troubleshooting\" in docs/adoption.md"
+    )]
+    NotAdopted,
     /// The controller refused to register this broker.
     #[error("the controller refused to register this broker: {0}")]
     Refused(Refusal),

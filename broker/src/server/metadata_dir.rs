@@ -2,21 +2,26 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use storage::dir::{ClusterId, DirectoryId, LogDir, OpenError, Owner, refuse_foreign};
 use storage::disk::{AnyDisk, Disk, OsDisk, read_file, write_file};
 
 use super::bootstrap::BootstrapMetadata;
+use super::error::StartError;
 use crate::config::{BrokerConfig, InitialControllers};
+use crate::metadata::Image;
 use crate::node::logs::{Logs, LogsError};
 use crate::platform::Platform;
-use crate::raft;
+use crate::raft::{self, Adopted};
 
 #[derive(Debug)]
 pub(super) struct MetadataDir {
     pub(super) path: PathBuf,
-    /// True if the log already exists.
+    /// True if the log already exists, or metadata was adopted for it.
     pub(super) has_log: bool,
+    /// The metadata of Apache Kafka, if this node has adopted it and has not joined its cluster yet.
+    pub(super) adopted: Option<Arc<Adopted>>,
     /// The initial controllers, if the dir was formatted with them and has no log yet.
     pub(super) initial: Option<InitialControllers>,
     /// The initial users and feature levels of the cluster, if this node bootstraps it.
@@ -44,14 +49,17 @@ impl MetadataDir {
             true => None,
             false => Some(LogDir::open(disk, &path, &owner())?),
         };
-        let has_log = raft::has_log(disk, &path);
+        let doing = "read the adopted metadata";
+        let unreadable = |error| OpenError::Io { path: path.clone(), doing, error };
+        let adopted = Adopted::read(disk, &path).map_err(unreadable)?.map(Arc::new);
+        let has_log = raft::has_log(disk, &path) || adopted.is_some();
         let initial = if has_log { None } else { initial_controllers(disk, &path)? };
         let bootstrap = if has_log {
             BootstrapMetadata::default()
         } else {
             BootstrapMetadata::read(disk, &path)?
         };
-        Ok(Self { has_log, initial, bootstrap, path, own })
+        Ok(Self { has_log, adopted, initial, bootstrap, path, own })
     }
 
     /// Returns the dir's id, which identifies this node among the controllers.
@@ -65,6 +73,23 @@ impl MetadataDir {
     /// Returns the dir's id, unless it is one of the log dirs.
     pub(super) fn separate_id(&self) -> Option<DirectoryId> {
         self.own.as_ref()?.identity().directory_id
+    }
+
+    /// Completes an adoption, now that the node has the metadata of its cluster.
+    ///
+    /// A cluster that has none of the adopted topics was created empty, and would make this node set all its partitions aside.
+    pub(super) fn finish_adoption(
+        &mut self,
+        disk: &AnyDisk,
+        image: &Image,
+    ) -> Result<(), StartError> {
+        let Some(adopted) = self.adopted.take() else { return Ok(()) };
+        let topics = adopted.image.topics();
+        let is_known = topics.iter().any(|topic| image.topics().by_id(topic.id).is_some());
+        if !is_known && !topics.is_empty() {
+            return Err(StartError::NotAdopted);
+        }
+        Ok(Adopted::remove(disk, &self.path)?)
     }
 
     /// Marks this dir and all log dirs as belonging to the cluster.
@@ -111,7 +136,8 @@ fn initial_controllers(
     first.map(Some).map_err(|why| failed(io::Error::new(io::ErrorKind::InvalidData, why)))
 }
 
-fn is_same(one: &Path, other: &Path) -> bool {
+/// Returns whether two paths name the same directory.
+pub(super) fn is_same(one: &Path, other: &Path) -> bool {
     let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.into());
     real(one) == real(other)
 }

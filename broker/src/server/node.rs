@@ -102,6 +102,7 @@ impl OpenedNode {
         let image = controller.image();
         let cluster_id = image.cluster_id().expect("a started controller belongs to a cluster");
         metadata.join(&mut logs, cluster_id)?;
+        metadata.finish_adoption(&platform.disk, &image)?;
         let registration = registration(&controller, &platform, &config, &logs, endpoints);
         let registered = image.brokers().get(registration.id).map(|broker| broker.incarnation);
         let process = Process { id: registration.incarnation, registered };
@@ -304,6 +305,7 @@ async fn open_controller(
         snapshot_bytes: config.controller.metadata_log_max_record_bytes_between_snapshots as u64,
         // If other controllers are configured, they all bootstrap the cluster together.
         founders: founders(config, &identity, metadata.initial.as_ref()),
+        adopted: metadata.adopted.clone(),
         endpoints: identity.endpoints,
         addresses: addresses(config),
         controllers: named(config).into_iter().map(|named| named.endpoints).collect(),

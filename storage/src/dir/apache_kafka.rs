@@ -1,8 +1,8 @@
 //! Recognizes Apache Kafka's data directories by files that only Kafka writes, so that Sapwood leaves them untouched.
 //!
 //! Kafka and Sapwood give the same names to a log dir's identity (`meta.properties`) and to the directory of the metadata log
-//! (`__cluster_metadata-0`), but Sapwood cannot read Kafka's metadata log. If Sapwood used such a dir, it would know none of the topics,
-//! rename every partition to `-stray`, and leave its own files among Kafka's.
+//! (`__cluster_metadata-0`), but the formats of the two logs differ. If a broker used such a dir before its [adoption](super::adoption),
+//! it would know none of the topics, rename every partition to `-stray`, and leave its own files among Kafka's.
 
 use std::io;
 use std::path::Path;
@@ -12,7 +12,10 @@ use crate::checkpoint::read_if_exists;
 use crate::disk::{Disk, if_exists};
 
 /// The directory of the metadata log, which has the same name in both programs.
-const METADATA_DIR: &str = "__cluster_metadata-0";
+pub const METADATA_DIR: &str = "__cluster_metadata-0";
+
+/// The name of Kafka's metadata log after an adoption. Its content never changes.
+pub const KEPT_METADATA_DIR: &str = "__cluster_metadata-0.kafka";
 
 /// The file to which `kafka-storage.sh format` writes the initial feature levels.
 const BOOTSTRAP_FILE: &str = "bootstrap.checkpoint";
@@ -26,12 +29,14 @@ pub(super) fn evidence<D: Disk>(disk: &D, log_dir: &Path) -> io::Result<Option<S
     let names = names_in(disk, log_dir)?;
     let metadata = names_in(disk, &log_dir.join(METADATA_DIR))?;
     let is_ours = names.iter().any(|name| name == SIBLINGS_FILE_NAME)
-        || metadata.iter().any(|name| name.ends_with(OUR_JOURNAL_SUFFIX));
+        || metadata.iter().any(|name| is_our_journal(name));
     if is_ours {
         return Ok(None);
     }
-    let is_kafkas = |name: &&String| *name == "quorum-state" || name.ends_with(".log");
-    if let Some(name) = metadata.iter().find(is_kafkas) {
+    if names.iter().any(|name| name == KEPT_METADATA_DIR) {
+        return Ok(Some(format!("{KEPT_METADATA_DIR} from an unfinished adoption")));
+    }
+    if let Some(name) = metadata.iter().find(|name| is_kafkas_log(name)) {
         return Ok(Some(format!("{METADATA_DIR}/{name}")));
     }
     if names.iter().any(|name| name == BOOTSTRAP_FILE) {
@@ -46,8 +51,18 @@ pub(super) fn evidence<D: Disk>(disk: &D, log_dir: &Path) -> io::Result<Option<S
     }))
 }
 
+/// Returns whether a file in the directory of the metadata log shows that Kafka has run there.
+pub(super) fn is_kafkas_log(name: &str) -> bool {
+    name == "quorum-state" || name.ends_with(".log")
+}
+
+/// Returns whether a file in the directory of the metadata log shows that Sapwood has run there.
+pub(super) fn is_our_journal(name: &str) -> bool {
+    name.ends_with(OUR_JOURNAL_SUFFIX)
+}
+
 /// Lists the names in a directory. A missing directory counts as empty.
-fn names_in<D: Disk>(disk: &D, dir: &Path) -> io::Result<Vec<String>> {
+pub(super) fn names_in<D: Disk>(disk: &D, dir: &Path) -> io::Result<Vec<String>> {
     let entries = if_exists(disk.list(dir))?.unwrap_or_default();
     Ok(entries.into_iter().map(|entry| entry.name).collect())
 }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::checkpoint::{read_if_exists, replace};
 use crate::disk::Disk;
 
-const FILE_NAME: &str = ".kafka_cleanshutdown";
+pub(super) const FILE_NAME: &str = ".kafka_cleanshutdown";
 const VERSION: i32 = 0;
 
 /// The way in which the previous broker process stopped using a log dir.

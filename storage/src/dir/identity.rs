@@ -79,8 +79,8 @@ pub enum IdentityError {
     /// The file's version is not the one that KRaft uses.
     #[error(
         "meta.properties has version {found:?}, but only version 1 is supported: version 0 is from \
-         Apache Kafka with ZooKeeper, whose data cannot be imported (use an empty directory in \
-         log.dirs); later versions require newer software (upgrade Sapwood)"
+         Apache Kafka with ZooKeeper (migrate to KRaft with Kafka 3.9 first, or copy the topics \
+         with `sapwood link`); later versions require newer software (upgrade Sapwood)"
     )]
     Version {
         /// The version.

@@ -9,7 +9,7 @@
 //! older copy, and may lack acknowledged records.
 
 use std::io::{self, IoSlice};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use uuid::{Builder, Uuid, Version};
 
@@ -120,4 +120,15 @@ impl<D: Disk> LogDir<D> {
     fn last_process(&self) -> PathBuf {
         self.path.join(LAST_PROCESS_FILE_NAME)
     }
+}
+
+/// Makes a dir that no process has used yet count as [blank](Freshness::Blank), although it has a list of siblings.
+pub(super) fn mark_blank<D: Disk>(disk: &D, log_dir: &Path) -> io::Result<()> {
+    replace(disk, log_dir, LAST_PROCESS_FILE_NAME, Freshness::Blank.line().as_bytes())
+}
+
+/// Returns whether a process has recorded itself in a dir.
+pub(super) fn names_a_process<D: Disk>(disk: &D, log_dir: &Path) -> io::Result<bool> {
+    let text = read_if_exists(disk, &log_dir.join(LAST_PROCESS_FILE_NAME))?;
+    Ok(text.is_some_and(|text| text != Freshness::Blank.line().as_bytes()))
 }

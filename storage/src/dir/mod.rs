@@ -23,6 +23,7 @@
 //! The failure of a log dir is permanent ([`Health`]): after a failed sync, the content of the disk is unknown, and a retry would report
 //! false success. The broker's other dirs continue to work.
 
+mod adoption;
 mod apache_kafka;
 mod clean_shutdown;
 mod folder;
@@ -42,6 +43,8 @@ use std::path::{Path, PathBuf};
 use protocol::ids::{NodeId, TopicPartition};
 use uuid::Uuid;
 
+pub use self::adoption::{KafkaDir, Stage, adopt};
+pub use self::apache_kafka::{KEPT_METADATA_DIR, METADATA_DIR};
 pub use self::clean_shutdown::LastShutdown;
 pub use self::folder::Folder;
 pub use self::foreign::refuse_foreign;
@@ -118,9 +121,9 @@ pub enum OpenError {
     },
     /// The dir belongs to Apache Kafka.
     #[error(
-        "log dir {path} belongs to Apache Kafka (it has {evidence}). Sapwood cannot import Kafka's \
-         data yet, and has not changed it: use an empty directory in log.dirs, and copy the topics \
-         from the running Kafka with a client", path = path.display()
+        "log dir {path} belongs to Apache Kafka (it has {evidence}). Nothing was changed. To take \
+         it over, stop Kafka and run `sapwood server adopt`; otherwise use an empty directory in \
+         log.dirs", path = path.display()
     )]
     ApacheKafka {
         /// The log dir.

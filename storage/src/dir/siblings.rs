@@ -186,10 +186,7 @@ pub fn note_siblings<D: Disk>(
     metadata_log_dir: &Path,
     metadata_id: Option<DirectoryId>,
 ) -> Result<(), SiblingsError> {
-    let lines = present(dirs).into_iter().map(|(id, path)| format!("{id} {path}\n"));
-    let metadata = format!("{METADATA} {}\n", metadata_log_dir.display());
-    let id = metadata_id.map(|id| format!("{METADATA_ID} {id}\n"));
-    let now: String = lines.chain([metadata]).chain(id).collect();
+    let now = to_text(present(dirs), metadata_log_dir, metadata_id);
     for dir in dirs {
         if read(dir)? != now {
             replace(dir.disk(), dir.path(), SIBLINGS_FILE_NAME, now.as_bytes())
@@ -197,6 +194,18 @@ pub fn note_siblings<D: Disk>(
         }
     }
     Ok(())
+}
+
+/// Formats the content of the file.
+pub(super) fn to_text(
+    dirs: BTreeMap<DirectoryId, String>,
+    metadata_log_dir: &Path,
+    metadata_id: Option<DirectoryId>,
+) -> String {
+    let lines = dirs.into_iter().map(|(id, path)| format!("{id} {path}\n"));
+    let metadata = format!("{METADATA} {}\n", metadata_log_dir.display());
+    let id = metadata_id.map(|id| format!("{METADATA_ID} {id}\n"));
+    lines.chain([metadata]).chain(id).collect()
 }
 
 fn present<D: Disk>(dirs: &[&LogDir<D>]) -> BTreeMap<DirectoryId, String> {
