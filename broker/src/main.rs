@@ -8,7 +8,7 @@ use broker::commands::log::LogCommand;
 use broker::commands::{
     CanStop, CheckConfig, Completion, ConfigCommand, Generate, Kubernetes, Manual, Probe, Secure,
 };
-use broker::server::{DevOptions, RecoverQuorum, start};
+use broker::server::{Adopt, DevOptions, RecoverQuorum, start};
 use clap::{CommandFactory, FromArgMatches, Parser};
 use clap_complete::CompleteEnv;
 use cli::terminal::{self, TerminalArgs};
@@ -84,6 +84,7 @@ enum ServerCommand {
     Probe(Probe),
     CanStop(CanStop),
     RecoverQuorum(RecoverQuorum),
+    Adopt(Adopt),
     /// Explain and list configuration keys
     #[command(subcommand)]
     Config(ConfigCommand),
@@ -98,6 +99,7 @@ impl ServerCommand {
             Self::Probe(probe) => probe.run(),
             Self::CanStop(check) => check.run(),
             Self::RecoverQuorum(recover) => recover.run(),
+            Self::Adopt(adopt) => adopt.run(),
             Self::Config(config) => config.run(),
         }
     }

@@ -3,6 +3,7 @@
 //! [`start`] opens the log dirs, starts the controller and its Raft log, registers the broker, opens the partitions
 //! that the metadata assigns to it ([`reconciler`]), and opens the listeners. The result is a [`crate::node::Broker`].
 
+mod adopt;
 mod bootstrap;
 mod certificates;
 mod config_rules;
@@ -35,6 +36,7 @@ mod signals;
 pub mod start;
 mod supervisor;
 
+pub use adopt::Adopt;
 pub(crate) use bootstrap::BootstrapMetadata;
 pub(crate) use certificates::{certificate_validity, load_checked};
 pub use dev::DevOptions;

@@ -23,7 +23,7 @@ use super::logging::{self, LogFormat};
 use super::running::Running;
 use super::signals::StopSignals;
 use super::supervisor;
-use crate::config::{Settings, Severity, Sources, load};
+use crate::config::{ConfigError, Settings, Severity, Sources, load};
 
 /// The arguments of `sapwood server start`.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -69,12 +69,18 @@ impl StartArguments {
 
     /// Loads the configuration that the node is started with, for a command that acts on that node.
     pub(crate) fn load(&self) -> Result<Settings, Failure> {
-        let invalid = |error| {
-            Failure::usage("the configuration of the node is invalid").because(format!("{error}"))
-        };
-        let sources = Sources::of_process(self.config.as_deref(), self.settings(), self.lenient);
-        Ok(load(&sources.map_err(invalid)?).into_settings().map_err(invalid)?.0)
+        Ok(load(&self.sources()?).into_settings().map_err(|error| invalid(&error))?.0)
     }
+
+    /// Returns the sources of that configuration.
+    pub(super) fn sources(&self) -> Result<Sources, Failure> {
+        let sources = Sources::of_process(self.config.as_deref(), self.settings(), self.lenient);
+        sources.map_err(|error| invalid(&error))
+    }
+}
+
+fn invalid(error: &ConfigError) -> Failure {
+    Failure::usage("the configuration of the node is invalid").because(error.to_string())
 }
 
 /// The exit codes of the broker, besides 0.
