@@ -19,6 +19,7 @@ mod configs;
 mod debug;
 mod doctor;
 mod group;
+mod link;
 pub(crate) mod placement;
 mod profile;
 mod quota;
@@ -33,6 +34,7 @@ use clap::Subcommand;
 
 use crate::failure::Failure;
 pub use cluster::node_can_stop;
+pub use link::{Link, require_link};
 
 /// The commands for clusters.
 #[derive(Debug, Subcommand)]

@@ -1,0 +1,106 @@
+//! `sapwood link`: the commands of the client, and `link users`, which reads the metadata files of Kafka.
+
+use std::collections::BTreeSet;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use clap::{Args, Subcommand};
+use cli::{BrokerArgs, Failure};
+use client::admin::{Admin, LinkUser};
+use protocol::sasl::scram::ScramHash;
+use storage::disk::OsDisk;
+
+use crate::kraft::{self, KafkaMetadata};
+use crate::metadata::ScramCredential;
+
+/// The commands for links.
+#[derive(Debug, Subcommand)]
+#[expect(clippy::large_enum_variant, reason = "there is only one per process")]
+pub enum LinkCommand {
+    /// The commands that only send requests.
+    #[command(flatten)]
+    Client(cli::commands::Link),
+    /// Import the SCRAM users of the source from its metadata files, with their passwords
+    Users(ImportUsers),
+}
+
+impl LinkCommand {
+    /// Runs the command.
+    pub fn run(self) -> ExitCode {
+        match self {
+            Self::Client(command) => cli::perform(async |out| command.run(out).await),
+            Self::Users(users) => cli::perform(async |out| users.run(out).await),
+        }
+    }
+}
+
+/// The arguments of `sapwood link users`.
+#[derive(Debug, Args)]
+pub struct ImportUsers {
+    /// Name of the link
+    #[arg(value_name = "LINK")]
+    name: String,
+    /// A copy of the directory __cluster_metadata-0 of a Kafka node, or one .checkpoint file from it
+    #[arg(long, value_name = "PATH")]
+    from: PathBuf,
+    /// Also replace the passwords of users that already exist here
+    #[arg(long)]
+    replace: bool,
+    /// Only show which users would be imported
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    brokers: BrokerArgs,
+}
+
+impl ImportUsers {
+    async fn run(&self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let image = read(&self.from)?.image;
+        if image.users().is_empty() {
+            return Err(Failure::missing(format!("{} has no users", self.from.display()))
+                .advise("use the whole directory: a snapshot lacks the most recent changes"));
+        }
+        let admin = Admin::new(self.brokers.cluster()?);
+        cli::commands::require_link(&admin, &self.name).await?;
+        // Both clusters often have a user such as "admin". Replacing its password by accident would lock the operator out.
+        let existing: BTreeSet<String> =
+            admin.describe_users(&[]).await?.into_iter().map(|(name, _)| name).collect();
+        let (mut imported, mut lines) = (Vec::new(), Vec::new());
+        for (name, credentials) in image.users().iter() {
+            if existing.contains(&**name) && !self.replace {
+                lines.push(format!("kept user {name:?}, which exists here; --replace imports it"));
+                continue;
+            }
+            let verb = if self.dry_run { "would import" } else { "imported" };
+            lines.push(format!("{verb} user {name:?}"));
+            imported.extend(credentials.iter().map(|(hash, one)| link_user(name, *hash, one)));
+        }
+        if !self.dry_run {
+            admin.import_users(&imported).await?;
+        }
+        Ok(lines.iter().try_for_each(|line| writeln!(out, "{line}"))?)
+    }
+}
+
+/// Reads a metadata directory or a single snapshot.
+fn read(path: &Path) -> Result<KafkaMetadata, Failure> {
+    let doing = format!("read Kafka's metadata from {}", path.display());
+    if path.is_dir() {
+        return kraft::read_dir(&OsDisk, path).map_err(|error| Failure::other(&doing, &error));
+    }
+    let bytes = std::fs::read(path).map_err(|error| Failure::other(&doing, &error))?;
+    kraft::read_snapshot(bytes.into()).map_err(|error| Failure::other(&doing, &error))
+}
+
+fn link_user(name: &str, hash: ScramHash, credential: &ScramCredential) -> LinkUser {
+    LinkUser {
+        name: name.to_owned(),
+        mechanism: hash.code(),
+        // The broker checks the range.
+        iterations: i32::try_from(credential.iterations).unwrap_or(i32::MAX),
+        salt: credential.salt.clone().into(),
+        stored_key: credential.keys.stored.clone().into(),
+        server_key: credential.keys.server.clone().into(),
+    }
+}

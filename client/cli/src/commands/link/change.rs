@@ -1,0 +1,151 @@
+//! `sapwood link join|leave|switch|switch-back`: changes the state of linked topics, if the broker's checks pass.
+
+use std::io::Write;
+use std::time::Duration;
+
+use clap::Args;
+use client::admin::{Admin, LinkAction, LinkChange, LinkCheck};
+use client::error::Kind;
+use tokio::time::{Instant, sleep};
+
+use super::require_link;
+use crate::args::DurationArg;
+use crate::brokers::BrokerArgs;
+use crate::failure::Failure;
+use crate::output::{Cell, Column, Listing, OutputArgs, OutputFormat, counted};
+use crate::terminal::note;
+
+/// The pause between two rounds of checks with `--wait`.
+const PAUSE: Duration = Duration::from_secs(2);
+
+/// The arguments.
+#[derive(Debug, Args)]
+pub struct Change {
+    /// Name of the link
+    #[arg(value_name = "LINK")]
+    name: String,
+    /// Only these topics [default: all topics of the link]
+    #[arg(short, long = "topic", value_name = "TOPIC,…", value_delimiter = ',')]
+    topics: Vec<String>,
+    /// Only run the checks
+    #[arg(long)]
+    dry_run: bool,
+    /// First repeat the checks until they pass, for at most this long
+    #[arg(long, value_name = "TIME")]
+    wait: Option<DurationArg>,
+    #[command(flatten)]
+    output: OutputArgs,
+    #[command(flatten)]
+    brokers: BrokerArgs,
+}
+
+/// The arguments of `link switch`.
+#[derive(Debug, Args)]
+pub struct Switch {
+    /// Deny writes at the source to all users but the link's; undone if the switch fails
+    #[arg(long)]
+    fence: bool,
+    #[command(flatten)]
+    change: Change,
+}
+
+const CHECKS: &[Column] = &[Column::text("check"), Column::text("passed"), Column::text("detail")];
+
+impl Switch {
+    pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        self.change.run(LinkAction::Switch, self.fence, out).await
+    }
+}
+
+impl Change {
+    pub(super) async fn run(
+        self,
+        action: LinkAction,
+        fence: bool,
+        out: &mut (dyn Write + Send),
+    ) -> Result<(), Failure> {
+        let admin = self.brokers.admin()?;
+        require_link(&admin, &self.name).await?;
+        let (link, topics, dry_run) = (self.name.clone(), self.topics.clone(), self.dry_run);
+        let change = LinkChange { link, action, topics, dry_run, fence, force: false };
+        if let Some(DurationArg(limit)) = self.wait {
+            await_checks(&admin, &change, limit).await?;
+        }
+        let checks = submit(&admin, change).await?;
+        let is_table = matches!(self.output.format, OutputFormat::Table | OutputFormat::Wide);
+        if !is_table || !checks.is_empty() {
+            self.output.print(out, &listing(&checks))?;
+        }
+        verdict(&self.name, action, &checks)?;
+        if is_table {
+            writeln!(out, "{}", self.outcome(action))?;
+        }
+        Ok(())
+    }
+
+    fn outcome(&self, action: LinkAction) -> String {
+        let link = format!("link \"{}\"", self.name);
+        let subject = match self.topics.len() {
+            0 => link,
+            count => format!("{} of {link}", counted(count, "topic")),
+        };
+        match action {
+            _ if self.dry_run => format!("would {action} {subject}"),
+            LinkAction::Join => format!("joined {subject}: clients can use either cluster"),
+            LinkAction::Leave => format!("left {subject}: producers must use the source"),
+            LinkAction::Switch => format!("switched {subject}: new records are written here"),
+            LinkAction::SwitchBack => {
+                format!("switched {subject} back: new records are written at the source")
+            }
+            LinkAction::Finish => format!("finished {subject}"),
+        }
+    }
+}
+
+/// Sends a change, and returns its checks.
+pub(super) async fn submit(admin: &Admin, change: LinkChange) -> Result<Vec<LinkCheck>, Failure> {
+    let (link, dry_run) = (change.link.clone(), change.dry_run);
+    admin.change_link(change).await.map_err(|error| match error.kind() {
+        // The broker may have made the change before the connection was lost.
+        Kind::Unreachable if !dry_run => Failure::from(error)
+            .advise(format!("`sapwood link describe {link}` shows whether the change was made")),
+        _ => error.into(),
+    })
+}
+
+/// Fails if a check has failed.
+pub(super) fn verdict(link: &str, action: LinkAction, checks: &[LinkCheck]) -> Result<(), Failure> {
+    let Some(failed) = checks.iter().find(|check| !check.passed) else {
+        return Ok(());
+    };
+    let what = format!("cannot {action} link \"{link}\"; nothing was changed");
+    Err(Failure::failed(what).because(reason(failed)))
+}
+
+/// Repeats the checks until they pass or the time is up. The change itself then runs them once more.
+async fn await_checks(admin: &Admin, change: &LinkChange, limit: Duration) -> Result<(), Failure> {
+    let started = Instant::now();
+    while started.elapsed() < limit {
+        let checks = admin.change_link(LinkChange { dry_run: true, ..change.clone() }).await?;
+        let Some(failed) = checks.iter().find(|check| !check.passed) else { break };
+        note(format!("waiting: {}", reason(failed)));
+        sleep(PAUSE).await;
+    }
+    Ok(())
+}
+
+fn reason(failed: &LinkCheck) -> String {
+    match failed.text.is_empty() {
+        true => format!("the check \"{}\" has failed", failed.check),
+        false => failed.text.clone(),
+    }
+}
+
+fn listing(checks: &[LinkCheck]) -> Listing {
+    let mut listing = Listing::new(CHECKS);
+    for LinkCheck { check, passed, text } in checks {
+        let detail = Some(text.as_str()).filter(|text| !text.is_empty());
+        listing.row([Cell::from(check.as_str()), (*passed).into(), detail.into()]);
+    }
+    listing
+}

@@ -1,0 +1,137 @@
+//! `sapwood link describe`: shows the definition of a link, and the progress of its topics.
+
+use std::io::Write;
+use std::ops::ControlFlow;
+
+use clap::Args;
+use client::admin::{Admin, LinkDescription};
+use protocol::ids::TimestampMs;
+
+use super::{require_link, summary};
+use crate::brokers::BrokerArgs;
+use crate::failure::Failure;
+use crate::output::{Cell, Column, Listing, OutputArgs, Page};
+use crate::watch::WatchArgs;
+
+/// The arguments.
+#[derive(Debug, Args)]
+pub struct Describe {
+    /// Name of the link
+    #[arg(value_name = "LINK")]
+    name: String,
+    /// Show each partition instead of each topic
+    #[arg(short, long)]
+    partitions: bool,
+    #[command(flatten)]
+    watch: WatchArgs,
+    #[command(flatten)]
+    output: OutputArgs,
+    #[command(flatten)]
+    brokers: BrokerArgs,
+}
+
+const TOPICS: &[Column] = &[
+    Column::text("topic"),
+    Column::text("state"),
+    Column::text("since").wide(),
+    Column::number("partitions"),
+    Column::number("lag"),
+    Column::text("problem"),
+];
+const PARTITIONS: &[Column] = &[
+    Column::text("topic"),
+    Column::number("partition"),
+    Column::text("state"),
+    Column::number("end_offset"),
+    Column::number("source_end_offset"),
+    Column::number("lag"),
+    Column::text("problem"),
+];
+const PROBLEMS: &[Column] = &[Column::text("problem")];
+const EVENTS: &[Column] = &[Column::text("event")];
+
+impl Describe {
+    pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let admin = self.brokers.admin()?;
+        if !self.watch.is_on() {
+            return self.print(&admin, out).await;
+        }
+        let print = async |out: &mut (dyn Write + Send)| {
+            self.print(&admin, out).await.map(ControlFlow::Continue)
+        };
+        self.watch.repeat(out, print).await
+    }
+
+    async fn print(&self, admin: &Admin, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let link = require_link(admin, &self.name).await?;
+        let page = match self.partitions {
+            true => facts(&link).part("partitions", partitions(&link)),
+            false => facts(&link).part("topics", topics(&link)),
+        };
+        let page = page
+            .part("problems", lines(PROBLEMS, &link.problems))
+            .part("events", lines(EVENTS, &link.events));
+        Ok(self.output.print_page(out, &page)?)
+    }
+}
+
+fn facts(link: &LinkDescription) -> Page {
+    let spec = &link.spec;
+    let settings = spec.settings.iter().map(|one| format!("{}={}", one.key, one.value));
+    Page::new("link", spec.name.as_str())
+        .fact("source", spec.bootstrap.as_str())
+        .fact("source_cluster", link.source_cluster_id.as_str())
+        .wide_fact("source_settings", settings.collect::<Vec<_>>())
+        .wide_fact("topic_patterns", spec.topics.clone())
+        .wide_fact("excluded_topics", spec.exclude_topics.clone())
+        .wide_fact("group_patterns", spec.groups.clone())
+        .wide_fact("excluded_groups", spec.exclude_groups.clone())
+        .wide_fact("copies_acls", !spec.skip_acls)
+        .wide_fact("copies_quotas", !spec.skip_quotas)
+        .wide_fact("replicas", spec.replication_factor)
+        .wide_fact("rate_bytes", Cell::bytes(spec.bytes_per_second_max))
+        .wide_fact("fetch_size_bytes", Cell::bytes(spec.fetch_bytes_max.map(i64::from)))
+        .fact("states", summary::states(link))
+        .fact("lag", summary::link_lag(link))
+}
+
+fn topics(link: &LinkDescription) -> Listing {
+    let mut listing = Listing::new(TOPICS);
+    for topic in &link.topics {
+        listing.row([
+            topic.name.as_str().into(),
+            topic.state.to_string().into(),
+            Cell::time(Some(TimestampMs(topic.since_ms))),
+            topic.partition_count.into(),
+            summary::topic_lag(topic).into(),
+            summary::topic_problem(topic).into(),
+        ]);
+    }
+    listing
+}
+
+fn partitions(link: &LinkDescription) -> Listing {
+    let mut listing = Listing::new(PARTITIONS);
+    for topic in &link.topics {
+        for partition in &topic.partitions {
+            listing.row([
+                topic.name.as_str().into(),
+                partition.index.into(),
+                topic.state.to_string().into(),
+                partition.high_watermark.into(),
+                partition.source_high_watermark.into(),
+                partition.lag().filter(|_| topic.state.is_copy()).into(),
+                topic.stopped.as_deref().or(partition.problem.as_deref()).into(),
+            ]);
+        }
+    }
+    listing
+}
+
+fn lines(columns: &'static [Column], texts: &[String]) -> Listing {
+    let mut listing = Listing::new(columns);
+    for text in texts {
+        listing.row([text.as_str().into()]);
+    }
+    listing
+}

@@ -1,0 +1,69 @@
+//! `sapwood link …`, except for `link users`, which reads Kafka's files and is therefore part of the broker.
+
+mod change;
+mod create;
+mod definition;
+mod describe;
+mod finish;
+mod list;
+mod summary;
+mod update;
+
+use std::io::Write;
+
+use clap::Subcommand;
+use client::admin::{Admin, LinkAction, LinkDescription};
+
+use crate::failure::Failure;
+
+/// Manage links.
+#[derive(Debug, Subcommand)]
+pub enum Link {
+    /// Start copying topics, settings, ACLs, quotas and group offsets from another cluster
+    Create(create::Create),
+    /// List links
+    #[command(visible_alias = "ls")]
+    List(list::List),
+    /// Show the state, lag and problems of a link and its topics
+    Describe(describe::Describe),
+    /// Change the topics, credentials or limits of a link
+    Update(update::Update),
+    /// Forward producers and groups to the source, so that clients can use either cluster
+    Join(change::Change),
+    /// Stop forwarding to the source; copying continues
+    Leave(change::Change),
+    /// Write new records to this cluster, and copy them back to the source
+    Switch(change::Switch),
+    /// Undo a switch: write new records to the source again
+    SwitchBack(change::Change),
+    /// End a link; its topics become ordinary topics, and can no longer switch back
+    Finish(finish::Finish),
+}
+
+impl Link {
+    /// Runs the command, and prints to `out`.
+    pub async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        match self {
+            Self::Create(create) => create.run(out).await,
+            Self::List(list) => list.run(out).await,
+            Self::Describe(describe) => describe.run(out).await,
+            Self::Update(update) => update.run(out).await,
+            Self::Join(change) => change.run(LinkAction::Join, false, out).await,
+            Self::Leave(change) => change.run(LinkAction::Leave, false, out).await,
+            Self::Switch(switch) => switch.run(out).await,
+            Self::SwitchBack(change) => change.run(LinkAction::SwitchBack, false, out).await,
+            Self::Finish(finish) => finish.run(out).await,
+        }
+    }
+}
+
+/// Returns the description of a link. If there is no such link, the failure suggests similar names.
+pub async fn require_link(admin: &Admin, name: &str) -> Result<LinkDescription, Failure> {
+    let mut links = admin.describe_links(None).await?;
+    match links.iter().position(|link| link.spec.name == name) {
+        Some(at) => Ok(links.swap_remove(at)),
+        None => Err(Failure::missing(format!("link \"{name}\" does not exist"))
+            .advise("`sapwood link list` shows all links")
+            .suggest(name, links.iter().map(|link| link.spec.name.as_str()))),
+    }
+}

@@ -1,0 +1,73 @@
+//! Totals over the partitions and topics of a link, for `link list` and `link describe`.
+
+use std::collections::BTreeSet;
+
+use client::admin::{LinkDescription, LinkState, LinkedTopicDescription};
+
+use crate::output::shortened;
+
+/// Returns the distinct states of the link's topics.
+pub(super) fn states(link: &LinkDescription) -> Vec<String> {
+    let states: BTreeSet<LinkState> = link.topics.iter().map(|topic| topic.state).collect();
+    states.iter().map(ToString::to_string).collect()
+}
+
+/// Returns the total lag of the topics that are copies, or `None` if there are none or the lag of one is unknown.
+pub(super) fn link_lag(link: &LinkDescription) -> Option<i64> {
+    total(link.topics.iter().filter(|topic| topic.state.is_copy()).map(topic_lag))
+}
+
+/// Returns the number of offsets by which a copy is behind the source, or `None` unless that is known for every partition.
+pub(super) fn topic_lag(topic: &LinkedTopicDescription) -> Option<i64> {
+    let is_current = topic.state.is_copy() && topic.stopped.is_none() && unreported(topic) == 0;
+    total(topic.partitions.iter().map(|partition| partition.lag().filter(|_| is_current)))
+}
+
+/// Returns the reason why a topic, or a part of it, is not being copied.
+pub(super) fn topic_problem(topic: &LinkedTopicDescription) -> Option<String> {
+    let mut troubled =
+        topic.partitions.iter().filter_map(|one| Some((one.index, one.problem.as_ref()?)));
+    let of_partitions = troubled.next().map(|(first, problem)| {
+        let alike = troubled.filter(|(_, other)| *other == problem).map(|(index, _)| index);
+        let indexes = [first].into_iter().chain(alike).map(|index| index.to_string());
+        format!("partition {}: {problem}", shortened(indexes.collect()).join(", "))
+    });
+    let silent = Some(unreported(topic)).filter(|count| *count > 0).map(|count| {
+        format!("{count} of {} partitions have no leader that responds", topic.partition_count)
+    });
+    topic.stopped.clone().or(of_partitions).or(silent)
+}
+
+fn unreported(topic: &LinkedTopicDescription) -> usize {
+    usize::try_from(topic.partition_count).unwrap_or(0).saturating_sub(topic.partitions.len())
+}
+
+fn total(lags: impl Iterator<Item = Option<i64>>) -> Option<i64> {
+    lags.reduce(|sum, lag| Some(sum?.saturating_add(lag?))).flatten()
+}
+
+#[cfg(test)]
+mod tests {
+    use client::admin::LinkedPartitionDescription;
+
+    use super::*;
+
+    #[test]
+    fn the_lag_is_unknown_while_a_partition_is_not_reported() {
+        let partition = |index| LinkedPartitionDescription {
+            index,
+            high_watermark: 7,
+            source_high_watermark: Some(10),
+            problem: None,
+        };
+        let mut topic = LinkedTopicDescription {
+            partition_count: 2,
+            partitions: vec![partition(0)],
+            ..LinkedTopicDescription::default()
+        };
+        assert_eq!(topic_lag(&topic), None);
+        assert!(topic_problem(&topic).is_some());
+        topic.partitions.push(partition(1));
+        assert_eq!((topic_lag(&topic), topic_problem(&topic)), (Some(6), None));
+    }
+}
