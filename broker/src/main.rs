@@ -6,7 +6,8 @@ use broker::commands::install_shims::InstallShims;
 use broker::commands::kafka_scripts;
 use broker::commands::log::LogCommand;
 use broker::commands::{
-    CanStop, CheckConfig, Completion, ConfigCommand, Generate, Kubernetes, Manual, Probe, Secure,
+    CanStop, CheckConfig, Completion, ConfigCommand, Generate, Kubernetes, LinkCommand, Manual, Migrate, Probe,
+    Secure,
 };
 use broker::server::{Adopt, DevOptions, RecoverQuorum, start};
 use clap::{CommandFactory, FromArgMatches, Parser};
@@ -55,6 +56,10 @@ enum Command {
     Server(ServerCommand),
     #[command(flatten)]
     Client(cli::Commands),
+    Migrate(Migrate),
+    /// Copy a running Kafka cluster, move its clients, and switch over
+    #[command(subcommand)]
+    Link(LinkCommand),
     /// Inspect partitions on disk, even while a broker is running; changes nothing
     #[command(subcommand)]
     Log(LogCommand),
@@ -137,6 +142,8 @@ fn sapwood() -> ExitCode {
         Command::Completion(completion) => completion.run(),
         Command::Man(manual) => manual.run(Arguments::command()),
         Command::Client(command) => cli::run(command),
+        Command::Migrate(migrate) => migrate.run(),
+        Command::Link(command) => command.run(),
         Command::Bench(command) => command.run(),
         Command::InstallShims(command) => command.run(),
         Command::Generate(generate) => generate.run(),

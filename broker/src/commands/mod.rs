@@ -6,6 +6,8 @@
 //! - [`kafka_scripts`]: the replacements for Kafka's scripts, from all crates. The name that the binary was invoked with selects one.
 //! - [`install_shims`]: `sapwood install-shims`, which creates links with the names of those scripts.
 //! - [`CheckConfig`] and [`ConfigCommand`]: `sapwood server check-config` and `sapwood server config explain|list`.
+//! - [`LinkCommand`]: `sapwood link`, which adds `link users` to the commands of the client.
+//! - [`Migrate`]: `sapwood migrate`, which compares a running Kafka cluster with the configuration rules of the broker.
 //! - [`Probe`]: `sapwood server probe`, the health check of a container.
 //! - [`CanStop`]: `sapwood server can-stop`, which passes a connection with the credentials of a node to the checks of the client.
 //! - [`Secure`]: `sapwood server secure`, which creates certificates and the configuration of a broker on a public network.
@@ -22,8 +24,10 @@ mod generate;
 pub mod install_shims;
 pub mod kafka_scripts;
 mod kubernetes;
+mod link;
 pub mod log;
 mod man;
+mod migrate;
 mod probe;
 mod process;
 mod secure;
@@ -39,7 +43,9 @@ pub use completion::Completion;
 pub use config::ConfigCommand;
 pub use generate::Generate;
 pub use kubernetes::Kubernetes;
+pub use link::LinkCommand;
 pub use man::Manual;
+pub use migrate::Migrate;
 pub use probe::Probe;
 pub use secure::Secure;
 

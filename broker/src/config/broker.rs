@@ -130,16 +130,23 @@ impl BrokerConfig {
 
     fn check_authorizer(&self, reader: &mut Reader<'_>) {
         let class = &self.authorization.authorizer_class_name;
-        if !class.is_empty() && class != STANDARD_AUTHORIZER {
-            reader.report(Problem::error(
-                format!("authorizer.class.name={class}"),
-                "Sapwood cannot load Java plug-ins, so its rules would not be enforced",
-                format!("Set it to {STANDARD_AUTHORIZER}, or remove it"),
-            ));
+        if let Some(problem) = Self::authorizer_problem(class) {
+            reader.report(problem);
         }
         if !class.is_empty() {
             check_controllers(reader, &self.cluster.listeners);
         }
+    }
+
+    /// Returns the problem with this value of `authorizer.class.name`, if it names a plug-in.
+    pub(super) fn authorizer_problem(class: &str) -> Option<Problem> {
+        (!class.is_empty() && class != STANDARD_AUTHORIZER).then(|| {
+            Problem::error(
+                format!("authorizer.class.name={class}"),
+                "Sapwood cannot load Java plug-ins, so its rules would not be enforced",
+                format!("Set it to {STANDARD_AUTHORIZER}, or remove it"),
+            )
+        })
     }
 
     /// Rejects a loopback address that nodes on other machines would have to connect to. A listener that only clients use may

@@ -152,6 +152,21 @@ pub fn load(sources: &Sources) -> Loaded {
     Loaded { layers, config, report }
 }
 
+/// Returns the problems of one broker key, regardless of the other keys.
+pub fn problems_of(key: &str, value: &str) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    if is_applied(key, &StaticValue::new(value, Origin::Override), false, &mut problems)
+        && let KeyKind::Broker(row) = classify(key)
+        && let Err(why) = row.accepts(value)
+    {
+        problems.push(Problem::error(key, why, "Correct or remove it"));
+    }
+    if key == "authorizer.class.name" {
+        problems.extend(BrokerConfig::authorizer_problem(value));
+    }
+    problems
+}
+
 /// Returns the effective value of each key. In increasing precedence: file, `KAFKA_*`, `SAPWOOD_*`, `--override`.
 fn written(sources: &Sources, problems: &mut Vec<Problem>) -> BTreeMap<String, StaticValue> {
     let mut settings = BTreeMap::new();

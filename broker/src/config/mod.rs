@@ -56,7 +56,7 @@ pub use listeners::{
     Endpoint, Endpoints, GraphiteAddress, HostPort, HttpListener, ListenerName, ProtocolMap,
     SecurityProtocol,
 };
-pub use load::{Entry, Loaded, Report, Sources, data_directory, load};
+pub use load::{Entry, Loaded, Report, Sources, data_directory, load, problems_of};
 #[cfg(any(test, feature = "gssapi"))]
 pub use local_names::LocalNames;
 #[cfg(feature = "gssapi")]

@@ -114,7 +114,7 @@ pub fn counted(count: usize, noun: &str) -> String {
 }
 
 /// Keeps the first three names, and replaces the rest with a count.
-pub(crate) fn shortened(mut names: Vec<String>) -> Vec<String> {
+pub fn shortened(mut names: Vec<String>) -> Vec<String> {
     const NAMED_MAX: usize = 3;
     let more = names.len().saturating_sub(NAMED_MAX);
     names.truncate(NAMED_MAX);

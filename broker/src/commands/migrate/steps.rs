@@ -1,0 +1,114 @@
+//! The steps of a migration, with their commands.
+
+use cli::output::{counted, size};
+
+use super::method::Method;
+use super::source::Source;
+
+/// The name of the link in the printed commands.
+const LINK: &str = "kafka";
+
+/// The addresses for the printed commands.
+#[derive(Debug)]
+pub(super) struct Endpoints {
+    /// The bootstrap brokers of the Kafka cluster.
+    pub(super) source: String,
+    /// The bootstrap brokers of the new cluster, if they are known.
+    pub(super) target: Option<String>,
+    /// True if the Kafka cluster requires TLS or authentication.
+    pub(super) is_secured: bool,
+}
+
+/// One step of a migration.
+#[derive(Debug)]
+pub(super) struct Step {
+    /// The instruction, as a sentence.
+    pub(super) action: String,
+    pub(super) command: Option<String>,
+}
+
+impl Step {
+    fn manual(action: impl Into<String>) -> Self {
+        Self { action: action.into(), command: None }
+    }
+
+    fn run(action: impl Into<String>, command: impl Into<String>) -> Self {
+        Self { action: action.into(), command: Some(command.into()) }
+    }
+}
+
+/// Returns the steps of a method, in order.
+pub(super) fn of(source: &Source, method: Method, endpoints: &Endpoints) -> Vec<Step> {
+    match method {
+        Method::Adopt => adoption(endpoints),
+        Method::Link => link(source, endpoints),
+    }
+}
+
+fn adoption(endpoints: &Endpoints) -> Vec<Step> {
+    let login = if endpoints.is_secured { " --command-config admin.properties" } else { "" };
+    vec![
+        Step::run(
+            "On each node, check the configuration while Kafka is still running.",
+            "sapwood server check-config server.properties",
+        ),
+        Step::manual("Stop all of Kafka's brokers, and then its controllers."),
+        Step::run(
+            "On each node, list any obstacles on its disks. If there is one, start Kafka again.",
+            "sapwood server adopt --config server.properties --dry-run",
+        ),
+        Step::run(
+            "On each node, adopt the data directory.",
+            "sapwood server adopt --config server.properties",
+        ),
+        Step::run(
+            "On each node, start Sapwood. Clients reconnect by themselves.",
+            "sapwood server start --config server.properties",
+        ),
+        Step::run(
+            "Check the cluster. To return to Kafka, see `sapwood server release --help`.",
+            format!("sapwood cluster health -b {}{login}", endpoints.source),
+        ),
+    ]
+}
+
+fn link(source: &Source, endpoints: &Endpoints) -> Vec<Step> {
+    let target = endpoints.target.as_deref().unwrap_or("SAPWOOD_HOST:9092");
+    let command = |verb: &str, flags: &str| format!("sapwood link {verb} {LINK}{flags} -b {target}");
+    let login = if endpoints.is_secured { " --source-config kafka.properties" } else { "" };
+    let mut steps = vec![
+        Step::run(new_cluster(source), format!("sapwood doctor -b {target}")),
+        Step::run(
+            "Start copying topics, settings, ACLs, quotas and group offsets.",
+            command("create", &format!(" --source {}{login}", endpoints.source)),
+        ),
+    ];
+    if source.users.is_some_and(|users| users > 0) && !source.uses_zookeeper() {
+        steps.push(Step::run(
+            "Import the users from a copy of the metadata directory of a Kafka controller.",
+            command("users", " --from __cluster_metadata-0"),
+        ));
+    }
+    steps.extend([
+        Step::run("Wait until the lag is small.", command("describe", " --watch")),
+        Step::run("Let clients use either cluster.", command("join", "")),
+        Step::manual(format!("Restart the clients one by one with bootstrap.servers={target}.")),
+        Step::run("Check that no client still uses Kafka.", command("switch", " --dry-run")),
+        Step::run(
+            "Switch. New records are copied back, so `sapwood link switch-back` can undo this.",
+            command("switch", ""),
+        ),
+        Step::run("When you no longer need Kafka, end the link.", command("finish", "")),
+    ]);
+    steps
+}
+
+/// Describes the cluster that can hold the copies.
+fn new_cluster(source: &Source) -> String {
+    let topics = source.view.topics.values().filter(|topic| !topic.internal);
+    let replicas = topics.flat_map(|topic| &topic.partitions).map(|one| one.replicas.len()).max();
+    let brokers = counted(replicas.unwrap_or(1), "broker");
+    let bytes = source.size_bytes.and_then(|bytes| u64::try_from(bytes).ok());
+    let space = bytes.map(|bytes| format!(" and space for {} before replication", size(bytes)));
+    format!("Start a Sapwood cluster with at least {brokers}{}.", space.unwrap_or_default())
+}
