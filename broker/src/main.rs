@@ -6,8 +6,8 @@ use broker::commands::install_shims::InstallShims;
 use broker::commands::kafka_scripts;
 use broker::commands::log::LogCommand;
 use broker::commands::{
-    CanStop, CheckConfig, Completion, ConfigCommand, Generate, Kubernetes, LinkCommand, Manual, Migrate, Probe,
-    Secure,
+    CanStop, CheckConfig, Completion, ConfigCommand, Generate, Kubernetes, LinkCommand, Manual,
+    Migrate, Probe, Secure,
 };
 use broker::server::{Adopt, DevOptions, RecoverQuorum, start};
 use clap::{CommandFactory, FromArgMatches, Parser};

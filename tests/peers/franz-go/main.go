@@ -406,6 +406,10 @@ func main() {
 		endure(os.Args[2], os.Args[3], os.Args[4])
 		return
 	}
+	if os.Args[1] == "serve" {
+		serve(os.Args[2], os.Args[3], os.Args[4], os.Args[5])
+		return
+	}
 	p := peer{bootstrap: os.Args[1]}
 	file, err := os.Open(os.Args[2])
 	if err != nil {

@@ -77,6 +77,12 @@ impl Properties {
         self
     }
 
+    /// Removes a key.
+    pub fn remove(&mut self, key: &str) -> &mut Self {
+        self.values.remove(key);
+        self
+    }
+
     /// The value of a key, which must be set.
     pub fn get(&self, key: &str) -> &str {
         &self.values[key]

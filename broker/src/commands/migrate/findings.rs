@@ -133,12 +133,14 @@ fn link(source: &Source) -> Vec<Finding> {
 fn switch_back(source: &Source) -> Vec<Finding> {
     let mut findings = Vec::new();
     if let Some(ids) = source.transactional_ids.filter(|ids| *ids > 0) {
-        let detail = "a partition cannot switch back once a transaction has written to it on Sapwood";
+        let detail =
+            "a partition cannot switch back once a transaction has written to it on Sapwood";
         findings.push(Finding::new(Impact::Note, counted(ids, "transactional id"), detail));
     }
     let stamped = source.topics_with("message.timestamp.type", |value| value == "LogAppendTime");
     if !stamped.is_empty() {
-        let detail = "with LogAppendTime, a topic cannot switch back: Kafka would set new timestamps";
+        let detail =
+            "with LogAppendTime, a topic cannot switch back: Kafka would set new timestamps";
         findings.push(Finding::new(Impact::Note, topics(&stamped), detail));
     }
     findings
@@ -170,8 +172,9 @@ fn broker_settings(source: &Source) -> Vec<Finding> {
         for problem in config::problems_of(key, value) {
             if problem.severity == Severity::Error {
                 let subject = format!("{key}={value}");
-                findings
-                    .push(Finding::new(Impact::Action, subject, problem.why).advise(problem.remedy));
+                findings.push(
+                    Finding::new(Impact::Action, subject, problem.why).advise(problem.remedy),
+                );
             } else {
                 ignored.insert(key.as_str());
             }

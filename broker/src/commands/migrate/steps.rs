@@ -74,7 +74,8 @@ fn adoption(endpoints: &Endpoints) -> Vec<Step> {
 
 fn link(source: &Source, endpoints: &Endpoints) -> Vec<Step> {
     let target = endpoints.target.as_deref().unwrap_or("SAPWOOD_HOST:9092");
-    let command = |verb: &str, flags: &str| format!("sapwood link {verb} {LINK}{flags} -b {target}");
+    let command =
+        |verb: &str, flags: &str| format!("sapwood link {verb} {LINK}{flags} -b {target}");
     let login = if endpoints.is_secured { " --source-config kafka.properties" } else { "" };
     let mut steps = vec![
         Step::run(new_cluster(source), format!("sapwood doctor -b {target}")),

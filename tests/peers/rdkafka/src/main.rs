@@ -1,5 +1,7 @@
 //! rdkafka: an async Rust wrapper around librdkafka, and the client that most Rust services use.
 
+mod service;
+
 use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
 use rdkafka::client::DefaultClientContext;
 use rdkafka::config::ClientConfig;
@@ -215,6 +217,11 @@ fn lines(path: &str) -> Result<Vec<Line>, Fault> {
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Fault> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
+    if let [command, bootstrap, topic, group, dir] = arguments.as_slice()
+        && command == "serve"
+    {
+        return service::serve(bootstrap, topic, group, dir.as_ref()).await;
+    }
     let [bootstrap, path, prefix, names @ ..] = arguments.as_slice() else {
         return Err("BOOTSTRAP LINES PREFIX SCENARIO...".into());
     };

@@ -98,7 +98,8 @@ impl Definition {
                 .advise("add --source-config FILE"));
         }
         let settings = given.iter().filter(|(key, _)| *key != BOOTSTRAP_SERVERS);
-        let setting = |(key, value): (&str, &str)| LinkSetting { key: key.into(), value: value.into() };
+        let setting =
+            |(key, value): (&str, &str)| LinkSetting { key: key.into(), value: value.into() };
         spec.settings.extend(settings.map(setting));
         if let Some(source) = self.source.as_deref().or_else(|| given.get(BOOTSTRAP_SERVERS)) {
             Address::parse_list(source)?;

@@ -40,7 +40,9 @@ impl Finish {
         finish(true).await?;
         let consequence = match link.topics.iter().filter(|topic| topic.state.is_copy()).count() {
             0 => "its topics can no longer switch back".to_owned(),
-            copies => format!("{} will get no more records from the source", counted(copies, "topic")),
+            copies => {
+                format!("{} will get no more records from the source", counted(copies, "topic"))
+            }
         };
         if self.confirm.dry_run {
             return Ok(writeln!(out, "would finish link \"{name}\": {consequence}")?);

@@ -1,0 +1,7 @@
+//! Links from Apache Kafka, operated with `sapwood link`.
+
+mod clients;
+mod commands;
+mod copying;
+mod migration;
+mod services;

@@ -1,0 +1,67 @@
+//! `sapwood migrate`: the method that it recommends, the differences that it lists, and the commands that it prints.
+
+use sapwood_tests::peers::KafkaCluster;
+use sapwood_tests::process::{CmdOutput, Sapwood, run_sapwood};
+use serde_json::Value;
+
+fn plan(bootstrap: &str, flags: &str) -> Value {
+    let printed = run_sapwood(bootstrap, format!("migrate -o json {flags}").trim_end());
+    serde_json::from_str(&printed.expect("a plan")).expect("JSON")
+}
+
+/// Returns the values of a field in one of the plan's lists.
+fn column<'a>(plan: &'a Value, list: &str, field: &str) -> Vec<&'a str> {
+    let rows = plan[list].as_array().expect("a list");
+    rows.iter().filter_map(|row| row[field].as_str()).collect()
+}
+
+/// Checks that the command line accepts the words and flags of each printed command.
+fn assert_commands_exist(plan: &Value) {
+    for command in column(plan, "steps", "command") {
+        let words: Vec<&str> = command.split(' ').skip(1).chain(["--help"]).collect();
+        let output = CmdOutput::by_sapwood(&words).expect("sapwood runs");
+        assert_eq!(output.code, Some(0), "{command}: {}", output.err);
+    }
+}
+
+#[test]
+fn the_plan_for_a_link_lists_the_differences_and_the_commands() {
+    let broker = Sapwood::start_with(|properties| {
+        properties.set("log.retention.hours", "720");
+    })
+    .expect("a broker");
+    let at = broker.address().to_string();
+    run_sapwood(&at, "topic create orders -p 2 -c message.timestamp.type=LogAppendTime")
+        .expect("a topic");
+    let plan = plan(&at, "--to new:9092");
+    assert_eq!(plan["method"], "link");
+    assert_eq!(plan["partitions"], 2);
+    let advice = column(&plan, "findings", "try");
+    assert!(advice.contains(&"Set log.retention.ms=2592000000 on the new cluster"), "{plan:#}");
+    assert!(column(&plan, "findings", "subject").contains(&"1 topic (orders)"), "{plan:#}");
+    assert_commands_exist(&plan);
+    let text = run_sapwood(&at, "migrate --to new:9092").expect("a plan");
+    let create = format!(" sapwood link create kafka --source {at} -b new:9092\n");
+    assert!(text.contains(&create), "{text}");
+
+    let adopt = CmdOutput::by_sapwood(&["migrate", "--method", "adopt", "-b", &at]);
+    let adopt = adopt.expect("sapwood runs");
+    assert_eq!(adopt.code, Some(1));
+    assert!(adopt.err.contains("already runs Sapwood"), "{}", adopt.err);
+    assert!(!adopt.out.contains("Steps"), "{}", adopt.out);
+}
+
+#[test]
+#[ignore = "slow: starts Apache Kafka"]
+fn a_link_is_recommended_for_zookeeper_and_adoption_for_kraft() {
+    for (release, metadata, method) in [("2.8.2", "ZooKeeper", "link"), ("4.3.1", "KRaft", "adopt")]
+    {
+        let kafka = KafkaCluster::start(release, 1).expect("Apache Kafka");
+        run_sapwood(&kafka.bootstrap(), "topic create orders").expect("a topic");
+        let plan = plan(&kafka.bootstrap(), "");
+        assert_eq!(plan["metadata"], metadata);
+        assert_eq!(plan["method"], method);
+        assert_eq!(plan["topics"], 1, "{plan:#}");
+        assert_commands_exist(&plan);
+    }
+}
