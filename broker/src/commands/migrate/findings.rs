@@ -207,6 +207,10 @@ fn topic_settings(source: &Source, method: Method) -> Vec<Finding> {
         }
         let detail = alter::check(Target::Topic, key, value).err()?.to_string();
         Some(match method {
+            Method::Adopt if key == "remote.storage.enable" => {
+                let advice = "Use a link, or give up the remote records with `adopt --local-only`";
+                Finding::new(Impact::Obstacle, subject, detail).advise(advice)
+            }
             Method::Adopt => Finding::new(Impact::Obstacle, subject, detail)
                 .advise("Remove the setting in Kafka, or use a link"),
             Method::Link => Finding::new(Impact::Action, subject, detail)

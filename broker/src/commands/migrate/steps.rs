@@ -49,14 +49,10 @@ fn adoption(endpoints: &Endpoints) -> Vec<Step> {
     let login = if endpoints.is_secured { " --command-config admin.properties" } else { "" };
     vec![
         Step::run(
-            "On each node, check the configuration while Kafka is still running.",
-            "sapwood server check-config server.properties",
-        ),
-        Step::manual("Stop all of Kafka's brokers, and then its controllers."),
-        Step::run(
-            "On each node, list any obstacles on its disks. If there is one, start Kafka again.",
+            "On each node, check the configuration and the disks while Kafka is still running.",
             "sapwood server adopt --config server.properties --dry-run",
         ),
+        Step::manual("Stop all of Kafka's brokers, and then its controllers."),
         Step::run(
             "On each node, adopt the data directory.",
             "sapwood server adopt --config server.properties",
