@@ -11,6 +11,8 @@ use tempfile::TempDir;
 const LIMIT: Duration = Duration::from_secs(180);
 const CLUSTER_ID: &str = "c2Fwd29vZC1saW5rLXRlcw";
 const CONTROLLER_ID: &str = "100";
+/// Kafka 4 uses log4j to manage its log levels, but does not declare the dependency.
+const LOG4J: &str = "org.apache.logging.log4j:log4j-core:2.25.4";
 
 /// Brokers with a separate process for their metadata: ZooKeeper before Kafka 3, otherwise a KRaft controller. Any broker can therefore be
 /// killed without the loss of a quorum.
@@ -37,7 +39,7 @@ impl KafkaCluster {
     ) -> Result<Self> {
         let broker = format!("org.apache.kafka:kafka_2.13:{release}");
         let name = format!("kafka-broker-{release}");
-        let jars = commands::maven(&name, &[&broker, commands::JAVA_LOGGER])?;
+        let jars = commands::maven(&name, &[&broker, commands::JAVA_LOGGER, LOG4J])?;
         let dir = TempDir::new().context("a directory for Apache Kafka")?;
         let (port, is_kraft) = (free_port(), !release.starts_with("2."));
         let node = |id: &str| -> Result<Properties> {

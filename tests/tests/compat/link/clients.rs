@@ -67,6 +67,7 @@ fn joined_clients_lose_nothing_while_leaders_die_on_both_sides() {
         services.restart(0, &migration.target);
         let leader = await_leader(&migration.source, 3);
         migration.kafka.kill(leader);
+        await_leader(&migration.source, 2);
         services.await_progress();
         migration.kafka.restart(leader).expect("a restart of Kafka");
         let leader = await_leader(&migration.target, 3) - 1;
