@@ -16,7 +16,6 @@ use crate::metadata::ScramCredential;
 
 /// The commands for links.
 #[derive(Debug, Subcommand)]
-#[expect(clippy::large_enum_variant, reason = "there is only one per process")]
 pub enum LinkCommand {
     /// The commands that only send requests.
     #[command(flatten)]

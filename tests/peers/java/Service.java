@@ -48,8 +48,8 @@ public final class Service {
                     if (error == null) acked.println(value);
                     else if (!failed.getAndSet(true)) error.printStackTrace();
                 });
-                for (ConsumerRecord<String, String> found : consumer.poll(Duration.ZERO)) read.println(found.value());
-                Thread.sleep(50);
+                for (ConsumerRecord<String, String> found : consumer.poll(Duration.ofMillis(25))) read.println(found.value());
+                Thread.sleep(25);
             }
         }
         System.exit(failed.get() ? 1 : 0);

@@ -1,6 +1,6 @@
 //! Copying: every record arrives once, at its offset, and group offsets are never ahead, whichever brokers fail.
 
-use sapwood_tests::peers::{KafkaCluster, Library};
+use sapwood_tests::peers::{KafkaCluster, Library, apache};
 use sapwood_tests::process::{Cluster, run_sapwood, wait, write_numbers};
 use serde_json::Value;
 
@@ -150,12 +150,15 @@ fn topics_settings_and_quotas_follow_the_source() {
 #[ignore = "slow: starts Apache Kafka"]
 fn users_are_imported_from_the_metadata_of_kafka() {
     let migration = Migration::start("4.3.1", 1, 3);
-    migration.on_source("user create alice --password secret-of-alice");
+    let password = "SCRAM-SHA-512=[password=secret-of-alice]";
+    let create = ["--alter", "--user", "alice", "--add-config", password];
+    let create = [&create[..], &["--bootstrap-server", migration.source.as_str()]].concat();
+    apache::run_tool("kafka.admin.ConfigCommand", &create).expect("a user");
     let from = migration.kafka.metadata_dir();
     let import = format!("link users kafka --from {}", from.display());
     assert!(migration.on_target(&format!("{import} --dry-run")).contains("alice"));
     assert!(!migration.on_target("user list").contains("alice"));
     migration.on_target(&import);
-    assert_eq!(migration.on_target("user list"), migration.on_source("user list"));
+    await_output(&migration.target, "user list", &migration.on_source("user list"));
     assert_eq!(output(&migration.target, "link users kafka --from /nonexistent").code, Some(1));
 }
