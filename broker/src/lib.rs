@@ -1,7 +1,8 @@
 //! The broker.
 //!
-//! It has three layers, called rings in docs/architecture.md: `machine`, `metadata`, `controller`, `group`, `txn` and `auth` are pure;
-//! `partition` and `coordinator` are deterministic, with I/O only through an injected disk; the rest uses sockets, threads and clocks.
+//! It has three layers, called rings in docs/architecture.md: `machine`, `metadata`, `controller`, `group`, `txn`, `auth` and `znode` are
+//! pure; `partition` and `coordinator` are deterministic, with I/O only through an injected disk; the rest uses sockets, threads and
+//! clocks.
 
 pub mod api;
 pub mod auth;
@@ -26,3 +27,5 @@ mod replication;
 pub mod server;
 pub mod telemetry;
 pub mod txn;
+mod znode;
+mod zookeeper;

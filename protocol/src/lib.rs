@@ -32,6 +32,7 @@ pub mod sasl;
 pub mod traffic;
 pub mod varint;
 pub mod versions;
+pub mod zookeeper;
 
 pub use kafka_protocol::messages::ApiKey;
 pub use kafka_protocol::protocol::StrBytes;

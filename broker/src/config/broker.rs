@@ -14,7 +14,7 @@ use super::problem::{ConfigError, Problem, Severity};
 use super::reader::Reader;
 use super::rows::{
     Audit, Authorization, Controller, Delegation, Groups, Log, Network, Node, Replication,
-    Telemetry, Tls, Topics, Transactions,
+    Telemetry, Tls, Topics, Transactions, Zookeeper,
 };
 
 /// The class name of Kafka's own authorizer, which Sapwood's authorizer replaces.
@@ -55,6 +55,8 @@ pub struct BrokerConfig {
     pub telemetry: Telemetry,
     /// The certificates of the HTTP listener, if it uses TLS.
     pub http_tls: Option<Tls>,
+    /// The ZooKeeper service.
+    pub zookeeper: Zookeeper,
 }
 
 impl BrokerConfig {
@@ -87,6 +89,7 @@ impl BrokerConfig {
             .http_listener
             .is_secure
             .then(|| reader.for_listener(&ListenerName::new(HTTP), Tls::read));
+        let zookeeper = Zookeeper::read(&mut reader);
         let cluster = Cluster::resolve(&mut reader, &node, &network, &log, &controller);
         let config = Self {
             cluster,
@@ -103,6 +106,7 @@ impl BrokerConfig {
             audit,
             telemetry,
             http_tls,
+            zookeeper,
         };
         config.check_together(&mut reader);
         (config, reader.into_problems())
@@ -183,6 +187,7 @@ impl BrokerConfig {
         self.check_authorizer(reader);
         self.check_loopback(reader);
         self.check_cordon(reader);
+        self.zookeeper.check(&self.cluster, reader);
         let queued = self.network.queued_max_request_bytes;
         let largest = self.network.socket_request_max_bytes;
         if queued < largest {

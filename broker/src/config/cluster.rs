@@ -198,7 +198,7 @@ fn advertised(network: &Network, name: &ListenerName, for_controllers: bool) -> 
     Some(address)
 }
 
-fn is_wildcard(host: &str) -> bool {
+pub(super) fn is_wildcard(host: &str) -> bool {
     matches!(host, "0.0.0.0" | "::" | "0:0:0:0:0:0:0:0")
 }
 

@@ -113,6 +113,19 @@ impl Value for HttpListener {
     }
 }
 
+/// The address of a service that is off by default; `None` if it is off.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OptionalListener(pub Option<HostPort>);
+
+impl Value for OptionalListener {
+    const KIND: Kind = Kind::String;
+    type Read = Self;
+
+    fn parse(text: &str) -> Result<Self, String> {
+        (!text.trim().is_empty()).then(|| HostPort::parse(text)).transpose().map(Self)
+    }
+}
+
 /// The value of `metrics.graphite`; `None` if metrics are not pushed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GraphiteAddress(pub Option<HostPort>);

@@ -45,6 +45,7 @@ mod target;
 mod throttled;
 mod topic;
 mod value;
+mod zookeeper;
 
 pub use balance::BalanceMode;
 pub use broker::BrokerConfig;
@@ -53,8 +54,8 @@ pub use cluster::Cluster;
 pub use layers::{Layers, Origin, Overrides, StaticValue};
 pub use listener::Listener;
 pub use listeners::{
-    Endpoint, Endpoints, GraphiteAddress, HostPort, HttpListener, ListenerName, ProtocolMap,
-    SecurityProtocol,
+    Endpoint, Endpoints, GraphiteAddress, HostPort, HttpListener, ListenerName, OptionalListener,
+    ProtocolMap, SecurityProtocol,
 };
 pub use load::{Entry, Loaded, Report, Sources, data_directory, load, problems_of};
 #[cfg(any(test, feature = "gssapi"))]

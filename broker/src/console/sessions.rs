@@ -5,16 +5,11 @@
 //! (docs/decisions/console-acts-as-the-user.md).
 
 use std::collections::VecDeque;
-use std::io;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use client::connection::ConnectionOptions;
-use client::platform::{Connector, Stream};
-use client::{Address, Cluster, ClusterOptions};
-use futures::future::BoxFuture;
+use client::Cluster;
 use parking_lot::Mutex;
-use protocol::StrBytes;
 use protocol::impersonation::Impersonation;
 
 use crate::node::Broker;
@@ -69,53 +64,9 @@ pub(super) fn for_changing(broker: &Broker, user: &Impersonation) -> Cluster {
 }
 
 fn connect(broker: &Broker, user: &Impersonation, retry_time: Duration) -> Cluster {
-    let (config, image) = (broker.config(), broker.image());
-    let address = |id| {
-        let endpoint = image.brokers().get(id)?.endpoint(config.cluster.inter_broker.as_str())?;
-        Some(Address::new(&*endpoint.host, endpoint.port))
-    };
-    // A node that is only a controller has no broker listener, and asks the brokers.
-    let own = address(broker.node_id);
-    let others = || image.brokers().active().filter_map(|other| address(other.id)).collect();
-    let mut options = ClusterOptions::new(own.clone().map_or_else(others, |own| vec![own]));
-    options.keeps_bootstrap = true;
+    let mut options = broker.client_options("sapwood-console");
     options.operation_timeout = retry_time;
-    options.platform.connector = connector(broker, own);
-    options.connection = ConnectionOptions {
-        client_id: StrBytes::from_static_str("sapwood-console"),
-        request_timeout: CHANGE_TIME,
-        login: config.cluster.own_login().cloned(),
-        impersonation: Some(user.clone()),
-        ..ConnectionOptions::default()
-    };
+    options.connection.request_timeout = CHANGE_TIME;
+    options.connection.impersonation = Some(user.clone());
     Cluster::lazily(options)
-}
-
-/// Returns the broker's connector, with a shortcut to its own listener unless TLS needs the advertised host name.
-fn connector(broker: &Broker, own: Option<Address>) -> Arc<dyn Connector> {
-    let (config, inner) = (broker.config(), Arc::clone(&broker.platform.connector));
-    let mut listeners = config.cluster.listeners.iter();
-    let listener = listeners.find(|listener| listener.name == config.cluster.inter_broker);
-    let listener = listener.filter(|listener| listener.tls.is_none() && listener.bind.port != 0);
-    let Some((advertised, listener)) = own.zip(listener) else { return inner };
-    let host = match &*listener.bind.host {
-        "" | "0.0.0.0" => "127.0.0.1",
-        "::" => "::1",
-        host => host,
-    };
-    Arc::new(Shortcut { inner, advertised, bound: Address::new(host, listener.bind.port) })
-}
-
-/// Connects to this broker at the address that it listens on. A broker in a container often cannot reach its advertised address.
-#[derive(Debug)]
-struct Shortcut {
-    inner: Arc<dyn Connector>,
-    advertised: Address,
-    bound: Address,
-}
-
-impl Connector for Shortcut {
-    fn connect(&self, address: &Address) -> BoxFuture<'static, io::Result<Stream>> {
-        self.inner.connect(if *address == self.advertised { &self.bound } else { address })
-    }
 }

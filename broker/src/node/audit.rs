@@ -88,6 +88,8 @@ pub(crate) enum Interface {
     Raft,
     /// The HTTP port.
     Http,
+    /// The ZooKeeper port.
+    ZooKeeper,
 }
 
 impl fmt::Display for Interface {
@@ -96,6 +98,7 @@ impl fmt::Display for Interface {
             Self::Api(key) => write!(f, "{key:?}"),
             Self::Raft => f.write_str("Raft"),
             Self::Http => f.write_str("HTTP"),
+            Self::ZooKeeper => f.write_str("ZooKeeper"),
         }
     }
 }

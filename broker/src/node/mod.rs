@@ -8,6 +8,7 @@ pub(crate) mod audit;
 pub(crate) mod candidates;
 pub(crate) mod checkpoint_offsets;
 mod checkpoints;
+mod client_options;
 pub(crate) mod client_quotas;
 pub(crate) mod clock_check;
 pub(crate) mod coordinator_map;

@@ -9,9 +9,10 @@ use super::error::StartError;
 use super::listeners::{Bound, bind_all, endpoints, serve_clients, serve_controllers};
 use super::monitoring;
 use super::node::{Node, OpenedNode};
-use crate::config::Settings;
+use crate::config::{BrokerConfig, Settings};
 use crate::platform::Platform;
 use crate::platform::watch;
+use crate::zookeeper;
 
 /// A broker that serves clients.
 #[derive(Debug)]
@@ -35,6 +36,7 @@ impl Running {
         let (clock, config) = (platform.clock, settings.broker().clone());
         // Bind first, so that a second broker with the same port fails before it touches the log dirs.
         let bound = bind_all(&config).await?;
+        let zookeeper = bind_zookeeper(&config).await?;
         let shutdown = watch::Sender::new(false);
         let (console, http_address) = monitoring::serve_console(&config, &shutdown).await?;
         let is_for_controllers = |bound: &Bound| bound.listener.for_controllers;
@@ -53,7 +55,8 @@ impl Running {
         // Started before clients are served, so that the console includes all requests. Until then, connections wait in the backlog.
         let console = console.opened(&node.broker);
         node.enter().await;
-        let listeners = serve_clients(&node.broker, bound, &shutdown);
+        let mut listeners = serve_clients(&node.broker, bound, &shutdown);
+        listeners.extend(zookeeper.map(|port| port.serve(&node.broker, shutdown.subscribe())));
         info!(node_id = node.broker.node_id.get(), cluster_id = %node.broker.cluster_id, http = http_address.map(tracing::field::display), took = ?clock.instant().0, "the broker is ready");
         let for_controllers = last;
         Ok(Self { node, addresses, http_address, shutdown, listeners, for_controllers, console })
@@ -96,4 +99,14 @@ impl Running {
         self.node.stop().await;
         self.for_controllers.send_replace(true);
     }
+}
+
+/// Binds the address in `zookeeper.listener`, if there is one.
+async fn bind_zookeeper(config: &BrokerConfig) -> Result<Option<zookeeper::Port>, StartError> {
+    let Some(address) = &config.zookeeper.zookeeper_listener.0 else { return Ok(None) };
+    zookeeper::Port::bind(address).await.map(Some).map_err(|error| StartError::Bind {
+        listener: "zookeeper.listener".to_owned(),
+        address: address.to_string(),
+        error,
+    })
 }

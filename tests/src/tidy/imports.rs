@@ -31,6 +31,7 @@ const MODULES: &[(&str, &[&str])] = &[
     ("txn", &["machine", "config"]),
     ("auth", &["machine", "metadata", "config"]),
     ("quota", &["machine", "metadata", "config"]),
+    ("znode", &["machine", "metadata"]),
     ("partition", &["machine", "config"]),
     ("coordinator", &["machine", "partition", "group", "txn", "config"]),
     ("raft", &["platform", "machine", "metadata", "controller", "config", "telemetry"]),
@@ -118,6 +119,7 @@ const MODULES: &[(&str, &[&str])] = &[
             "telemetry",
         ],
     ),
+    ("zookeeper", &["platform", "metadata", "znode", "node", "config"]),
     (
         "server",
         &[
@@ -141,6 +143,7 @@ const MODULES: &[(&str, &[&str])] = &[
             "api",
             "net",
             "console",
+            "zookeeper",
             "config",
             "telemetry",
         ],

@@ -20,6 +20,7 @@ const RINGS: &[&str] = &[
     "broker/src/txn",
     "broker/src/auth",
     "broker/src/quota",
+    "broker/src/znode",
     "broker/src/partition",
     "broker/src/coordinator",
 ];

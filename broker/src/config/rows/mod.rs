@@ -25,6 +25,7 @@ mod tiers;
 mod tls;
 mod topics;
 mod transactions;
+mod zookeeper;
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -44,6 +45,7 @@ pub use telemetry::Telemetry;
 pub use tls::{ClientAuth, Tls};
 pub use topics::Topics;
 pub use transactions::Transactions;
+pub use zookeeper::Zookeeper;
 
 use super::row::{Row, Section};
 
@@ -66,6 +68,7 @@ pub const SECTIONS: &[Section] = &[
     security::SECTION,
     quotas::SECTION,
     Telemetry::SECTION,
+    Zookeeper::SECTION,
     tiers::SECTION,
     share::SECTION,
 ];

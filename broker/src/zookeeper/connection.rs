@@ -1,0 +1,138 @@
+//! A client's connection: reads frames, and writes responses and events. It handles one request at a time.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::{Buf, Bytes, BytesMut};
+use protocol::zookeeper::{Handshake, Malformed, Request};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::handler::Handler;
+use super::peer::Peer;
+use super::service::Service;
+use crate::znode::Failure;
+
+/// The time within which a client must send its handshake.
+const HANDSHAKE_TIME: Duration = Duration::from_secs(5);
+/// The maximum size of a handshake. A real one has 45 bytes.
+const HANDSHAKE_BYTES_MAX: usize = 128;
+/// The maximum size of a request.
+const REQUEST_BYTES_MAX: usize = 512 << 10;
+/// The size by which the read buffer grows. Memory is taken as bytes arrive, not when a frame declares them.
+const READ_BYTES: usize = 4096;
+
+/// The reason why a connection ends; `None` if it is not worth a log message.
+struct Closed(Option<String>);
+
+struct Socket {
+    stream: TcpStream,
+    buffer: BytesMut,
+}
+
+/// Serves a connection until it ends. Its session lives on until it is closed or expires.
+pub(super) async fn serve(stream: TcpStream, service: Arc<Service>, peer: Arc<Peer>) {
+    // If this fails, responses are merely delayed.
+    let _ = stream.set_nodelay(true);
+    let mut socket = Socket { stream, buffer: BytesMut::new() };
+    if let Err(Closed(Some(why))) = Box::pin(converse(&mut socket, &service, &peer)).await {
+        service.report(peer.address, &why);
+    }
+}
+
+async fn converse(socket: &mut Socket, service: &Service, peer: &Peer) -> Result<(), Closed> {
+    let deadline = Instant::now() + HANDSHAKE_TIME;
+    socket.fill(4, deadline).await?;
+    // Health checks send this word instead of a frame.
+    if socket.buffer.starts_with(b"ruok") {
+        return socket.write(b"imok", HANDSHAKE_TIME).await;
+    }
+    let frame = socket.read(HANDSHAKE_BYTES_MAX, deadline).await?;
+    let handshake = Handshake::decode_request(&frame)?;
+    peer.admit().await;
+    match Box::pin(Handler::attach(service, peer, &handshake)).await {
+        Ok(handler) => Box::pin(serve_session(socket, handler, peer)).await,
+        Err(Failure::SessionLost) => {
+            let expired = Handshake { timeout_ms: 0, session: 0, password: &[0; 16], ..handshake };
+            socket.write(&expired.to_response(), HANDSHAKE_TIME).await
+        }
+        Err(failure) => Err(failure.into()),
+    }
+}
+
+async fn serve_session(
+    socket: &mut Socket,
+    mut handler: Handler<'_>,
+    peer: &Peer,
+) -> Result<(), Closed> {
+    let (limit, wake) = (handler.timeout, Arc::clone(&handler.wake));
+    let mut deadline = Instant::now() + limit;
+    loop {
+        socket.write(&std::mem::take(&mut handler.output), limit).await?;
+        let frame = tokio::select! {
+            frame = socket.read(REQUEST_BYTES_MAX, deadline) => frame?,
+            () = wake.notified() => {
+                handler.collect_events()?;
+                continue;
+            }
+        };
+        peer.charge(frame.len());
+        peer.admit().await;
+        let (xid, request) = Request::decode(&frame)?;
+        let is_last = request == Request::Close;
+        Box::pin(handler.handle(xid, request)).await?;
+        if is_last {
+            return socket.write(&handler.output, limit).await;
+        }
+        deadline = Instant::now() + limit;
+    }
+}
+
+impl Socket {
+    /// Returns the next frame, without its length. No bytes are lost if the future is dropped.
+    async fn read(&mut self, bytes_max: usize, deadline: Instant) -> Result<Bytes, Closed> {
+        self.fill(4, deadline).await?;
+        let length = (&self.buffer[..]).get_u32() as usize;
+        if length > bytes_max {
+            let why =
+                format!("a frame declares {length} bytes, but at most {bytes_max} are allowed");
+            return Err(Closed(Some(why)));
+        }
+        self.fill(4 + length, deadline).await?;
+        self.buffer.advance(4);
+        Ok(self.buffer.split_to(length).freeze())
+    }
+
+    /// Reads until the buffer has this many bytes.
+    async fn fill(&mut self, bytes: usize, deadline: Instant) -> Result<(), Closed> {
+        while self.buffer.len() < bytes {
+            self.buffer.reserve(READ_BYTES);
+            let read = timeout_at(deadline, self.stream.read_buf(&mut self.buffer)).await;
+            if !matches!(read, Ok(Ok(1..))) {
+                return Err(Closed(None));
+            }
+        }
+        Ok(())
+    }
+
+    async fn write(&mut self, bytes: &[u8], limit: Duration) -> Result<(), Closed> {
+        let written = timeout(limit, self.stream.write_all(bytes)).await;
+        if matches!(written, Ok(Ok(()))) { Ok(()) } else { Err(Closed(None)) }
+    }
+}
+
+impl From<Malformed> for Closed {
+    fn from(error: Malformed) -> Self {
+        Self(Some(error.to_string()))
+    }
+}
+
+impl From<Failure> for Closed {
+    fn from(failure: Failure) -> Self {
+        match failure {
+            Failure::Refused(_, why) | Failure::Unavailable(why) => Self(Some(why)),
+            Failure::Code(_) | Failure::SessionLost => Self(None),
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! The nodes `/consumers/GROUP/offsets/TOPIC/PARTITION`, which are the group's committed offsets.
+//!
+//! The nodes above an offset exist while it does. Creating or deleting them succeeds without effect.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use client::admin::{Committed, CommittedOffset};
+use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
+use protocol::zookeeper::Code;
+
+use super::peer::Peer;
+use super::service::{all, failure};
+use crate::znode::catalog::number;
+use crate::znode::{Failure, View};
+
+/// The bytes that a peer is charged for each offset that is fetched for it.
+const OFFSET_BYTES: usize = 4;
+
+/// Returns the part of a node that the group coordinators know, if there is any.
+pub(super) async fn view(peer: &Peer, names: &[&str]) -> Result<Option<View>, Failure> {
+    let (group, below) = match *names {
+        ["consumers"] => {
+            let groups = peer.admin.list_groups().await.map_err(failure)?;
+            // Kafka allows a slash in a group id, but a path cannot name such a group.
+            let groups = groups.into_iter().map(|listed| listed.group);
+            return Ok(Some(View::parent(groups.filter(|id| !id.is_empty() && !id.contains('/')))));
+        }
+        ["consumers", group] | ["consumers", group, "offsets", ..] => (group, &names[2..]),
+        _ => return Ok(None),
+    };
+    let fetched = peer.admin.committed_offsets(group).await.map_err(failure)?;
+    peer.charge(OFFSET_BYTES * fetched.len());
+    let offsets: BTreeMap<TopicPartition, Offset> =
+        fetched.into_iter().filter_map(|(of, committed)| Some((of, committed?.offset))).collect();
+    let view = match *below {
+        [] => View::parent(offsets.keys().next().map(|_| "offsets")),
+        [_] => View::parent(offsets.keys().map(|of| &of.topic).collect::<BTreeSet<_>>()),
+        [_, topic] => {
+            let partitions = offsets.keys().filter(|of| of.topic.as_str() == topic);
+            View::parent(partitions.map(|of| of.partition.get()))
+        }
+        _ => {
+            let offset = partition(names).ok().and_then(|(_, of)| offsets.get(&of));
+            return Ok(offset.map(|offset| View::leaf(&offset.get())));
+        }
+    };
+    Ok(Some(view).filter(|view| !view.children.is_empty()))
+}
+
+/// Commits the first offset of a partition. Some clients create an empty node first, which has no effect.
+pub(super) async fn create(peer: &Peer, names: &[&str], data: &[u8]) -> Result<(), Failure> {
+    match view(peer, names).await? {
+        Some(_) => Err(Code::NodeExists.into()),
+        None if data.is_empty() => Ok(()),
+        None => commit(peer, names, data).await,
+    }
+}
+
+/// Commits an offset, which is a decimal number. It need not exist yet.
+pub(super) async fn commit(peer: &Peer, names: &[&str], data: &[u8]) -> Result<(), Failure> {
+    let (group, of) = partition(names)?;
+    let Some(offset) = str::from_utf8(data).ok().and_then(|text| text.trim().parse().ok()) else {
+        return Err(Failure::invalid(format!("the offset of {of} must be a decimal number")));
+    };
+    let offsets = Committed::from([(of, CommittedOffset::at(Offset(offset)))]);
+    peer.admin.commit_offsets(group, &offsets).await.map_err(failure)
+}
+
+/// Deletes an offset.
+pub(super) async fn delete(peer: &Peer, names: &[&str]) -> Result<(), Failure> {
+    let node = view(peer, names).await?;
+    match (partition(names).ok(), node) {
+        (Some((group, of)), Some(_)) => {
+            peer.admin.delete_offsets(group, &[of]).await.and_then(all).map_err(failure)
+        }
+        (Some(_), None) => Err(Code::NoNode.into()),
+        (None, Some(_)) => Err(Code::NotEmpty.into()),
+        (None, None) => Ok(()),
+    }
+}
+
+/// Returns the group and the partition of an offset's node.
+fn partition<'a>(names: &[&'a str]) -> Result<(&'a str, TopicPartition), Failure> {
+    if let ["consumers", group, "offsets", topic, index] = *names
+        && let (Ok(topic), Some(index)) = (TopicName::new(topic), number(index))
+    {
+        return Ok((group, TopicPartition { topic, partition: PartitionIndex(index) }));
+    }
+    Err(Failure::invalid("the path of an offset must be /consumers/GROUP/offsets/TOPIC/PARTITION"))
+}

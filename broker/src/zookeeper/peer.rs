@@ -1,0 +1,70 @@
+//! A peer: the ZooKeeper clients at one address, which share their permissions and their limits.
+//!
+//! The protocol has no login that old clients use, so every client is `User:ANONYMOUS`, as on a PLAINTEXT listener.
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use client::Cluster;
+use client::admin::Admin;
+use parking_lot::Mutex;
+use protocol::impersonation::Impersonation;
+use tokio::time::{Instant, sleep_until};
+
+use super::service::client_options;
+use crate::node::Broker;
+use crate::node::audit::{ANONYMOUS, Client, Interface};
+use crate::node::rights::Rights;
+
+/// The time that each request is charged, which allows 5,000 requests a second.
+const REQUEST_COST: Duration = Duration::from_micros(200);
+/// The time that each byte is charged, which allows 5 MB a second.
+const BYTE_COST: Duration = Duration::from_nanos(200);
+/// The charges that a peer may run up before it has to wait.
+const BURST: Duration = Duration::from_secs(1);
+
+/// See the module documentation.
+#[derive(Debug)]
+pub(super) struct Peer {
+    pub(super) address: IpAddr,
+    /// A client whose requests are authorized, metered and audited as the peer's own.
+    pub(super) admin: Admin,
+    /// The time at which all charges are paid.
+    paid_at: Mutex<Instant>,
+}
+
+impl Peer {
+    pub(super) fn new(broker: &Broker, address: IpAddr) -> Self {
+        let mut options = client_options(broker);
+        options.connection.impersonation =
+            Some(Impersonation { principal: ANONYMOUS.to_owned(), address });
+        let admin = Admin::new(Cluster::lazily(options));
+        Self { address, admin, paid_at: Mutex::new(Instant::now()) }
+    }
+
+    /// Returns the peer's current permissions.
+    pub(super) fn rights(&self, broker: &Broker) -> Rights {
+        Rights::new(broker, || {
+            Client::new(ANONYMOUS.into(), self.address, "", Interface::ZooKeeper)
+        })
+    }
+
+    /// Charges the peer for reading or writing this many bytes.
+    pub(super) fn charge(&self, bytes: usize) {
+        self.add(BYTE_COST.saturating_mul(u32::try_from(bytes).unwrap_or(u32::MAX)));
+    }
+
+    /// Charges the peer for a request, and waits until the request may be handled.
+    pub(super) async fn admit(&self) {
+        let paid_at = self.add(REQUEST_COST);
+        if paid_at > Instant::now() + BURST {
+            sleep_until(paid_at - BURST).await;
+        }
+    }
+
+    fn add(&self, cost: Duration) -> Instant {
+        let mut paid_at = self.paid_at.lock();
+        *paid_at = Instant::now().max(*paid_at) + cost;
+        *paid_at
+    }
+}

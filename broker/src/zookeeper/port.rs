@@ -1,0 +1,101 @@
+//! Binds and serves the ZooKeeper port.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::net::TcpListener;
+use tokio::task::{JoinHandle, JoinSet};
+use tracing::{info, warn};
+
+use super::peer::Peer;
+use super::service::Service;
+use super::{connection, log};
+use crate::config::HostPort;
+use crate::node::Broker;
+use crate::platform::watch;
+
+/// The pause after a failed accept, to avoid a busy loop.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+
+/// A port that is bound but not served yet.
+#[derive(Debug)]
+pub(crate) struct Port(TcpListener);
+
+impl Port {
+    /// Binds an address. An empty host means all interfaces.
+    pub(crate) async fn bind(address: &HostPort) -> io::Result<Self> {
+        let host = if address.host.is_empty() { "0.0.0.0" } else { &address.host };
+        let socket = TcpListener::bind((host, address.port)).await?;
+        let address = socket.local_addr()?;
+        info!(%address, "listening for ZooKeeper clients");
+        Ok(Self(socket))
+    }
+
+    /// Serves until the broker begins to stop. Its clients can then resume their sessions on another broker.
+    pub(crate) fn serve(
+        self,
+        broker: &Arc<Broker>,
+        mut stopping: watch::Receiver<bool>,
+    ) -> JoinHandle<()> {
+        let config = broker.config();
+        let listener = config.zookeeper.client_listener(&config.cluster);
+        let listener = listener.expect("the configuration was checked");
+        let service = Arc::new(Service::new(Arc::clone(broker), listener.name.to_string()));
+        tokio::spawn(async move {
+            tokio::select! {
+                () = accept(&self.0, &service) => {}
+                () = Box::pin(log::follow(&service)) => {}
+                () = Box::pin(log::expire_sessions(&service)) => {}
+                () = Box::pin(log::shorten(&service)) => {}
+                () = follow_metadata(&service) => {}
+                _ = stopping.changed() => {}
+            }
+        })
+    }
+}
+
+/// Fires the watches on brokers and topics as soon as the metadata changes.
+async fn follow_metadata(service: &Service) {
+    let mut images = service.broker.controller.subscribe();
+    while images.changed().await.is_ok() {
+        drop(service.state());
+    }
+}
+
+async fn accept(socket: &TcpListener, service: &Arc<Service>) {
+    // Dropping the set ends the connections.
+    let mut connections = JoinSet::new();
+    // Each connection holds one reference to its peer.
+    let mut peers = BTreeMap::<IpAddr, Arc<Peer>>::new();
+    loop {
+        let (stream, from) = match socket.accept().await {
+            Ok(accepted) => accepted,
+            Err(error) => {
+                warn!(%error, "cannot accept a connection on zookeeper.listener");
+                tokio::time::sleep(ACCEPT_PAUSE).await;
+                continue;
+            }
+        };
+        while connections.try_join_next().is_some() {}
+        let address = from.ip().to_canonical();
+        peers.retain(|other, peer| *other == address || Arc::strong_count(peer) > 1);
+        let config = service.broker.config();
+        let (total_max, peer_max) = (
+            config.zookeeper.zookeeper_max_connections,
+            config.zookeeper.zookeeper_max_connections_per_ip,
+        );
+        let new_peer = || Arc::new(Peer::new(&service.broker, address));
+        let peer = peers.entry(address).or_insert_with(new_peer);
+        if connections.len() >= total_max {
+            service.report(address, &format!("zookeeper.max.connections={total_max} is reached"));
+        } else if Arc::strong_count(peer) > peer_max {
+            let why = format!("zookeeper.max.connections.per.ip={peer_max} is reached");
+            service.report(address, &why);
+        } else {
+            connections.spawn(connection::serve(stream, Arc::clone(service), Arc::clone(peer)));
+        }
+    }
+}

@@ -1,0 +1,170 @@
+//! The service: the state that the connections of one broker share, and the way to change it.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::admin::{Admin, NewTopic};
+use client::error::Kind;
+use client::producer::{Producer, ProducerOptions, Record};
+use client::{Cluster, ClusterOptions, Error};
+use parking_lot::{Mutex, MutexGuard};
+use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
+use protocol::zookeeper::Code;
+use tokio::sync::oneshot;
+use tokio::time::{Instant, timeout};
+use tracing::warn;
+
+use super::state::State;
+use crate::node::Broker;
+use crate::znode::catalog::LOG_TOPIC;
+use crate::znode::{Command, Entry, Failure, LogRecord, Outcome};
+
+/// The time limit for a change, and for a request to a broker.
+pub(super) const REQUEST_TIME: Duration = Duration::from_secs(10);
+/// The maximum size of a record in the log. The store's limits keep a snapshot well below it.
+const RECORD_BYTES_MAX: usize = 32 << 20;
+/// The minimum time between two log messages about clients.
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+
+/// See the module documentation.
+#[derive(Debug)]
+pub(super) struct Service {
+    pub(super) broker: Arc<Broker>,
+    /// A client with the broker's own permissions. It is only used for the log.
+    pub(super) admin: Admin,
+    /// The partition that holds the log.
+    pub(super) log: TopicPartition,
+    producer: Producer,
+    state: Mutex<State>,
+    next_report: Mutex<Instant>,
+}
+
+impl Service {
+    /// Creates a service that gives clients the addresses of this listener.
+    pub(super) fn new(broker: Arc<Broker>, listener: String) -> Self {
+        let cluster = Cluster::lazily(client_options(&broker));
+        let options = ProducerOptions {
+            linger: Duration::ZERO,
+            request_bytes: RECORD_BYTES_MAX,
+            buffer_bytes: 2 * RECORD_BYTES_MAX,
+            delivery_timeout: REQUEST_TIME,
+            ack_timeout: REQUEST_TIME,
+            create_topics: false,
+            ..ProducerOptions::default()
+        };
+        let topic = TopicName::new(LOG_TOPIC).expect("the name is valid");
+        Self {
+            broker,
+            producer: Producer::new(cluster.clone(), options).expect("the options are valid"),
+            admin: Admin::new(cluster),
+            log: TopicPartition { topic, partition: PartitionIndex(0) },
+            state: Mutex::new(State::new(listener)),
+            next_report: Mutex::new(Instant::now()),
+        }
+    }
+
+    /// Locks the state, after bringing it up to date with the broker's metadata.
+    pub(super) fn state(&self) -> MutexGuard<'_, State> {
+        let mut state = self.state.lock();
+        state.refresh(self.broker.image());
+        state
+    }
+
+    /// Appends a command to the log, and returns its outcome once this broker has applied it.
+    pub(super) async fn submit(
+        &self,
+        command: Command,
+        limit: Duration,
+    ) -> Result<Outcome, Failure> {
+        let (id, time_ms) = (self.broker.platform.random.seed(), self.broker.date().get());
+        let (sender, applied) = oneshot::channel();
+        self.state().waiting.insert(id, sender);
+        let written = async {
+            let record = LogRecord::Entry(Entry { id, time_ms, command });
+            self.append(encode(&record)).await.map_err(|error| log_failure(&error))?;
+            applied.await.expect("only this function drops an unused sender")
+        };
+        let outcome = timeout(limit, Box::pin(written)).await;
+        self.state().waiting.remove(&id);
+        outcome.unwrap_or_else(|_| {
+            Err(Failure::Unavailable(format!(
+                "{LOG_TOPIC} did not commit a change within {limit:?}"
+            )))
+        })
+    }
+
+    /// Appends a record to the log, and waits until it is committed.
+    pub(super) async fn append(&self, value: Vec<u8>) -> Result<(), Error> {
+        let record = Record::new(self.log.topic.clone(), value).partition(self.log.partition);
+        Box::pin(self.producer.write(record)).await.map(drop)
+    }
+
+    /// Creates the log's topic, unless it exists. It is replicated like the offsets of groups, and only snapshots shorten it.
+    pub(super) async fn create_log(&self) -> Result<(), Failure> {
+        let image = self.broker.image();
+        if image.topic(LOG_TOPIC).is_some() {
+            return Ok(());
+        }
+        let brokers = i16::try_from(image.brokers().len()).unwrap_or(i16::MAX);
+        let replicas = self.broker.config().groups.offsets_topic_replication_factor.min(brokers);
+        let topics = [NewTopic::new(LOG_TOPIC)
+            .partitions(1)
+            .replicas(replicas)
+            .config("cleanup.policy", "delete")
+            .config("retention.ms", "-1")
+            .config("retention.bytes", "-1")
+            .config("max.message.bytes", RECORD_BYTES_MAX.to_string())
+            .config("segment.bytes", RECORD_BYTES_MAX.to_string())
+            .config("unclean.leader.election.enable", "false")];
+        match Box::pin(self.admin.create_topics(&topics, false)).await.and_then(all) {
+            Err(error) if error.kind() != Kind::AlreadyExists => Err(log_failure(&error)),
+            _ => Ok(()),
+        }
+    }
+
+    /// Logs why a client's request or connection has failed, at most once a second.
+    pub(super) fn report(&self, address: IpAddr, why: &str) {
+        let (mut next, now) = (self.next_report.lock(), Instant::now());
+        if now >= *next {
+            *next = now + REPORT_INTERVAL;
+            warn!(%address, why, "cannot serve a ZooKeeper client");
+        }
+    }
+}
+
+/// Returns the options for the service's connections to the brokers.
+pub(super) fn client_options(broker: &Broker) -> ClusterOptions {
+    let mut options = broker.client_options("sapwood-zookeeper");
+    options.operation_timeout = REQUEST_TIME;
+    options.connection.request_timeout = REQUEST_TIME;
+    options
+}
+
+/// Returns the value of a record in the log.
+pub(super) fn encode(record: &LogRecord) -> Vec<u8> {
+    serde_json::to_vec(record).expect("all keys are strings or numbers")
+}
+
+/// Returns the first error among the items of a response.
+pub(super) fn all<K, V>(each: Vec<(K, Result<V, Error>)>) -> Result<(), Error> {
+    each.into_iter().try_for_each(|(_, result)| result.map(drop))
+}
+
+/// Translates the error of a request that was sent on behalf of a client.
+#[expect(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
+pub(super) fn failure(error: Error) -> Failure {
+    let code = match error.kind() {
+        Kind::NotFound => Code::NoNode,
+        Kind::AlreadyExists => Code::NodeExists,
+        Kind::Denied => Code::NoAuth,
+        Kind::Unreachable => return Failure::Unavailable(error.to_string()),
+        _ if error.is_retriable() => return Failure::Unavailable(error.to_string()),
+        Kind::Invalid | Kind::Failed => Code::BadArguments,
+    };
+    Failure::Refused(code, error.to_string())
+}
+
+fn log_failure(error: &Error) -> Failure {
+    Failure::Unavailable(format!("cannot write to {LOG_TOPIC}: {error}"))
+}
