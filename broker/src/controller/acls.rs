@@ -57,7 +57,11 @@ impl Controller {
     }
 }
 
-fn create_one(pattern: ResourcePattern, entry: AclEntry, draft: &mut Draft) -> Result<(), Refusal> {
+pub(super) fn create_one(
+    pattern: ResourcePattern,
+    entry: AclEntry,
+    draft: &mut Draft,
+) -> Result<(), Refusal> {
     check_level(draft, "access control lists")?;
     check(&pattern, &entry).map_err(|why| Refusal::new(ErrorCode::InvalidRequest, why))?;
     if !draft.image().acls().of(&pattern).is_some_and(|held| held.contains(&entry)) {

@@ -278,8 +278,14 @@ pub fn check_unlinked(topic: &Topic, what: &str, image: &Image) -> Result<(), Re
         true => format!("{what} at its source ({source}), or switch the link first"),
         false => format!("finish the link before you {what}"),
     };
-    let message = format!("topic {} belongs to link {:?}: {advice}", topic.name, linked.link);
-    Err(Refusal::new(ErrorCode::PolicyViolation, message))
+    Err(refuse_local_change(topic, &advice, image))
+}
+
+/// Returns the error for a local change to a linked topic.
+pub(super) fn refuse_local_change(topic: &Topic, advice: &str, image: &Image) -> Refusal {
+    let link = image.links().topic(topic.id).map_or("", |linked| &*linked.link);
+    let message = format!("topic {} belongs to link {link:?}: {advice}", topic.name);
+    Refusal::new(ErrorCode::PolicyViolation, message)
 }
 
 fn invalid(message: String) -> Refusal {

@@ -39,6 +39,7 @@ mod eligible;
 mod failures;
 mod features;
 mod leaders;
+mod link_copies;
 mod links;
 mod partitions;
 mod placement;
@@ -72,6 +73,7 @@ pub use credentials::{AlterCredentials, UserChange};
 pub use elections::{ElectLeaders, Election, UncleanElection, UncleanElections};
 pub use failures::{ReplicasFailed, ReplicasLost};
 pub use features::{Bootstrap, BootstrapWithUsers, FeatureUpdate, UpdateFeatures};
+pub use link_copies::{CopiedTopics, CopyItems, CopyTopics, ItemChange, SourceTopic};
 pub use links::{
     ChangeLinkState, FinishLink, PutLink, RaiseLeaderEpochs, StopLinkedTopic, check_unlinked,
     find_link,

@@ -93,13 +93,16 @@ impl Controller {
         let mut total = 0;
         let mut grow = |topic: &MorePartitions| {
             duplicates.check(&topic.name, || format!("topic {:?}", topic.name))?;
+            if let Some(known) = draft.image().topic(&topic.name) {
+                super::check_unlinked(known, "add partitions", draft.image())?;
+            }
             draft.attempt(validate_only, |draft| self.grow(topic, &mut total, draft))
         };
         topics.iter().map(&mut grow).collect()
     }
 
     /// `total` counts the partitions that the whole request adds.
-    fn grow(
+    pub(super) fn grow(
         &self,
         request: &MorePartitions,
         total: &mut usize,

@@ -43,7 +43,7 @@ impl Controller {
     }
 }
 
-fn alter_one(change: QuotaChange, draft: &mut Draft) -> Result<(), Refusal> {
+pub(super) fn alter_one(change: QuotaChange, draft: &mut Draft) -> Result<(), Refusal> {
     check_level(draft, "quotas")?;
     let QuotaChange { entity, quotas } = change;
     for (key, quota) in quotas {

@@ -11,7 +11,8 @@ use super::{
     ReplicasFailed, ReplicasLost, UncleanElections, UnregisterBroker, UpdateFeatures,
 };
 use super::{ChangeLinkState, FinishLink, PutLink, RaiseLeaderEpochs, StopLinkedTopic};
-use super::{Controller, Draft, completion, eligible, links};
+use super::{Controller, Draft, completion, eligible, link_copies, links};
+use super::{CopiedTopics, CopyItems, CopyTopics};
 use crate::machine::{Now, requests};
 use crate::metadata::codec::enums;
 use crate::metadata::{AclEntry, ResourcePattern};
@@ -93,6 +94,10 @@ numbered! {
     30: StopLinkedTopic => bool;
     /// The leader of copied partitions has seen later epochs at the source.
     31: RaiseLeaderEpochs => Result<(), Refusal>;
+    /// A broker has read the topics of a link's source.
+    32: CopyTopics => Result<CopiedTopics, Refusal>;
+    /// A broker has read the ACLs and quotas of a link's source.
+    33: CopyItems => Result<Vec<String>, Refusal>;
 }
 
 impl Request {
@@ -130,84 +135,69 @@ impl Request {
             | Self::AlterQuotas(_)
             | Self::ChangeToken(_)
             | Self::PutLink(_)
+            | Self::CopyTopics(_)
+            | Self::CopyItems(_)
             | Self::CreateAcls(_) => false,
         }
     }
 }
 
+/// Matches a request, and wraps the result of each arm in the reply of the same name.
+macro_rules! dispatch {
+    ($request:ident; $($name:ident($ask:ident) => $decide:expr,)+) => {
+        match $request {
+            $(Request::$name($ask) => {
+                let reply = $decide;
+                Reply::$name(reply)
+            })+
+        }
+    };
+}
+
 impl Controller {
     pub(super) fn decide(&mut self, now: Now, request: Request, draft: &mut Draft) -> Reply {
-        match request {
-            Request::Bootstrap(request) => Reply::Bootstrap(self.bootstrap(request, draft)),
-            Request::BootstrapWithUsers(request) => {
-                Reply::BootstrapWithUsers(self.bootstrap_with_users(request, draft))
-            }
-            Request::CreateTopics(ask) => Reply::CreateTopics(self.create_topics(ask, draft)),
-            Request::DeleteTopics(ask) => Reply::DeleteTopics(self.delete_topics(&ask, draft)),
-            Request::CreatePartitions(request) => {
-                Reply::CreatePartitions(self.create_partitions(request, draft))
-            }
-            Request::AlterPartition(ask) => {
-                Reply::AlterPartition(self.alter_partition(&ask, draft))
-            }
-            Request::ElectLeaders(ask) => Reply::ElectLeaders(self.elect_leaders(ask, draft)),
-            Request::AlterConfigs(request) => {
-                Reply::AlterConfigs(reviewed(self.alter_configs(request, draft), draft))
-            }
-            Request::IncrementalAlterConfigs(request) => Reply::IncrementalAlterConfigs(reviewed(
-                self.incremental_alter_configs(request, draft),
-                draft,
-            )),
-            Request::RegisterBroker(request) => {
-                Reply::RegisterBroker(self.register_broker(now, request, draft))
-            }
-            Request::UnregisterBroker(request) => {
-                Reply::UnregisterBroker(self.unregister_broker(request, draft))
-            }
-            Request::Heartbeat(request) => Reply::Heartbeat(self.heartbeat(now, request, draft)),
-            Request::AlterReassignments(request) => {
-                Reply::AlterReassignments(self.alter_reassignments(request, draft))
-            }
-            Request::BrokerGone(gone) => Reply::BrokerGone(self.fence_dead_broker(gone, draft)),
-            Request::BrokersUnreachable(report) => {
-                self.note_unreachable(now, report);
-                Reply::BrokersUnreachable(())
-            }
-            Request::BrokerCordoned(ask) => Reply::BrokerCordoned(self.note_cordoned(ask)),
-            Request::BalanceReplicas(ask) => Reply::BalanceReplicas(self.balance(ask, draft)),
-            Request::ReplicasFailed(ask) => {
-                Reply::ReplicasFailed(self.replicas_failed(&ask, draft))
-            }
-            Request::ReplicasLost(lost) => Reply::ReplicasLost(self.replicas_lost(&lost, draft)),
-            Request::UncleanElections(ask) => {
-                Reply::UncleanElections(self.elect_unclean(ask, draft))
-            }
-            Request::AllocateProducerIds(request) => {
-                Reply::AllocateProducerIds(self.allocate_producer_ids(request, draft))
-            }
-            Request::UpdateFeatures(ask) => Reply::UpdateFeatures(self.update_features(ask, draft)),
-            Request::AlterCredentials(request) => {
-                Reply::AlterCredentials(self.alter_credentials(request, draft))
-            }
-            Request::AlterQuotas(request) => Reply::AlterQuotas(self.alter_quotas(request, draft)),
-            Request::ChangeToken(ask) => Reply::ChangeToken(self.change_token(now, ask, draft)),
-            Request::CreateAcls(request) => Reply::CreateAcls(self.create_acls(request, draft)),
-            Request::DeleteAcls(request) => Reply::DeleteAcls(self.delete_acls(request, draft)),
-            Request::PutLink(ask) => Reply::PutLink(links::put(ask, draft)),
-            Request::ChangeLinkState(ask) => {
-                Reply::ChangeLinkState(links::change_state(now, &ask, draft))
-            }
-            Request::FinishLink(ask) => Reply::FinishLink(links::finish(&ask, draft)),
-            Request::StopLinkedTopic(ask) => Reply::StopLinkedTopic(links::stop_topic(ask, draft)),
-            Request::RaiseLeaderEpochs(ask) => {
-                Reply::RaiseLeaderEpochs(links::raise_epochs(&ask, draft))
-            }
+        dispatch! {
+            request;
+            Bootstrap(ask) => self.bootstrap(ask, draft),
+            BootstrapWithUsers(ask) => self.bootstrap_with_users(ask, draft),
+            CreateTopics(ask) => self.create_topics(ask, draft),
+            DeleteTopics(ask) => self.delete_topics(&ask, draft),
+            CreatePartitions(ask) => self.create_partitions(ask, draft),
+            AlterPartition(ask) => self.alter_partition(&ask, draft),
+            ElectLeaders(ask) => self.elect_leaders(ask, draft),
+            AlterConfigs(ask) => reviewed(self.alter_configs(ask, draft), draft),
+            IncrementalAlterConfigs(ask) => reviewed(self.incremental_alter_configs(ask, draft), draft),
+            RegisterBroker(ask) => self.register_broker(now, ask, draft),
+            UnregisterBroker(ask) => self.unregister_broker(ask, draft),
+            Heartbeat(ask) => self.heartbeat(now, ask, draft),
+            AlterReassignments(ask) => self.alter_reassignments(ask, draft),
+            BrokerGone(gone) => self.fence_dead_broker(gone, draft),
+            BrokersUnreachable(report) => self.note_unreachable(now, report),
+            BrokerCordoned(ask) => self.note_cordoned(ask),
+            BalanceReplicas(ask) => self.balance(ask, draft),
+            ReplicasFailed(ask) => self.replicas_failed(&ask, draft),
+            ReplicasLost(lost) => self.replicas_lost(&lost, draft),
+            UncleanElections(ask) => self.elect_unclean(ask, draft),
+            AllocateProducerIds(ask) => self.allocate_producer_ids(ask, draft),
+            UpdateFeatures(ask) => self.update_features(ask, draft),
+            AlterCredentials(ask) => self.alter_credentials(ask, draft),
+            AlterQuotas(ask) => self.alter_quotas(ask, draft),
+            ChangeToken(ask) => self.change_token(now, ask, draft),
+            CreateAcls(ask) => self.create_acls(ask, draft),
+            DeleteAcls(ask) => self.delete_acls(ask, draft),
+            PutLink(ask) => links::put(ask, draft),
+            ChangeLinkState(ask) => links::change_state(now, &ask, draft),
+            FinishLink(ask) => links::finish(&ask, draft),
+            StopLinkedTopic(ask) => links::stop_topic(ask, draft),
+            RaiseLeaderEpochs(ask) => links::raise_epochs(&ask, draft),
+            CopyTopics(ask) => self.copy_topics(now, &ask, draft),
+            CopyItems(ask) => link_copies::copy_items(ask, draft),
         }
     }
 }
 
 /// Updates the affected partitions, in case the request has changed `min.insync.replicas`.
-fn reviewed<T>(reply: T, draft: &mut Draft) -> T {
+pub(super) fn reviewed<T>(reply: T, draft: &mut Draft) -> T {
     eligible::review(draft);
     completion::finish_all(draft);
     reply

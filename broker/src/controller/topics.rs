@@ -113,7 +113,11 @@ impl Controller {
             .unwrap_or_default()
     }
 
-    fn create_topic(&self, topic: NewTopic, draft: &mut Draft) -> Result<CreatedTopic, Refusal> {
+    pub(super) fn create_topic(
+        &self,
+        topic: NewTopic,
+        draft: &mut Draft,
+    ) -> Result<CreatedTopic, Refusal> {
         let name = check_new_name(&topic.name, draft)?;
         let assignments = self.assign(&topic, draft)?;
         let partitions = assignments.len() as i32;
@@ -223,6 +227,12 @@ impl Controller {
             return Err(Refusal::new(ErrorCode::TopicDeletionDisabled, message));
         }
         let topic = find(topic, draft)?;
+        // A copy that has stopped may be deleted. The link then copies the topic anew, if the source still has it.
+        if draft.image().links().topic(topic.id).is_some_and(|linked| linked.stopped.is_none()) {
+            let advice =
+                "exclude the topic from the link, or finish the link, before you delete it";
+            return Err(super::links::refuse_local_change(topic, advice, draft.image()));
+        }
         let deleted = DeletedTopic { name: topic.name.clone(), id: topic.id };
         draft.add(RemoveTopicRecord { id: deleted.id });
         Ok(deleted)

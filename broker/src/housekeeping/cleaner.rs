@@ -155,7 +155,9 @@ impl Cleaner {
         }
         let topics = self.broker.partitions.registry.topics();
         let compacted = topics.all().filter(|topic| topic.config.cleanup_policy.compact);
+        let image = self.broker.image();
         let mut jobs: Vec<Job> = compacted
+            .filter(|topic| !image.links().is_copy(topic.id))
             .flat_map(|topic| topic.partitions.iter().flatten().map(move |hosted| (topic, hosted)))
             .filter_map(|(topic, hosted)| self.job(hosted, &topic.config))
             .collect();

@@ -118,8 +118,8 @@ impl Broker {
         self.partitions.disk_space.record_size(log_dir, self.platform.clock.wall(), sizes.sum());
     }
 
-    /// Deletes the old segments of one partition: a leader applies the topic's retention, a follower deletes up to the
-    /// start of the leader's log. While the clock cannot be trusted, nothing is deleted by age.
+    /// Deletes the old segments of one partition: a leader applies the topic's retention, a follower or a linked leader
+    /// deletes up to the start of the log that it copies. While the clock cannot be trusted, nothing is deleted by age.
     fn retain(
         &self,
         hosted: &Hosted,
@@ -128,7 +128,8 @@ impl Broker {
         let Ok(mut partition) = hosted.lock() else { return Ok(None) };
         partition.log_mut().roll_if_due(now.wall)?;
         let high_watermark = partition.offsets().high_watermark;
-        let (leads, log) = (partition.leader().is_ok(), partition.log_mut());
+        let leads = partition.leader().is_ok() && !partition.is_linked();
+        let log = partition.log_mut();
         let retained = match leads {
             true if self.peers.clock_check.is_trusted(now) => {
                 log.retention(now.wall, high_watermark)?

@@ -1,5 +1,6 @@
 //! Links to other clusters, as stored in metadata records.
 
+use std::fmt;
 use std::sync::Arc;
 
 use protocol::ids::{ProducerId, TimestampMs, TopicId};
@@ -38,6 +39,13 @@ pub struct LinkedTopic {
     pub stopped: Option<Arc<str>>,
 }
 
+impl LinkedTopic {
+    /// Returns whether the source's topic of this name, which now has the id `found`, is another topic than the one that was copied.
+    pub fn is_recreated_as(&self, found: TopicId) -> bool {
+        found != self.source_id && ![found, self.source_id].contains(&TopicId::ZERO)
+    }
+}
+
 /// An ACL entry or a quota that a link has copied. The link removes it when the source does, and leaves all others alone.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LinkedItem {
@@ -45,6 +53,21 @@ pub enum LinkedItem {
     Acl((ResourcePattern, AclEntry)),
     /// A quota.
     Quota((QuotaEntity, QuotaKey)),
+}
+
+impl fmt::Display for LinkedItem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Acl((pattern, entry)) => {
+                write!(
+                    f,
+                    "the ACL of {} for {} {:?}",
+                    entry.principal, pattern.resource, pattern.name
+                )
+            }
+            Self::Quota((entity, key)) => write!(f, "quota {} of {entity}", key.name()),
+        }
+    }
 }
 
 structs! {

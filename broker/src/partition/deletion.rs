@@ -23,7 +23,7 @@ pub struct Deletion {
 impl<D: Disk, W: Waiter> Partition<D, W> {
     /// Deletes the records before `before`; −1 stands for the high watermark.
     pub fn delete_records(&mut self, before: Offset) -> Result<Deletion, ErrorCode> {
-        let epoch = self.leader()?.epoch();
+        let epoch = self.local_leader()?.epoch();
         let before = if before == Offset(-1) { self.high_watermark } else { before };
         if before < Offset::ZERO || before > self.high_watermark {
             return Err(ErrorCode::OffsetOutOfRange);

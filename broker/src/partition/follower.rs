@@ -129,8 +129,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         self.check_following(epoch).map_err(TruncationError::NotFollowing)?;
         match truncation {
             Truncation::Diverging(theirs, end) => {
-                let ours = self.log.epochs().end_offset_for(theirs, self.log.end_offset());
-                let agreed = ours.map_or(end, |ours| ours.end_offset.min(end));
+                let agreed = self.agreed_end(theirs, end);
                 Ok(self.truncate(agreed, lower_checkpoints)?)
             }
             Truncation::StartAt(start) => {
@@ -141,6 +140,12 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
                 Ok(start)
             }
         }
+    }
+
+    /// Returns the offset up to which this log matches another one, in which the epoch `theirs` ends at `end`.
+    pub(super) fn agreed_end(&self, theirs: LeaderEpoch, end: Offset) -> Offset {
+        let ours = self.log.epochs().end_offset_for(theirs, self.log.end_offset());
+        ours.map_or(end, |ours| ours.end_offset.min(end))
     }
 
     fn check_following(&self, epoch: LeaderEpoch) -> Result<(), ErrorCode> {

@@ -16,6 +16,7 @@ mod fetch;
 mod follower;
 mod in_sync;
 mod leader;
+mod linked;
 mod listing;
 mod offsets;
 mod produce;
@@ -34,6 +35,7 @@ use storage::producer::Origin;
 
 use self::deferred::DeferredBatches;
 use self::leader::PastLeadership;
+use self::linked::Linked;
 use self::recent_markers::RecentMarkers;
 use crate::machine::{Instant, MarkerCursor, Producer};
 
@@ -42,6 +44,7 @@ pub use fetch::{Fetch, FetchLimits, FetchPass, Fetched, PartitionRequest, Reader
 pub use follower::{Following, LeaderOffsets, Truncation, TruncationError};
 pub use in_sync::{IsrProposal, ProposalStatus};
 pub use leader::{Leader, Leadership};
+pub use linked::{CopyError, CopyPosition, SourceRecords};
 pub use listing::{Listed, Listing, OffsetSpec};
 pub use offsets::Offsets;
 pub use produce::{AllReplicas, Awaited, ProduceError, Produced};
@@ -67,6 +70,8 @@ pub struct Partition<D: Disk, W: Waiter> {
     topic_id: TopicId,
     log: Log<D>,
     role: Role,
+    /// Set if the leader copies its records from the source of a link.
+    linked: Option<Linked>,
     high_watermark: Offset,
     /// The latest log start offset in a checkpoint.
     start_on_disk: Offset,
@@ -81,7 +86,7 @@ pub struct Partition<D: Disk, W: Waiter> {
 /// The reason why nothing was appended.
 #[derive(Debug, thiserror::Error)]
 pub enum AppendError {
-    /// This broker is not the leader, or the partition is offline.
+    /// This broker is not the leader, or the partition is offline or linked.
     #[error("the partition returned {0}")]
     NotLeader(ErrorCode),
     /// The log rejected the records.
@@ -120,6 +125,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
             id,
             topic_id,
             role,
+            linked: None,
             high_watermark,
             start_on_disk: log.start_offset(),
             synced_by_all: Offset::ZERO,
@@ -245,7 +251,7 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
         now: TimestampMs,
         origin: Origin,
     ) -> Result<Appended, AppendError> {
-        let epoch = self.leader().map_err(AppendError::NotLeader)?.epoch();
+        let epoch = self.local_leader().map_err(AppendError::NotLeader)?.epoch();
         if matches!(origin, Origin::Markers { .. }) {
             batches.iter().for_each(|marker| self.recent_markers.note(marker.header().producer_id));
         }

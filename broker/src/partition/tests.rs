@@ -14,7 +14,7 @@ use storage::log::{LogConfig, Opening};
 use super::*;
 
 /// A stand-in for a parked request. True once it has been woken.
-type Woken = Rc<Cell<bool>>;
+pub(super) type Woken = Rc<Cell<bool>>;
 
 impl Waiter for Woken {
     fn wake(&self) {
@@ -25,7 +25,7 @@ impl Waiter for Woken {
 const ME: NodeId = NodeId(1);
 
 /// Returns a partition led by this broker, with this many records, one per batch.
-fn led(records: i64) -> Partition<MemDisk, Woken> {
+pub(super) fn led(records: i64) -> Partition<MemDisk, Woken> {
     let topic = TopicName::new("t").expect("a valid topic name");
     let id = TopicPartition { topic, partition: PartitionIndex(0) };
     let opening = Opening {

@@ -212,7 +212,7 @@ impl Reconciler {
                 self.broker.replication.following.follow(*leader, &hosted);
                 self.note_role(partition, Role::Follower { leader: *leader, epoch: *epoch });
             }
-            Action::Lead { partition, leadership } => self.lead(partition, leadership)?,
+            Action::Lead { partition, leadership } => self.lead(image, partition, leadership)?,
             Action::LoadCoordinator { kind, partition, epoch } => {
                 self.load_coordinator(*kind, *partition, *epoch)?;
             }
@@ -255,7 +255,12 @@ impl Reconciler {
         Ok(())
     }
 
-    fn lead(&mut self, partition: &TopicPartition, leadership: &Leadership) -> Result<(), String> {
+    fn lead(
+        &mut self,
+        image: &Image,
+        partition: &TopicPartition,
+        leadership: &Leadership,
+    ) -> Result<(), String> {
         let Leadership { epoch, partition_epoch, .. } = leadership;
         let hosted = self.hosted(partition)?;
         // Do not lead a partition whose log dir has failed, even if its log has had no error: nothing is written there any more.
@@ -269,6 +274,7 @@ impl Reconciler {
         if held.leader().is_err() {
             hosted.traffic.restart(now, held.offsets().end == protocol::ids::Offset::ZERO);
         }
+        held.set_linked(image.links().is_copy(hosted.topic_id));
         held.become_leader(leadership.clone(), now);
         drop(held);
         self.broker.replication.candidates.note(&hosted);

@@ -132,7 +132,13 @@ fn append(
     let (silence, waiter) = (broker.peers.silence(), pending.waker());
     let all = AllReplicas { min_insync_replicas, silence, waiter };
     let origin = Origin::Markers { transaction_version: marker.transaction_version.into() };
-    let produced = hosted.lock()?.produce(vec![batch], now, origin, Some(all));
+    let mut partition = hosted.lock()?;
+    if partition.is_linked() {
+        // The transaction cannot have written here, and its coordinator would retry an error forever.
+        return Ok(());
+    }
+    let produced = partition.produce(vec![batch], now, origin, Some(all));
+    drop(partition);
     let produced = produced.map_err(|error| match error {
         ProduceError::NotEnoughReplicas => ErrorCode::NotEnoughReplicas,
         ProduceError::Append(error) => broker.partitions.append_failed(&hosted, &error),

@@ -320,7 +320,7 @@ impl ProduceContext {
                     if let Some(topic) = &hosted {
                         topic.metrics.failed_produce_requests.increment();
                     }
-                    refusal(self.version, index, refused)
+                    refusal(self.version, index, refused.explain(&self.broker, hosted.as_deref()))
                 }
             }
         });

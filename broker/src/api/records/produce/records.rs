@@ -8,7 +8,10 @@ use protocol::ErrorCode;
 use protocol::batch::validate::{RecordError, Rejected, Rules, Valid, produced};
 use protocol::batch::{RecordBatch, batches};
 
+use crate::controller::check_unlinked;
 use crate::machine::Producer;
+use crate::node::Broker;
+use crate::node::hosted::HostedTopic;
 
 /// The maximum number of bytes that are decompressed for one request on the connection's own thread: about 20 ms of work.
 pub(super) const INLINE_UNPACKED_MAX: usize = 16 << 20;
@@ -28,6 +31,23 @@ pub(super) struct Refused {
     pub(super) message: Option<String>,
     /// The individual records at fault.
     pub(super) records: Vec<RecordError>,
+}
+
+impl Refused {
+    /// Adds the name of the link and the address of its source, if a linked partition has refused the records.
+    pub(super) fn explain(self, broker: &Broker, topic: Option<&HostedTopic>) -> Self {
+        if self.code != ErrorCode::PolicyViolation {
+            return self;
+        }
+        let image = broker.image();
+        let topic = topic.and_then(|topic| image.topics().by_id(topic.id));
+        let copy = topic.filter(|topic| image.links().is_copy(topic.id));
+        match copy.map(|topic| check_unlinked(topic, "write records", &image)) {
+            Some(Err(refusal)) => Self { message: Some(refusal.message), ..self },
+            // The topic has just been switched, and the partition is about to accept records.
+            _ => ErrorCode::NotLeaderOrFollower.into(),
+        }
+    }
 }
 
 impl From<ErrorCode> for Refused {

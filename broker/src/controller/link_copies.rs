@@ -1,0 +1,275 @@
+//! The metadata that a link copies from its source: topics with their configurations, ACLs and quotas.
+//!
+//! A broker reads the source and submits what it has found. Each item succeeds or fails on its own.
+
+use std::sync::Arc;
+
+use protocol::ErrorCode;
+use protocol::ids::{TopicId, TopicName};
+use protocol::link::LinkState;
+
+use super::draft::Draft;
+use super::links::{find_link, stop_topic};
+use super::request::reviewed;
+use super::{
+    ConfigChange, Controller, MorePartitions, NewTopic, QuotaChange, Refusal, StopLinkedTopic,
+    acls, quotas,
+};
+use crate::machine::Now;
+use crate::metadata::codec::structs;
+use crate::metadata::{
+    AclRecord, ConfigRecord, ConfigResource, Image, LinkedItem, LinkedItemRecord, LinkedTopic,
+    LinkedTopicRecord, Quota, Topic,
+};
+
+/// A request to make topics here match those of a link's source.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CopyTopics {
+    /// The name of the link.
+    pub link: Arc<str>,
+    /// The topics.
+    pub topics: Vec<SourceTopic>,
+}
+
+/// A topic at the source of a link.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SourceTopic {
+    /// The name.
+    pub name: TopicName,
+    /// The id at the source; [`TopicId::ZERO`] if the source has no ids.
+    pub source_id: TopicId,
+    /// A random id, which a new topic gets if the source has no ids.
+    pub fresh_id: TopicId,
+    /// The number of partitions.
+    pub partitions: i32,
+    /// The replication factor at the source.
+    pub replication_factor: i16,
+    /// The configuration.
+    pub configs: Vec<(Arc<str>, Arc<str>)>,
+}
+
+/// The outcome of [`CopyTopics`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct CopiedTopics {
+    /// The topics whose configuration was changed.
+    pub reconfigured: Vec<TopicName>,
+    /// The topics and settings that could not be copied, each with the reason.
+    pub problems: Vec<String>,
+}
+
+/// A request to add, change or remove ACL entries and quotas on behalf of a link. The reply lists the problems.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CopyItems {
+    /// The name of the link.
+    pub link: Arc<str>,
+    /// The changes, in the order in which they are applied.
+    pub changes: Vec<ItemChange>,
+}
+
+/// A change to an ACL entry or a quota.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ItemChange {
+    /// The entry or the quota.
+    pub item: LinkedItem,
+    /// False if the source no longer has it.
+    pub is_present: bool,
+    /// The value of a quota that is present.
+    pub quota: Option<Quota>,
+}
+
+structs! {
+    CopyTopics { link, topics }
+    SourceTopic { name, source_id, fresh_id, partitions, replication_factor, configs }
+    CopiedTopics { reconfigured, problems }
+    CopyItems { link, changes }
+    ItemChange { item, is_present, quota }
+}
+
+impl Controller {
+    pub(super) fn copy_topics(
+        &self,
+        now: Now,
+        request: &CopyTopics,
+        draft: &mut Draft,
+    ) -> Result<CopiedTopics, Refusal> {
+        let chosen_factor = find_link(&request.link, draft.image())?.spec.replication_factor;
+        let first = LinkedTopic {
+            link: request.link.clone(),
+            source_id: TopicId::ZERO,
+            state: first_state(&request.link, draft.image()),
+            since: now.wall,
+            epoch_shift: 0,
+            stopped: None,
+        };
+        let (mut copied, mut total) = (CopiedTopics::default(), 0);
+        for source in &request.topics {
+            let is_copy =
+                draft.attempt(false, |draft| match draft.image().topic(&source.name).cloned() {
+                    Some(topic) => {
+                        self.follow_topic(&request.link, source, &topic, &mut total, draft)
+                    }
+                    None => self
+                        .create_copy(source, &first, chosen_factor, &mut total, draft)
+                        .map(|()| true),
+                });
+            match is_copy {
+                Ok(true) => self.copy_configs(source, &mut copied, draft),
+                Ok(false) => {}
+                Err(refusal) => {
+                    copied
+                        .problems
+                        .push(format!("topic {} is not copied: {}", source.name, refusal.message));
+                }
+            }
+        }
+        Ok(if copied.reconfigured.is_empty() { copied } else { reviewed(copied, draft) })
+    }
+
+    /// Creates a linked topic. `total` counts the partitions that the whole request adds.
+    fn create_copy(
+        &self,
+        source: &SourceTopic,
+        first: &LinkedTopic,
+        chosen_factor: Option<i16>,
+        total: &mut usize,
+        draft: &mut Draft,
+    ) -> Result<(), Refusal> {
+        let id = if source.source_id == TopicId::ZERO { source.fresh_id } else { source.source_id };
+        if let Some(other) = draft.image().topics().by_id(id) {
+            let message = format!("topic {} already has its id {id}", other.name);
+            return Err(Refusal::new(ErrorCode::TopicAlreadyExists, message));
+        }
+        let wanted = total.saturating_add(usize::try_from(source.partitions).unwrap_or(0));
+        self.check_partitions_per_request(wanted)?;
+        *total = wanted;
+        let brokers = i16::try_from(draft.image().brokers().len()).unwrap_or(i16::MAX);
+        let topic = NewTopic {
+            name: source.name.to_string(),
+            id,
+            partitions: source.partitions,
+            replication_factor: chosen_factor
+                .unwrap_or(source.replication_factor.min(brokers).max(1)),
+            assignments: Vec::new(),
+            configs: Vec::new(),
+        };
+        self.create_topic(topic, draft)?;
+        let topic = LinkedTopic { source_id: source.source_id, ..first.clone() };
+        draft.add(LinkedTopicRecord { topic_id: id, topic });
+        Ok(())
+    }
+
+    /// Adds the partitions that an existing topic lacks. Returns whether the topic is still being copied.
+    fn follow_topic(
+        &self,
+        link: &str,
+        source: &SourceTopic,
+        topic: &Topic,
+        total: &mut usize,
+        draft: &mut Draft,
+    ) -> Result<bool, Refusal> {
+        let Some(linked) = draft.image().links().topic(topic.id).filter(|one| *one.link == *link)
+        else {
+            let message =
+                "a topic of that name exists here; delete it, or exclude it from the link";
+            return Err(Refusal::new(ErrorCode::TopicAlreadyExists, message));
+        };
+        if !linked.state.is_copy() || linked.stopped.is_some() {
+            return Ok(false);
+        }
+        if linked.is_recreated_as(source.source_id) {
+            let reason =
+                format!("the topic was recreated at the source with id {}", source.source_id);
+            stop_topic(StopLinkedTopic { topic: topic.id, reason: reason.into() }, draft);
+            return Ok(false);
+        }
+        if usize::try_from(source.partitions).is_ok_and(|count| count > topic.partitions.len()) {
+            let name = source.name.to_string();
+            self.grow(
+                &MorePartitions { name, count: source.partitions, assignments: None },
+                total,
+                draft,
+            )?;
+        }
+        Ok(true)
+    }
+
+    /// Replaces the configuration of a topic with the source's. A key that our rules reject is reported, and keeps its value.
+    fn copy_configs(&self, source: &SourceTopic, copied: &mut CopiedTopics, draft: &mut Draft) {
+        let resource = ConfigResource::topic(&source.name);
+        let held =
+            |draft: &Draft| draft.image().configs().of(&resource).cloned().unwrap_or_default();
+        let before = held(draft);
+        let mut report = |refusal: Refusal| {
+            let (name, why) = (&source.name, refusal.message);
+            copied.problems.push(format!("a setting of topic {name} is not copied: {why}"));
+        };
+        let consistent = draft.attempt(false, |draft| {
+            for key in before.keys().filter(|key| !is_local(key)) {
+                if source.configs.iter().all(|(wanted, _)| wanted != key) {
+                    draft.add(ConfigRecord {
+                        resource: resource.clone(),
+                        key: key.clone(),
+                        value: None,
+                    });
+                }
+            }
+            for (key, value) in source.configs.iter().filter(|(key, _)| !is_local(key)) {
+                let change = ConfigChange::set(key.clone(), value.clone());
+                self.change_config(&resource, &change, draft).unwrap_or_else(&mut report);
+            }
+            self.check_configs(&resource, draft)
+        });
+        consistent.unwrap_or_else(&mut report);
+        if held(draft) != before {
+            copied.reconfigured.push(source.name.clone());
+        }
+    }
+}
+
+/// Returns the state of a new topic. Clients that have already moved here must be able to use it.
+fn first_state(link: &str, image: &Image) -> LinkState {
+    let has = |state| image.links().topics_of(link).any(|(_, topic)| topic.state == state);
+    match has(LinkState::Joined) && !has(LinkState::Copying) {
+        true => LinkState::Joined,
+        false => LinkState::Copying,
+    }
+}
+
+/// Returns whether a key refers to the brokers or racks of one cluster. Such a key is neither copied nor reverted.
+fn is_local(key: &str) -> bool {
+    key.ends_with(".replication.throttled.replicas") || key.ends_with(".placement.constraints")
+}
+
+pub(super) fn copy_items(request: CopyItems, draft: &mut Draft) -> Result<Vec<String>, Refusal> {
+    let CopyItems { link, changes } = request;
+    find_link(&link, draft.image())?;
+    let problems = changes.into_iter().filter_map(|change| {
+        let item = change.item.clone();
+        let refusal = copy_item(&link, change, draft).err()?;
+        Some(format!("{item} is not copied: {}", refusal.message))
+    });
+    Ok(problems.collect())
+}
+
+fn copy_item(link: &Arc<str>, change: ItemChange, draft: &mut Draft) -> Result<(), Refusal> {
+    let ItemChange { item, is_present, quota } = change;
+    let is_owned = match draft.image().links().owner(&item) {
+        Some(other) if *other != **link => {
+            let message = format!("link {other:?} has already copied it");
+            return Err(Refusal::new(ErrorCode::DuplicateResource, message));
+        }
+        None if !is_present => return Ok(()),
+        owner => owner.is_some(),
+    };
+    match item.clone() {
+        LinkedItem::Acl((pattern, entry)) if is_present => acls::create_one(pattern, entry, draft)?,
+        LinkedItem::Acl((pattern, entry)) => draft.add(AclRecord { pattern, entry, is_present }),
+        LinkedItem::Quota((entity, key)) => {
+            quotas::alter_one(QuotaChange { entity, quotas: vec![(key, quota)] }, draft)?;
+        }
+    }
+    if is_owned != is_present {
+        draft.add(LinkedItemRecord { item, link: is_present.then(|| link.clone()) });
+    }
+    Ok(())
+}

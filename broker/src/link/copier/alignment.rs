@@ -1,0 +1,141 @@
+//! Alignment: makes the log here end at an offset from which the source's log continues it.
+//!
+//! The copy is truncated only if a new leader at the source explains the difference, and only if some of the copy remains. Any other
+//! difference suggests that the topic was recreated, so copying stops and an operator decides.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use client::admin::{Admin, Isolation, OffsetAt};
+use client::offsets::{EpochEnd, ReadEpoch, epoch_ends};
+use protocol::ids::{LeaderEpoch, Offset, TopicPartition};
+
+use super::{Copier, Work};
+use crate::link::stop_topic;
+use crate::node::Broker;
+use crate::partition::TruncationError;
+
+impl Copier {
+    /// Asks the source where the epoch of each partition's last record ends (KIP-320).
+    pub(super) async fn align(&mut self, partitions: &[Work]) {
+        let (mut questions, mut asked) = (BTreeMap::new(), BTreeMap::new());
+        for work in partitions {
+            let (assigned, at) = work;
+            let read = LeaderEpoch(at.last_epoch.get().saturating_sub(assigned.epoch_shift));
+            let leader = assigned.source_epoch;
+            if read.get() < 0 {
+                // The log is empty, or its last record has not come from the source.
+                self.note_aligned(work);
+            } else if leader != LeaderEpoch::NONE && leader < read {
+                self.is_stale.store(true, std::sync::atomic::Ordering::Relaxed);
+                let problem = format!(
+                    "the source reports leader epoch {leader}, but the copy has epoch {read}"
+                );
+                self.fail(assigned.hosted.key(), problem);
+            } else {
+                questions.insert(assigned.hosted.id.clone(), ReadEpoch { read, leader });
+                asked.insert(assigned.hosted.id.clone(), work);
+            }
+        }
+        let answers = epoch_ends(&self.cluster, &questions).await;
+        for (partition, answer) in answers {
+            let Some(work) = asked.remove(&partition) else { continue };
+            match answer {
+                Ok(Some(end)) => self.compare(work, end).await,
+                // The source keeps no epochs, or is older than Kafka 2.3. A fetch still detects a log that is shorter than the copy.
+                Ok(None) | Err(client::Error::Unsupported { .. }) => self.note_aligned(work),
+                Err(error) => self.fail_at_source(work.0.hosted.key(), &error),
+            }
+        }
+    }
+
+    fn note_aligned(&mut self, (assigned, at): &Work) {
+        self.state(assigned.hosted.key()).aligned = Some((at.leader_epoch, assigned.source_epoch));
+    }
+
+    async fn compare(&mut self, work: &Work, source: EpochEnd) {
+        let (assigned, at) = work;
+        let diverged = assigned.hosted.lock().ok().map(|partition| {
+            let offset = partition.diverges_at(assigned.shifted(source.epoch), source.end)?;
+            let epoch = partition.log().epochs().epoch_at(offset);
+            let is_copied = epoch.is_some_and(|epoch| epoch.get() >= assigned.epoch_shift);
+            Some((offset, is_copied && offset > partition.offsets().start))
+        });
+        let has_new_leader = assigned.shifted(assigned.source_epoch) > at.last_epoch;
+        match diverged {
+            None => {}
+            Some(None) => self.note_aligned(work),
+            Some(Some((offset, true))) if has_new_leader => self.move_end(work, offset).await,
+            Some(Some((offset, _))) => self.stop(work, offset).await,
+        }
+    }
+
+    /// Handles fetches that were outside the source's log. Each is either before its start or beyond its end.
+    pub(super) async fn out_of_range(&mut self, partitions: &[Work]) {
+        let wanted: BTreeMap<TopicPartition, OffsetAt> =
+            partitions.iter().map(|(one, _)| (one.hosted.id.clone(), OffsetAt::Start)).collect();
+        let admin = Admin::new(self.cluster.clone());
+        let starts = admin.list_offsets(&wanted, Isolation::ReadUncommitted).await;
+        let view = self.cluster.view();
+        for work in partitions {
+            let (assigned, at) = work;
+            let (id, key) = (&assigned.hosted.id, assigned.hosted.key());
+            let is_same_leader =
+                view.partition(id).is_some_and(|one| one.leader_epoch == assigned.source_epoch);
+            let start = starts.as_ref().map(|starts| starts.get(id).map(Result::as_ref));
+            match start {
+                Err(error) | Ok(Some(Err(error))) => self.fail_at_source(key, error),
+                Ok(Some(Ok(listed))) if is_same_leader => match listed.offset {
+                    Some(start) if start > at.end => self.move_end(work, start).await,
+                    Some(_) => self.stop(work, at.end).await,
+                    None => self.fail(key, "the source does not report its log start".into()),
+                },
+                Ok(_) => self.fail(key, "the partition has changed at the source".into()),
+            }
+        }
+    }
+
+    async fn stop(&mut self, (assigned, _): &Work, offset: Offset) {
+        let hosted = &assigned.hosted;
+        let reason = format!(
+            "the source's log of partition {} does not continue the copy at offset {offset}; the source has lost records, or the topic \
+             was recreated",
+            hosted.id.partition
+        );
+        stop_topic(&self.broker, &self.source, hosted.topic_id, &reason).await;
+        self.fail(hosted.key(), reason);
+    }
+
+    /// Truncates the log to `offset`, or restarts it there.
+    async fn move_end(&mut self, (assigned, at): &Work, offset: Offset) {
+        let (hosted, at) = (&assigned.hosted, *at);
+        let held = Arc::clone(hosted);
+        let work = move |broker: &Arc<Broker>| {
+            // Must be taken before the partition's lock, in the same order as when checkpoints are written.
+            let guard = broker.partitions.logs.lock_checkpoints_of(&held);
+            let lower = |end| broker.partitions.logs.lower(&guard, &held.id, end);
+            held.lock().map_err(TruncationError::NotFollowing)?.align_with_source(at, offset, lower)
+        };
+        let moved = self.broker.blocking(work).await.expect("a truncation does not panic");
+        let (id, was) = (&hosted.id, at.end);
+        match moved {
+            Ok(end) if end < was => self.source.report(format!(
+                "truncated {id} from offset {was} to {end}: the source has lost those records in a change of leader"
+            )),
+            Ok(end) => {
+                self.broker.partitions.logs.want_checkpoints(hosted.log_dir());
+                if was > Offset::ZERO {
+                    self.source.report(format!(
+                        "{id} continues at offset {end}: the source deleted the records from offset {was} on before they were copied"
+                    ));
+                }
+            }
+            Err(error) => {
+                if let Some(failure) = error.disk_failure() {
+                    self.broker.partitions.fail_log_dir(hosted.log_dir(), "truncate", failure);
+                }
+                self.fail(hosted.key(), format!("cannot truncate the log: {error}"));
+            }
+        }
+    }
+}

@@ -1,0 +1,282 @@
+//! The linked role: a leader whose records come from the source of a link, not from producers.
+//!
+//! Toward followers and consumers it is an ordinary leader. Toward the source it acts like a follower: it keeps the offsets and the leader
+//! epochs of the batches, follows the log start, and truncates what the source has lost.
+//!
+//! # Invariants
+//!
+//! - The leader epoch is above every epoch in the log. A client that has read a later epoch would take the metadata for stale.
+//! - Within one leader epoch, nothing is appended after a truncation. The next epoch resets the progress of the followers, and makes
+//!   consumers check their positions (KIP-320).
+
+use std::io;
+
+use bytes::Bytes;
+use protocol::ErrorCode;
+use protocol::batch::{Stamp, batches};
+use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
+use storage::disk::Disk;
+
+use super::{AppendError, Leader, Partition, TruncationError, Waiter};
+
+/// The state of a leader that copies from a source.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Linked {
+    /// The leader epoch in which the log was last truncated.
+    truncated_in: Option<LeaderEpoch>,
+}
+
+/// The position of a copy. A response of the source applies only if the position is still the one for which it was requested.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CopyPosition {
+    /// The leader epoch here.
+    pub leader_epoch: LeaderEpoch,
+    /// The log end offset.
+    pub end: Offset,
+    /// The epoch of the last record; [`LeaderEpoch::NONE`] if the log is empty.
+    pub last_epoch: LeaderEpoch,
+    /// True if the log was truncated in this leader epoch, so that copying must wait for the next one.
+    pub is_truncated: bool,
+}
+
+/// The source's response for one partition.
+#[derive(Clone, Debug)]
+pub struct SourceRecords {
+    /// The batches, of which the last may be incomplete.
+    pub records: Bytes,
+    /// The log start offset at the source.
+    pub start: Offset,
+    /// The amount to add to the leader epoch of each batch.
+    pub epoch_shift: i32,
+}
+
+/// The reason why records from the source were not appended.
+#[derive(Debug, thiserror::Error)]
+pub enum CopyError {
+    /// The position has changed since the request.
+    #[error("the partition has changed")]
+    Outdated,
+    /// A batch has this epoch. The leader epoch must be raised above it first.
+    #[error("a batch has leader epoch {0}, which is not below the partition's")]
+    LaterEpoch(LeaderEpoch),
+    /// The append failed.
+    #[error(transparent)]
+    Append(#[from] AppendError),
+}
+
+impl<D: Disk, W: Waiter> Partition<D, W> {
+    /// Sets whether this broker copies the partition from a source while it leads it.
+    pub fn set_linked(&mut self, is_linked: bool) {
+        self.linked = is_linked.then(|| self.linked.unwrap_or_default());
+    }
+
+    /// Returns whether this broker leads the partition and copies it from a source. If so, nothing else may change the log.
+    pub fn is_linked(&self) -> bool {
+        self.linked.is_some() && self.leader().is_ok()
+    }
+
+    /// Like [`Partition::leader`], for a change that a client of this cluster requests. A linked partition accepts none.
+    pub(super) fn local_leader(&self) -> Result<&Leader, ErrorCode> {
+        let leader = self.leader()?;
+        if self.linked.is_some() { Err(ErrorCode::PolicyViolation) } else { Ok(leader) }
+    }
+
+    /// Returns the position of the copy, or `None` unless the partition [is linked](Self::is_linked).
+    pub fn copy_position(&self) -> Option<CopyPosition> {
+        let (linked, leader_epoch) = (self.linked?, self.leader().ok()?.epoch());
+        let end = self.log.end_offset();
+        let has_records = self.log.start_offset() < end;
+        Some(CopyPosition {
+            leader_epoch,
+            end,
+            last_epoch: if has_records { self.log.latest_epoch() } else { LeaderEpoch::NONE },
+            is_truncated: linked.truncated_in == Some(leader_epoch),
+        })
+    }
+
+    /// Appends the records that the source has returned for the position `at`, and follows its log start. Returns the bytes appended.
+    pub fn append_from_source(
+        &mut self,
+        at: CopyPosition,
+        source: SourceRecords,
+        now: TimestampMs,
+    ) -> Result<usize, CopyError> {
+        if self.copy_position() != Some(at) || at.is_truncated {
+            return Err(CopyError::Outdated);
+        }
+        let records = shifted(source.records, source.epoch_shift);
+        let epochs =
+            batches(records.clone()).flatten().map(|batch| batch.header().partition_leader_epoch);
+        if let Some(epoch) = epochs.max().filter(|epoch| *epoch >= at.leader_epoch) {
+            return Err(CopyError::LaterEpoch(epoch));
+        }
+        let bytes = self.log.append_follower(records, now).map_err(AppendError::from)?.bytes;
+        self.settle();
+        // Records beyond the high watermark stay until the followers have them; a later response advances the start again.
+        let start = source.start.min(self.high_watermark);
+        self.log.advance_start(start).expect("the high watermark is within the log");
+        self.settle();
+        Ok(bytes)
+    }
+
+    /// Returns the offset from which this log differs from a source's log in which `epoch` ends at `end`; `None` if it does not.
+    pub fn diverges_at(&self, epoch: LeaderEpoch, end: Offset) -> Option<Offset> {
+        Some(self.agreed_end(epoch, end)).filter(|agreed| *agreed < self.log.end_offset())
+    }
+
+    /// Makes the log end at `offset`. A lower offset removes records that the source has lost. A higher one discards the log, because the
+    /// source's log starts there. Returns the new log end offset. Blocks. For `lower_checkpoints` see [`Partition::truncate`].
+    pub fn align_with_source(
+        &mut self,
+        at: CopyPosition,
+        offset: Offset,
+        lower_checkpoints: impl FnOnce(Offset) -> io::Result<()>,
+    ) -> Result<Offset, TruncationError> {
+        if self.copy_position() != Some(at) {
+            return Err(TruncationError::NotFollowing(ErrorCode::NotLeaderOrFollower));
+        }
+        let aligned = if offset > at.end {
+            self.log.truncate_fully_and_start_at(offset, lower_checkpoints).map(|()| offset)
+        } else {
+            self.linked = Some(Linked { truncated_in: Some(at.leader_epoch) });
+            self.log.truncate_to(offset, lower_checkpoints)
+        };
+        // Needed after a partial failure too: the high watermark must stay within the log.
+        self.high_watermark = self.high_watermark.min(self.log.end_offset());
+        self.settle();
+        Ok(aligned?)
+    }
+}
+
+/// Adds `shift` to the leader epoch of each batch. The checksum does not cover that field.
+fn shifted(records: Bytes, shift: i32) -> Bytes {
+    if shift == 0 {
+        return records;
+    }
+    let mut out = Vec::with_capacity(records.len());
+    for batch in batches(records.clone()) {
+        // The append reports the error.
+        let Ok(batch) = batch else { return records };
+        let header = batch.header();
+        let leader_epoch =
+            LeaderEpoch(header.partition_leader_epoch.get().max(0).saturating_add(shift));
+        let stamp = Stamp { base_offset: header.base_offset, leader_epoch, log_append_time: None };
+        batch.stamped(stamp).parts().iter().for_each(|part| out.extend_from_slice(part));
+    }
+    out.into()
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::batch::{BatchBuilder, BatchOptions};
+    use protocol::ids::NodeId;
+    use storage::disk::MemDisk;
+    use storage::producer::Origin;
+
+    use super::super::Leadership;
+    use super::super::tests::{Woken, led};
+    use super::*;
+    use crate::machine::Instant;
+
+    type Replica = Partition<MemDisk, Woken>;
+
+    fn linked(epoch: i32) -> Replica {
+        let mut partition = led(0);
+        partition.set_linked(true);
+        raise(&mut partition, epoch);
+        partition
+    }
+
+    fn raise(partition: &mut Replica, epoch: i32) {
+        partition
+            .become_leader(Leadership::alone(NodeId(1), LeaderEpoch(epoch)), Instant::default());
+    }
+
+    fn batch(offset: i64, epoch: i32) -> protocol::batch::RecordBatch {
+        let mut batch = BatchBuilder::new(BatchOptions::default());
+        batch.append(TimestampMs(0), None, Some(b"x"), &[]);
+        let (base_offset, leader_epoch) = (Offset(offset), LeaderEpoch(epoch));
+        let stamp = Stamp { base_offset, leader_epoch, log_append_time: None };
+        batch.build(Offset::ZERO).expect("a batch").stamped(stamp).to_batch()
+    }
+
+    fn copy(
+        partition: &mut Replica,
+        offset: i64,
+        epoch: i32,
+        shift: i32,
+    ) -> Result<usize, CopyError> {
+        let at = partition.copy_position().expect("the partition is linked");
+        let records = batch(offset, epoch).into_bytes();
+        let source = SourceRecords { records, start: Offset::ZERO, epoch_shift: shift };
+        partition.append_from_source(at, source, TimestampMs(0))
+    }
+
+    #[test]
+    fn batches_keep_their_offsets_epochs_and_gaps() {
+        let mut partition = linked(5);
+        copy(&mut partition, 0, 2, 0).expect("copied");
+        copy(&mut partition, 7, 4, 0).expect("copied");
+        assert_eq!(partition.offsets().high_watermark, Offset(8));
+        assert_eq!(partition.end_of_epoch(LeaderEpoch(2)), Some((LeaderEpoch(2), Offset(7))));
+    }
+
+    #[test]
+    fn a_batch_waits_until_the_leader_epoch_is_above_its_own() {
+        let mut partition = linked(5);
+        assert!(matches!(
+            copy(&mut partition, 0, 5, 0),
+            Err(CopyError::LaterEpoch(LeaderEpoch(5)))
+        ));
+        raise(&mut partition, 6);
+        copy(&mut partition, 0, 5, 0).expect("copied");
+    }
+
+    #[test]
+    fn a_shift_keeps_the_epochs_in_the_log_from_decreasing() {
+        let mut partition = linked(9);
+        copy(&mut partition, 0, 4, 0).expect("copied");
+        copy(&mut partition, 1, 1, 5).expect("copied");
+        assert_eq!(partition.log().latest_epoch(), LeaderEpoch(6));
+    }
+
+    #[test]
+    fn nothing_is_copied_between_a_truncation_and_the_next_leader_epoch() {
+        let mut partition = linked(5);
+        for offset in 0..3 {
+            copy(&mut partition, offset, 2, 0).expect("copied");
+        }
+        assert_eq!(partition.diverges_at(LeaderEpoch(2), Offset(3)), None);
+        assert_eq!(partition.diverges_at(LeaderEpoch(2), Offset(1)), Some(Offset(1)));
+        let at = partition.copy_position().expect("the partition is linked");
+        partition.align_with_source(at, Offset(1), |_| Ok(())).expect("truncated");
+        assert_eq!(partition.offsets().high_watermark, Offset(1));
+        assert!(matches!(copy(&mut partition, 1, 3, 0), Err(CopyError::Outdated)));
+        raise(&mut partition, 6);
+        copy(&mut partition, 1, 3, 0).expect("copied");
+    }
+
+    #[test]
+    fn the_offsets_stay_in_order_when_the_log_start_jumps() {
+        let mut partition = linked(5);
+        copy(&mut partition, 0, 2, 0).expect("copied");
+        let at = partition.copy_position().expect("the partition is linked");
+        partition.align_with_source(at, Offset(100), |_| Ok(())).expect("restarted");
+        let offsets = partition.offsets();
+        assert_eq!([offsets.start, offsets.high_watermark, offsets.end], [Offset(100); 3]);
+    }
+
+    #[test]
+    fn a_copy_accepts_no_local_changes_until_it_is_unlinked() {
+        let mut partition = linked(5);
+        let append = |partition: &mut Replica| {
+            let origin = Origin::Client { verified: false };
+            let appended = partition.append(vec![batch(0, 0)], TimestampMs(0), origin);
+            appended.map(drop).map_err(|error| error.code())
+        };
+        assert_eq!(append(&mut partition), Err(ErrorCode::PolicyViolation));
+        assert_eq!(partition.delete_records(Offset::ZERO), Err(ErrorCode::PolicyViolation));
+        partition.set_linked(false);
+        assert_eq!(append(&mut partition), Ok(()));
+    }
+}
