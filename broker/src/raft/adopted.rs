@@ -150,3 +150,71 @@ impl Adopted {
 fn path(log_dir: &Path) -> PathBuf {
     log_dir.join(METADATA_DIR).join(FILE_NAME)
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use protocol::ids::{PartitionIndex, TopicName};
+    use storage::disk::MemDisk;
+
+    use super::*;
+    use crate::metadata::{ClusterRecord, PartitionRecord, TopicRecord};
+    use crate::raft::test_support::{ME, deps, make_log_dir, options, topic_id};
+    use crate::raft::{RaftHost, RaftOptions, StartError};
+
+    fn adopted(voters: &[i32]) -> Adopted {
+        let (id, name) = (topic_id("logs"), TopicName::new("logs").expect("a valid name"));
+        let partition = PartitionRecord::new(id, PartitionIndex(0), &[ME], &[ME]);
+        let image = Image::default().apply(&[
+            ClusterRecord { cluster_id: "kafkas".into() }.into(),
+            TopicRecord { id, name }.into(),
+            PartitionRecord { leader: None, ..partition }.into(),
+        ]);
+        let end = LogEnd { epoch: LeaderEpoch(12), offset: Offset(4_802) };
+        Adopted { end, voters: voters.iter().copied().map(NodeId).collect(), image }
+    }
+
+    async fn start(disk: &MemDisk, voters: &[i32]) -> Result<Arc<RaftHost>, StartError> {
+        let options = RaftOptions { adopted: Some(Arc::new(adopted(voters))), ..options() };
+        RaftHost::start(disk.clone(), options, deps()).await
+    }
+
+    #[test]
+    fn the_file_round_trips_until_it_is_removed() {
+        let (disk, dir) = (MemDisk::new(), Path::new("/log"));
+        make_log_dir(&disk);
+        adopted(&[1, 2, 3]).write(&disk, dir).expect("room");
+        disk.crash(1);
+        assert_eq!(Adopted::read(&disk, dir).expect("readable"), Some(adopted(&[1, 2, 3])));
+        Adopted::remove(&disk, dir).expect("no fault");
+        disk.crash(2);
+        assert_eq!(Adopted::read(&disk, dir).expect("readable"), None);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_power_cut_during_the_founding_never_leaves_an_empty_cluster() {
+        for cut in 0..40 {
+            let disk = MemDisk::new();
+            make_log_dir(&disk);
+            disk.cut_power_after(cut);
+            if let Ok(host) = start(&disk, &[1]).await {
+                host.shutdown().await;
+            }
+            disk.crash(cut);
+            let host = start(&disk, &[1]).await;
+            let host = host.unwrap_or_else(|error| panic!("after a cut at {cut}: {error}"));
+            assert_eq!(*host.image(), adopted(&[1]).image, "after a cut at {cut}");
+            assert!(host.applied() > 4_802, "the indexes continue Kafka's offsets");
+            host.shutdown().await;
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn one_of_three_voters_cannot_found_a_cluster_alone() {
+        let disk = MemDisk::new();
+        make_log_dir(&disk);
+        let refused = start(&disk, &[1, 2, 3]).await.expect_err("it is a minority");
+        assert!(refused.to_string().contains("missing: 2, 3"), "{refused}");
+    }
+}

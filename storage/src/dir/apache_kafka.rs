@@ -7,7 +7,7 @@
 use std::io;
 use std::path::Path;
 
-use super::{SIBLINGS_FILE_NAME, identity};
+use super::{SIBLINGS_FILE_NAME, identity, last_process};
 use crate::checkpoint::read_if_exists;
 use crate::disk::{Disk, if_exists};
 
@@ -29,7 +29,9 @@ pub(super) fn evidence<D: Disk>(disk: &D, log_dir: &Path) -> io::Result<Option<S
     let names = names_in(disk, log_dir)?;
     let metadata = names_in(disk, &log_dir.join(METADATA_DIR))?;
     let is_ours = names.iter().any(|name| name == SIBLINGS_FILE_NAME)
-        || metadata.iter().any(|name| is_our_journal(name));
+        || metadata.iter().any(|name| is_our_journal(name))
+        // The list of siblings is removed for a while when a disk is lost.
+        || last_process::names_a_process(disk, log_dir)?;
     if is_ours {
         return Ok(None);
     }

@@ -128,3 +128,48 @@ fn place(resource: &ConfigResource, key: &str) -> String {
         ResourceKind::Group => format!("{key} of group {name:?}"),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use protocol::ids::{TopicId, TopicName};
+
+    use super::*;
+    use crate::metadata::TopicRecord;
+
+    /// Returns the severities of the problems with one value, and whether the value is adopted.
+    fn checked(
+        resource: &ConfigResource,
+        setting: &str,
+        local_only: &[&str],
+    ) -> (Vec<Severity>, bool) {
+        let (key, value) = setting.split_once('=').expect("key=value");
+        let config =
+            ConfigRecord { resource: resource.clone(), key: key.into(), value: Some(value.into()) };
+        let topic = TopicRecord { id: TopicId::ZERO, name: clicks() };
+        let image = Image::default().apply(&[topic.into(), config.into()]);
+        let local_only: Vec<String> = local_only.iter().map(ToString::to_string).collect();
+        let mut problems = Vec::new();
+        let image = image.apply(&check_dynamic(&image, &local_only, &mut problems));
+        let severities = problems.iter().map(|problem| problem.severity).collect();
+        (severities, image.configs().value(resource, key).is_some())
+    }
+
+    fn clicks() -> TopicName {
+        TopicName::new("clicks").expect("a valid name")
+    }
+
+    #[test]
+    fn a_stored_value_is_kept_dropped_or_refused() {
+        use Severity::{Error, Info, Warning};
+        let (topic, brokers) = (ConfigResource::topic(&clicks()), ConfigResource::all_brokers());
+        assert_eq!(checked(&topic, "retention.ms=5", &[]), (vec![], true));
+        assert_eq!(checked(&topic, "preallocate=true", &[]), (vec![Info], true));
+        assert_eq!(checked(&topic, "message.format.version=2.8", &[]), (vec![Info], false));
+        assert_eq!(checked(&topic, "segment.bytes=100", &[]), (vec![Error], false));
+        assert_eq!(checked(&brokers, "custom.key=1", &[]), (vec![Warning], false));
+        let remote = "remote.storage.enable=true";
+        assert_eq!(checked(&topic, remote, &[]), (vec![Error], false));
+        assert_eq!(checked(&topic, remote, &["clicks"]), (vec![Info], false));
+        assert_eq!(checked(&topic, remote, &["clocks"]), (vec![Error, Error], false));
+    }
+}
