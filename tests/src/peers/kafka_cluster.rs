@@ -20,7 +20,9 @@ const LOG4J: &str = "org.apache.logging.log4j:log4j-core:2.25.4";
 pub struct KafkaCluster {
     /// The brokers, ordered by `node.id`, which starts at 1.
     brokers: Vec<(Properties, Child)>,
-    _metadata: Child,
+    metadata: Child,
+    /// The settings of the KRaft controller.
+    controller: Option<Properties>,
     jars: PathBuf,
     dir: TempDir,
 }
@@ -54,9 +56,10 @@ impl KafkaCluster {
             }
             Ok(properties)
         };
-        let metadata = match is_kraft {
-            true => launch(&jars, &node(CONTROLLER_ID)?)?,
-            false => launch_zookeeper(&jars, dir.path(), port)?,
+        let controller = is_kraft.then(|| node(CONTROLLER_ID)).transpose()?;
+        let metadata = match &controller {
+            Some(controller) => launch(&jars, controller)?,
+            None => launch_zookeeper(&jars, dir.path(), port)?,
         };
         let mut brokers = Vec::new();
         for id in 1..=count {
@@ -64,7 +67,7 @@ impl KafkaCluster {
             let child = launch(&jars, &properties)?;
             brokers.push((properties, child));
         }
-        let mut cluster = Self { brokers, _metadata: metadata, jars, dir };
+        let mut cluster = Self { brokers, metadata, controller, jars, dir };
         (1..=count).try_for_each(|id| cluster.await_serving(id))?;
         Ok(cluster)
     }
@@ -78,6 +81,18 @@ impl KafkaCluster {
     /// The metadata directory of the KRaft controller.
     pub fn metadata_dir(&self) -> PathBuf {
         self.dir.path().join(CONTROLLER_ID).join("data/__cluster_metadata-0")
+    }
+
+    /// The settings of the KRaft controller, if there is one, and those of the brokers.
+    pub fn nodes(&self) -> (Option<Properties>, Vec<Properties>) {
+        let brokers = self.brokers.iter().map(|(properties, _)| properties.clone());
+        (self.controller.clone(), brokers.collect())
+    }
+
+    /// Shuts down the brokers one after another, and then the process with the metadata.
+    pub fn stop(&mut self) -> Result<()> {
+        let brokers = self.brokers.iter_mut().map(|(_, child)| child);
+        brokers.chain([&mut self.metadata]).try_for_each(|child| child.stop(LIMIT).map(drop))
     }
 
     /// Kills the broker with this `node.id`.

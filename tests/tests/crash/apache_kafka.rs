@@ -8,7 +8,7 @@ use std::path::Path;
 /// Directories after `kafka-storage.sh format`, and after a broker was started and stopped once.
 const DIRS: [&str; 4] = ["3.9.1-formatted", "3.9.1-stopped", "4.4.0-formatted", "4.4.0-stopped"];
 
-fn copy(from: &Path, to: &Path) {
+pub(super) fn copy(from: &Path, to: &Path) {
     fs::create_dir(to).expect("a folder for the copy");
     for entry in fs::read_dir(from).expect("the folder").flatten() {
         let (from, to) = (entry.path(), to.join(entry.file_name()));

@@ -1,5 +1,6 @@
 //! Recovery after the failure of a broker, its disk or the power.
 
+mod adoption;
 mod apache_kafka;
 mod disk;
 mod kill;

@@ -1,0 +1,109 @@
+//! The checks before the first change, and the dry run.
+
+use super::{CLUSTER_ID, adopt, contents, node_with, server, three_nodes};
+use sapwood_tests::process::Properties;
+use serde_json::{Value, json};
+use std::fs;
+use storage::disk::OsDisk;
+use tempfile::TempDir;
+
+/// Does a dry run, checks that it changes nothing, and returns its report.
+fn dry_run(node: &Properties) -> Value {
+    let before = contents(&node.log_dir());
+    let output = server("adopt", node, &["--dry-run", "-o", "json"]);
+    assert!(contents(&node.log_dir()) == before, "the dry run has changed the directory");
+    let report: Value = serde_json::from_str(&output.out).expect("JSON");
+    assert_eq!(output.code, Some(i32::from(report["ok"] == false)), "{report:#}");
+    assert_eq!(report["adopted"], false);
+    report
+}
+
+#[track_caller]
+fn assert_finds(report: &Value, severity: &str, text: &str) {
+    let problems = report["problems"].as_array().expect("a list");
+    let is_it = |one: &Value| one["severity"] == severity && one.to_string().contains(text);
+    assert!(problems.iter().any(is_it), "no {severity} with {text:?} in {report:#}");
+}
+
+/// Returns a message of format 1 without a key or a value. Its checksum is not read.
+fn old_message() -> Vec<u8> {
+    let mut message = vec![0; 34];
+    (message[11], message[16]) = (22, 1);
+    message[26..].fill(0xff);
+    message
+}
+
+#[test]
+fn a_dry_run_describes_the_node() {
+    let dir = TempDir::new().expect("a directory");
+    let [node, ..] = three_nodes(&dir);
+    let report = dry_run(&node);
+    assert_eq!(report["ok"], true, "{report:#}");
+    let expected = json!({
+        "metadata_version": "4.4-IV2", "cluster_id": CLUSTER_ID, "node_id": 1, "nodes": 3, "state": "stopped cleanly", "topics": 4,
+        "partitions": 6, "local_partitions": 6, "local_groups": 1, "users": 1, "acls": 3, "quotas": 1,
+    });
+    for (key, value) in expected.as_object().expect("an object") {
+        assert_eq!(&report["kafka"][key], value, "{key}");
+    }
+    let text = server("adopt", &node, &["--dry-run"]).out;
+    let kept = "kept        4 topics, 6 partitions, 1 user, 3 ACLs, 1 quota, 0 delegation tokens\n";
+    assert!(text.contains(kept) && text.contains("Nothing is copied"), "{text}");
+}
+
+#[test]
+fn all_obstacles_are_listed_at_once_and_a_real_run_changes_nothing() {
+    let dir = TempDir::new().expect("a directory");
+    let [_, mut node, _] = three_nodes(&dir);
+    let data = node.log_dir();
+    let _kafka = storage::dir::lock(&OsDisk, &data).expect("the lock");
+    fs::write(data.join("rounds-0/00000000000000000000.log"), old_message()).expect("a segment");
+    fs::rename(data.join("numbers-1"), data.join("numbers-1.0123-stray")).expect("a rename");
+    node.set("principal.builder.class", "com.example.Builder")
+        .set("metric.reporters", "com.example.Reporter")
+        .set("storage.min.free.bytes", &i64::MAX.to_string());
+
+    let report = dry_run(&node);
+    assert_finds(&report, "refused", &format!("process {} holds its lock", std::process::id()));
+    assert_finds(&report, "refused", "message format 0 or 1: rounds");
+    assert_finds(&report, "refused", "ssl.principal.mapping.rules");
+    assert_finds(&report, "refused", "is nearly full");
+    assert_finds(&report, "warning", "metric.reporters");
+    assert_finds(&report, "warning", "not replicas of this node: numbers-1.0123-stray");
+    assert_finds(&report, "warning", "in no log dir: numbers-1");
+    let before = contents(&data);
+    assert_eq!(server("adopt", &node, &["--yes"]).code, Some(1));
+    assert!(contents(&data) == before, "a refused run has changed the directory");
+}
+
+#[test]
+fn a_warning_needs_confirmation() {
+    let dir = TempDir::new().expect("a directory");
+    let [node, ..] = three_nodes(&dir);
+    fs::remove_file(node.log_dir().join(".kafka_cleanshutdown")).expect("the marker");
+    assert_finds(&dry_run(&node), "warning", "did not shut down cleanly");
+    let unconfirmed = server("adopt", &node, &[]);
+    assert_eq!(unconfirmed.code, Some(1));
+    assert!(unconfirmed.err.contains("--yes"), "{}", unconfirmed.err);
+    adopt(&node, &["--yes"]);
+}
+
+#[test]
+fn a_directory_of_another_node_or_of_zookeeper_is_refused() {
+    let dir = TempDir::new().expect("a directory");
+    let node = node_with("4.4.0-stopped", dir.path());
+    let with = |key: &str, value: &str| dry_run(node.clone().set(key, value));
+    assert_finds(&with("node.id", "2"), "refused", "belongs to node 1, but node.id is 2");
+    assert_finds(&with("cluster.id", "other"), "refused", "this node belongs to other");
+
+    let file = node.log_dir().join("meta.properties");
+    let identity = fs::read_to_string(&file).expect("the file");
+    let replaced = format!("{identity}directory.id=4_4QedThQ2iamiPueYyk8Q\n");
+    fs::write(&file, replaced).expect("the file");
+    assert_finds(&dry_run(&node), "refused", "the log dir with directory.id=");
+    fs::write(&file, "version=0\nbroker.id=1\n").expect("the file");
+    assert_finds(&dry_run(&node), "refused", "ZooKeeper");
+
+    let unused = node_with("4.4.0-formatted", &dir.path().join("unused"));
+    assert_finds(&dry_run(&unused), "refused", "Kafka has never run with this directory");
+}
