@@ -135,7 +135,7 @@ fn no_log(path: &Path) -> Problem {
     )
 }
 
-/// Takes the lock of a dir. Returns `None` if there is no lock file and none may be created.
+/// Takes the lock of a dir. Returns `None` if the lock file is missing and must not be created.
 fn lock(path: &Path, may_create: bool) -> Result<Option<OsFile>, OpenError> {
     if may_create {
         return dir::lock(&OsDisk, path).map(Some);

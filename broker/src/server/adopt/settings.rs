@@ -48,7 +48,7 @@ pub(super) fn check_dynamic(
 ) -> Vec<Record> {
     for name in local_only.iter().filter(|name| image.topic(name).is_none()) {
         let what = format!("--local-only {name}");
-        problems.push(Problem::error(what, "there is no such topic", "Correct the name"));
+        problems.push(Problem::error(what, "the topic does not exist", "Correct the name"));
     }
     let mut removals = Vec::new();
     for (resource, values) in image.configs().iter() {
