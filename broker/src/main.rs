@@ -9,7 +9,7 @@ use broker::commands::{
     CanStop, CheckConfig, Completion, ConfigCommand, Generate, Kubernetes, LinkCommand, Manual,
     Migrate, Probe, Secure,
 };
-use broker::server::{Adopt, DevOptions, RecoverQuorum, start};
+use broker::server::{Adopt, DevOptions, RecoverQuorum, Release, start};
 use clap::{CommandFactory, FromArgMatches, Parser};
 use clap_complete::CompleteEnv;
 use cli::terminal::{self, TerminalArgs};
@@ -90,6 +90,7 @@ enum ServerCommand {
     CanStop(CanStop),
     RecoverQuorum(RecoverQuorum),
     Adopt(Adopt),
+    Release(Release),
     /// Explain and list configuration keys
     #[command(subcommand)]
     Config(ConfigCommand),
@@ -105,6 +106,7 @@ impl ServerCommand {
             Self::CanStop(check) => check.run(),
             Self::RecoverQuorum(recover) => recover.run(),
             Self::Adopt(adopt) => adopt.run(),
+            Self::Release(release) => release.run(),
             Self::Config(config) => config.run(),
         }
     }

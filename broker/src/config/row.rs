@@ -84,6 +84,11 @@ impl Row {
         matches!(self.kind, Kind::Password)
     }
 
+    /// Returns whether Kafka lacks this key.
+    pub fn is_sapwood_specific(&self) -> bool {
+        self.doc.contains("Sapwood-specific")
+    }
+
     /// Checks that `text` is a valid value. The error says why it is not.
     pub fn accepts(&self, text: &str) -> Result<(), String> {
         self.check.accepts(self.kind, text)

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! <offset>-<epoch>.checkpoint, <offset>.log ─► read_dir ─► KafkaMetadata      sapwood server adopt
+//! Image ─► Export ─► write_snapshot ─► <offset>-<epoch>.checkpoint            sapwood server release
 //! ```
 //!
 //! The reader applies Kafka's records by Kafka's rules, and builds the image only at the end. Unlike [`crate::metadata`], it does not trust
@@ -11,15 +12,21 @@
 //! The layouts of the records are in [`protocol::kraft`]. All I/O goes through an injected disk.
 
 mod error;
+mod export;
 mod metadata;
 mod position;
 mod reader;
 pub mod releases;
 mod replay;
 mod security;
+#[cfg(test)]
+mod tests;
 mod topics;
+mod writer;
 
 pub use error::{Problem, ReadError};
+pub use export::{Export, ExportError};
 pub use metadata::KafkaMetadata;
 pub use position::Position;
 pub use reader::{read_dir, read_snapshot};
+pub use writer::{Voter, write_snapshot};

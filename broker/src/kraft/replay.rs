@@ -17,7 +17,7 @@ use super::security::Security;
 use super::topics::Topics;
 use crate::metadata::{
     BrokerRecord, ConfigRecord, ConfigResource, ConfigValues, Endpoint, FeatureRecord, Image,
-    KNOWN_FEATURES, METADATA_VERSION, ProducerIdsRecord, Record, ResourceKind,
+    KNOWN_FEATURES, LINK_VERSION, METADATA_VERSION, ProducerIdsRecord, Record, ResourceKind,
 };
 
 /// The states of a migration from ZooKeeper in which KRaft has all metadata: none, and post-migration.
@@ -66,6 +66,7 @@ impl Replay {
         releases::at_level(level).ok_or(Problem::TooOld(level))?;
         let levels = KNOWN_FEATURES
             .iter()
+            .filter(|known| known.name != LINK_VERSION)
             .map(|known| FeatureRecord { name: (&*known.name).into(), level: *known.levels.end() });
         let mut records: Vec<Record> = levels.map(Record::from).collect();
         records.extend(self.brokers.into_values().map(Record::from));

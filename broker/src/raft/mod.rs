@@ -65,6 +65,7 @@ mod stale_disk;
 mod start;
 mod start_error;
 mod state_machine;
+mod stopped_log;
 #[cfg(test)]
 pub(crate) mod test_support;
 #[cfg(test)]
@@ -85,7 +86,7 @@ pub use message::QuorumRole;
 pub use network::{Lane, NoTransport, Transport};
 pub use options::{Deps, METADATA_DIR_NAME, RaftOptions};
 pub use quorum::{QuorumInfo, ReplicaInfo};
-pub(crate) use quorum_recovery::QuorumRecovery;
 pub use start::has_log;
 pub use start_error::StartError;
+pub(crate) use stopped_log::StoppedLog;
 pub use types::Member;

@@ -8,22 +8,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::path::{Path, PathBuf};
 
-use protocol::ids::{LeaderEpoch, NodeId, ProducerId};
+use protocol::ids::{LeaderEpoch, ProducerId};
 use storage::dir::DirectoryId;
 use storage::disk::{Disk, write_file};
 
-use super::journal::{JournalOptions, JournalRecord};
-use super::options::METADATA_DIR_NAME;
-use super::recovered::{Recovered, check_consistent, membership};
-use super::snapshot::AppliedState;
-use super::start_error::StartError;
+use super::journal::JournalRecord;
+use super::stopped_log::StoppedLog;
 use super::types::{Batch, Confirmed, Entry, LeaderId, LogId, Membership, Payload, Vote};
 use super::writer::CONFIRMED_FILE;
 use crate::metadata::{
-    Endpoint, Image, LeaderChange, MetadataVersion, PartitionChangeRecord, ProducerIdsRecord,
-    Record, framing,
+    Image, LeaderChange, MetadataVersion, PartitionChangeRecord, ProducerIdsRecord, Record, framing,
 };
 
 /// The number of terms that a recovery skips, because the lost voters may have held elections that this node never saw.
@@ -39,48 +34,11 @@ const LEADER_EPOCHS_SKIPPED: i32 = 100_000;
 /// The size of the largest cluster in which the loss of a majority leaves only one node.
 const MEMBERS_MAX: usize = 3;
 
-/// The metadata log of a stopped node. The caller holds the lock of its directory.
-pub(crate) struct QuorumRecovery<D: Disk> {
-    disk: D,
-    dir: PathBuf,
-    log: Recovered<D>,
-    last: LogId,
-    membership: Membership,
-}
-
-impl<D: Disk> QuorumRecovery<D> {
-    /// Reads the metadata log in this log dir. Blocks on the disk.
-    pub(crate) fn open(disk: D, log_dir: &Path) -> Result<Self, StartError> {
-        let dir = log_dir.join(METADATA_DIR_NAME);
-        let log = Recovered::read(disk.clone(), &dir, JournalOptions::default())?;
-        let (contents, saved) = (&log.contents, log.saved.as_ref());
-        check_consistent(contents, saved, &dir)?;
-        if contents.last() < saved.and_then(|saved| saved.last_applied) {
-            let why =
-                "the node stopped while it installed a snapshot. Start it, stop it, and try again";
-            return Err(StartError::Unreadable(why.into()));
-        }
-        match contents.last().zip(membership(contents, saved).cloned()) {
-            Some((last, membership)) => Ok(Self { disk, dir, log, last, membership }),
-            None => Err(StartError::Unreadable("this node has never joined a cluster".into())),
-        }
-    }
-
+impl<D: Disk> StoppedLog<D> {
     /// Returns whether the loss of a majority leaves no node but this one: all members are voters, and there are at most three.
     pub(crate) fn has_single_survivor(&self) -> bool {
         let members = self.membership.nodes().count();
         members <= MEMBERS_MAX && self.voters().len() == members
-    }
-
-    /// Returns the voters according to the log.
-    pub(crate) fn voters(&self) -> BTreeMap<DirectoryId, NodeId> {
-        let node = |id| Some((id, self.membership.get_node(&id)?.node_id));
-        self.membership.voter_ids().filter_map(node).collect()
-    }
-
-    /// Returns the controller listeners of all members.
-    pub(crate) fn endpoints(&self) -> impl Iterator<Item = &Endpoint> {
-        self.membership.nodes().flat_map(|(_, member)| &member.endpoints)
     }
 
     /// Makes `me` the only voter. The membership changes last, so that a recovery can be repeated after a crash.
@@ -112,18 +70,6 @@ impl<D: Disk> QuorumRecovery<D> {
         self.disk.sync_dir(&self.dir)?;
         self.log.journal.write(&records)?;
         self.log.journal.sync()
-    }
-
-    /// Returns the image at the end of the log.
-    fn replay(&self) -> io::Result<Image> {
-        let saved = self.log.saved.as_ref();
-        let mut image = saved.map(|saved| saved.image.clone()).unwrap_or_default();
-        for (_, entry) in self.log.contents.entries.range(saved.map_or(0, AppliedState::next)..) {
-            if let Payload::Normal(batch) = &entry.payload {
-                image = image.apply(&framing::decode(&batch.records).map_err(io::Error::other)?);
-            }
-        }
-        Ok(image)
     }
 }
 

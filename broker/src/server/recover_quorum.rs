@@ -16,7 +16,7 @@ use tokio::time::timeout;
 use super::metadata_dir;
 use super::start::StartArguments;
 use crate::config::BrokerConfig;
-use crate::raft::{self, QuorumRecovery};
+use crate::raft::{self, StoppedLog};
 
 /// The time after which a controller that accepts no connection counts as stopped.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -57,7 +57,7 @@ impl RecoverQuorum {
             Failure::other("lock the metadata log", &error).advise("stop all nodes first")
         })?;
         let me = directory_id(&path)?;
-        let log = QuorumRecovery::open(OsDisk, &path)
+        let log = StoppedLog::open(OsDisk, &path)
             .map_err(|error| Failure::other("recover the quorum", &error))?;
         let voters = log.voters();
         if voters.keys().eq([&me]) {

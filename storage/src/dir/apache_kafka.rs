@@ -17,6 +17,9 @@ pub const METADATA_DIR: &str = "__cluster_metadata-0";
 /// The name of Kafka's metadata log after an adoption. Its content never changes.
 pub const KEPT_METADATA_DIR: &str = "__cluster_metadata-0.kafka";
 
+/// The suffix of Kafka's snapshot until a [release](super::release) is finished.
+pub(super) const RELEASE_SUFFIX: &str = ".release";
+
 /// The file to which `kafka-storage.sh format` writes the initial feature levels.
 const BOOTSTRAP_FILE: &str = "bootstrap.checkpoint";
 
@@ -28,6 +31,9 @@ const OUR_JOURNAL_SUFFIX: &str = ".journal";
 pub(super) fn evidence<D: Disk>(disk: &D, log_dir: &Path) -> io::Result<Option<String>> {
     let names = names_in(disk, log_dir)?;
     let metadata = names_in(disk, &log_dir.join(METADATA_DIR))?;
+    if let Some(name) = metadata.iter().find(|name| name.ends_with(RELEASE_SUFFIX)) {
+        return Ok(Some(format!("{METADATA_DIR}/{name} from an unfinished `sapwood server release`")));
+    }
     let is_ours = names.iter().any(|name| name == SIBLINGS_FILE_NAME)
         || metadata.iter().any(|name| is_our_journal(name))
         // The list of siblings is removed for a while when a disk is lost.

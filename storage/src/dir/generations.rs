@@ -18,7 +18,7 @@ use crate::checkpoint::{read_if_exists, replace};
 use crate::disk::Disk;
 
 /// The name of the file in each log dir.
-const FILE_NAME: &str = "sapwood-generations";
+pub(super) const FILE_NAME: &str = "sapwood-generations";
 
 /// The amount added to the counter of a missing dir. It is months' worth of increments, so the dir's own counter cannot be higher.
 const MISSING_DIR_INCREMENT: u64 = 1_000_000;

@@ -19,7 +19,7 @@ use crate::checkpoint::{read_if_exists, replace};
 use crate::disk::{Disk, DiskFile, OpenMode, has_run_out};
 
 /// The name of the file in each log dir.
-const LAST_PROCESS_FILE_NAME: &str = "sapwood-last-process";
+pub(super) const LAST_PROCESS_FILE_NAME: &str = "sapwood-last-process";
 
 /// The state of a dir, compared with how the broker left it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

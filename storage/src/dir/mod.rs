@@ -33,6 +33,7 @@ mod health;
 mod identity;
 mod last_process;
 mod moves;
+mod release;
 mod siblings;
 #[cfg(test)]
 mod tests;
@@ -53,6 +54,7 @@ pub use self::health::{Failure, Health};
 pub use self::identity::{ClusterId, DirectoryId, Identity, IdentityError};
 pub use self::last_process::{Freshness, Process};
 pub use self::moves::{Move, recover_moves};
+pub use self::release::{begin_release, finish_release, pending_release, undo_adoption};
 pub use self::siblings::{SIBLINGS_FILE_NAME, SiblingsError, check_siblings, note_siblings};
 use crate::checkpoint::{Checkpoint, Malformed, Offsets, ReadError, lines, replace};
 use crate::disk::{Disk, DiskFile, OpenMode};

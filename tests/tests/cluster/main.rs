@@ -11,6 +11,7 @@ mod kubernetes;
 mod procedures;
 mod producer_ids;
 mod reassignments;
+mod release;
 mod replicas;
 mod secured;
 mod siege;

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use cli::coordinator_topics::{CoordinatorTopic, Undecodable};
 use cli::kafka_scripts::{Parsed, Thrown};
 use protocol::batch::Record;
+use protocol::kraft::MetadataRecord;
 use serde_json::json;
 
 use super::options;
@@ -14,6 +15,8 @@ const PACKAGE: &str = "org.apache.kafka.tools.api.";
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Decoder {
     Coordinator(CoordinatorTopic),
+    /// The records of Apache Kafka's metadata log.
+    ClusterMetadata,
     Data { key: Data, value: Data },
 }
 
@@ -36,6 +39,9 @@ impl Decoder {
         if parsed.has(options::TRANSACTION_LOG) {
             return Ok(Self::Coordinator(CoordinatorTopic::Transactions));
         }
+        if parsed.has(options::CLUSTER_METADATA) {
+            return Ok(Self::ClusterMetadata);
+        }
         if let Some(foreign) = options::FOREIGN.iter().find(|option| parsed.has(**option)) {
             let message = format!("--{}: decoding these records is not supported", foreign.name);
             return Err(Thrown::new("java.lang.UnsupportedOperationException", message));
@@ -53,6 +59,7 @@ impl Decoder {
     ) -> Result<(Option<String>, Option<String>), Thrown> {
         match self {
             Self::Coordinator(topic) => coordinators(topic, record),
+            Self::ClusterMetadata => Ok((None, Some(cluster_metadata(record)))),
             Self::Data { key, value } => Ok((
                 record.key.as_ref().map(|bytes| key.show(bytes)),
                 record.value.as_ref().map(|bytes| value.show(bytes)),
@@ -85,6 +92,13 @@ impl Data {
             },
             Self::Bytes => "[B@0".into(),
         }
+    }
+}
+
+fn cluster_metadata(record: &Record) -> String {
+    match MetadataRecord::decode(&record.value.clone().unwrap_or_default()) {
+        Ok((decoded, version)) => decoded.to_json(version).to_string(),
+        Err(error) => format!("Error at {}, skipping. {error}", record.offset),
     }
 }
 

@@ -2,9 +2,11 @@
 
 use std::path::Path;
 
+use bytes::Bytes;
 use cli::kafka_scripts::{Parsed, Screen, Thrown};
 use protocol::batch::{BatchError, BatchHeader, Compression, Record, RecordBatch};
 use protocol::control::ControlKind;
+use protocol::kraft::ControlRecord;
 
 use super::batches::{Batches, Framed};
 use super::decoder::Decoder;
@@ -164,7 +166,7 @@ fn invalid(error: &BatchError) -> Thrown {
 }
 
 fn metadata(header: &BatchHeader, record: &Record) -> String {
-    let size = |bytes: Option<&bytes::Bytes>| bytes.map_or(-1, |bytes| bytes.len() as i64);
+    let size = |bytes: Option<&Bytes>| bytes.map_or(-1, |bytes| bytes.len() as i64);
     let keys: Vec<_> =
         record.headers.iter().map(|header| String::from_utf8_lossy(&header.key)).collect();
     let delta = i32::try_from(record.offset.get() - header.base_offset.get()).unwrap_or(0);
@@ -194,14 +196,19 @@ fn control(record: &Record) -> String {
     let value = record.value.as_deref().unwrap_or_default();
     let epoch = value.get(2..).and_then(<[u8]>::first_chunk).copied().map(i32::from_be_bytes);
     let marker = |kind| format!(" endTxnMarker: {kind} coordinatorEpoch: {}", epoch.unwrap_or(-1));
-    match ControlKind::from_code(code) {
+    let kind = ControlKind::from_code(code);
+    let fields = |label: &str| match ControlRecord::decode(kind, Bytes::copy_from_slice(value)) {
+        Ok(Some(decoded)) => format!(" {label} {}", decoded.to_json()),
+        Ok(None) | Err(_) => format!(" {label} <invalid>"),
+    };
+    match kind {
         ControlKind::Abort => marker("ABORT"),
         ControlKind::Commit => marker("COMMIT"),
-        ControlKind::LeaderChange => format!(" controlType: LEADER_CHANGE({code})"),
-        ControlKind::SnapshotHeader => format!(" controlType: SNAPSHOT_HEADER({code})"),
-        ControlKind::SnapshotFooter => format!(" controlType: SNAPSHOT_FOOTER({code})"),
-        ControlKind::KraftVersion => format!(" controlType: KRAFT_VERSION({code})"),
-        ControlKind::KraftVoters => format!(" controlType: KRAFT_VOTERS({code})"),
+        ControlKind::LeaderChange => fields("LeaderChange:"),
+        ControlKind::SnapshotHeader => fields("SnapshotHeader"),
+        ControlKind::SnapshotFooter => fields("SnapshotFooter"),
+        ControlKind::KraftVersion => fields("KRaftVersion"),
+        ControlKind::KraftVoters => fields("KRaftVoters"),
         ControlKind::Unknown(code) => format!(" controlType: UNKNOWN({code})"),
     }
 }

@@ -59,7 +59,7 @@ pub(super) const TRANSACTION_LOG: Opt = Opt::flag(
     "transaction-log-decoder",
     "If set, log data will be parsed as transaction metadata from the __transaction_state topic.",
 );
-const CLUSTER_METADATA: Opt = Opt::flag(
+pub(super) const CLUSTER_METADATA: Opt = Opt::flag(
     "cluster-metadata-decoder",
     "If set, log data will be parsed as cluster metadata records.",
 );
@@ -77,7 +77,7 @@ pub(super) const SKIP_RECORD_METADATA: Opt = Opt::flag(
 );
 
 /// The decoders for records that this broker does not write.
-pub(super) const FOREIGN: [Opt; 3] = [CLUSTER_METADATA, REMOTE_METADATA, SHARE_STATE];
+pub(super) const FOREIGN: [Opt; 2] = [REMOTE_METADATA, SHARE_STATE];
 
 pub(super) const PARSER: Parser = Parser::new(
     "kafka-dump-log",
@@ -109,7 +109,7 @@ pub(super) fn parse(words: &[String]) -> Result<Parsed, Stop> {
 
 /// Returns whether keys and values are to be printed.
 pub(super) fn prints_data(parsed: &Parsed) -> bool {
-    let own = [PRINT_DATA_LOG, OFFSETS, TRANSACTION_LOG, VALUE_DECODER, KEY_DECODER];
+    let own = [PRINT_DATA_LOG, OFFSETS, TRANSACTION_LOG, CLUSTER_METADATA, VALUE_DECODER, KEY_DECODER];
     own.iter().chain(&FOREIGN).any(|option| parsed.has(*option))
 }
 
