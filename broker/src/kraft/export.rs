@@ -76,10 +76,14 @@ impl Export {
             return Err(ExportError::Links);
         }
         let shared = FEATURES.into_iter().zip(highest);
-        let shared = shared.map(|(name, highest)| (name, image.features().level(name).min(highest)));
+        let shared =
+            shared.map(|(name, highest)| (name, image.features().level(name).min(highest)));
         let features = [(METADATA_VERSION, level)].into_iter().chain(shared);
         let records = features.filter(|(_, level)| *level > 0).map(|(name, feature_level)| {
-            MetadataRecord::FeatureLevel(kafka::FeatureLevelRecord { name: text(name), feature_level })
+            MetadataRecord::FeatureLevel(kafka::FeatureLevelRecord {
+                name: text(name),
+                feature_level,
+            })
         });
         let own = catalogue::pages().filter(|page| page.row.is_sapwood_specific());
         let own_keys = own.map(|page| page.row.key).collect();
@@ -99,11 +103,13 @@ impl Export {
             })),
             Record::Partition(it) => Some(partition(&it)),
             Record::Config(it) => self.config(&it),
-            Record::ProducerIds(it) => Some(MetadataRecord::ProducerIds(kafka::ProducerIdsRecord {
-                broker_id: -1,
-                broker_epoch: -1,
-                next_producer_id: it.next.get(),
-            })),
+            Record::ProducerIds(it) => {
+                Some(MetadataRecord::ProducerIds(kafka::ProducerIdsRecord {
+                    broker_id: -1,
+                    broker_epoch: -1,
+                    next_producer_id: it.next.get(),
+                }))
+            }
             Record::ScramCredential(it) => credential(it),
             Record::Acl(it) => self.acl(&it)?,
             Record::Quota(it) => it.quota.and_then(|limit| self.quota(&it.entity, it.key, limit)),
@@ -161,7 +167,12 @@ impl Export {
         })))
     }
 
-    fn quota(&mut self, entity: &QuotaEntity, key: QuotaKey, limit: Quota) -> Option<MetadataRecord> {
+    fn quota(
+        &mut self,
+        entity: &QuotaEntity,
+        key: QuotaKey,
+        limit: Quota,
+    ) -> Option<MetadataRecord> {
         if let QuotaEntity::Topic(topic) = entity {
             return self.omit(match topic {
                 EntityName::Default => format!("the default quota {} of topics", key.name()),

@@ -139,7 +139,8 @@ fn a_torn_end_is_dropped_but_damage_before_an_intact_batch_is_an_error() {
 fn missing_records_are_an_error() {
     let mut later = BatchFile::new(Offset(50), 1);
     later.data(&[MetadataRecord::NoOp(NoFields)]);
-    let gap = read(&[(SNAPSHOT, SNAPSHOT_BYTES), ("00000000000000000050.log", later.bytes.as_slice())]);
+    let gap =
+        read(&[(SNAPSHOT, SNAPSHOT_BYTES), ("00000000000000000050.log", later.bytes.as_slice())]);
     assert!(matches!(gap, Err(Problem::Gap { from: Offset(41), to: Offset(50) })));
     let lost = read(&[(SNAPSHOT, &SNAPSHOT_BYTES[..100])]);
     assert!(matches!(lost, Err(Problem::Gap { from: Offset(0), to: Offset(41) })));
@@ -250,7 +251,8 @@ fn a_written_snapshot_has_the_image_and_the_voters() {
 fn settings_that_kafka_lacks_are_omitted_and_listed() {
     let image = golden().image;
     let resource = ConfigResource::topic(&image.topic("orders").expect("the topic").name);
-    let caching = ConfigRecord { resource, key: "write.caching".into(), value: Some("true".into()) };
+    let caching =
+        ConfigRecord { resource, key: "write.caching".into(), value: Some("true".into()) };
     let entity = QuotaEntity::Topic(EntityName::Default);
     let quota = QuotaRecord { entity, key: QuotaKey::Produced, quota: Some(Quota::new(1.0)) };
     let with = export(&image.apply(&[caching.into(), quota.into()]), "4.4").expect("possible");
@@ -267,7 +269,8 @@ fn an_acl_that_an_older_kafka_would_ignore_is_refused() {
     let (pattern, entries) = image.acls().iter().next().expect("an ACL");
     let mut entry = entries.first().expect("an entry").clone();
     entry.host = "10.0.0.0/8".into();
-    let ranged = image.apply(&[AclRecord { pattern: pattern.clone(), entry, is_present: true }.into()]);
+    let ranged =
+        image.apply(&[AclRecord { pattern: pattern.clone(), entry, is_present: true }.into()]);
     assert!(matches!(export(&ranged, "4.3"), Err(ExportError::AddressRange { .. })));
     assert!(export(&ranged, "4.4").is_ok());
     assert!(matches!(export(&ranged, "3.8"), Err(ExportError::TooOld("3.8-IV0"))));

@@ -95,12 +95,17 @@ impl BatchFile {
     }
 
     fn builder(&self, control: bool) -> BatchBuilder {
-        BatchBuilder::new(BatchOptions { control, leader_epoch: self.epoch, ..BatchOptions::default() })
+        BatchBuilder::new(BatchOptions {
+            control,
+            leader_epoch: self.epoch,
+            ..BatchOptions::default()
+        })
     }
 
     fn close(&mut self, batch: BatchBuilder) {
         if !batch.is_empty() {
-            let batch = batch.build(self.next).expect("the batch is small, uncompressed and not empty");
+            let batch =
+                batch.build(self.next).expect("the batch is small, uncompressed and not empty");
             self.next = batch.header().next_offset();
             self.bytes.extend_from_slice(batch.bytes());
         }

@@ -65,7 +65,10 @@ impl Release {
         match node.log()? {
             Some(log) => self.convert(config, &node, &log, target, out),
             None => {
-                writeln!(out, "Sapwood has not run on this node, so Kafka's own metadata log applies.")?;
+                writeln!(
+                    out,
+                    "Sapwood has not run on this node, so Kafka's own metadata log applies."
+                )?;
                 let undo = || dir::undo_adoption(&OsDisk, node.home(), &node.paths);
                 self.conclude(&node, true, out, undo)
             }
@@ -87,13 +90,20 @@ impl Release {
         let (voters, position) = (voters(config, log)?, position(log)?);
         let name = position.snapshot_name();
         writeln!(out, "metadata.version  {}", target.0)?;
-        writeln!(out, "snapshot          {}", node.home().join(METADATA_DIR).join(&name).display())?;
+        writeln!(
+            out,
+            "snapshot          {}",
+            node.home().join(METADATA_DIR).join(&name).display()
+        )?;
         writeln!(out, "kept              {}", summary(&image))?;
         for setting in &export.omitted {
             writeln!(out, "omitted           {setting}")?;
         }
         if voters.is_empty() && config.cluster.voters.is_empty() {
-            writeln!(out, "Kafka also needs a controller listener, and this node in controller.quorum.voters.")?;
+            writeln!(
+                out,
+                "Kafka also needs a controller listener, and this node in controller.quorum.voters."
+            )?;
         }
         self.conclude(node, log.members().count() > 1, out, || {
             let snapshot = kraft::write_snapshot(&export, &voters, position.epoch);
@@ -114,9 +124,14 @@ impl Release {
             return Ok(writeln!(out, "This was a dry run: nothing was released.")?);
         }
         change().map_err(|error| {
-            Failure::other("release the data", &error).advise("remove the cause, and run the command again")
+            Failure::other("release the data", &error)
+                .advise("remove the cause, and run the command again")
         })?;
-        writeln!(out, "The data of node {} now belongs to Apache Kafka.", node.home.identity.node_id)?;
+        writeln!(
+            out,
+            "The data of node {} now belongs to Apache Kafka.",
+            node.home.identity.node_id
+        )?;
         if may_have_peers {
             writeln!(
                 out,
@@ -144,15 +159,18 @@ impl StoppedNode {
         let (home, found) = (&config.cluster.metadata_log_dir, metadata_dir::path(&OsDisk, config));
         if *home != found {
             let (home, found) = (home.display(), found.display());
-            return Err(Failure::failed(format!("the metadata log is in {found}, but Kafka would look in {home}"))
-                .advise(format!("set metadata.log.dir={found}")));
+            return Err(Failure::failed(format!(
+                "the metadata log is in {found}, but Kafka would look in {home}"
+            ))
+            .advise(format!("set metadata.log.dir={found}")));
         }
         let read = |path: &PathBuf| read_dir(path, config);
         let log_dirs = config.cluster.log_dirs.iter().map(read).collect::<Result<Vec<_>, _>>()?;
         let home = read(home)?;
         let real = log_dirs.iter().chain([&home]).map(|one| one.path.canonicalize());
         let paths = real.collect::<io::Result<BTreeSet<PathBuf>>>().map_err(unreadable)?;
-        let locks = paths.iter().map(|path| dir::lock(&OsDisk, path)).collect::<Result<Vec<_>, _>>();
+        let locks =
+            paths.iter().map(|path| dir::lock(&OsDisk, path)).collect::<Result<Vec<_>, _>>();
         let locks = locks.map_err(|error| {
             Failure::other("lock the data", &error).advise("stop all nodes first")
         })?;
@@ -179,8 +197,9 @@ impl StoppedNode {
                 Err(Failure::failed(format!("{} already belongs to Apache Kafka", home.display())))
             }
             Stage::Finished | Stage::NoLog => {
-                Err(Failure::failed(format!("{} has no metadata log", home.display()))
-                    .advise("start the node, so that it copies the log from the others, and stop it again"))
+                Err(Failure::failed(format!("{} has no metadata log", home.display())).advise(
+                    "start the node, so that it copies the log from the others, and stop it again",
+                ))
             }
         }
     }
@@ -229,7 +248,8 @@ fn voters(config: &BrokerConfig, log: &StoppedLog<OsDisk>) -> Result<Vec<Voter>,
     let actual = log.voters();
     if config.cluster.voters.is_empty() {
         // A standalone broker has no controller listener.
-        let members = log.members().filter(|(id, it)| actual.contains_key(id) && !it.endpoints.is_empty());
+        let members =
+            log.members().filter(|(id, it)| actual.contains_key(id) && !it.endpoints.is_empty());
         let voters = members.map(|(id, it)| Voter {
             id: it.node_id,
             directory: id.get(),
@@ -240,8 +260,10 @@ fn voters(config: &BrokerConfig, log: &StoppedLog<OsDisk>) -> Result<Vec<Voter>,
     let actual: BTreeSet<NodeId> = actual.into_values().collect();
     if actual != config.cluster.voters.iter().map(|voter| voter.id).collect::<BTreeSet<_>>() {
         let actual = actual.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ");
-        return Err(Failure::failed(format!("controller.quorum.voters does not list exactly the voters, which are {actual}"))
-            .advise("correct the key on all nodes, because Kafka takes its voters from it"));
+        return Err(Failure::failed(format!(
+            "controller.quorum.voters does not list exactly the voters, which are {actual}"
+        ))
+        .advise("correct the key on all nodes, because Kafka takes its voters from it"));
     }
     Ok(Vec::new())
 }
@@ -259,7 +281,11 @@ fn position(log: &StoppedLog<OsDisk>) -> Result<Position, Failure> {
 fn summary(image: &Image) -> String {
     let acls: usize = image.acls().iter().map(|(_, entries)| entries.len()).sum();
     let (topics, users) = (image.topics(), image.users().iter().count());
-    format!("topics: {}, partitions: {}, users: {users}, ACLs: {acls}", topics.len(), topics.partition_count())
+    format!(
+        "topics: {}, partitions: {}, users: {users}, ACLs: {acls}",
+        topics.len(),
+        topics.partition_count()
+    )
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "the argument of `map_err`")]

@@ -32,7 +32,9 @@ pub(super) fn evidence<D: Disk>(disk: &D, log_dir: &Path) -> io::Result<Option<S
     let names = names_in(disk, log_dir)?;
     let metadata = names_in(disk, &log_dir.join(METADATA_DIR))?;
     if let Some(name) = metadata.iter().find(|name| name.ends_with(RELEASE_SUFFIX)) {
-        return Ok(Some(format!("{METADATA_DIR}/{name} from an unfinished `sapwood server release`")));
+        return Ok(Some(format!(
+            "{METADATA_DIR}/{name} from an unfinished `sapwood server release`"
+        )));
     }
     let is_ours = names.iter().any(|name| name == SIBLINGS_FILE_NAME)
         || metadata.iter().any(|name| is_our_journal(name))

@@ -117,7 +117,8 @@ async fn apache_kafka_serves_the_records_of_a_released_cluster() {
 
     let kafka: Vec<Child> = cluster.brokers.iter().map(start_kafka).collect();
     let offsets = format!("topic offsets {topic}");
-    let served = wait::until("Kafka to elect leaders", LIMIT, || run_sapwood(&bootstrap, &offsets).ok());
+    let served =
+        wait::until("Kafka to elect leaders", LIMIT, || run_sapwood(&bootstrap, &offsets).ok());
     assert!(served.is_ok(), "{:?}", kafka.iter().map(Child::output_tail).collect::<Vec<_>>());
     let client = TestClient::to(address);
     write(&client, &topic, PARTITIONS, 100..200).await;

@@ -17,7 +17,10 @@ pub(super) enum Decoder {
     Coordinator(CoordinatorTopic),
     /// The records of Apache Kafka's metadata log.
     ClusterMetadata,
-    Data { key: Data, value: Data },
+    Data {
+        key: Data,
+        value: Data,
+    },
 }
 
 /// The decoders that come with Kafka.

@@ -109,7 +109,8 @@ pub(super) fn parse(words: &[String]) -> Result<Parsed, Stop> {
 
 /// Returns whether keys and values are to be printed.
 pub(super) fn prints_data(parsed: &Parsed) -> bool {
-    let own = [PRINT_DATA_LOG, OFFSETS, TRANSACTION_LOG, CLUSTER_METADATA, VALUE_DECODER, KEY_DECODER];
+    let own =
+        [PRINT_DATA_LOG, OFFSETS, TRANSACTION_LOG, CLUSTER_METADATA, VALUE_DECODER, KEY_DECODER];
     own.iter().chain(&FOREIGN).any(|option| parsed.has(*option))
 }
 
