@@ -1,4 +1,4 @@
-//! Tests with the files of a real Kafka 4.4.0 (`testdata/`), and with logs that are built record by record.
+//! Tests with the files of real Kafka nodes, and with logs that are built record by record.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use protocol::fields::text;
 use protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId};
 use protocol::kraft::{self as kafka, MetadataRecord, NoFields, RecordError};
 use protocol::sasl::scram::ScramHash;
-use storage::disk::{Disk, MemDisk, write_file};
+use storage::disk::{Disk, MemDisk, OsDisk, write_file};
 use uuid::Uuid;
 
 use super::writer::BatchFile;
@@ -103,6 +103,15 @@ fn the_directory_of_a_real_kafka_is_read() {
     assert_eq!((image.acls().iter().count(), image.quotas().iter().count()), (1, 2));
     assert_eq!(image.producer_ids().next, ProducerId(1000));
     assert_eq!(image.features().level(LINK_VERSION), 0);
+}
+
+#[test]
+fn the_log_of_kafka_3_9_is_read() {
+    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("../storage/tests/fixtures");
+    let dir = fixtures.join("kafka-dirs/3.9.1-stopped/__cluster_metadata-0");
+    let kafka = read_dir(&OsDisk, &dir).expect("valid");
+    assert_eq!((kafka.release_name(), kafka.end.offset), ("3.9-IV0", Offset(19)));
+    assert_eq!((kafka.voters.len(), kafka.image.brokers().len()), (1, 1));
 }
 
 #[test]
