@@ -3,10 +3,17 @@
 use super::Peer;
 use anyhow::Result;
 
+const CONFLUENT_KAFKA: &str = "confluent-kafka==2.16.1";
+
 impl Peer {
     /// librdkafka's Python client.
     pub fn confluent_kafka() -> Result<Self> {
-        Self::python("confluent-kafka", "confluent_peer.py", &["confluent-kafka==2.16.1"])
+        Self::python("confluent-kafka", "confluent_peer.py", &[CONFLUENT_KAFKA])
+    }
+
+    /// librdkafka's Python client, as the counterpart of old clients.
+    pub fn current_client() -> Result<Self> {
+        Self::python("confluent-kafka", "exchange_current.py", &[CONFLUENT_KAFKA])
     }
 
     /// This version of kafka-python, with the packages for codecs that it does not include.

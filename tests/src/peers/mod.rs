@@ -27,6 +27,7 @@ mod kafka_tools;
 mod known;
 mod kubernetes;
 mod librdkafka;
+mod old_clients;
 mod program;
 pub mod prometheus;
 pub mod report;

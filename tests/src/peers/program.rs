@@ -80,7 +80,12 @@ impl Peer {
         let name = &format!("java-{version}");
         let client = format!("org.apache.kafka:kafka-clients:{version}");
         let jars = commands::maven(name, &[&client, commands::JAVA_LOGGER])?;
-        let classes = commands::java_classes(name, "java", class, &jars)?;
+        Self::jvm(name, "java", class, &jars)
+    }
+
+    /// Runs the program `class` of `tests/peers/<source>` with the jars in `jars`.
+    pub(super) fn jvm(name: &str, source: &str, class: &str, jars: &Path) -> Result<Self> {
+        let classes = commands::java_classes(name, source, class, jars)?;
         let mut java = Command::new("java");
         java.args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp"]).arg(classes).arg(class);
         Ok(Self::new(name, java))
@@ -94,6 +99,12 @@ impl Peer {
     /// Runs the Rust program under `tests/peers/<source>`.
     pub fn rust(source: &str) -> Result<Self> {
         Ok(Self::new(source, Command::new(commands::rust_program(source)?)))
+    }
+
+    /// Tells a client that does not negotiate request versions which Kafka release to assume.
+    pub fn assuming_kafka(mut self, version: &str) -> Self {
+        self.command.env("PEER_KAFKA_VERSION", version);
+        self
     }
 
     /// Returns the command, for a test that runs something other than scenarios.
@@ -137,14 +148,35 @@ impl Peer {
     ) -> Result<Result<(), String>> {
         let dir = TempDir::new().context("a directory for the peer")?;
         let lines = write_lines(dir.path(), FEW_LINES)?;
-        let mut command = Command::new(self.command.get_program());
-        command.args(self.command.get_args());
-        command.envs(self.command.get_envs().filter_map(|(name, value)| Some((name, value?))));
+        let mut command = self.new_command();
         command.envs(who.iter().map(|(name, value)| (name, value)));
         command.arg(bootstrap).arg(lines).args([prefix, scenario]).current_dir(dir.path());
         let (_, output) = run(&self.name, &mut command, REFUSAL_LIMIT)?;
         let outcome = Report::parse(&output).take(scenario);
         outcome.with_context(|| format!("{} did not report {scenario}\n{output}", self.name))
+    }
+
+    /// Runs scenarios that must succeed against a running broker, with the records in the file `lines`, on topics whose names begin with
+    /// `prefix`.
+    pub fn run_on(
+        &self,
+        bootstrap: &str,
+        lines: &Path,
+        prefix: &str,
+        scenarios: &[String],
+    ) -> Result<()> {
+        let mut command = self.new_command();
+        command.arg(bootstrap).arg(lines).arg(prefix).args(scenarios);
+        let (_, output) = run(&self.name, &mut command, LIMIT)?;
+        let must: Vec<&str> = scenarios.iter().map(String::as_str).collect();
+        Report::parse(&output).check(&must, &[]).with_context(|| format!("{}\n{output}", self.name))
+    }
+
+    fn new_command(&self) -> Command {
+        let mut command = Command::new(self.command.get_program());
+        command.args(self.command.get_args());
+        command.envs(self.command.get_envs().filter_map(|(name, value)| Some((name, value?))));
+        command
     }
 }
 

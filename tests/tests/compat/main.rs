@@ -12,6 +12,7 @@ mod logging;
 mod migrate;
 mod mirror;
 mod node;
+mod old_clients;
 mod python;
 mod rust;
 mod security;

@@ -1,0 +1,26 @@
+//! Clients older than Kafka 0.11, and the current client with which they exchange records. All of them run the scenarios that
+//! `tests/peers/python/exchange.py` describes.
+
+use super::{Peer, commands};
+use anyhow::Result;
+
+/// Packages that the old Python clients import but do not require: codecs, xxhash for the LZ4 header checksum of message format 0, and
+/// a setuptools that still has `pkg_resources`.
+const PYTHON_EXTRAS: [&str; 4] =
+    ["python-snappy==0.7.3", "lz4==4.4.5", "xxhash==3.5.0", "setuptools==75.8.0"];
+
+impl Peer {
+    /// Runs the program `class` of `tests/peers/old-java` with this Kafka artifact (`name:version`).
+    pub fn old_java(artifact: &str, class: &str) -> Result<Self> {
+        let name = &format!("old-{}", artifact.replace(':', "-"));
+        let client = format!("org.apache.kafka:{artifact}");
+        let jars = commands::maven(name, &[&client, commands::JAVA_LOGGER])?;
+        Self::jvm(name, "old-java", class, &jars)
+    }
+
+    /// Runs `tests/peers/python/<script>` with this client (`name==version`) and its codecs.
+    pub fn old_python(client: &str, script: &str) -> Result<Self> {
+        let name = format!("old-{}", client.replace("==", "-"));
+        Self::python(&name, script, &[[client].as_slice(), &PYTHON_EXTRAS].concat())
+    }
+}
