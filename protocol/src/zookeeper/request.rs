@@ -59,16 +59,16 @@ impl<'a> Handshake<'a> {
     }
 
     /// Encodes the handshake as a client's.
-    pub fn to_request(&self) -> Vec<u8> {
+    pub fn to_request(self) -> Vec<u8> {
         self.finish(Writer::default().int(0).long(0))
     }
 
     /// Encodes the handshake as a server's.
-    pub fn to_response(&self) -> Vec<u8> {
+    pub fn to_response(self) -> Vec<u8> {
         self.finish(Writer::default().int(0))
     }
 
-    fn finish(&self, writer: Writer) -> Vec<u8> {
+    fn finish(self, writer: Writer) -> Vec<u8> {
         let writer = writer.int(self.timeout_ms).long(self.session).buffer(Some(self.password));
         let writer = if self.has_read_only { writer.flag(false) } else { writer };
         writer.into_frame()

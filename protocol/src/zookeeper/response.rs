@@ -52,7 +52,7 @@ pub struct Stat {
 }
 
 impl Stat {
-    fn write(&self, to: Writer) -> Writer {
+    fn write(self, to: Writer) -> Writer {
         let to = to.long(self.czxid).long(self.mzxid).long(self.ctime).long(self.mtime);
         let to = to.int(self.version).int(self.cversion).int(0).long(self.ephemeral_owner);
         to.length(self.data_length).length(self.children).long(self.pzxid)

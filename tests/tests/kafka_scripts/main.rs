@@ -97,16 +97,16 @@ fn a_class_runs_by_name_and_replacements_for_outdated_options_are_suggested() {
 
     let (told, answer, code) = script(
         "kafka-topics.sh",
-        "--create --zookeeper zk1:2181,zk2:2181/kafka --topic logs --partitions 3",
+        "--create --zookeeper 127.0.0.1:1,127.0.0.2:1/kafka --topic logs --partitions 3",
     );
     let line =
-        "kafka-topics.sh --create --bootstrap-server zk1:9092,zk2:9092 --topic logs --partitions 3";
+        "kafka-topics.sh --create --bootstrap-server 127.0.0.1:9092,127.0.0.2:9092 --topic logs --partitions 3";
     assert_eq!((told.as_str(), code), ("", Some(1)));
     assert!(answer.lines().any(|printed| printed.trim() == line), "{answer}");
     let (_, answer, _) =
-        script("kafka-consumer-groups.sh", "--zookeeper zk:2181 --list --new-consumer");
+        script("kafka-consumer-groups.sh", "--zookeeper 127.0.0.1:1 --list --new-consumer");
     assert!(
-        answer.contains("    kafka-consumer-groups.sh --bootstrap-server zk:9092 --list\n"),
+        answer.contains("    kafka-consumer-groups.sh --bootstrap-server 127.0.0.1:9092 --list\n"),
         "{answer}"
     );
     let (_, answer, _) = script("kafka-get-offsets.sh", "--broker-list b:9092 --topic logs");

@@ -1,5 +1,7 @@
 //! Requests that read nodes and set watches.
 
+use std::collections::BTreeSet;
+
 use protocol::zookeeper::{Code, Event, EventKind, Stat};
 
 use super::Handler;
@@ -38,6 +40,10 @@ impl Handler<'_> {
             view.ok_or(Code::NoNode)?
         };
         self.peer.charge(view.stat().data_length + CHILD_BYTES * view.children.len());
+        if matches!(*names, ["admin"] | ["admin", "reassign_partitions"]) {
+            // Finding the reassignments takes a look at every partition.
+            self.peer.charge(service.broker.image().topics().partition_count());
+        }
         self.hide_children(&names, &mut view);
         Ok(view)
     }
@@ -72,7 +78,7 @@ impl Handler<'_> {
             (children, WatchKind::Children, Some(zxid)),
         ];
         for (paths, kind, seen) in lists {
-            for spelled in paths {
+            for spelled in paths.iter().collect::<BTreeSet<_>>() {
                 // A path that is not allowed any more cannot be reported alone, so its watch is dropped.
                 let Ok(path) = self.resolve(spelled, false) else { continue };
                 let watch = Watch { path: path.to_owned(), kind };

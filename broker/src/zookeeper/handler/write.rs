@@ -48,7 +48,7 @@ impl Handler<'_> {
                     .await?;
             }
         }
-        Ok((whole.clone(), Stat::default()))
+        Ok((whole, Stat::default()))
     }
 
     pub(super) async fn set_data(

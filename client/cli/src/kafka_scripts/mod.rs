@@ -18,6 +18,7 @@
 //!   screen.rs            standard output and standard error
 //!   stop.rs              the reasons why a tool ends early
 //!   table.rs             the tables of newer tools
+//!   zookeeper.rs         finding the brokers for --zookeeper
 //! ```
 //!
 //! A tool prints the same output as Kafka's, even where Sapwood's own commands would say more. Additional messages go
@@ -52,6 +53,7 @@ mod stop;
 mod table;
 mod topics;
 mod transactions;
+mod zookeeper;
 
 use std::process::ExitCode;
 

@@ -1,11 +1,10 @@
 //! Options that Kafka 4 has removed but old guides still mention, with the command line to use instead.
 //!
-//! Kafka's own tools only print `zookeeper is not a recognized option` and a stack trace.
+//! Kafka's own tools only print `zookeeper is not a recognized option` and a stack trace. Here `--zookeeper` still works if it
+//! leads to the brokers.
 
 use super::jopt::Parser;
-
-/// The default port of brokers.
-const BROKER_PORT: u16 = 9092;
+use super::zookeeper::{BROKER_PORT, find_brokers};
 
 /// A removed option.
 struct RemovedFlag {
@@ -45,9 +44,46 @@ const REMOVED: &[RemovedFlag] = &[
 /// Returns a message that suggests a corrected command line, if the rejected one contains a removed option.
 pub(super) fn instead(parser: &Parser, words: &[String]) -> Option<String> {
     let (first, _) = words.iter().find_map(|word| find(parser, word))?;
-    let line = rewritten(parser, words).join(" ");
-    let (name, why, script) = (first.name, first.why, parser.script());
-    Some(format!("--{name} was removed: {why}. Use instead:\n\n    {script}.sh {line}\n"))
+    let (name, why) = (first.name, first.why);
+    Some(format!("--{name} was removed: {why}. Use instead:{}", suggestion(parser, words)))
+}
+
+/// Returns the command line with `--bootstrap-server` in place of `--zookeeper`, or a message if the brokers cannot be found.
+/// Returns `None` if there is nothing to replace.
+pub(super) fn through_zookeeper(
+    parser: &Parser,
+    words: &[String],
+) -> Option<Result<Vec<String>, String>> {
+    if has_bootstrap(words) || !parser.knows("bootstrap-server") {
+        return None;
+    }
+    let (at, attached) = words.iter().enumerate().find_map(|(at, word)| {
+        let (removed, value) = find(parser, word)?;
+        matches!(removed.replacement, Replacement::BootstrapAtHost).then_some((at, value))
+    })?;
+    let (connect, rest) = match attached {
+        Some(value) => (value, at + 1),
+        None => (words.get(at + 1)?.as_str(), at + 2),
+    };
+    Some(match find_brokers(connect) {
+        Ok(brokers) => {
+            let option = ["--bootstrap-server".to_owned(), brokers];
+            Ok([&words[..at], option.as_slice(), &words[rest..]].concat())
+        }
+        Err(error) => Err(format!(
+            "Cannot find the brokers through ZooKeeper at {connect}: {error}. Set zookeeper.listener on the brokers, or use instead:{}",
+            suggestion(parser, words)
+        )),
+    })
+}
+
+/// Returns the corrected command line, as a paragraph.
+fn suggestion(parser: &Parser, words: &[String]) -> String {
+    format!("\n\n    {}.sh {}\n", parser.script(), rewritten(parser, words).join(" "))
+}
+
+fn has_bootstrap(words: &[String]) -> bool {
+    words.iter().any(|word| word.starts_with("--bootstrap-server"))
 }
 
 /// Returns the removed option that `word` names, and the value after `=`, if any. Ignores options that the tool still has.
@@ -63,7 +99,6 @@ fn find<'a>(parser: &Parser, word: &'a str) -> Option<(&'static RemovedFlag, Opt
 
 fn rewritten(parser: &Parser, words: &[String]) -> Vec<String> {
     let mut line: Vec<String> = Vec::new();
-    let has_bootstrap = words.iter().any(|word| word.starts_with("--bootstrap-server"));
     let mut rest = words.iter();
     while let Some(word) = rest.next() {
         let Some((removed, value)) = find(parser, word) else {
@@ -78,7 +113,7 @@ fn rewritten(parser: &Parser, words: &[String]) -> Vec<String> {
             Replacement::BootstrapAtHost => at_broker_port(&value),
             _ => value,
         };
-        if !has_bootstrap {
+        if !has_bootstrap(words) {
             line.extend(["--bootstrap-server".into(), quoted(&brokers)]);
         }
     }

@@ -30,9 +30,9 @@ fn unrecognized(name: &str) -> Thrown {
 impl Parser {
     /// Parses the command line. Values are only validated when they are read.
     pub fn parse(&self, words: &[String]) -> Result<Parsed, Stop> {
-        self.read(words).map_err(|thrown| match removed_flags::instead(self, words) {
-            Some(answer) => Stop::Instead(answer),
-            None => thrown.into(),
+        self.read(words).or_else(|thrown| match removed_flags::through_zookeeper(self, words) {
+            Some(replaced) => self.parse(&replaced.map_err(Stop::Instead)?),
+            None => Err(removed_flags::instead(self, words).map_or(thrown.into(), Stop::Instead)),
         })
     }
 
