@@ -19,3 +19,4 @@ pub mod tidy;
 mod topics;
 pub mod transcript;
 pub mod trial;
+pub mod zookeeper;

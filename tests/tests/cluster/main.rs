@@ -17,6 +17,7 @@ mod secured;
 mod siege;
 mod unclean;
 mod upgrade;
+mod zookeeper;
 
 use protocol::StrBytes;
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};

@@ -17,3 +17,4 @@ mod python;
 mod rust;
 mod security;
 mod streams;
+mod zookeeper;

@@ -13,6 +13,7 @@ mod rights;
 mod secure;
 mod tokens;
 mod users;
+mod zookeeper;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

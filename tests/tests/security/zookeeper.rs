@@ -1,0 +1,49 @@
+//! The ZooKeeper service gives its clients the permissions of `User:ANONYMOUS`, and no more.
+
+use sapwood_tests::process::{CmdOutput, Properties, Sapwood, free_port, run_sapwood};
+use sapwood_tests::zookeeper::{ZkClient, enable};
+use tempfile::TempDir;
+
+const NO_AUTH: i32 = -102;
+
+#[test]
+fn acls_apply_to_zookeeper_clients() {
+    // Without a login, the broker's own requests are anonymous too. They must be allowed, so the ACLs below deny.
+    let broker = Sapwood::start_with(|properties| {
+        let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+        properties.set("authorizer.class.name", authorizer);
+        enable(properties.set("allow.everyone.if.no.acl.found", "true"));
+    })
+    .expect("a broker");
+    for words in [
+        "topic create open",
+        "topic create secret",
+        "acl create --allow ada --operation all --topic secret",
+        "acl create --allow ada --operation all --group private",
+        "acl create --allow ada --operation all --group /storm",
+        "acl create --allow ANONYMOUS --operation describe --topic open",
+    ] {
+        run_sapwood(&broker.address().to_string(), words).expect(words);
+    }
+    let mut client = ZkClient::to(&broker);
+    assert_eq!(client.children("/brokers/topics", false), Ok("open".into()));
+    assert_eq!(client.get("/brokers/topics/secret", false), Err(NO_AUTH));
+    assert_eq!(client.get("/config/topics/open", false), Err(NO_AUTH));
+    assert_eq!(client.create("/admin/delete_topics/open", "", 0), Err(NO_AUTH));
+    assert_eq!(client.set("/consumers/public/offsets/open/0", "1", -1), Err(NO_AUTH));
+    assert_eq!(client.create("/consumers/private", "", 0), Err(NO_AUTH));
+    assert_eq!(client.create("/storm", "", 0), Err(NO_AUTH));
+    assert_eq!(client.create("/consumers/public", "", 0), Ok("/consumers/public".into()));
+}
+
+#[test]
+fn the_service_may_not_be_more_exposed_than_a_plaintext_listener() {
+    let dir = TempDir::new().expect("a directory");
+    let mut properties = Properties::alone(dir.path());
+    properties.set("zookeeper.listener", &format!("0.0.0.0:{}", free_port()));
+    let file = properties.write().expect("a file").display().to_string();
+    let printed = CmdOutput::by_sapwood(&["server", "check-config", "--config", &file]);
+    let printed = printed.expect("the command runs");
+    let text = format!("{}{}", printed.out, printed.err);
+    assert!(printed.code != Some(0) && text.contains("no PLAINTEXT listener accepts"), "{text}");
+}
