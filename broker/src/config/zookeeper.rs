@@ -15,8 +15,8 @@ impl Zookeeper {
     pub fn client_listener<'a>(&self, cluster: &'a Cluster) -> Option<&'a Listener> {
         let host = &self.zookeeper_listener.0.as_ref()?.host;
         let usable = cluster.listeners.iter().filter(|listener| {
-            let is_as_open = listener.bind.host.is_empty() ||
- is_wildcard(&listener.bind.host)
+            let is_as_open = listener.bind.host.is_empty()
+                || is_wildcard(&listener.bind.host)
                 || listener.bind.host == *host
                 || is_loopback(host);
             let is_for_clients = !listener.for_controllers && listener.advertised.is_some();

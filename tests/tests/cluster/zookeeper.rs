@@ -5,11 +5,9 @@ use std::net::TcpStream;
 use std::process::Command;
 
 use protocol::zookeeper::Writer;
-use sapwood_tests::process::{CmdOutput, Cluster, Sapwood, run_sapwood, wait};
+use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, run_sapwood, wait};
 use sapwood_tests::test_client::{TestClient, partition};
-use sapwood_tests::zookeeper::{
-    EPHEMERAL, LIMIT, SEQUENTIAL, Session, ZkClient, address, enable,
-};
+use sapwood_tests::zookeeper::{EPHEMERAL, LIMIT, SEQUENTIAL, Session, ZkClient, address, enable};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -127,7 +125,8 @@ fn hostile_input_only_costs_its_sender() {
     let broker = broker();
     let mut client = ZkClient::to(&broker);
     let handshake = || Writer::default().int(0).long(0).int(4000).long(0);
-    let after_handshake = |bytes: &[u8]| [&handshake().buffer(None).into_frame()[..], bytes].concat();
+    let after_handshake =
+        |bytes: &[u8]| [&handshake().buffer(None).into_frame()[..], bytes].concat();
     let attacks = [
         b"GET / HTTP/1.1\r\n\r\n".to_vec(),
         vec![0xff; 4],
@@ -157,7 +156,8 @@ fn hostile_input_only_costs_its_sender() {
 #[test]
 #[ignore = "slow: waits for a session to expire, and for a broker to fail"]
 fn sessions_span_the_cluster_and_survive_the_loss_of_each_broker() {
-    let mut cluster = Cluster::start_with(3, |_, properties| enable(properties)).expect("a cluster");
+    let mut cluster =
+        Cluster::start_with(3, |_, properties| enable(properties)).expect("a cluster");
     let mut owner = ZkClient::to(&cluster.brokers[0]);
     owner.create("/owner", "first", EPHEMERAL).expect("a node");
     for lost in 0..3 {

@@ -99,8 +99,7 @@ fn a_class_runs_by_name_and_replacements_for_outdated_options_are_suggested() {
         "kafka-topics.sh",
         "--create --zookeeper 127.0.0.1:1,127.0.0.2:1/kafka --topic logs --partitions 3",
     );
-    let line =
-        "kafka-topics.sh --create --bootstrap-server 127.0.0.1:9092,127.0.0.2:9092 --topic logs --partitions 3";
+    let line = "kafka-topics.sh --create --bootstrap-server 127.0.0.1:9092,127.0.0.2:9092 --topic logs --partitions 3";
     assert_eq!((told.as_str(), code), ("", Some(1)));
     assert!(answer.lines().any(|printed| printed.trim() == line), "{answer}");
     let (_, answer, _) =

@@ -52,7 +52,8 @@ pub(super) fn find_brokers(connect: &str) -> io::Result<String> {
 
 fn ask(server: &str, chroot: &str) -> io::Result<String> {
     let mut stream = connect(server)?;
-    let session = Handshake { timeout_ms: 30_000, session: 0, password: &[0; 16], has_read_only: false };
+    let session =
+        Handshake { timeout_ms: 30_000, session: 0, password: &[0; 16], has_read_only: false };
     exchange(&mut stream, &session.to_request())?;
     let found = registered(&mut stream, &format!("{chroot}/brokers/ids"));
     // If this fails, the session expires.
