@@ -42,7 +42,7 @@ fn the_service_may_not_be_more_exposed_than_a_plaintext_listener() {
     let mut properties = Properties::alone(dir.path());
     properties.set("zookeeper.listener", &format!("0.0.0.0:{}", free_port()));
     let file = properties.write().expect("a file").display().to_string();
-    let printed = CmdOutput::by_sapwood(&["server", "check-config", "--config", &file]);
+    let printed = CmdOutput::by_sapwood(&["server", "check-config", &file]);
     let printed = printed.expect("the command runs");
     let text = format!("{}{}", printed.out, printed.err);
     assert!(printed.code != Some(0) && text.contains("no PLAINTEXT listener accepts"), "{text}");
