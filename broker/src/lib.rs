@@ -25,6 +25,7 @@ pub mod raft;
 pub mod reconcile;
 mod replication;
 pub mod server;
+pub mod switch;
 pub mod telemetry;
 pub mod txn;
 mod znode;

@@ -21,6 +21,7 @@ mod pattern;
 mod peer;
 mod pipeline;
 mod records;
+mod relay;
 mod security;
 mod shape;
 #[cfg(test)]

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use protocol::impersonation::Impersonation;
 
+use super::relay::Upstream;
 use crate::auth::{ListenerAuth, Login, PrincipalCell};
 use crate::node::audit::{ANONYMOUS, Client, Interface};
 use crate::telemetry::SoftwareGuard;
@@ -85,6 +86,25 @@ pub(crate) struct Peer {
     user: PrincipalCell,
     /// The principal that a super user has switched the connection to.
     impersonated: Option<Arc<str>>,
+    /// Its connections to the source of a link, once a request has been forwarded.
+    pub(super) upstream: Option<Upstream>,
+}
+
+/// The part of a peer that a request keeps while a link delays it.
+#[derive(Debug)]
+pub(super) struct Identity {
+    address: SocketAddr,
+    listener: Arc<str>,
+    principal: Arc<str>,
+    pause: Pause,
+}
+
+impl Identity {
+    /// Returns a peer that is authorized and metered like the original.
+    pub(super) fn to_peer(&self) -> Peer {
+        let peer = Peer::new(self.address, Arc::clone(&self.listener), PrincipalCell::default());
+        Peer { impersonated: Some(Arc::clone(&self.principal)), pause: self.pause.clone(), ..peer }
+    }
 }
 
 impl Peer {
@@ -105,7 +125,13 @@ impl Peer {
             tls_principal,
             user: PrincipalCell::default(),
             impersonated: None,
+            upstream: None,
         }
+    }
+
+    pub(super) fn identity(&self) -> Identity {
+        let (listener, pause) = (Arc::clone(&self.listener), self.pause.clone());
+        Identity { address: self.address, listener, principal: self.principal(), pause }
     }
 
     /// Returns the principal to authorize: the impersonated one, the SASL principal, or else the one from the certificate.

@@ -11,10 +11,11 @@ use protocol::{ApiKey, ErrorCode};
 use tracing::warn;
 
 use super::access::{Amendments, Gate};
-use super::call::{Api, Call, RawResponse};
+use super::call::{Api, Call, RawResponse, Stage};
 use super::cluster::api_versions;
 use super::meter::Meter;
 use super::peer::{EndpointType, Peer};
+use super::relay::Relayed;
 use super::security::sasl_authenticate;
 use super::served;
 use super::shape::Rejection;
@@ -33,6 +34,8 @@ pub(super) struct Row {
     pub(super) key: ApiKey,
     pub(super) versions: RangeInclusive<i16>,
     pub(super) on_controllers: bool,
+    /// True if a link forwards requests to its source in the client's version.
+    pub(super) is_forwarded: bool,
     #[cfg_attr(
         not(test),
         expect(dead_code, reason = "a test generates the documentation from it")
@@ -48,10 +51,16 @@ pub(super) const fn row<A: Api>() -> Row {
         key: A::KEY,
         versions: A::VERSIONS,
         on_controllers: A::ON_CONTROLLERS,
+        is_forwarded: false,
         needs: A::NEEDS,
         before_authentication: A::BEFORE_AUTHENTICATION,
-        serve: serve::<A>,
+        serve: |call, body| serve(call, body, A::handle),
     }
+}
+
+/// Returns the entry for an API whose requests a link may forward to its source.
+pub(super) const fn relayed<A: Relayed>() -> Row {
+    Row { is_forwarded: A::IS_FORWARDED, serve: |call, body| serve(call, body, A::relay), ..row::<A>() }
 }
 
 /// Handles the frames of one connection. All dispatchers share the broker.
@@ -129,16 +138,17 @@ impl Dispatcher {
     }
 }
 
-fn serve<A: Api>(call: Call<'_>, body: &mut Bytes) -> Result<RawResponse, DecodeError> {
+fn serve<A: Api>(call: Call<'_>, body: &mut Bytes, handle: fn(Call<'_>, A) -> Stage<A::Response>) -> Result<RawResponse, DecodeError> {
     let checked = message::check::<A>(call.version(), body)?;
     let is_large = checked.elements() > INLINE_ITEMS_MAX;
     let workers = call.broker.platform.workers.clone();
-    workers.clone().block_in_place_if(is_large, || process(call, checked, is_large, workers))
+    workers.clone().block_in_place_if(is_large, || process(call, checked, handle, is_large, workers))
 }
 
 fn process<A: Api>(
     call: Call<'_>,
     checked: Checked<'_, A>,
+    handle: fn(Call<'_>, A) -> Stage<A::Response>,
     is_large: bool,
     workers: Workers,
 ) -> Result<RawResponse, DecodeError> {
@@ -152,7 +162,7 @@ fn process<A: Api>(
         authorized.map_err(|denial| Rejection::new(version, denial.code(), &denial))
     });
     let (stage, amendments) = match admitted {
-        Ok(amendments) => (A::handle(call, request), Some(amendments)),
+        Ok(amendments) => (handle(call, request), Some(amendments)),
         Err(rejection) => (request.refuse(&rejection), None),
     };
     Ok(stage.map(move |mut response| {

@@ -40,6 +40,7 @@ pub(crate) mod reports;
 pub(crate) mod requesters;
 pub(crate) mod rights;
 pub(crate) mod signal;
+pub(crate) mod switching;
 pub(crate) mod throttle;
 pub(crate) mod topic;
 mod traffic;
@@ -62,6 +63,7 @@ use self::links::Sources;
 use self::partitions::Partitions;
 use self::peers::Peers;
 use self::replication::Replication;
+use self::switching::Switching;
 use crate::config::{BrokerConfig, Problem, Settings, TopicConfig};
 use crate::metadata::{ConfigValues, Image};
 use crate::platform::Platform;
@@ -86,6 +88,7 @@ pub struct Broker {
     pub(crate) replication: Replication,
     pub(crate) peers: Peers,
     pub(crate) sources: Sources,
+    pub(crate) switching: Switching,
     pub(crate) access: Arc<Access>,
 }
 

@@ -15,6 +15,7 @@ use crate::node::logs::Logs;
 use crate::node::partitions::Partitions;
 use crate::node::peers::Peers;
 use crate::node::replication::Replication;
+use crate::node::switching::Switching;
 use crate::node::wake_queue::WakeQueue;
 use crate::platform::Platform;
 use crate::raft::RaftHost;
@@ -69,6 +70,7 @@ impl Parts {
             replication: Replication::default(),
             peers,
             sources,
+            switching: Switching::default(),
             access: Arc::new(Access::new(config, platform.clock)),
             platform,
         }

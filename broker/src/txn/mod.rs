@@ -43,6 +43,7 @@
 mod config;
 mod ending;
 mod ids;
+mod import;
 mod input;
 mod inspect;
 mod machine;
@@ -55,7 +56,7 @@ pub use ids::TransactionalId;
 
 pub use crate::machine::Producer;
 pub use input::{
-    AddPartitions, Ask, DescribeTransaction, Described, EndTransaction, InitProducer, Input,
+    AddPartitions, Ask, DescribeTransaction, Described, EndTransaction, ImportProducer, InitProducer, Input,
     ListTransactions, Listed, Markers, Output, Reply, Request, VerifyPartitions,
 };
 pub use machine::Coordinator;

@@ -20,6 +20,7 @@ use protocol::messages::{ApiVersionsRequest, ApiVersionsResponse};
 
 use crate::api::peer::EndpointType;
 use crate::api::prelude::*;
+use crate::api::relay::narrow_versions;
 use crate::metadata::{KNOWN_FEATURES, LINK_VERSION};
 use crate::node::audit::Interface;
 use crate::raft::RaftHost;
@@ -57,10 +58,11 @@ impl Api for ApiVersionsRequest {
             call.peer.impersonate(&user);
             response.unknown_tagged_fields = user.to_fields();
         }
-        match call.version() {
-            0..=2 => Stage::Ready(response),
-            _ => Stage::Ready(with_features(response, &call.broker.controller)),
+        if call.version() >= 3 {
+            response = with_features(response, &call.broker.controller);
         }
+        narrow_versions(call.broker, &mut response);
+        Stage::Ready(response)
     }
 }
 

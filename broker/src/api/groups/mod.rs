@@ -26,25 +26,25 @@ use protocol::{ErrorCode, StrBytes, messages};
 
 use super::call::{Call, Stage};
 use super::convert::wire;
-use super::pipeline::{Row, row};
+use super::pipeline::{Row, relayed, row};
 use crate::group::{Ask, InstanceId};
 use crate::metadata::{Image, Topic, TopicRef};
 use crate::node::groups::in_turn;
 
 pub(super) const APIS: &[Row] = &[
-    row::<messages::ConsumerGroupDescribeRequest>(),
-    row::<messages::ConsumerGroupHeartbeatRequest>(),
-    row::<messages::DeleteGroupsRequest>(),
-    row::<messages::DescribeGroupsRequest>(),
+    relayed::<messages::ConsumerGroupDescribeRequest>(),
+    relayed::<messages::ConsumerGroupHeartbeatRequest>(),
+    relayed::<messages::DeleteGroupsRequest>(),
+    relayed::<messages::DescribeGroupsRequest>(),
     row::<messages::FindCoordinatorRequest>(),
-    row::<messages::HeartbeatRequest>(),
-    row::<messages::JoinGroupRequest>(),
-    row::<messages::LeaveGroupRequest>(),
+    relayed::<messages::HeartbeatRequest>(),
+    relayed::<messages::JoinGroupRequest>(),
+    relayed::<messages::LeaveGroupRequest>(),
     row::<messages::ListGroupsRequest>(),
-    row::<messages::OffsetCommitRequest>(),
-    row::<messages::OffsetDeleteRequest>(),
-    row::<messages::OffsetFetchRequest>(),
-    row::<messages::SyncGroupRequest>(),
+    relayed::<messages::OffsetCommitRequest>(),
+    relayed::<messages::OffsetDeleteRequest>(),
+    relayed::<messages::OffsetFetchRequest>(),
+    relayed::<messages::SyncGroupRequest>(),
 ];
 
 /// Sends the request to its group's coordinator. `respond` converts its reply to the client's version.

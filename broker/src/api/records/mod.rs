@@ -10,15 +10,15 @@ pub(super) mod produce;
 
 use protocol::{Isolation, messages};
 
-use super::pipeline::{Row, row};
+use super::pipeline::{Row, relayed, row};
 
 pub(super) const APIS: &[Row] = &[
     row::<messages::DeleteRecordsRequest>(),
     row::<messages::DescribeProducersRequest>(),
     row::<messages::FetchRequest>(),
-    row::<messages::ListOffsetsRequest>(),
+    relayed::<messages::ListOffsetsRequest>(),
     row::<messages::OffsetForLeaderEpochRequest>(),
-    row::<messages::ProduceRequest>(),
+    relayed::<messages::ProduceRequest>(),
 ];
 
 /// Decodes an isolation level. An unknown one counts as the stricter level.

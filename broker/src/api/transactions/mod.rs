@@ -15,17 +15,17 @@ use protocol::ErrorCode;
 use protocol::ids::{ProducerEpoch, ProducerId};
 use protocol::messages::{self, ProducerId as WireProducerId};
 
-use super::pipeline::{Row, row};
+use super::pipeline::{Row, relayed, row};
 use crate::txn::Producer;
 
 pub(super) const APIS: &[Row] = &[
-    row::<messages::AddOffsetsToTxnRequest>(),
-    row::<messages::AddPartitionsToTxnRequest>(),
+    relayed::<messages::AddOffsetsToTxnRequest>(),
+    relayed::<messages::AddPartitionsToTxnRequest>(),
     row::<messages::DescribeTransactionsRequest>(),
-    row::<messages::EndTxnRequest>(),
-    row::<messages::InitProducerIdRequest>(),
+    relayed::<messages::EndTxnRequest>(),
+    relayed::<messages::InitProducerIdRequest>(),
     row::<messages::ListTransactionsRequest>(),
-    row::<messages::TxnOffsetCommitRequest>(),
+    relayed::<messages::TxnOffsetCommitRequest>(),
     row::<messages::WriteTxnMarkersRequest>(),
 ];
 

@@ -1,0 +1,296 @@
+//! The requests that go to a coordinator, and what the relay needs to know about each.
+
+use std::time::Duration;
+
+use client::cluster::CoordinatorType;
+use protocol::consumer::Subscription;
+use protocol::messages::{
+    AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, ConsumerGroupDescribeRequest,
+    ConsumerGroupHeartbeatRequest, DeleteGroupsRequest, DescribeGroupsRequest, EndTxnRequest,
+    HeartbeatRequest, InitProducerIdRequest, JoinGroupRequest, LeaveGroupRequest,
+    OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, OffsetFetchResponse,
+    SyncGroupRequest, TxnOffsetCommitRequest,
+};
+
+use crate::api::prelude::*;
+use crate::node::switching::RELAY_PREFIX;
+
+/// The maximum time for which a forwarded request waits for the other members of its group.
+const REBALANCE_WAIT_MAX: Duration = Duration::from_secs(30 * 60);
+
+/// A request to the coordinator of a group or of a transactional id.
+pub(in crate::api) trait Coordinated: Api + client::connection::Call {
+    /// The kind of coordinator.
+    const COORDINATOR: CoordinatorType = CoordinatorType::Group;
+    /// True if the request changes offsets or transactions, so that it must wait while a switch hands them over.
+    const IS_HELD: bool = false;
+
+    /// Returns the groups or the transactional id that select the coordinators.
+    fn ids(&self) -> Vec<&str>;
+
+    /// Returns the transactional id, if the request belongs to a transaction.
+    fn transactional_id(&self) -> Option<&str> {
+        self.ids().pop().filter(|_| Self::COORDINATOR == CoordinatorType::Transaction)
+    }
+
+    /// Returns the topics that the request names.
+    fn topics(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Returns one request for each group.
+    fn split(self) -> Vec<Self> {
+        vec![self]
+    }
+
+    /// Adds the response for one group to those for the previous groups.
+    fn merge(merged: &mut Self::Response, part: Self::Response) {
+        *merged = part;
+    }
+
+    /// Returns the time for which the coordinator may delay its response.
+    fn wait(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    /// Removes leader epochs from committed offsets. A client at the source would wait forever for one of this cluster's epochs.
+    fn remove_epochs(&mut self) {}
+
+    /// Removes leader epochs from fetched offsets. A client would mistake a copy that is behind for a truncated log.
+    fn remove_response_epochs(_: &mut Self::Response) {}
+
+    /// Decides on a request that arrives shortly after a switch.
+    fn arrive(&mut self) -> Arrival {
+        Arrival::Proceed
+    }
+}
+
+/// The treatment of a request shortly after a switch.
+///
+/// The coordinator here does not know the members that joined at the source. A member that learned this would give up its partitions
+/// without committing, and their records would be processed twice. It is told to rebalance instead, its commit is accepted as one from
+/// outside the group, and its JoinGroup waits until the other members have committed too.
+pub(in crate::api) enum Arrival {
+    /// The coordinator handles the request.
+    Proceed,
+    /// The request waits until all members have had time to commit.
+    Wait,
+    /// The member is told that its group is rebalancing.
+    Rebalance,
+}
+
+/// Returns whether the source has assigned this member id. It begins with the client id, unless the member is static.
+fn joined_at_source(member_id: &str) -> bool {
+    member_id.starts_with(RELAY_PREFIX)
+}
+
+/// Implements `ids` for a request with one id.
+macro_rules! id {
+    ($field:ident) => {
+        fn ids(&self) -> Vec<&str> {
+            vec![self.$field.as_str()]
+        }
+    };
+}
+
+/// Implements `ids`, `split` and `merge` for a request with a list of groups.
+macro_rules! groups {
+    ($list:ident => $results:ident) => {
+        fn ids(&self) -> Vec<&str> {
+            self.$list.iter().map(|group| group.as_str()).collect()
+        }
+
+        fn split(mut self) -> Vec<Self> {
+            let groups = std::mem::take(&mut self.$list).into_iter();
+            groups
+                .map(|group| {
+                    let mut one = self.clone();
+                    one.$list.push(group);
+                    one
+                })
+                .collect()
+        }
+
+        fn merge(merged: &mut Self::Response, part: Self::Response) {
+            merged.$results.extend(part.$results);
+        }
+    };
+}
+
+impl Coordinated for JoinGroupRequest {
+    id!(group_id);
+
+    fn topics(&self) -> Vec<String> {
+        let first = self.protocols.first().filter(|_| self.protocol_type.as_str() == "consumer");
+        let subscription = first.and_then(|protocol| Subscription::decode(&protocol.metadata).ok());
+        subscription.iter().flat_map(|it| &it.topics).map(ToString::to_string).collect()
+    }
+
+    fn wait(&self) -> Duration {
+        duration(self.rebalance_timeout_ms.max(self.session_timeout_ms)).min(REBALANCE_WAIT_MAX)
+    }
+
+    fn arrive(&mut self) -> Arrival {
+        if joined_at_source(&self.member_id) { Arrival::Wait } else { Arrival::Proceed }
+    }
+}
+
+impl Coordinated for SyncGroupRequest {
+    id!(group_id);
+
+    fn wait(&self) -> Duration {
+        REBALANCE_WAIT_MAX
+    }
+}
+
+impl Coordinated for HeartbeatRequest {
+    id!(group_id);
+
+    fn arrive(&mut self) -> Arrival {
+        if joined_at_source(&self.member_id) { Arrival::Rebalance } else { Arrival::Proceed }
+    }
+}
+
+impl Coordinated for LeaveGroupRequest {
+    id!(group_id);
+}
+
+impl Coordinated for ConsumerGroupHeartbeatRequest {
+    id!(group_id);
+
+    fn topics(&self) -> Vec<String> {
+        self.subscribed_topic_names.iter().flatten().map(|name| name.to_string()).collect()
+    }
+}
+
+impl Coordinated for OffsetCommitRequest {
+    const IS_HELD: bool = true;
+
+    id!(group_id);
+
+    fn topics(&self) -> Vec<String> {
+        self.topics.iter().map(|topic| topic.name.to_string()).collect()
+    }
+
+    fn remove_epochs(&mut self) {
+        for partition in self.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+            partition.committed_leader_epoch = -1;
+        }
+    }
+
+    fn arrive(&mut self) -> Arrival {
+        if joined_at_source(&self.member_id) {
+            (self.generation_id_or_member_epoch, self.member_id) = (-1, StrBytes::default());
+        }
+        Arrival::Proceed
+    }
+}
+
+impl Coordinated for OffsetFetchRequest {
+    /// Before version 8, the request has a single group instead of a list.
+    fn ids(&self) -> Vec<&str> {
+        let single = Some(self.group_id.as_str()).filter(|group| !group.is_empty());
+        self.groups.iter().map(|group| group.group_id.as_str()).chain(single).collect()
+    }
+
+    fn split(mut self) -> Vec<Self> {
+        if self.groups.is_empty() {
+            return vec![self];
+        }
+        let groups = std::mem::take(&mut self.groups).into_iter();
+        groups.map(|group| self.clone().with_groups(vec![group])).collect()
+    }
+
+    fn merge(merged: &mut OffsetFetchResponse, part: OffsetFetchResponse) {
+        match merged.groups.is_empty() {
+            true => *merged = part,
+            false => merged.groups.extend(part.groups),
+        }
+    }
+
+    fn remove_response_epochs(response: &mut OffsetFetchResponse) {
+        for partition in response.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+            partition.committed_leader_epoch = -1;
+        }
+        let topics = response.groups.iter_mut().flat_map(|group| &mut group.topics);
+        for partition in topics.flat_map(|topic| &mut topic.partitions) {
+            partition.committed_leader_epoch = -1;
+        }
+    }
+}
+
+impl Coordinated for OffsetDeleteRequest {
+    const IS_HELD: bool = true;
+
+    id!(group_id);
+}
+
+impl Coordinated for DescribeGroupsRequest {
+    groups!(groups => groups);
+}
+
+impl Coordinated for ConsumerGroupDescribeRequest {
+    groups!(group_ids => groups);
+}
+
+impl Coordinated for DeleteGroupsRequest {
+    const IS_HELD: bool = true;
+
+    groups!(groups_names => results);
+}
+
+impl Coordinated for InitProducerIdRequest {
+    const COORDINATOR: CoordinatorType = CoordinatorType::Transaction;
+    const IS_HELD: bool = true;
+
+    /// A producer without a transactional id gets its producer id from this cluster.
+    fn ids(&self) -> Vec<&str> {
+        self.transactional_id.iter().map(|id| id.as_str()).collect()
+    }
+}
+
+impl Coordinated for AddPartitionsToTxnRequest {
+    const COORDINATOR: CoordinatorType = CoordinatorType::Transaction;
+    const IS_HELD: bool = true;
+
+    // Later versions are sent by brokers. They leave this field empty, and are never forwarded.
+    id!(v3_and_below_transactional_id);
+
+    fn topics(&self) -> Vec<String> {
+        self.v3_and_below_topics.iter().map(|topic| topic.name.to_string()).collect()
+    }
+}
+
+impl Coordinated for AddOffsetsToTxnRequest {
+    const COORDINATOR: CoordinatorType = CoordinatorType::Transaction;
+    const IS_HELD: bool = true;
+
+    id!(transactional_id);
+}
+
+impl Coordinated for EndTxnRequest {
+    const COORDINATOR: CoordinatorType = CoordinatorType::Transaction;
+    const IS_HELD: bool = true;
+
+    id!(transactional_id);
+}
+
+impl Coordinated for TxnOffsetCommitRequest {
+    const IS_HELD: bool = true;
+
+    id!(group_id);
+
+    fn transactional_id(&self) -> Option<&str> {
+        Some(self.transactional_id.as_str())
+    }
+
+    fn topics(&self) -> Vec<String> {
+        self.topics.iter().map(|topic| topic.name.to_string()).collect()
+    }
+
+    fn remove_epochs(&mut self) {
+        for partition in self.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+            partition.committed_leader_epoch = -1;
+        }
+    }
+}

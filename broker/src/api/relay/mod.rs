@@ -1,0 +1,119 @@
+//! The relay: forwards requests to the source of a joined link, and holds them during a switch.
+//!
+//! It runs after authorization and in place of the API's handler, so this cluster's ACLs apply to forwarded requests too. Without a link,
+//! it only checks that there is none. A connection has one forwarded request in progress at a time, as in Kafka. That preserves the order
+//! of its requests, and limits their memory.
+
+mod coordinated;
+mod coordinators;
+mod list_offsets;
+mod produce;
+mod upstream;
+mod versions;
+
+use std::sync::Arc;
+
+use client::admin::Admin;
+use protocol::header::RequestHead;
+use tokio::sync::OwnedRwLockReadGuard;
+use tokio::time::{Instant, timeout_at};
+
+pub(super) use self::upstream::Upstream;
+pub(super) use self::versions::narrow_versions;
+use super::call::{Api, Call, Stage};
+use super::peer::Identity;
+use crate::metadata::Image;
+use crate::node::Broker;
+use crate::node::rights::Rights;
+use crate::switch::{HOLD_MAX, Place};
+
+/// An API whose requests a link may forward.
+pub(super) trait Relayed: Api {
+    /// True if the request itself is sent to the source, which must therefore support its version.
+    const IS_FORWARDED: bool = true;
+
+    /// Handles an authorized request here or at the source.
+    fn relay(call: Call<'_>, request: Self) -> Stage<Self::Response>;
+}
+
+/// A request that may be forwarded. Unlike a [`Call`], it can be kept while the request waits.
+struct Relay {
+    broker: Arc<Broker>,
+    identity: Identity,
+    head: RequestHead,
+    rights: Rights,
+    upstream: Upstream,
+}
+
+/// The permission to proceed with a request, and the metadata that decides where it goes. A switch waits until the pass is dropped.
+type Admission = (OwnedRwLockReadGuard<()>, Arc<Image>);
+
+impl Relay {
+    fn new(call: Call<'_>) -> Self {
+        let Call { broker, peer, head, rights } = call;
+        let upstream = peer.upstream.get_or_insert_default().clone();
+        let (broker, identity, head) = (Arc::clone(broker), peer.identity(), head.clone());
+        Self { broker, identity, head, rights, upstream }
+    }
+
+    /// Runs `work` with a call like the original one.
+    fn with_call<T>(&self, work: impl FnOnce(Call<'_>) -> T) -> T {
+        let (mut peer, rights) = (self.identity.to_peer(), self.rights.clone());
+        work(Call { broker: &self.broker, peer: &mut peer, head: &self.head, rights })
+    }
+
+    /// Handles the request in this cluster.
+    fn here<A: Api>(&self, request: A) -> Stage<A::Response> {
+        self.with_call(|call| A::handle(call, request))
+    }
+
+    /// Waits until `is_held` is false. Returns `None` if that takes too long, or if this broker's metadata may be out of date.
+    ///
+    /// A request of a transaction that is open at the source is admitted at once, because the switch waits for that transaction to end.
+    async fn admit(
+        &self,
+        transactional_id: Option<&str>,
+        is_held: impl Fn(&Arc<Image>) -> bool,
+    ) -> Option<Admission> {
+        let (deadline, mut images) = (Instant::now() + HOLD_MAX, self.broker.controller.subscribe());
+        let (mut unchecked, mut is_open) = (transactional_id, false);
+        loop {
+            let gate = Arc::clone(&self.broker.switching.gate);
+            let pass = timeout_at(deadline, gate.read_owned()).await.ok()?;
+            let image = Arc::clone(&images.borrow_and_update());
+            let place = self.broker.switching.coordination(&image).map(|it| it.place);
+            if !is_held(&image) || (is_open && place.is_some_and(Place::is_at_source)) {
+                // A switch does not wait for a fenced broker, which must therefore stop forwarding by itself.
+                return (!self.broker.peers.is_unanswered()).then_some((pass, image));
+            }
+            drop(pass);
+            match unchecked.take() {
+                Some(id) => is_open = timeout_at(deadline, self.is_open(id, &image)).await.ok()?,
+                None => timeout_at(deadline, images.changed()).await.ok()?.ok()?,
+            }
+        }
+    }
+
+    /// Returns whether the source coordinates an open transaction of this id. A source before Kafka 3.0 cannot tell.
+    async fn is_open(&self, id: &str, image: &Arc<Image>) -> bool {
+        let coordination = self.broker.switching.coordination(image);
+        let at_source = coordination.filter(|it| it.place.is_at_source());
+        let Some(Ok(source)) = at_source.map(|it| self.broker.link_source(&it.link)) else {
+            return false;
+        };
+        let admin = Admin::new(source.cluster.clone());
+        Box::pin(admin.describe_transaction(id)).await.is_ok_and(|it| it.state == "Ongoing")
+    }
+}
+
+/// Waits for the response of a stage. The error is the final stage of a request that has no response.
+async fn response_of<R>(mut stage: Stage<R>) -> Result<R, Stage<R>> {
+    loop {
+        match stage {
+            Stage::Ready(response) => return Ok(response),
+            Stage::Waiting(work) => return Ok(work.await),
+            Stage::Running(work) => stage = work.await,
+            unanswered => return Err(unanswered),
+        }
+    }
+}
