@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use protocol::ErrorCode;
-use protocol::ids::{LeaderEpoch, PartitionIndex, ProducerId, TimestampMs, TopicId};
+use protocol::ids::{LeaderEpoch, PartitionIndex, ProducerId, TimestampMs, TopicId, TopicName};
 use protocol::link::{LinkSpec, LinkState};
 
 use super::credentials::check_level;
@@ -69,7 +69,7 @@ pub struct StopLinkedTopic {
 /// A request to keep the leader epochs of copied partitions above those of the source.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RaiseLeaderEpochs {
-    /// The partitions, each with an epoch that its leader epoch must exceed. Partitions that are not copies are skipped.
+    /// The partitions, each with an epoch that its leader epoch must exceed. Ordinary partitions are skipped.
     pub partitions: Vec<((TopicId, PartitionIndex), LeaderEpoch)>,
 }
 
@@ -234,11 +234,18 @@ pub(super) fn raise_epochs(request: &RaiseLeaderEpochs, draft: &mut Draft) -> Re
         if *above > EPOCH_MAX {
             outcome =
                 Err(invalid(format!("leader epoch {above} exceeds the maximum of {EPOCH_MAX}")));
-        } else if draft.image().links().is_copy(*id) {
+        } else if follows_source(*id, draft.image()) {
             raise_epoch(*id, *index, *above, draft);
         }
     }
     outcome
+}
+
+/// Returns whether a topic's epochs must exceed the source's. Those of `__transaction_state` are the coordinator epochs, and a partition
+/// rejects a transaction marker whose coordinator epoch is below that of a marker that was copied.
+fn follows_source(id: TopicId, image: &Image) -> bool {
+    let transactions = image.topic(TopicName::TRANSACTION_STATE);
+    image.links().is_copy(id) || transactions.is_some_and(|topic| topic.id == id)
 }
 
 /// Starts a new leader epoch in every partition, so that its leader takes the role that the topic's new state requires.

@@ -14,12 +14,15 @@
 pub(crate) mod admin;
 mod change;
 mod copier;
+mod copy_back;
 mod describe;
 mod offsets;
+pub(crate) mod peer;
 mod router;
 mod security;
 mod settings;
 mod topics;
+pub(crate) mod upkeep;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -31,7 +34,6 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 use tracing::{error, warn};
 
-pub(crate) use self::offsets::copy_offsets;
 use crate::controller::StopLinkedTopic;
 use crate::node::Broker;
 use crate::node::links::LinkSource;

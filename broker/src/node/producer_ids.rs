@@ -25,7 +25,10 @@ impl ProducerIds {
     /// Returns an id that was never assigned before. Waits for the controller when the block is used up.
     pub(crate) async fn next(&self, broker_epoch: i64) -> Result<ProducerId, ErrorCode> {
         let mut left = self.left.lock().await;
-        let block = match left.take().filter(|block| block.count > 0) {
+        // A block from before a link was joined may contain ids that its source assigns too.
+        let floor = self.controller.image().links().iter().map(|link| link.producer_ids_from).max();
+        let is_usable = |block: &ProducerIdBlock| block.count > 0 && Some(block.first) >= floor;
+        let block = match left.take().filter(is_usable) {
             Some(block) => block,
             None => self.allocate(broker_epoch).await?,
         };

@@ -183,6 +183,7 @@ impl Node {
             vital.run("the metadata reconciler", reconciler.run()),
             vital.run("replication", replication::run(Arc::clone(broker))),
             tokio::spawn(crate::link::run(Arc::clone(broker))),
+            vital.run("the upkeep of links", crate::link::upkeep::run(Arc::clone(broker))),
             tokio::spawn(cleaner::run(Arc::clone(&cleaner))),
             tokio::spawn(housekeeping::run(Arc::clone(broker))),
             tokio::spawn(housekeeping::clock::run(Arc::clone(broker))),

@@ -43,7 +43,7 @@ impl Check {
                 Self::Transactions,
                 Self::Replicas,
             ],
-            Direction::Back => &[Self::Clusters, Self::CopyBack, Self::Lag],
+            Direction::Back => &[Self::Clusters, Self::CopyBack, Self::Lag, Self::Members],
         }
     }
 
@@ -79,11 +79,12 @@ pub(super) fn before_hold(
 ) -> Vec<Obstacle> {
     let lag = lag(plan.direction, earlier, now, elapsed);
     let checks = match plan.direction {
-        Direction::Back => vec![copy_back(now), lag],
+        Direction::Back => vec![copy_back(now), lag, occupied_groups(now)],
         Direction::Forward => vec![
             lag,
             producers(now).filter(|_| !plan.is_fenced),
             members(now),
+            occupied_groups(now),
             transactions(now, TRANSACTION_AGE_MAX),
             transactional_topics(now).filter(|_| plan.is_partial),
             replicas(now),
@@ -164,6 +165,12 @@ fn members(now: &Observation) -> Option<Obstacle> {
     });
     let remedy = "Move these consumers to this cluster, or stop them.";
     obstacle(Check::Members, "group members are connected to the source", members, remedy)
+}
+
+fn occupied_groups(now: &Observation) -> Option<Obstacle> {
+    let groups = now.occupied_groups.iter().map(|group| format!("\"{group}\""));
+    let remedy = "Stop these members. Those from before an earlier switch expire with their session.";
+    obstacle(Check::Members, "groups have members in the cluster that takes over", groups, remedy)
 }
 
 fn transactions(now: &Observation, age_min: Duration) -> Option<Obstacle> {

@@ -13,6 +13,8 @@ pub struct Observation {
     pub partitions: Vec<(Progress, SourceEnd)>,
     /// The group members that are connected to the source directly.
     pub direct_members: Vec<DirectMember>,
+    /// The groups that have members on the side that takes over, which prevents their offsets from being handed over.
+    pub occupied_groups: Vec<String>,
     /// The transactions that are open at the source, each with its age.
     pub open_transactions: Vec<(String, Duration)>,
 }

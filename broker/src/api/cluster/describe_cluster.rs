@@ -36,6 +36,9 @@ impl Api for DescribeClusterRequest {
         if let Some(field) = request.unknown_tagged_fields.get(&protocol::link::TAG) {
             return super::links::handle(&call, field.clone());
         }
+        if let Some(field) = request.unknown_tagged_fields.get(&crate::link::peer::TAG) {
+            return super::links::handle_peer(&call, field.clone());
+        }
         let allowed =
             operations::CLUSTER.if_requested(request.include_cluster_authorized_operations);
         let here = call.peer.endpoint_type;

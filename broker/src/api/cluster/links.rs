@@ -27,6 +27,16 @@ pub(super) fn handle(call: &Call<'_>, field: Bytes) -> Stage<DescribeClusterResp
     }
 }
 
+/// Handles the request of another broker, which is running a switch.
+pub(super) fn handle_peer(call: &Call<'_>, field: Bytes) -> Stage<DescribeClusterResponse> {
+    let allowed = call.rights.require(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME);
+    if let Err(denial) = allowed {
+        return Stage::Ready(respond(Err(Refusal::new(denial.code(), denial.to_string()))));
+    }
+    let broker = Arc::clone(call.broker);
+    Stage::running(async move { link::peer::handle(&broker, field).await })
+}
+
 fn decode(field: Bytes) -> Result<LinkRequest, Refusal> {
     let invalid = |message| Refusal::new(ErrorCode::InvalidRequest, message);
     if field.len() > REQUEST_BYTES_MAX {

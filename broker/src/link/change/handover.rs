@@ -1,0 +1,177 @@
+//! The handover: copies group offsets and transactional ids to the cluster that takes over.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::admin::Admin;
+use client::offsets::{Committed, CommittedOffset};
+use client::platform::{Clock, Random};
+use client::{Address, Cluster, ClusterOptions, Error};
+use futures::future::join_all;
+use protocol::ids::{LeaderEpoch, NodeId, Offset, TopicName, TopicPartition};
+use protocol::link::LinkState;
+use protocol::{ErrorCode, Isolation, StrBytes};
+
+use super::groups::{CONCURRENT_MAX, transactions};
+use super::observe::ends;
+use super::scope::{Scope, partitions_of};
+use crate::controller::RaiseLeaderEpochs;
+use crate::link::peer::{self, ImportedProducer, PeerRequest};
+use crate::node::Broker;
+use crate::node::links::LinkSource;
+use crate::node::switching::SWITCH_CLIENT_ID;
+use crate::switch::Direction;
+
+/// The time limit for an operation in this cluster, including retries.
+const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
+/// The maximum number of transactional ids in one request to another broker.
+const IMPORTS_MAX: usize = 1_000;
+
+impl Scope {
+    /// Hands over everything but the records. `coordinator_epoch` is the highest one among the copied transaction markers.
+    pub(super) async fn hand_over(&self, direction: Direction, coordinator_epoch: i32) -> Result<(), String> {
+        if self.others_are_joined {
+            return Ok(());
+        }
+        let (from, to) = match direction {
+            Direction::Forward => (&self.there, &self.here),
+            Direction::Back => (&self.here, &self.there),
+        };
+        let moves = self.moves_coordinators();
+        let partitions = match moves {
+            true => linked_partitions(&self.broker, &self.change.link, |it| it != LinkState::Copying),
+            false => Vec::new(),
+        };
+        let partitions = [partitions, self.partitions()].concat();
+        let failures = Box::pin(copy_offsets(from, to, &self.source, &partitions)).await;
+        // Unless the groups move now, one that has members there has moved already.
+        if let Some(error) = failures.iter().find(|error| moves || !has_members(error)) {
+            return Err(format!("cannot hand over the group offsets: {error}"));
+        }
+        if moves && direction == Direction::Forward {
+            let imported = Box::pin(self.import_producers(coordinator_epoch)).await;
+            imported.map_err(|why| format!("cannot hand over the transactional ids: {why}"))?;
+        }
+        Ok(())
+    }
+
+    async fn import_producers(&self, coordinator_epoch: i32) -> Result<(), String> {
+        const IDLE: &[&str] = &["Empty", "CompleteCommit", "CompleteAbort"];
+        let idle = transactions(&self.there, IDLE).await.map_err(|error| error.to_string())?;
+        if idle.is_empty() {
+            return Ok(());
+        }
+        self.prepare_coordinators(LeaderEpoch(coordinator_epoch)).await?;
+        let (image, mut by_coordinator) = (self.broker.image(), BTreeMap::<NodeId, Vec<_>>::new());
+        for (id, known) in idle {
+            let coordinator = image.coordinator(TopicName::TRANSACTION_STATE, &id).and_then(|it| it.1);
+            let coordinator = coordinator.ok_or_else(|| format!("{id:?} has no coordinator here"))?;
+            let (producer, epoch, timeout_ms) = (known.producer, known.epoch.get(), known.timeout_ms);
+            let committed = known.state.strip_prefix("Complete").map(|outcome| outcome == "Commit");
+            let imported = ImportedProducer { id, producer, epoch, timeout_ms, committed };
+            by_coordinator.entry(coordinator).or_default().push(imported);
+        }
+        for (coordinator, producers) in by_coordinator {
+            for some in producers.chunks(IMPORTS_MAX) {
+                peer::ask(&self.broker, coordinator, &PeerRequest::Import(some.to_vec())).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Creates the transaction coordinators, with epochs that the copied partitions accept.
+    async fn prepare_coordinators(&self, above: LeaderEpoch) -> Result<(), String> {
+        let name = TopicName::new(TopicName::TRANSACTION_STATE).expect("the name is valid");
+        if self.broker.image().topic(&name).is_none() {
+            self.broker.auto_create(vec![name.clone()]).await;
+        }
+        let topic = self.broker.image().topic(&name).cloned();
+        let topic = topic.ok_or_else(|| format!("topic {name} cannot be created"))?;
+        let low = topic.numbered().filter(|(_, partition)| partition.leader_epoch < above);
+        let partitions = low.map(|(index, _)| ((topic.id, index), above)).collect();
+        let raised = self.broker.controller.submit(RaiseLeaderEpochs { partitions }).await;
+        raised.map_err(|error| error.to_string())?.map_err(|refusal| refusal.message)
+    }
+}
+
+/// Returns the partitions of a link's topics in the states that `is_wanted` accepts.
+pub(in crate::link) fn linked_partitions(
+    broker: &Broker,
+    link: &str,
+    is_wanted: impl Fn(LinkState) -> bool,
+) -> Vec<TopicPartition> {
+    let image = broker.image();
+    let wanted = image.links().topics_of(link).filter(|(_, linked)| is_wanted(linked.state));
+    let topics = wanted.filter_map(|(id, _)| image.topics().by_id(id));
+    topics.flat_map(|topic| partitions_of(topic)).collect()
+}
+
+/// Copies the offsets of the link's groups in these partitions, never beyond the end of the receiving log. Returns the failures.
+pub(in crate::link) async fn copy_offsets(
+    from: &Admin,
+    to: &Admin,
+    source: &LinkSource,
+    partitions: &[TopicPartition],
+) -> Vec<Error> {
+    let ends = Box::pin(ends(to, partitions, Isolation::ReadUncommitted)).await;
+    let (ends, mut groups) = match (ends, from.list_groups().await) {
+        (Ok(ends), Ok(groups)) => (ends, groups),
+        (Err(error), _) | (_, Err(error)) => return vec![error],
+    };
+    groups.retain(|it| source.groups.has(&it.group));
+    let mut failures = Vec::new();
+    for groups in groups.chunks(CONCURRENT_MAX) {
+        let copying: Vec<_> = groups.iter().map(|it| copy_group(from, to, &it.group, &ends)).collect();
+        failures.extend(join_all(copying).await.into_iter().filter_map(Result::err));
+    }
+    failures
+}
+
+async fn copy_group(
+    from: &Admin,
+    to: &Admin,
+    group: &str,
+    ends: &BTreeMap<TopicPartition, Offset>,
+) -> Result<(), Error> {
+    let mut offsets = Committed::new();
+    for (of, committed) in from.committed_offsets(group).await? {
+        if let (Some(committed), Some(end)) = (committed, ends.get(&of)) {
+            // The two clusters have different leader epochs for the records that were appended here.
+            let (offset, leader_epoch) = (committed.offset.min(*end), LeaderEpoch::NONE);
+            offsets.insert(of, CommittedOffset { offset, leader_epoch, ..committed });
+        }
+    }
+    if offsets.is_empty() {
+        return Ok(());
+    }
+    let held = to.committed_offsets(group).await?;
+    offsets.retain(|of, new| {
+        let old = held.get(of).and_then(Option::as_ref);
+        old.is_none_or(|old| old.offset != new.offset || old.metadata != new.metadata)
+    });
+    if offsets.is_empty() { Ok(()) } else { to.commit_offsets(group, &offsets).await }
+}
+
+/// Returns whether a commit has failed because the group has members.
+pub(in crate::link) fn has_members(error: &Error) -> bool {
+    error.code() == Some(ErrorCode::UnknownMemberId)
+}
+
+/// Returns a client for this cluster, with the broker's credentials. Its requests are never forwarded to a source.
+pub(in crate::link) fn own_client(broker: &Broker) -> Admin {
+    let (config, image, clock) = (broker.config(), broker.image(), broker.platform.clock);
+    let listener = config.cluster.inter_broker.as_str();
+    let endpoints = image.brokers().active().filter_map(|it| it.endpoint(listener));
+    let addresses = endpoints.map(|it| Address::new(&*it.host, it.port)).collect();
+    let mut options = ClusterOptions::new(addresses);
+    options.platform = client::Platform {
+        connector: Arc::clone(&broker.platform.connector),
+        clock: Clock::from_fn(move || clock.wall()),
+        random: Random::seeded(broker.platform.random.seed()),
+    };
+    options.operation_timeout = OPERATION_TIMEOUT;
+    options.connection.client_id = StrBytes::from_static_str(SWITCH_CLIENT_ID);
+    options.connection.login = config.cluster.own_login().cloned();
+    Admin::new(Cluster::lazily(options))
+}

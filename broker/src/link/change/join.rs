@@ -1,0 +1,78 @@
+//! Join and leave: start and stop forwarding clients to the source.
+
+use std::collections::BTreeSet;
+
+use client::Error;
+use protocol::ErrorCode;
+use protocol::link::{LinkCheck, LinkState};
+use tracing::info;
+
+use super::check;
+use super::groups::{active_groups, list_transactions};
+use super::scope::Scope;
+use crate::controller::{ChangeLinkState, Refusal};
+use crate::node::switching::RELAY_PREFIX;
+use crate::switch::list;
+
+pub(super) async fn join(scope: Scope) -> Result<Vec<LinkCheck>, Refusal> {
+    let producer_ids_from = scope.producer_ids_from().await.map_err(unavailable)?;
+    let checks = match scope.moves_coordinators() {
+        true => local_clients(&scope).await.map_err(unavailable)?,
+        false => Vec::new(),
+    };
+    let request = scope.request(scope.versions(|_| true), LinkState::Joined);
+    apply(&scope, ChangeLinkState { producer_ids_from, ..request }, checks).await
+}
+
+pub(super) async fn leave(scope: Scope) -> Result<Vec<LinkCheck>, Refusal> {
+    let mut checks = Vec::new();
+    if scope.moves_coordinators() && !scope.change.force {
+        let groups = active_groups(&scope.there, &scope.source).await.map_err(unavailable)?;
+        let members = groups.iter().flat_map(|group| {
+            let ids = group.members.iter().filter_map(|it| it.client_id.strip_prefix(RELAY_PREFIX));
+            ids.map(move |id| format!("client \"{id}\" in group \"{}\"", group.group))
+        });
+        let problem = list(members).map(|members| {
+            format!("these members would form a second group here: {members}. Move them back to the source first.")
+        });
+        checks.push(check("no group member is connected through this cluster", problem));
+    }
+    apply(&scope, scope.request(scope.versions(|_| true), LinkState::Copying), checks).await
+}
+
+/// Checks that joining takes no group or transactional id away from clients that use this cluster already.
+async fn local_clients(scope: &Scope) -> Result<Vec<LinkCheck>, Error> {
+    let groups = active_groups(&scope.here, &scope.source).await?;
+    let groups = list(groups.iter().map(|it| format!("\"{}\"", it.group))).map(|groups| {
+        format!("the source would coordinate these groups: {groups}. Stop their members, or exclude them from the link.")
+    });
+    let known: BTreeSet<String> =
+        list_transactions(&scope.there, &[]).await?.into_iter().map(|it| it.id).collect();
+    let ours = list_transactions(&scope.here, &[]).await?;
+    let ours = ours.iter().filter(|it| !known.contains(&it.id));
+    let ids = list(ours.map(|it| format!("\"{}\"", it.id))).map(|ids| {
+        format!("the source would coordinate these ids: {ids}. Switch the link without joining it.")
+    });
+    Ok(vec![
+        check("none of the link's groups has members here", groups),
+        check("no transactional id exists only here", ids),
+    ])
+}
+
+async fn apply(
+    scope: &Scope,
+    request: ChangeLinkState,
+    checks: Vec<LinkCheck>,
+) -> Result<Vec<LinkCheck>, Refusal> {
+    if !scope.change.dry_run && checks.iter().all(|check| check.passed) {
+        let (topics, state) = (request.topics.len(), request.to);
+        scope.broker.controller.submit(request).await??;
+        info!(link = scope.change.link.as_str(), topics, %state, "changed the state of linked topics");
+    }
+    Ok(checks)
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
+fn unavailable(error: Error) -> Refusal {
+    Refusal::new(ErrorCode::BrokerNotAvailable, format!("cannot run the checks: {error}"))
+}
