@@ -60,7 +60,11 @@ pub(super) const fn row<A: Api>() -> Row {
 
 /// Returns the entry for an API whose requests a link may forward to its source.
 pub(super) const fn relayed<A: Relayed>() -> Row {
-    Row { is_forwarded: A::IS_FORWARDED, serve: |call, body| serve(call, body, A::relay), ..row::<A>() }
+    Row {
+        is_forwarded: A::IS_FORWARDED,
+        serve: |call, body| serve(call, body, A::relay),
+        ..row::<A>()
+    }
 }
 
 /// Handles the frames of one connection. All dispatchers share the broker.
@@ -138,11 +142,17 @@ impl Dispatcher {
     }
 }
 
-fn serve<A: Api>(call: Call<'_>, body: &mut Bytes, handle: fn(Call<'_>, A) -> Stage<A::Response>) -> Result<RawResponse, DecodeError> {
+fn serve<A: Api>(
+    call: Call<'_>,
+    body: &mut Bytes,
+    handle: fn(Call<'_>, A) -> Stage<A::Response>,
+) -> Result<RawResponse, DecodeError> {
     let checked = message::check::<A>(call.version(), body)?;
     let is_large = checked.elements() > INLINE_ITEMS_MAX;
     let workers = call.broker.platform.workers.clone();
-    workers.clone().block_in_place_if(is_large, || process(call, checked, handle, is_large, workers))
+    workers
+        .clone()
+        .block_in_place_if(is_large, || process(call, checked, handle, is_large, workers))
 }
 
 fn process<A: Api>(

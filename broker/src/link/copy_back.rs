@@ -73,7 +73,8 @@ pub(super) async fn run(broker: &Arc<Broker>) {
         let mut delay = BACKOFF;
         for link in links {
             let Ok(source) = broker.link_source(&link) else { continue };
-            delay = delay.min(Box::pin(round(broker, &source, cursors.entry(link).or_default())).await);
+            delay =
+                delay.min(Box::pin(round(broker, &source, cursors.entry(link).or_default())).await);
         }
         if !delay.is_zero() {
             sleep(delay).await;
@@ -82,7 +83,11 @@ pub(super) async fn run(broker: &Arc<Broker>) {
 }
 
 /// Copies one batch of each partition that has one. Returns the delay before the next round.
-async fn round(broker: &Arc<Broker>, source: &LinkSource, cursors: &mut BTreeMap<Key, Cursor>) -> Duration {
+async fn round(
+    broker: &Arc<Broker>,
+    source: &LinkSource,
+    cursors: &mut BTreeMap<Key, Cursor>,
+) -> Duration {
     let (led, mut earlier) = (led_partitions(broker, &source.spec.name), std::mem::take(cursors));
     let (mut due, mut problems) = (Vec::new(), Vec::new());
     for (hosted, high_watermark) in &led {
@@ -92,14 +97,18 @@ async fn round(broker: &Arc<Broker>, source: &LinkSource, cursors: &mut BTreeMap
         }
         match earlier.remove(&hosted.key()) {
             Some(Cursor::At(next)) if next < *high_watermark => due.push((hosted, Some(next))),
-            Some(Cursor::Failed(retry_at, _)) if retry_at <= Instant::now() => due.push((hosted, None)),
+            Some(Cursor::Failed(retry_at, _)) if retry_at <= Instant::now() => {
+                due.push((hosted, None))
+            }
             Some(cursor) => drop(cursors.insert(hosted.key(), cursor)),
             None => due.push((hosted, None)),
         }
     }
     for some in due.chunks(IN_FLIGHT_MAX) {
-        let copying: Vec<_> =
-            some.iter().map(|(hosted, next)| advance(broker, &source.cluster, hosted, *next)).collect();
+        let copying: Vec<_> = some
+            .iter()
+            .map(|(hosted, next)| advance(broker, &source.cluster, hosted, *next))
+            .collect();
         let results = join_all(copying).await;
         for ((hosted, _), result) in some.iter().zip(results) {
             match result {
@@ -173,7 +182,11 @@ fn check_copyable(header: &BatchHeader, next: Offset) -> Result<(), String> {
 }
 
 /// Returns the end of the source's log, if that log is a prefix of the one here.
-async fn locate(broker: &Arc<Broker>, cluster: &Cluster, hosted: &Hosted) -> Result<Offset, Failure> {
+async fn locate(
+    broker: &Arc<Broker>,
+    cluster: &Cluster,
+    hosted: &Hosted,
+) -> Result<Offset, Failure> {
     let (of, admin) = (&hosted.id, Admin::new(cluster.clone()));
     let view = cluster.refresh(Wanted::one(&of.topic)).await?;
     let image = broker.image();
@@ -189,16 +202,20 @@ async fn locate(broker: &Arc<Broker>, cluster: &Cluster, hosted: &Hosted) -> Res
     let end = listed.transpose()?.and_then(|listed| listed.offset);
     let end = end.ok_or_else(|| Failure::Temporary("the source does not report its end".into()))?;
     let diverged = || {
-        Failure::Permanent(format!("another producer has written to the source before offset {end}"))
+        Failure::Permanent(format!(
+            "another producer has written to the source before offset {end}"
+        ))
     };
     if end > hosted.lock().map_err(temporary)?.offsets().end {
         return Err(diverged());
     }
     let last = Offset(end.get() - 1);
     let theirs = if last < Offset::ZERO { None } else { fetch(cluster, of, last).await? };
-    let identity = |it: &BatchHeader| (it.base_offset, it.last_offset_delta, it.producer_id, it.max_timestamp);
+    let identity =
+        |it: &BatchHeader| (it.base_offset, it.last_offset_delta, it.producer_id, it.max_timestamp);
     // Retention or compaction may have removed or rewritten the batch on either side. It cannot be compared then.
-    let is_whole = |it: &BatchHeader| it.base_offset <= last && it.record_count - 1 == it.last_offset_delta;
+    let is_whole =
+        |it: &BatchHeader| it.base_offset <= last && it.record_count - 1 == it.last_offset_delta;
     let ours = read(broker, hosted, last).await?.map(|batch| *batch.header());
     match (ours.filter(is_whole), theirs.filter(is_whole)) {
         (Some(ours), Some(theirs)) if identity(&ours) != identity(&theirs) => Err(diverged()),
@@ -207,33 +224,51 @@ async fn locate(broker: &Arc<Broker>, cluster: &Cluster, hosted: &Hosted) -> Res
 }
 
 /// Reads the batch that contains an offset, or the next one. Returns `None` if there is none.
-async fn read(broker: &Arc<Broker>, hosted: &Hosted, from: Offset) -> Result<Option<RecordBatch>, Failure> {
+async fn read(
+    broker: &Arc<Broker>,
+    hosted: &Hosted,
+    from: Offset,
+) -> Result<Option<RecordBatch>, Failure> {
     let plan = {
         let partition = hosted.lock().map_err(temporary)?;
-        let limits = ReadLimits { max_bytes: 1, up_to: partition.offsets().end, at_least_one: true };
+        let limits =
+            ReadLimits { max_bytes: 1, up_to: partition.offsets().end, at_least_one: true };
         let Ok(plan) = partition.log().read(from, limits) else { return Ok(None) };
         plan
     };
     let chunks = match plan.try_resident() {
         Some(chunks) => chunks,
-        None => broker.blocking(move |_| plan.load()).await.map_err(temporary)?.map_err(temporary)?,
+        None => {
+            broker.blocking(move |_| plan.load()).await.map_err(temporary)?.map_err(temporary)?
+        }
     };
     let first = chunks.into_iter().find(|chunk| !chunk.is_empty());
     first.map(|mut bytes| RecordBatch::take(&mut bytes).map_err(temporary)).transpose()
 }
 
 /// Returns the header of the source's batch that contains an offset.
-async fn fetch(cluster: &Cluster, of: &TopicPartition, from: Offset) -> Result<Option<BatchHeader>, Error> {
+async fn fetch(
+    cluster: &Cluster,
+    of: &TopicPartition,
+    from: Offset,
+) -> Result<Option<BatchHeader>, Error> {
     let partition = FetchPartition::default()
         .with_partition(of.partition.get())
         .with_fetch_offset(from.get())
         .with_partition_max_bytes(1);
-    let topic = FetchTopic::default().with_topic(text(&of.topic).into()).with_partitions(vec![partition]);
+    let topic =
+        FetchTopic::default().with_topic(text(&of.topic).into()).with_partitions(vec![partition]);
     let request = FetchRequest::default().with_replica_id(BrokerId(-1)).with_topics(vec![topic]);
     let connection = cluster.node(cluster.leader_of(of).await?, Lane::Ordinary).await?;
-    let version = connection.versions().pick_up_to(ApiKey::Fetch, BY_NAME_MAX, connection.address())?;
+    let version =
+        connection.versions().pick_up_to(ApiKey::Fetch, BY_NAME_MAX, connection.address())?;
     let response = connection.send(&request, version, Duration::ZERO).await?.await?;
-    let data = response.responses.into_iter().flat_map(|topic| topic.partitions).next().unwrap_or_default();
+    let data = response
+        .responses
+        .into_iter()
+        .flat_map(|topic| topic.partitions)
+        .next()
+        .unwrap_or_default();
     if data.error_code != ErrorCode::OffsetOutOfRange.code() {
         Error::check(data.error_code, None, || format!("read {of}"))?;
     }
@@ -241,29 +276,40 @@ async fn fetch(cluster: &Cluster, of: &TopicPartition, from: Offset) -> Result<O
 }
 
 /// Produces a batch with its producer id and sequence, so that its producer can continue at the source. Returns its offset there.
-async fn produce(cluster: &Cluster, of: &TopicPartition, batch: &RecordBatch) -> Result<Offset, Error> {
+async fn produce(
+    cluster: &Cluster,
+    of: &TopicPartition,
+    batch: &RecordBatch,
+) -> Result<Offset, Error> {
     // The checksum does not cover these two fields.
-    let header =
-        BatchHeader { base_offset: Offset::ZERO, partition_leader_epoch: LeaderEpoch::NONE, ..*batch.header() };
+    let header = BatchHeader {
+        base_offset: Offset::ZERO,
+        partition_leader_epoch: LeaderEpoch::NONE,
+        ..*batch.header()
+    };
     let records = Bytes::from([&header.to_bytes()[..], &batch.bytes()[HEADER_LEN..]].concat());
-    let data = PartitionProduceData::default().with_index(of.partition.get()).with_records(Some(records));
-    let topic = TopicProduceData::default().with_name(text(&of.topic).into()).with_partition_data(vec![data]);
+    let data =
+        PartitionProduceData::default().with_index(of.partition.get()).with_records(Some(records));
+    let topic = TopicProduceData::default()
+        .with_name(text(&of.topic).into())
+        .with_partition_data(vec![data]);
     let request = ProduceRequest::default()
         .with_transactional_id(None)
         .with_acks(-1)
         .with_timeout_ms(PRODUCE_TIMEOUT_MS)
         .with_topic_data(vec![topic]);
     let connection = cluster.node(cluster.leader_of(of).await?, Lane::Ordinary).await?;
-    let version = connection.versions().pick_up_to(ApiKey::Produce, BY_NAME_MAX, connection.address())?;
+    let version =
+        connection.versions().pick_up_to(ApiKey::Produce, BY_NAME_MAX, connection.address())?;
     let response = connection.send(&request, version, Duration::ZERO).await?.await?;
     let doing = || format!("write to {of}");
     let result = response.responses.into_iter().flat_map(|topic| topic.partition_responses).next();
-    let result = result.ok_or_else(|| Error::refused(doing(), ErrorCode::UnknownServerError, None))?;
+    let result =
+        result.ok_or_else(|| Error::refused(doing(), ErrorCode::UnknownServerError, None))?;
     Error::check(result.error_code, result.error_message.as_deref(), doing)?;
     Ok(Offset(result.base_offset))
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
 fn temporary(error: impl ToString) -> Failure {
     Failure::Temporary(error.to_string())
 }

@@ -39,45 +39,32 @@ type Ends = BTreeMap<TopicPartition, Offset>;
 /// Offsets of one group.
 type Due = Vec<(TopicPartition, CommittedOffset)>;
 
-/// The incomplete parts of a round.
-#[derive(Debug, Default)]
-struct Outcome {
-    problems: Vec<String>,
-    /// An offset that is still ahead of the copy, if there is one.
-    ahead: Option<String>,
-}
-
 /// Runs until it is aborted.
 pub(super) async fn run(broker: Arc<Broker>, source: Arc<LinkSource>) {
     for count in 0_u64.. {
         let outcome =
             Box::pin(round(&broker, &source, count.is_multiple_of(ROUNDS_PER_REFRESH))).await;
-        source.set_problems(
-            "offsets",
-            outcome.map_or_else(|problem| vec![problem], |outcome| outcome.problems),
-        );
+        source.set_problems("offsets", outcome.unwrap_or_else(|problem| vec![problem]));
         sleep(INTERVAL).await;
     }
 }
 
-/// Copies the offsets of the groups that this broker coordinates now. Fails unless all of them are then the same as at the source.
-pub(crate) async fn copy_offsets(broker: &Broker, source: &LinkSource) -> Result<(), String> {
-    let Outcome { problems, ahead } = Box::pin(round(broker, source, true)).await?;
-    problems.into_iter().next().or(ahead).map_or(Ok(()), Err)
-}
-
-/// Copies the offsets once. With `is_refresh`, it also commits those that have not changed.
-async fn round(broker: &Broker, source: &LinkSource, is_refresh: bool) -> Result<Outcome, String> {
+/// Copies the offsets once, and returns the problems. With `is_refresh`, it also commits those that have not changed.
+async fn round(
+    broker: &Broker,
+    source: &LinkSource,
+    is_refresh: bool,
+) -> Result<Vec<String>, String> {
     // The lock is held for the whole round, so that a slow round cannot overwrite the offsets of a later one.
     let mut state = source.offsets.lock().await;
-    let (admin, mut outcome) = (Admin::new(source.cluster.clone()), Outcome::default());
+    let (admin, mut problems) = (Admin::new(source.cluster.clone()), Vec::new());
     let groups = Box::pin(coordinated_groups(broker, source, &admin)).await?;
     state.retain(|group, _| groups.binary_search(group).is_ok());
     if is_refresh {
         state.values_mut().for_each(|group| group.committed.clear());
     }
     if groups.is_empty() {
-        return Ok(outcome);
+        return Ok(problems);
     }
     let ends = describe::high_watermarks(broker, &source.spec.name).await;
     for groups in groups.chunks(GROUPS_IN_FLIGHT) {
@@ -86,8 +73,7 @@ async fn round(broker: &Broker, source: &LinkSource, is_refresh: bool) -> Result
         // A topic may have been switched in the meantime, so the image is read after the wait.
         let (image, mut commits, mut replies) = (broker.image(), Vec::new(), Vec::new());
         for (group, fetched) in groups.iter().zip(fetched) {
-            let Ok(mut offsets) =
-                fetched.inspect_err(|error| outcome.problems.push(error.to_string()))
+            let Ok(mut offsets) = fetched.inspect_err(|error| problems.push(error.to_string()))
             else {
                 continue;
             };
@@ -96,12 +82,6 @@ async fn round(broker: &Broker, source: &LinkSource, is_refresh: bool) -> Result
             for due in plan(known, offsets, &ends).chunks(OFFSETS_PER_COMMIT) {
                 replies.push(broker.coordinators.groups.ask(commit(group, due, &image)));
                 commits.push((group, due.to_vec()));
-            }
-            if let Some((partition, waiting)) = known.waiting.first_key_value() {
-                let offset = waiting.offset;
-                outcome.ahead = Some(format!(
-                    "offset {offset} of group {group:?} is ahead of the copy of {partition}"
-                ));
             }
         }
         let replies = in_turn(replies).await;
@@ -112,13 +92,13 @@ async fn round(broker: &Broker, source: &LinkSource, is_refresh: bool) -> Result
                 None => state.entry(group.clone()).or_default().committed.extend(due),
                 // The group has members here.
                 Some(ErrorCode::UnknownMemberId) => {}
-                Some(code) => outcome
-                    .problems
-                    .push(format!("cannot store the offsets of group {group:?}: {code}")),
+                Some(code) => {
+                    problems.push(format!("cannot store the offsets of group {group:?}: {code}"))
+                }
             }
         }
     }
-    Ok(outcome)
+    Ok(problems)
 }
 
 /// Returns the link's groups at the source that this broker coordinates here, sorted by name.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::future::join_all;
 use protocol::control::Outcome;
 use protocol::fields::Tags;
 use protocol::ids::{NodeId, ProducerEpoch, ProducerId, TimestampMs, TopicId};
@@ -35,6 +36,8 @@ pub(super) enum PeerRequest {
     Report(Report),
     /// Stores transactional ids that the broker coordinates.
     Import(Vec<ImportedProducer>),
+    /// Waits until the broker has finished its current round of copying this link's group offsets.
+    AwaitOffsets(String),
 }
 
 #[derive(Debug)]
@@ -67,7 +70,19 @@ enums! {
     PeerRequest: "unknown request of a switch" {
         0 => Report(it),
         1 => Import(it),
+        2 => AwaitOffsets(it),
     }
+}
+
+/// Sends a request to every active broker, and returns their replies.
+pub(super) async fn ask_all(
+    broker: &Broker,
+    request: &PeerRequest,
+) -> Result<Vec<(NodeId, Vec<Progress>)>, String> {
+    let brokers: Vec<NodeId> = broker.image().brokers().active().map(|it| it.id).collect();
+    let asking: Vec<_> = brokers.iter().map(|id| ask(broker, *id, request)).collect();
+    let replies = join_all(asking).await;
+    brokers.into_iter().zip(replies).map(|(id, reply)| Ok((id, reply?))).collect()
 }
 
 /// Sends a request to a broker, which may be this one.
@@ -93,6 +108,11 @@ pub(crate) async fn handle(broker: &Arc<Broker>, field: Bytes) -> DescribeCluste
         match request.map_err(|error| error.to_string())? {
             PeerRequest::Report(asked) => report(broker, asked).await,
             PeerRequest::Import(producers) => import(broker, &producers).await.map(|()| Vec::new()),
+            PeerRequest::AwaitOffsets(link) => {
+                let source = broker.link_source(&link).map_err(|refusal| refusal.message)?;
+                drop(source.offsets.lock().await);
+                Ok(Vec::new())
+            }
         }
     };
     let late = |_| Err("earlier requests did not finish in time".to_owned());
@@ -121,8 +141,10 @@ async fn report(broker: &Arc<Broker>, asked: Report) -> Reply {
     let reported = broker.blocking(move |broker| {
         let (registry, mut reported) = (broker.partitions.registry.topics(), Vec::new());
         for topic in asked.topics.iter().filter_map(|(id, _)| registry.by_id(*id)) {
-            let (replicas_min, hosted) = (topic.config.min_insync_replicas, topic.partitions.iter());
-            let of = |hosted: &Arc<Hosted>| progress(broker, hosted, replicas_min, drained.is_some());
+            let (replicas_min, hosted) =
+                (topic.config.min_insync_replicas, topic.partitions.iter());
+            let of =
+                |hosted: &Arc<Hosted>| progress(broker, hosted, replicas_min, drained.is_some());
             reported.extend(hosted.flatten().filter_map(of));
         }
         reported
@@ -131,7 +153,12 @@ async fn report(broker: &Arc<Broker>, asked: Report) -> Reply {
 }
 
 /// Returns the progress of a partition, if this broker leads it.
-fn progress(broker: &Broker, hosted: &Hosted, replicas_min: i32, is_drained: bool) -> Option<Progress> {
+fn progress(
+    broker: &Broker,
+    hosted: &Hosted,
+    replicas_min: i32,
+    is_drained: bool,
+) -> Option<Progress> {
     let partition = broker.partitions.observe(hosted).filter(|it| it.leader().is_ok())?;
     let (offsets, producers) = (partition.offsets(), partition.log().producers());
     let coordinator_epoch = producers.iter().map(|(_, state)| state.coordinator_epoch).max();

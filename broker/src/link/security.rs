@@ -87,7 +87,8 @@ async fn read(source: &LinkSource) -> Found {
     let (admin, mut found) = (Admin::new(source.cluster.clone()), Found::default());
     if !source.spec.skip_acls {
         match admin.describe_acls(&AclFilter::default()).await {
-            Ok(acls) => {
+            Ok(mut acls) => {
+                super::change::fence::leave_out(&mut acls);
                 found.items.extend(acls.into_iter().map(|acl| (acl_item(acl), None)));
                 found.has_acls = true;
             }

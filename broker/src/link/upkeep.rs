@@ -74,7 +74,8 @@ fn expired_holds(
             expired.entry((Arc::clone(&linked.link), before)).or_default().push(hold);
         }
     }
-    let request = |((link, to), topics)| ChangeLinkState { link, topics, to, producer_ids_from: None };
+    let request =
+        |((link, to), topics)| ChangeLinkState { link, topics, to, producer_ids_from: None };
     expired.into_iter().map(request).collect()
 }
 
@@ -119,7 +120,8 @@ async fn copy_offsets_back(broker: &Broker) {
             }
             // The members from before the switch stay in the source's groups until their sessions expire.
             failures.retain(|error| !has_members(error));
-            let problems = failures.iter().map(|error| format!("cannot copy offsets back: {error}"));
+            let problems =
+                failures.iter().map(|error| format!("cannot copy offsets back: {error}"));
             source.set_problems("copying offsets back", problems.collect());
         }
     }

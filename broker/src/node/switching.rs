@@ -3,11 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
+use bytes::Bytes;
 use client::connection::Versions;
 use parking_lot::Mutex;
+use protocol::batch::batches;
 use tokio::sync::{RwLock, Semaphore};
 
 use super::following::Key;
+use crate::machine::Instant;
 use crate::metadata::Image;
 use crate::switch::{Coordination, Ledger};
 
@@ -50,6 +53,15 @@ impl Default for Switching {
 }
 
 impl Switching {
+    /// Enters batches that were copied from the source in their partition's ledger.
+    pub(crate) fn copied(&self, key: Key, records: Bytes, now: Instant) {
+        let mut ledgers = self.ledgers.lock();
+        let ledger = ledgers.entry(key).or_default();
+        for batch in batches(records).flatten().filter(|batch| !batch.header().is_control()) {
+            ledger.copied(batch.header().base_offset, batch.header().producer_id, now);
+        }
+    }
+
     /// Returns the coordination in an image.
     pub(crate) fn coordination(&self, image: &Arc<Image>) -> Option<Coordination> {
         if image.links().is_empty() {

@@ -179,7 +179,9 @@ impl<D: Disk, W: Waiter> Partition<D, W> {
             Reader::Replica { .. } if self.following().is_some() => offsets.high_watermark,
             Reader::Replica { .. } => offsets.end,
         };
-        if wanted.from < offsets.start || wanted.from > offsets.end {
+        // A consumer that has read further at the source of a link waits for the copy. An error would reset its position.
+        let may_be_ahead = || matches!(reader, Reader::Consumer(_)) && self.is_linked();
+        if wanted.from < offsets.start || (wanted.from > offsets.end && !may_be_ahead()) {
             return Err(ErrorCode::OffsetOutOfRange);
         }
         let plan = if wanted.from < up_to && (wanted.bytes_max > 0 || *at_least_one) {

@@ -169,7 +169,8 @@ fn members(now: &Observation) -> Option<Obstacle> {
 
 fn occupied_groups(now: &Observation) -> Option<Obstacle> {
     let groups = now.occupied_groups.iter().map(|group| format!("\"{group}\""));
-    let remedy = "Stop these members. Those from before an earlier switch expire with their session.";
+    let remedy =
+        "Stop these members. Those from before an earlier switch expire with their session.";
     obstacle(Check::Members, "groups have members in the cluster that takes over", groups, remedy)
 }
 

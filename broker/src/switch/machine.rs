@@ -161,9 +161,10 @@ impl Switch {
     }
 
     fn check(&mut self, now: Instant, seen: Observation) -> Step {
-        let obstacles = self.earlier.take().map(|(at, earlier)| {
-            checks::before_hold(self.plan, &earlier, &seen, now.since(at))
-        });
+        let obstacles = self
+            .earlier
+            .take()
+            .map(|(at, earlier)| checks::before_hold(self.plan, &earlier, &seen, now.since(at)));
         match obstacles {
             Some(none) if none.is_empty() && self.plan.is_dry_run => Step::Finish(Outcome::Ready),
             Some(none) if none.is_empty() => {

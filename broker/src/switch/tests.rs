@@ -206,6 +206,8 @@ fn a_topic_with_transactions_cannot_switch_ahead_of_its_coordinator() {
     let run = run(Plan { is_partial: true, ..FORWARD }, |_| seen.clone(), |_| Event::Done);
     assert_eq!(
         messages(&run.outcome),
-        ["partitions are written by transactions: logs-0. Switch them together with the last joined topics."]
+        [
+            "partitions are written by transactions: logs-0. Switch them together with the last joined topics."
+        ]
     );
 }

@@ -56,8 +56,9 @@ pub use ids::TransactionalId;
 
 pub use crate::machine::Producer;
 pub use input::{
-    AddPartitions, Ask, DescribeTransaction, Described, EndTransaction, ImportProducer, InitProducer, Input,
-    ListTransactions, Listed, Markers, Output, Reply, Request, VerifyPartitions,
+    AddPartitions, Ask, DescribeTransaction, Described, EndTransaction, ImportProducer,
+    InitProducer, Input, ListTransactions, Listed, Markers, Output, Reply, Request,
+    VerifyPartitions,
 };
 pub use machine::Coordinator;
 pub use records::Record;

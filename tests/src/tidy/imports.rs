@@ -32,6 +32,7 @@ const MODULES: &[(&str, &[&str])] = &[
     ("auth", &["machine", "metadata", "config"]),
     ("quota", &["machine", "metadata", "config"]),
     ("znode", &["machine", "metadata"]),
+    ("switch", &["machine", "metadata"]),
     ("partition", &["machine", "config"]),
     ("coordinator", &["machine", "partition", "group", "txn", "config"]),
     ("raft", &["platform", "machine", "metadata", "controller", "config", "telemetry"]),
@@ -42,6 +43,7 @@ const MODULES: &[(&str, &[&str])] = &[
     (
         "node",
         &[
+            "switch",
             "platform",
             "machine",
             "metadata",
@@ -78,11 +80,23 @@ const MODULES: &[(&str, &[&str])] = &[
     ),
     (
         "link",
-        &["platform", "machine", "metadata", "controller", "group", "partition", "node", "config"],
+        &[
+            "switch",
+            "txn",
+            "platform",
+            "machine",
+            "metadata",
+            "controller",
+            "group",
+            "partition",
+            "node",
+            "config",
+        ],
     ),
     (
         "api",
         &[
+            "switch",
             "link",
             "platform",
             "machine",

@@ -21,6 +21,7 @@ const RINGS: &[&str] = &[
     "broker/src/auth",
     "broker/src/quota",
     "broker/src/znode",
+    "broker/src/switch",
     "broker/src/partition",
     "broker/src/coordinator",
 ];

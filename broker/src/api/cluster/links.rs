@@ -29,7 +29,8 @@ pub(super) fn handle(call: &Call<'_>, field: Bytes) -> Stage<DescribeClusterResp
 
 /// Handles the request of another broker, which is running a switch.
 pub(super) fn handle_peer(call: &Call<'_>, field: Bytes) -> Stage<DescribeClusterResponse> {
-    let allowed = call.rights.require(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME);
+    let allowed =
+        call.rights.require(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME);
     if let Err(denial) = allowed {
         return Stage::Ready(respond(Err(Refusal::new(denial.code(), denial.to_string()))));
     }

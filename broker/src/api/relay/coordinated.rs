@@ -6,10 +6,10 @@ use client::cluster::CoordinatorType;
 use protocol::consumer::Subscription;
 use protocol::messages::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, ConsumerGroupDescribeRequest,
-    ConsumerGroupHeartbeatRequest, DeleteGroupsRequest, DescribeGroupsRequest, EndTxnRequest,
-    HeartbeatRequest, InitProducerIdRequest, JoinGroupRequest, LeaveGroupRequest,
-    OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, OffsetFetchResponse,
-    SyncGroupRequest, TxnOffsetCommitRequest,
+    ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, DeleteGroupsRequest,
+    DescribeGroupsRequest, EndTxnRequest, HeartbeatRequest, InitProducerIdRequest,
+    JoinGroupRequest, LeaveGroupRequest, OffsetCommitRequest, OffsetDeleteRequest,
+    OffsetFetchRequest, OffsetFetchResponse, SyncGroupRequest, TxnOffsetCommitRequest,
 };
 
 use crate::api::prelude::*;
@@ -56,8 +56,8 @@ pub(in crate::api) trait Coordinated: Api + client::connection::Call {
     /// Removes leader epochs from committed offsets. A client at the source would wait forever for one of this cluster's epochs.
     fn remove_epochs(&mut self) {}
 
-    /// Removes leader epochs from fetched offsets. A client would mistake a copy that is behind for a truncated log.
-    fn remove_response_epochs(_: &mut Self::Response) {}
+    /// Adapts a response of the source to a client of this cluster.
+    fn adapt_response(_: &mut Self::Response) {}
 
     /// Decides on a request that arrives shortly after a switch.
     fn arrive(&mut self) -> Arrival {
@@ -161,6 +161,13 @@ impl Coordinated for ConsumerGroupHeartbeatRequest {
     fn topics(&self) -> Vec<String> {
         self.subscribed_topic_names.iter().flatten().map(|name| name.to_string()).collect()
     }
+
+    /// Makes a member rejoin if the source does not know its group, as after a switch back. Clients treat the source's error as fatal.
+    fn adapt_response(response: &mut ConsumerGroupHeartbeatResponse) {
+        if response.error_code == ErrorCode::GroupIdNotFound.code() {
+            response.error_code = ErrorCode::UnknownMemberId.code();
+        }
+    }
 }
 
 impl Coordinated for OffsetCommitRequest {
@@ -208,7 +215,8 @@ impl Coordinated for OffsetFetchRequest {
         }
     }
 
-    fn remove_response_epochs(response: &mut OffsetFetchResponse) {
+    /// Removes the leader epochs. A client would mistake a copy that is behind for a truncated log.
+    fn adapt_response(response: &mut OffsetFetchResponse) {
         for partition in response.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
             partition.committed_leader_epoch = -1;
         }

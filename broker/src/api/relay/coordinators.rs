@@ -63,7 +63,11 @@ impl Relay {
             A::IS_HELD && coordination(image).is_some_and(|it| it.place.is_moving())
         };
         let Some((pass, image)) = self.admit(request.transactional_id(), is_held).await else {
-            return self.refuse(request, ErrorCode::CoordinatorNotAvailable, "A link is being switched.");
+            return self.refuse(
+                request,
+                ErrorCode::CoordinatorNotAvailable,
+                "A link is being switched.",
+            );
         };
         // A switch does not wait for requests that change nothing that it hands over. JoinGroup may take minutes.
         let _pass = A::IS_HELD.then_some(pass);
@@ -72,7 +76,9 @@ impl Relay {
             Some(Coordination { link, place }) if place.is_at_source() => {
                 self.ask_source(&link, request, &image).await
             }
-            Some(Coordination { place: Place::Here(since), .. }) => self.arrive(request, since).await,
+            Some(Coordination { place: Place::Here(since), .. }) => {
+                self.arrive(request, since).await
+            }
             _ => self.here(request),
         }
     }
@@ -83,7 +89,9 @@ impl Relay {
         mut request: A,
         image: &Image,
     ) -> Stage<A::Response> {
-        if let Some(topic) = request.topics().into_iter().find(|it| !is_usable::<A>(it, link, image)) {
+        if let Some(topic) =
+            request.topics().into_iter().find(|it| !is_usable::<A>(it, link, image))
+        {
             let message = format!(
                 "topic {topic} is not joined in link {link:?}, whose source coordinates this group or transaction"
             );
@@ -97,7 +105,7 @@ impl Relay {
         };
         match sent {
             Ok(mut response) => {
-                A::remove_response_epochs(&mut response);
+                A::adapt_response(&mut response);
                 Stage::Ready(response)
             }
             Err(Failure::VersionTooNew) => Stage::Close(Failure::RENEGOTIATE.into()),
@@ -123,7 +131,8 @@ impl Relay {
         let sent = self.send(source, coordinator, request, request.wait()).await;
         let mut has_moved = sent.is_err();
         if let Ok(response) = &sent {
-            let moved = [ErrorCode::NotCoordinator.code(), ErrorCode::CoordinatorNotAvailable.code()];
+            let moved =
+                [ErrorCode::NotCoordinator.code(), ErrorCode::CoordinatorNotAvailable.code()];
             A::each_error(response, &mut |code| has_moved |= moved.contains(&code));
         }
         if has_moved {
@@ -133,14 +142,22 @@ impl Relay {
     }
 
     /// Handles a request shortly after its coordinator has moved here.
-    async fn arrive<A: Coordinated>(&self, mut request: A, since: TimestampMs) -> Stage<A::Response> {
+    async fn arrive<A: Coordinated>(
+        &self,
+        mut request: A,
+        since: TimestampMs,
+    ) -> Stage<A::Response> {
         let left = arrival_time_left(&self.broker, since);
         if !left.is_zero() {
             match request.arrive() {
                 Arrival::Proceed => {}
                 Arrival::Wait => sleep(left).await,
                 Arrival::Rebalance => {
-                    return self.refuse(request, ErrorCode::RebalanceInProgress, "The group has moved.");
+                    return self.refuse(
+                        request,
+                        ErrorCode::RebalanceInProgress,
+                        "The group has moved.",
+                    );
                 }
             }
         }

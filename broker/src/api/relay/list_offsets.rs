@@ -56,7 +56,8 @@ fn latest_of_joined(request: &ListOffsetsRequest, image: &Image) -> Wanted {
             let latest = asked.partitions.iter().filter(|one| one.timestamp == LATEST);
             let indexes = latest.map(|one| PartitionIndex(one.partition_index));
             for partition in indexes.filter(|index| topic.partition(*index).is_some()) {
-                wanted.insert(TopicPartition { topic: topic.name.clone(), partition }, OffsetAt::End);
+                wanted
+                    .insert(TopicPartition { topic: topic.name.clone(), partition }, OffsetAt::End);
             }
         }
     }

@@ -75,7 +75,8 @@ impl Relay {
         transactional_id: Option<&str>,
         is_held: impl Fn(&Arc<Image>) -> bool,
     ) -> Option<Admission> {
-        let (deadline, mut images) = (Instant::now() + HOLD_MAX, self.broker.controller.subscribe());
+        let (deadline, mut images) =
+            (Instant::now() + HOLD_MAX, self.broker.controller.subscribe());
         let (mut unchecked, mut is_open) = (transactional_id, false);
         loop {
             let gate = Arc::clone(&self.broker.switching.gate);

@@ -75,9 +75,10 @@ impl Relay {
         if is_source_transaction(&self.broker, &request, &image) {
             results.extend(request.topic_data.drain(..).map(|data| outside_link(&data, &image)));
         }
-        let mut partitions = results.iter().flat_map(|topic| &topic.partition_responses);
-        let has_failed = partitions.any(|result| result.error_code != 0);
-        if request.acks == 0 && has_failed {
+        let has_failed = |topic: &TopicProduceResponse| {
+            topic.partition_responses.iter().any(|result| result.error_code != 0)
+        };
+        if request.acks == 0 && results.iter().any(has_failed) {
             return Stage::Close("a forwarded produce request with acks=0 failed".into());
         }
         let deadline = Instant::now() + ROLE_WAIT;
@@ -133,7 +134,9 @@ impl Relay {
         };
         let stale = results.iter().filter(|topic| topic.partition_responses.iter().any(is_stale));
         let mut stale: Vec<TopicName> = stale
-            .filter_map(|topic| Some(lookup(&topic.name, TopicId(topic.topic_id), image)?.name.clone()))
+            .filter_map(|topic| {
+                Some(lookup(&topic.name, TopicId(topic.topic_id), image)?.name.clone())
+            })
             .collect();
         stale.dedup();
         if !stale.is_empty() {
@@ -186,7 +189,9 @@ impl Relay {
         let (code, why) = match self.send(source, leader, &request, Duration::ZERO).await {
             Ok(response) => return Some(self.accept(response, image)),
             Err(Failure::VersionTooNew) => return None,
-            Err(Failure::Unsupported) => (ErrorCode::UnsupportedVersion, "unsupported version".into()),
+            Err(Failure::Unsupported) => {
+                (ErrorCode::UnsupportedVersion, "unsupported version".into())
+            }
             Err(Failure::Unavailable(why)) => (ErrorCode::RequestTimedOut, why),
         };
         let message = format!("cannot forward to the source of link {:?}: {why}", source.spec.name);

@@ -43,8 +43,7 @@ pub(super) enum Failure {
 
 impl Failure {
     /// The reason for closing a connection after [`Self::VersionTooNew`].
-    pub(super) const RENEGOTIATE: &str =
-        "the source of a link does not support the version of the request; the client must negotiate again";
+    pub(super) const RENEGOTIATE: &str = "the source of a link does not support the version of the request; the client must negotiate again";
 }
 
 impl From<client::Error> for Failure {
@@ -93,7 +92,8 @@ impl Relay {
         }
         let target = view.brokers.get(&node).ok_or_else(|| unavailable("its broker is down"))?;
         let permit = Arc::clone(&switching.upstream_permits).try_acquire_owned();
-        let permit = permit.map_err(|_| unavailable("this broker has too many connections to it"))?;
+        let permit =
+            permit.map_err(|_| unavailable("this broker has too many connections to it"))?;
         let client_id = self.head.client_id.as_deref().unwrap_or_default();
         let client_id: String = client_id.chars().take(CLIENT_ID_LENGTH_MAX).collect();
         let client_id = StrBytes::from_string(format!("{RELAY_PREFIX}{client_id}"));

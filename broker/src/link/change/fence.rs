@@ -5,6 +5,7 @@
 //! any broker can remove it later, and so that the link never copies it.
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 
 use client::Error;
 use client::admin::{Acl, AclFilter, Admin, PatternFilter};
@@ -20,9 +21,11 @@ const MARKER: &str = "User:sapwood-fence/";
 
 /// Denies WRITE on these topics to the users that have it.
 pub(super) async fn add(source: &LinkSource, topics: &BTreeSet<TopicName>) -> Result<(), String> {
-    let failed = |why: &dyn ToString| format!("cannot fence the source: {}", why.to_string());
+    let failed = |why: &dyn Display| format!("cannot fence the source: {why}");
     let own = match &source.cluster.options().connection.login {
-        Some(Login::Plain(user) | Login::Scram(_, user)) if !user.is_token => format!("User:{}", user.name),
+        Some(Login::Plain(user) | Login::Scram(_, user)) if !user.is_token => {
+            format!("User:{}", user.name)
+        }
         _ => return Err(failed(&"the link must authenticate with a user name and a password")),
     };
     let admin = Admin::new(source.cluster.clone());
@@ -38,12 +41,17 @@ pub(super) async fn add(source: &LinkSource, topics: &BTreeSet<TopicName>) -> Re
 }
 
 /// Removes the fence from these topics, if they have one.
-pub(super) async fn remove(source: &LinkSource, topics: &BTreeSet<TopicName>) -> Result<(), String> {
+pub(super) async fn remove(
+    source: &LinkSource,
+    topics: &BTreeSet<TopicName>,
+) -> Result<(), String> {
     let failed = |error: Error| format!("cannot remove the fence at the source: {error}");
     let admin = Admin::new(source.cluster.clone());
     let cannot_be_fenced = [ErrorCode::SecurityDisabled, ErrorCode::ClusterAuthorizationFailed];
     let all = match topic_acls(&admin).await {
-        Err(error) if error.code().is_some_and(|code| cannot_be_fenced.contains(&code)) => Vec::new(),
+        Err(error) if error.code().is_some_and(|code| cannot_be_fenced.contains(&code)) => {
+            Vec::new()
+        }
         all => all.map_err(failed)?,
     };
     let ours = all.iter().filter(|acl| topics.contains(acl.name.as_str()));
@@ -65,7 +73,9 @@ pub(in crate::link) fn leave_out(acls: &mut Vec<Acl>) {
 }
 
 async fn topic_acls(admin: &Admin) -> Result<Vec<Acl>, Error> {
-    admin.describe_acls(&AclFilter { resource: Some(ResourceType::Topic), ..AclFilter::default() }).await
+    admin
+        .describe_acls(&AclFilter { resource: Some(ResourceType::Topic), ..AclFilter::default() })
+        .await
 }
 
 /// Returns the entries that a fence adds to `all`.
@@ -73,17 +83,19 @@ fn plan(all: &[Acl], topics: &BTreeSet<TopicName>, own: &str) -> Result<Vec<Acl>
     let allows_writing = |acl: &&Acl| {
         acl.permission == Permission::Allow
             && matches!(acl.operation, Operation::Write | Operation::All)
-            && acl.principal != own
     };
-    let mut denials = BTreeSet::new();
+    let (mut denials, mut unrestricted) = (BTreeSet::new(), topics.clone());
     for acl in all.iter().filter(allows_writing) {
         let applies = |topic: &&TopicName| match acl.pattern == PatternType::Literal {
             true => acl.name == "*" || ***topic == *acl.name,
             false => topic.starts_with(&acl.name),
         };
         for topic in topics.iter().filter(applies) {
+            unrestricted.remove(topic);
             if acl.principal == "User:*" {
-                return Err(format!("an ACL allows all users to write to topic {topic}; remove it first"));
+                return Err(format!(
+                    "an ACL allows all users to write to topic {topic}; remove it first"
+                ));
             }
             denials.insert(Acl {
                 name: topic.to_string(),
@@ -95,6 +107,10 @@ fn plan(all: &[Acl], topics: &BTreeSet<TopicName>, own: &str) -> Result<Vec<Acl>
             });
         }
     }
+    if let Some(topic) = unrestricted.first() {
+        return Err(format!("no ACL names the users that may write to topic {topic}"));
+    }
+    denials.retain(|denial| denial.principal != own);
     for existing in all {
         denials.remove(existing);
     }
@@ -159,5 +175,6 @@ mod tests {
     #[test]
     fn a_topic_that_all_users_may_write_to_cannot_be_fenced() {
         assert!(plan(&[write(Permission::Allow, "*", "logs")], &logs(), "User:link").is_err());
+        assert!(plan(&[], &logs(), "User:link").is_err());
     }
 }

@@ -53,7 +53,8 @@ pub(super) async fn transactions(
 ) -> Result<Vec<(String, TransactionDescription)>, Error> {
     let (listed, mut all) = (list_transactions(admin, states).await?, Vec::new());
     for listed in listed.chunks(CONCURRENT_MAX) {
-        let describing: Vec<_> = listed.iter().map(|it| admin.describe_transaction(&it.id)).collect();
+        let describing: Vec<_> =
+            listed.iter().map(|it| admin.describe_transaction(&it.id)).collect();
         let described = join_all(describing).await;
         for (one, described) in listed.iter().zip(described) {
             let described = existing(described, ErrorCode::TransactionalIdNotFound)?;

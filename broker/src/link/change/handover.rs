@@ -30,7 +30,11 @@ const IMPORTS_MAX: usize = 1_000;
 
 impl Scope {
     /// Hands over everything but the records. `coordinator_epoch` is the highest one among the copied transaction markers.
-    pub(super) async fn hand_over(&self, direction: Direction, coordinator_epoch: i32) -> Result<(), String> {
+    pub(super) async fn hand_over(
+        &self,
+        direction: Direction,
+        coordinator_epoch: i32,
+    ) -> Result<(), String> {
         if self.others_are_joined {
             return Ok(());
         }
@@ -38,9 +42,13 @@ impl Scope {
             Direction::Forward => (&self.there, &self.here),
             Direction::Back => (&self.here, &self.there),
         };
+        // A periodic round that began before the logs were equal could overwrite the final offsets with older ones.
+        peer::ask_all(&self.broker, &PeerRequest::AwaitOffsets(self.change.link.clone())).await?;
         let moves = self.moves_coordinators();
         let partitions = match moves {
-            true => linked_partitions(&self.broker, &self.change.link, |it| it != LinkState::Copying),
+            true => {
+                linked_partitions(&self.broker, &self.change.link, |it| it != LinkState::Copying)
+            }
             false => Vec::new(),
         };
         let partitions = [partitions, self.partitions()].concat();
@@ -65,9 +73,12 @@ impl Scope {
         self.prepare_coordinators(LeaderEpoch(coordinator_epoch)).await?;
         let (image, mut by_coordinator) = (self.broker.image(), BTreeMap::<NodeId, Vec<_>>::new());
         for (id, known) in idle {
-            let coordinator = image.coordinator(TopicName::TRANSACTION_STATE, &id).and_then(|it| it.1);
-            let coordinator = coordinator.ok_or_else(|| format!("{id:?} has no coordinator here"))?;
-            let (producer, epoch, timeout_ms) = (known.producer, known.epoch.get(), known.timeout_ms);
+            let coordinator =
+                image.coordinator(TopicName::TRANSACTION_STATE, &id).and_then(|it| it.1);
+            let coordinator =
+                coordinator.ok_or_else(|| format!("{id:?} has no coordinator here"))?;
+            let (producer, epoch, timeout_ms) =
+                (known.producer, known.epoch.get(), known.timeout_ms);
             let committed = known.state.strip_prefix("Complete").map(|outcome| outcome == "Commit");
             let imported = ImportedProducer { id, producer, epoch, timeout_ms, committed };
             by_coordinator.entry(coordinator).or_default().push(imported);
@@ -122,7 +133,8 @@ pub(in crate::link) async fn copy_offsets(
     groups.retain(|it| source.groups.has(&it.group));
     let mut failures = Vec::new();
     for groups in groups.chunks(CONCURRENT_MAX) {
-        let copying: Vec<_> = groups.iter().map(|it| copy_group(from, to, &it.group, &ends)).collect();
+        let copying: Vec<_> =
+            groups.iter().map(|it| copy_group(from, to, &it.group, &ends)).collect();
         failures.extend(join_all(copying).await.into_iter().filter_map(Result::err));
     }
     failures

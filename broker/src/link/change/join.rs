@@ -3,12 +3,14 @@
 use std::collections::BTreeSet;
 
 use client::Error;
+use client::admin::ListedTransaction;
 use protocol::ErrorCode;
 use protocol::link::{LinkCheck, LinkState};
 use tracing::info;
 
 use super::check;
 use super::groups::{active_groups, list_transactions};
+use super::handover::linked_partitions;
 use super::scope::Scope;
 use crate::controller::{ChangeLinkState, Refusal};
 use crate::node::switching::RELAY_PREFIX;
@@ -46,17 +48,35 @@ async fn local_clients(scope: &Scope) -> Result<Vec<LinkCheck>, Error> {
     let groups = list(groups.iter().map(|it| format!("\"{}\"", it.group))).map(|groups| {
         format!("the source would coordinate these groups: {groups}. Stop their members, or exclude them from the link.")
     });
-    let known: BTreeSet<String> =
-        list_transactions(&scope.there, &[]).await?.into_iter().map(|it| it.id).collect();
+    let known = list_transactions(&scope.there, &[]).await?;
+    let ids = local_transactions(scope, known).await?;
+    Ok(vec![check("none of the link's groups has members here", groups), ids])
+}
+
+/// Checks that a switch back takes no transactional id away from topics that stay here.
+pub(super) async fn check_switch_back(scope: &Scope) -> Result<LinkCheck, Refusal> {
+    let switched =
+        linked_partitions(&scope.broker, &scope.change.link, |it| it == LinkState::Switched);
+    let known = match switched.len() > scope.partitions().len() {
+        // Any id may write to the topics that stay.
+        true => Vec::new(),
+        false => list_transactions(&scope.there, &[]).await.map_err(unavailable)?,
+    };
+    local_transactions(scope, known).await.map_err(unavailable)
+}
+
+/// Checks that this cluster has no transactional ids but the `known` ones.
+async fn local_transactions(
+    scope: &Scope,
+    known: Vec<ListedTransaction>,
+) -> Result<LinkCheck, Error> {
     let ours = list_transactions(&scope.here, &[]).await?;
+    let known: BTreeSet<String> = known.into_iter().map(|it| it.id).collect();
     let ours = ours.iter().filter(|it| !known.contains(&it.id));
-    let ids = list(ours.map(|it| format!("\"{}\"", it.id))).map(|ids| {
-        format!("the source would coordinate these ids: {ids}. Switch the link without joining it.")
+    let problem = list(ours.map(|it| format!("\"{}\"", it.id))).map(|ids| {
+        format!("the source would coordinate these ids, which could then only write to joined topics: {ids}")
     });
-    Ok(vec![
-        check("none of the link's groups has members here", groups),
-        check("no transactional id exists only here", ids),
-    ])
+    Ok(check("no transactional id depends on this cluster", problem))
 }
 
 async fn apply(

@@ -34,6 +34,12 @@ pub(super) async fn run(
         LinkAction::SwitchBack => Direction::Back,
     };
     let scope = Scope::new(broker, change)?;
+    if direction == Direction::Back && scope.moves_coordinators() {
+        let transactions = Box::pin(join::check_switch_back(&scope)).await?;
+        if !transactions.passed {
+            return Ok(vec![transactions]);
+        }
+    }
     // The switch has its own task, so that it ends its hold even if the operator disconnects.
     let switched = tokio::spawn(switch::run(scope, direction)).await;
     switched.map_err(|error| Refusal::new(ErrorCode::UnknownServerError, error.to_string()))
@@ -50,7 +56,11 @@ async fn finish(broker: &Broker, change: LinkChange) -> Result<(), Refusal> {
 
 /// Returns a check that has passed unless there is a problem.
 fn check(condition: &str, problem: Option<String>) -> LinkCheck {
-    LinkCheck { check: condition.into(), passed: problem.is_none(), text: problem.unwrap_or_default() }
+    LinkCheck {
+        check: condition.into(),
+        passed: problem.is_none(),
+        text: problem.unwrap_or_default(),
+    }
 }
 
 fn invalid(message: String) -> Refusal {

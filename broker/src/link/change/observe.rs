@@ -7,7 +7,6 @@ use client::Error;
 use client::admin::{Admin, GroupDescription, GroupMember};
 use client::cluster::Wanted;
 use client::offsets::OffsetAt;
-use futures::future::join_all;
 use protocol::Isolation;
 use protocol::ids::{Offset, TopicPartition};
 
@@ -23,7 +22,11 @@ const OPEN: &[&str] = &["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpoc
 impl Scope {
     /// Observes the clients, then the logs at the source, then the logs here. A transaction that has ended in the first step therefore
     /// has its markers in the second.
-    pub(super) async fn observe(&self, direction: Direction, drains: bool) -> Result<Observation, String> {
+    pub(super) async fn observe(
+        &self,
+        direction: Direction,
+        drains: bool,
+    ) -> Result<Observation, String> {
         if drains {
             self.progress(true).await?;
         }
@@ -33,7 +36,8 @@ impl Scope {
         let ends = Box::pin(self.source_ends(&partitions)).await?;
         let mut progress = self.progress(drains).await?;
         for (of, end) in partitions.iter().zip(ends) {
-            let here = progress.remove(of).ok_or_else(|| format!("partition {of} has no leader"))?;
+            let here =
+                progress.remove(of).ok_or_else(|| format!("partition {of} has no leader"))?;
             seen.partitions.push((here, end));
         }
         Ok(seen)
@@ -43,12 +47,10 @@ impl Scope {
     async fn progress(&self, drains: bool) -> Result<BTreeMap<TopicPartition, Progress>, String> {
         let image = self.broker.image();
         let request = PeerRequest::Report(Report { topics: self.versions(|_| true), drains });
-        let brokers: Vec<_> = image.brokers().active().map(|it| it.id).collect();
-        let asking: Vec<_> = brokers.iter().map(|id| peer::ask(&self.broker, *id, &request)).collect();
-        let replies = join_all(asking).await;
+        let replies = peer::ask_all(&self.broker, &request).await?;
         let mut all = BTreeMap::new();
-        for (id, reported) in brokers.into_iter().zip(replies) {
-            for progress in reported? {
+        for (id, reported) in replies {
+            for progress in reported {
                 let known = image.partition(&progress.topic, progress.index);
                 if known.is_some_and(|known| known.leader == Some(id)) {
                     all.insert(progress.partition(), progress);
@@ -66,14 +68,18 @@ impl Scope {
             let there = view.topics.get(&topic.name).filter(|it| it.id == linked.source_id);
             if there.is_none_or(|it| it.partitions.len() != topic.partitions.len()) {
                 let name = &topic.name;
-                return Err(format!("topic {name} has another id or other partitions at the source"));
+                return Err(format!(
+                    "topic {name} has another id or other partitions at the source"
+                ));
             }
         }
         let stable = ends(&self.there, partitions, Isolation::ReadCommitted).await.map_err(text)?;
-        let visible = ends(&self.there, partitions, Isolation::ReadUncommitted).await.map_err(text)?;
+        let visible =
+            ends(&self.there, partitions, Isolation::ReadUncommitted).await.map_err(text)?;
         let end = |of: &TopicPartition| {
             let both = visible.get(of).copied().zip(stable.get(of).copied());
-            let end = both.map(|(high_watermark, last_stable)| SourceEnd { high_watermark, last_stable });
+            let end =
+                both.map(|(high_watermark, last_stable)| SourceEnd { high_watermark, last_stable });
             end.ok_or_else(|| format!("the source does not report the end of partition {of}"))
         };
         partitions.iter().map(end).collect()
@@ -93,9 +99,13 @@ impl Scope {
         for group in active_groups(&self.there, &self.source).await? {
             if self.is_affected(&group) {
                 let direct = group.members.into_iter().filter(|member| !is_relayed(member));
-                seen.direct_members.extend(direct.map(|GroupMember { client_id, host, .. }| {
-                    DirectMember { group: group.group.clone(), client_id, host }
-                }));
+                seen.direct_members.extend(direct.map(
+                    |GroupMember { client_id, host, .. }| DirectMember {
+                        group: group.group.clone(),
+                        client_id,
+                        host,
+                    },
+                ));
             }
         }
         let (names, now) = (self.names(), self.broker.date());
@@ -104,7 +114,8 @@ impl Scope {
             let mut topics = open.partitions.iter().map(|of| &of.topic);
             if topics.clone().all(|it| it.is_internal()) || topics.any(|it| names.contains(it)) {
                 let age = open.started.map_or(0, |at| now.get().saturating_sub(at.get()));
-                seen.open_transactions.push((id, Duration::from_millis(age.try_into().unwrap_or(0))));
+                seen.open_transactions
+                    .push((id, Duration::from_millis(age.try_into().unwrap_or(0))));
             }
         }
         Ok(seen)

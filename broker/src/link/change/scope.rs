@@ -51,11 +51,13 @@ impl Scope {
                 change.action
             )));
         }
-        let other_link = broker.switching.coordination(&image).filter(|it| *it.link != *change.link);
+        let other_link =
+            broker.switching.coordination(&image).filter(|it| *it.link != *change.link);
         if let Some(other) = other_link.filter(|it| !matches!(it.place, Place::Here(_)))
             && matches!(change.action, LinkAction::Join | LinkAction::SwitchBack)
         {
-            let message = format!("link {:?} is joined; only one link at a time can be", other.link);
+            let message =
+                format!("link {:?} is joined; only one link at a time can be", other.link);
             return Err(invalid(message));
         }
         let (here, there) = (own_client(broker), Admin::new(source.cluster.clone()));
@@ -66,7 +68,8 @@ impl Scope {
     /// Returns whether the change moves the link's groups and transactional ids to the other cluster.
     pub(super) fn moves_coordinators(&self) -> bool {
         let is_copying = |(_, linked): &(_, LinkedTopic)| linked.state == LinkState::Copying;
-        let only_copies = self.change.action == LinkAction::Switch && self.topics.iter().all(is_copying);
+        let only_copies =
+            self.change.action == LinkAction::Switch && self.topics.iter().all(is_copying);
         !self.others_are_joined && !only_copies
     }
 
@@ -79,13 +82,25 @@ impl Scope {
     }
 
     /// Returns the topics in the states that `is_wanted` accepts, as the controller expects them.
-    pub(super) fn versions(&self, is_wanted: impl Fn(LinkState) -> bool) -> Vec<(TopicId, TimestampMs)> {
+    pub(super) fn versions(
+        &self,
+        is_wanted: impl Fn(LinkState) -> bool,
+    ) -> Vec<(TopicId, TimestampMs)> {
         let wanted = self.topics.iter().filter(|(_, linked)| is_wanted(linked.state));
         wanted.map(|(topic, linked)| (topic.id, linked.since)).collect()
     }
 
-    pub(super) fn request(&self, topics: Vec<(TopicId, TimestampMs)>, to: LinkState) -> ChangeLinkState {
-        ChangeLinkState { link: self.change.link.as_str().into(), topics, to, producer_ids_from: None }
+    pub(super) fn request(
+        &self,
+        topics: Vec<(TopicId, TimestampMs)>,
+        to: LinkState,
+    ) -> ChangeLinkState {
+        ChangeLinkState {
+            link: self.change.link.as_str().into(),
+            topics,
+            to,
+            producer_ids_from: None,
+        }
     }
 
     /// Returns the first producer id for this cluster, unless the link has one already.
@@ -113,7 +128,7 @@ pub(super) fn partitions_of(topic: &Topic) -> Vec<TopicPartition> {
 /// Returns the named topics or, if there are no names, all topics that the action applies to.
 fn select(change: &LinkChange, image: &Image) -> Result<Vec<(Arc<Topic>, LinkedTopic)>, Refusal> {
     let LinkChange { link, action, .. } = change;
-    let applies = |state| match action {
+    let applies = |state: LinkState| match action {
         LinkAction::Join => state == LinkState::Copying,
         LinkAction::Leave => state == LinkState::Joined,
         LinkAction::Switch => matches!(state, LinkState::Copying | LinkState::Joined),
@@ -136,7 +151,9 @@ fn select(change: &LinkChange, image: &Image) -> Result<Vec<(Arc<Topic>, LinkedT
         }
         if let Some(reason) = linked.stopped.as_ref().filter(|_| *action != LinkAction::Leave) {
             let advice = "name the topics that you want, without this one";
-            return Err(invalid(format!("the copy of topic {name} has stopped: {reason}; {advice}")));
+            return Err(invalid(format!(
+                "the copy of topic {name} has stopped: {reason}; {advice}"
+            )));
         }
         selected.push((Arc::clone(topic), linked.clone()));
     }

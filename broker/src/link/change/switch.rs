@@ -45,7 +45,8 @@ pub(super) async fn run(scope: Scope, direction: Direction) -> Vec<LinkCheck> {
         }
         let limit = switch.step_timeout(clock.instant());
         let performed = timeout(limit, Box::pin(driver.perform(&step))).await;
-        let timed_out = |_| Err(format!("a cluster did not respond within {} ms", limit.as_millis()));
+        let timed_out =
+            |_| Err(format!("a cluster did not respond within {} ms", limit.as_millis()));
         let event = performed.unwrap_or_else(timed_out).unwrap_or_else(Event::Failed);
         step = switch.handle(clock.instant(), event);
     }
@@ -126,9 +127,10 @@ impl Driver {
         let excludes_commit = !topics.is_empty();
         let released = self.submit(self.scope.request(topics, before)).await.and_then(|it| it);
         let image = self.scope.broker.image();
-        let has_moved = self.scope.topics.iter().all(|(topic, _)| {
-            image.links().topic(topic.id).is_some_and(|now| now.state == after)
-        });
+        let has_moved =
+            self.scope.topics.iter().all(|(topic, _)| {
+                image.links().topic(topic.id).is_some_and(|now| now.state == after)
+            });
         if self.is_committing && has_moved {
             return Ok(Event::AlreadyCommitted);
         }
@@ -179,7 +181,9 @@ impl Driver {
         let transactional = self.latest.partitions.iter().filter(|it| it.0.coordinator_epoch >= 0);
         names.extend(transactional.map(|it| it.0.topic.clone()));
         let names = list(names.iter().map(ToString::to_string))?;
-        let text = format!("these topics have transactions or LogAppendTime, and cannot switch back: {names}");
+        let text = format!(
+            "these topics have transactions or LogAppendTime, and cannot switch back: {names}"
+        );
         Some(LinkCheck { check: "limits on switching back".into(), passed: true, text })
     }
 }

@@ -148,6 +148,7 @@ impl Copier {
             start: Offset(data.log_start_offset),
             epoch_shift: assigned.epoch_shift,
         };
+        let copied = records.records.clone();
         let Ok(mut partition) = hosted.lock() else { return };
         let start = partition.log().start_offset();
         let appended =
@@ -166,6 +167,7 @@ impl Copier {
         match appended {
             Ok(0) | Err(CopyError::Outdated) => {}
             Ok(bytes) => {
+                self.broker.switching.copied(key, copied, self.broker.platform.clock.instant());
                 self.served = self.served.wrapping_add(1);
                 hosted.metrics.bytes_in.add(bytes as u64);
                 hosted.traffic.bytes_in.add(bytes as u64);
