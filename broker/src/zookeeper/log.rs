@@ -23,6 +23,8 @@ const TICK: Duration = Duration::from_millis(250);
 const POLL_TIME: Duration = Duration::from_secs(1);
 /// The time within which the log must commit an entry to count as available.
 const PROBE_TIME: Duration = Duration::from_secs(2);
+/// The time that other brokers get to read the records before a snapshot. A slower broker has to drop its connections and reload.
+const DELETION_DELAY: Duration = Duration::from_secs(2);
 /// The minimum size of the log between two snapshots.
 const SNAPSHOT_INTERVAL_BYTES: usize = 1 << 20;
 /// The size of a record from which decoding it would delay other tasks.
@@ -155,5 +157,6 @@ async fn write_snapshot(service: &Service, store: Store) -> Result<(), Error> {
     let workers = &service.broker.platform.workers;
     let value = workers.block_in_place_if(true, || encode(&LogRecord::Snapshot(store)));
     service.append(value).await?;
+    sleep(DELETION_DELAY).await;
     service.admin.delete_records(&before).await.and_then(all)
 }

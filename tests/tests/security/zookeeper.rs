@@ -4,14 +4,23 @@ use sapwood_tests::process::{CmdOutput, Properties, Sapwood, free_port, run_sapw
 use sapwood_tests::zookeeper::{ZkClient, enable};
 use tempfile::TempDir;
 
+use super::{MODULE, add};
+
 const NO_AUTH: i32 = -102;
 
 #[test]
 fn acls_apply_to_zookeeper_clients() {
-    // Without a login, the broker's own requests are anonymous too. They must be allowed, so the ACLs below deny.
+    let jaas = format!("{MODULE} username=\"node\" password=\"its\" user_node=\"its\";");
+    // Anonymous clients may use every resource that has no ACL.
     let broker = Sapwood::start_with(|properties| {
-        let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
-        properties.set("authorizer.class.name", authorizer);
+        add(properties, "SASL_PLAINTEXT");
+        properties
+            .set("inter.broker.listener.name", "SASL_PLAINTEXT")
+            .set("sasl.enabled.mechanisms", "PLAIN")
+            .set("sasl.mechanism.inter.broker.protocol", "PLAIN")
+            .set("listener.name.sasl_plaintext.plain.sasl.jaas.config", &jaas)
+            .set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
+            .set("super.users", "User:node");
         enable(properties.set("allow.everyone.if.no.acl.found", "true"));
     })
     .expect("a broker");
@@ -34,6 +43,11 @@ fn acls_apply_to_zookeeper_clients() {
     assert_eq!(client.create("/consumers/private", "", 0), Err(NO_AUTH));
     assert_eq!(client.create("/storm", "", 0), Err(NO_AUTH));
     assert_eq!(client.create("/consumers/public", "", 0), Ok("/consumers/public".into()));
+
+    // Requests to Kafka's APIs succeed where the ACLs allow them.
+    client.create("/config/topics/new", r#"{"config":{}}"#, 0).expect("the settings");
+    client.create("/brokers/topics/new", r#"{"partitions":{"0":[1]}}"#, 0).expect("a topic");
+    assert_eq!(client.set("/consumers/public/offsets/new/0", "1", -1), Ok(()));
 }
 
 #[test]
