@@ -82,6 +82,17 @@ structs! {
 }
 
 pub(super) fn put(request: PutLink, draft: &mut Draft) -> Result<(), Refusal> {
+    store(request, draft).inspect_err(|_| disable_if_unused(draft))
+}
+
+/// Disables the feature unless a link needs it, so that the cluster can be rolled back to a release without links.
+fn disable_if_unused(draft: &mut Draft) {
+    if draft.image().links().is_empty() && draft.image().features().level(LINK_VERSION) > 0 {
+        draft.add(FeatureRecord { name: LINK_VERSION.into(), level: 0 });
+    }
+}
+
+fn store(request: PutLink, draft: &mut Draft) -> Result<(), Refusal> {
     let PutLink { spec, source_cluster_id, is_new } = request;
     let (image, name) = (draft.image(), Arc::<str>::from(spec.name.as_str()));
     check_level(draft, "links")?;
@@ -210,9 +221,7 @@ pub(super) fn finish(request: &FinishLink, draft: &mut Draft) -> Result<(), Refu
     }
     draft.attempt(request.validate_only, |draft| {
         draft.add(LinkRecord { name: request.link.clone(), link: None });
-        if draft.image().links().is_empty() {
-            draft.add(FeatureRecord { name: LINK_VERSION.into(), level: 0 });
-        }
+        disable_if_unused(draft);
         unswitched.iter().for_each(|topic| renew_leaders(topic, draft));
         Ok(())
     })

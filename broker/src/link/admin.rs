@@ -22,9 +22,6 @@ const FETCH_VERSION_MIN: i16 = 9;
 /// The highest value of `fetch_bytes_max`: Kafka's default for `fetch.max.bytes` on brokers.
 const FETCH_BYTES_LIMIT: i64 = 55 << 20;
 
-/// The range of iterations that Kafka accepts for a credential.
-const ITERATIONS: std::ops::RangeInclusive<u32> = 4096..=16_384;
-
 /// Handles a request that has been authorized.
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
@@ -98,15 +95,16 @@ async fn import_users(broker: &Broker, users: &[LinkUser]) -> Result<(), Refusal
 
 fn user_change(user: &LinkUser) -> Result<UserChange, Refusal> {
     let hash = ScramHash::from_code(user.mechanism);
-    let iterations = u32::try_from(user.iterations).ok().filter(|count| ITERATIONS.contains(count));
+    let allowed = ScramCredential::ITERATIONS;
+    let iterations = allowed.contains(&user.iterations).then_some(user.iterations.unsigned_abs());
     let has_all = !user.name.is_empty()
         && [&user.salt, &user.stored_key, &user.server_key].iter().all(|part| !part.is_empty());
     let (Some(hash), Some(iterations), true) = (hash, iterations, has_all) else {
         let message = format!(
             "invalid credential of user {:?}: it needs a name, a known mechanism, a salt, both keys, and {} to {} iterations",
             user.name,
-            ITERATIONS.start(),
-            ITERATIONS.end()
+            allowed.start(),
+            allowed.end()
         );
         return Err(Refusal::new(ErrorCode::UnacceptableCredential, message));
     };

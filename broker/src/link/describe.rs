@@ -1,9 +1,16 @@
 //! Descriptions of links. Each broker contributes the partitions that it leads, and its own problems.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use client::settings::Settings;
-use protocol::link::{LinkDescription, LinkedPartitionDescription, LinkedTopicDescription};
+use futures::future::join_all;
+use protocol::ids::{NodeId, Offset, PartitionIndex, TopicName, TopicPartition};
+use protocol::link::{
+    LinkDescription, LinkMessage, LinkRequest, LinkResponse, LinkedPartitionDescription,
+    LinkedTopicDescription, TAG,
+};
+use protocol::messages::DescribeClusterRequest;
 
 use crate::controller::{Refusal, find_link};
 use crate::metadata::{Image, Link, LinkedTopic, Topic};
@@ -18,6 +25,36 @@ pub(super) fn here(broker: &Broker, name: Option<&str>) -> Result<Vec<LinkDescri
         Some(name) => Ok(vec![link(broker, find_link(name, &image)?, &image)]),
         None => Ok(image.links().iter().map(|one| link(broker, one, &image)).collect()),
     }
+}
+
+/// Returns the high watermarks of a link's partitions in this cluster. A partition is missing if its leader does not respond.
+pub(super) async fn high_watermarks(
+    broker: &Broker,
+    name: &str,
+) -> BTreeMap<TopicPartition, Offset> {
+    let brokers: Vec<NodeId> = broker.image().brokers().active().map(|one| one.id).collect();
+    let asked: Vec<_> = brokers.into_iter().map(|id| on_broker(broker, id, name)).collect();
+    let mut ends = BTreeMap::new();
+    for topic in join_all(asked).await.into_iter().flatten().flat_map(|link| link.topics) {
+        let Ok(name) = TopicName::new(&topic.name) else { continue };
+        for one in topic.partitions {
+            let partition =
+                TopicPartition { topic: name.clone(), partition: PartitionIndex(one.index) };
+            ends.insert(partition, Offset(one.high_watermark));
+        }
+    }
+    ends
+}
+
+/// Returns one broker's description of a link.
+async fn on_broker(broker: &Broker, id: NodeId, name: &str) -> Option<LinkDescription> {
+    if id == broker.node_id {
+        return here(broker, Some(name)).ok()?.pop();
+    }
+    let fields = LinkRequest::Describe(Some(name.to_owned())).to_fields();
+    let request = DescribeClusterRequest::default().with_unknown_tagged_fields(fields);
+    let mut response = broker.peers.ask_for("link", id, &request, 0).await.ok()?;
+    LinkResponse::from_field(response.unknown_tagged_fields.remove(&TAG)?).ok()?.links.pop()
 }
 
 fn link(broker: &Broker, link: &Link, image: &Image) -> LinkDescription {

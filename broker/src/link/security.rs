@@ -11,7 +11,9 @@ use protocol::acl::Permission;
 use protocol::link::LinkState;
 
 use crate::controller::{CopyItems, ItemChange, Refusal};
-use crate::metadata::{AclEntry, Image, LinkedItem, Quota, QuotaEntity, QuotaKey, ResourcePattern};
+use crate::metadata::{
+    AclEntry, EntityName, Image, LinkedItem, Quota, QuotaEntity, QuotaKey, ResourcePattern,
+};
 use crate::node::Broker;
 use crate::node::links::LinkSource;
 
@@ -117,8 +119,11 @@ fn acl_item(acl: Acl) -> LinkedItem {
 
 impl Found {
     fn add_quotas(&mut self, parts: &[(String, Option<String>)], values: &[(String, f64)]) {
+        let named = |name: &Option<String>| {
+            name.as_deref().map_or(EntityName::Default, |name| EntityName::Name(name.into()))
+        };
         let entity =
-            QuotaEntity::parse(parts.iter().map(|(kind, name)| (kind.as_str(), name.as_deref())));
+            QuotaEntity::from_parts(parts.iter().map(|(kind, name)| (kind.as_str(), named(name))));
         for (key, value) in values {
             let known = QuotaKey::from_name(key);
             match (&entity, known) {

@@ -47,7 +47,7 @@ pub use image::{
 };
 pub use link::{Link, LinkedItem, LinkedTopic};
 pub use map::{Change, ChunkedMap};
-pub use quota::{EntityName, Quota, QuotaClient, QuotaEntity, QuotaKey, entity_type};
+pub use quota::{EntityName, Quota, QuotaClient, QuotaEntity, QuotaKey};
 pub use record::{
     AclRecord, BrokerChangeRecord, BrokerEpochsRecord, BrokerRecord, ClusterRecord, ConfigRecord,
     DelegationTokenRecord, Endpoint, FeatureRecord, LeaderChange, LinkRecord, LinkedItemRecord,

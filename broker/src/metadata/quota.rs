@@ -1,24 +1,10 @@
 //! Quotas, as stored in metadata records.
 
 use core::net::IpAddr;
-use core::net::IpAddr;
 use std::fmt;
 use std::sync::Arc;
 
 use super::codec::{CodecError, Field, Reader, enums, structs};
-use crate::machine::fields::TEXT_BYTES_MAX;
-
-/// The types of a quota's entities, as named on the wire.
-pub mod entity_type {
-    /// A user.
-    pub const USER: &str = "user";
-    /// A client id.
-    pub const CLIENT_ID: &str = "client-id";
-    /// An IP address.
-    pub const IP: &str = "ip";
-    /// A topic. This is a Sapwood extension.
-    pub const TOPIC: &str = "topic";
-}
 
 const USER: &str = "user";
 const CLIENT_ID: &str = "client-id";
@@ -80,74 +66,21 @@ impl QuotaEntity {
     }
 }
 
-/// Normalizes an IP address to the form in which connections are looked up.
-fn normalize(address: EntityName) -> Result<EntityName, String> {
-    let EntityName::Name(text) = address else { return Ok(address) };
-    let parsed = text.parse::<IpAddr>().map_err(|_| format!("invalid IP address {text:?}"))?;
-    Ok(EntityName::Name(parsed.to_canonical().to_string().into()))
-}
-
-impl QuotaEntity {
-    /// Parses an entity from its parts on the wire. Each is a type and a name, or `None` for the default.
-    pub fn parse<'a>(
-        parts: impl Iterator<Item = (&'a str, Option<&'a str>)>,
-    ) -> Result<Self, String> {
-        let (mut user, mut client_id, mut address, mut topic) = (None, None, None, None);
-        for (kind, name) in parts {
-            let place = match kind {
-                entity_type::USER => &mut user,
-                entity_type::CLIENT_ID => &mut client_id,
-                entity_type::IP => &mut address,
-                entity_type::TOPIC => &mut topic,
-                other => return Err(format!("unknown quota entity type {other:?}")),
-            };
-            let named = match name {
-                None => EntityName::Default,
-                Some("") => return Err("empty entity name".into()),
-                Some(name) if name.len() > TEXT_BYTES_MAX => {
-                    return Err(format!("an entity name may have at most {TEXT_BYTES_MAX} bytes"));
-                }
-                Some(name) => EntityName::Name(name.into()),
-            };
-            if place.replace(named).is_some() {
-                return Err(format!("duplicate entity type {kind:?}"));
-            }
-        }
-        match (user, client_id, address, topic) {
-            (None, None, None, None) => Err("empty quota entity".into()),
-            (user, client_id, None, None) => Ok(Self::Client(QuotaClient { user, client_id })),
-            (None, None, Some(from), None) => normalize(from).map(Self::Address),
-            (None, None, None, Some(topic)) => Ok(Self::Topic(topic)),
-            _ => Err("ip and topic cannot be combined with other entity types".into()),
-        }
-    }
-}
-
-/// Normalizes an IP address to the form in which connections are looked up.
-fn normalize(address: EntityName) -> Result<EntityName, String> {
-    let EntityName::Name(text) = address else { return Ok(address) };
-    let parsed = text.parse::<IpAddr>().map_err(|_| format!("invalid IP address {text:?}"))?;
-    Ok(EntityName::Name(parsed.to_canonical().to_string().into()))
-}
-
 impl fmt::Display for QuotaEntity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let parts = match self {
-            Self::Client(QuotaClient { user, client_id }) => {
-                vec![
-                    (entity_type::USER, user.as_ref()),
-                    (entity_type::CLIENT_ID, client_id.as_ref()),
-                ]
-            }
-            Self::Address(name) => vec![(entity_type::IP, Some(name))],
-            Self::Topic(name) => vec![(entity_type::TOPIC, Some(name))],
-        };
-        let parts = parts.into_iter().filter_map(|(kind, name)| match name? {
-            EntityName::Default => Some(format!("the default {kind}")),
-            EntityName::Name(name) => Some(format!("{kind} {name:?}")),
+        let parts = self.parts().into_iter().map(|(kind, name)| match name {
+            EntityName::Default => format!("the default {kind}"),
+            EntityName::Name(name) => format!("{kind} {name:?}"),
         });
         f.write_str(&parts.collect::<Vec<_>>().join(" with "))
     }
+}
+
+/// Normalizes an IP address to the form in which connections are looked up.
+fn normalize(address: EntityName) -> Result<EntityName, String> {
+    let EntityName::Name(text) = address else { return Ok(address) };
+    let parsed = text.parse::<IpAddr>().map_err(|_| format!("invalid IP address {text:?}"))?;
+    Ok(EntityName::Name(parsed.to_canonical().to_string().into()))
 }
 
 /// A user, a client, or a client of a user.

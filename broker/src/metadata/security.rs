@@ -1,6 +1,7 @@
 //! Users and their permissions, as stored in metadata records.
 
 use std::fmt;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use protocol::acl::{Operation, PatternType, Permission, ResourceType};
@@ -17,6 +18,11 @@ pub struct ScramCredential {
     pub iterations: u32,
     /// The resulting keys.
     pub keys: Keys,
+}
+
+impl ScramCredential {
+    /// The accepted iteration counts, as in Kafka: fewer would be too weak, and more would keep brokers busy.
+    pub const ITERATIONS: RangeInclusive<i32> = 4_096..=16_384;
 }
 
 impl fmt::Debug for ScramCredential {

@@ -196,6 +196,45 @@ fn the_encoding_of_every_record_is_stable() {
 }
 
 #[test]
+fn the_encoding_of_link_records_is_stable() {
+    use protocol::link::{LinkSetting, LinkSpec, LinkState};
+
+    let spec = LinkSpec {
+        name: "l".into(),
+        bootstrap: "b".into(),
+        settings: vec![LinkSetting { key: "k".into(), value: "v".into() }],
+        topics: vec!["t".into()],
+        skip_quotas: true,
+        replication_factor: Some(3),
+        ..LinkSpec::default()
+    };
+    let link = Link { spec, source_cluster_id: "c".into(), producer_ids_from: ProducerId(2) };
+    let topic = LinkedTopic {
+        link: "l".into(),
+        source_id: id(1),
+        state: LinkState::Switched,
+        since: protocol::ids::TimestampMs(4),
+        epoch_shift: 5,
+        stopped: None,
+    };
+    let item = LinkedItem::Quota((QuotaEntity::Topic(EntityName::Default), QuotaKey::Produced));
+    let records: [Record; 3] = [
+        LinkRecord { name: "l".into(), link: Some(link.into()) }.into(),
+        LinkedTopicRecord { topic_id: id(1), topic }.into(),
+        LinkedItemRecord { item, link: Some("l".into()) }.into(),
+    ];
+    let id1 = "00000000000000000000000000000001";
+    let golden = [
+        "251100 016c 01 016c 0162 01016b0176 010174 00 00 00 00 01 010003 00 00 0163 0000000000000002".to_owned(),
+        format!("321200 {id1} 016c {id1} 03 0000000000000004 00000005 00"),
+        "091300 01 02 00 01 01016c".to_owned(),
+    ];
+    let written = records.clone().map(|record| hex(&encoded(&[record])));
+    assert_eq!(written, golden.map(|line| line.replace(' ', "")));
+    assert_eq!(framing::decode(&encoded(&records)), Ok(records.to_vec()));
+}
+
+#[test]
 fn records_of_a_newer_release_are_rejected_by_name() {
     let unknown_kind = [3, 200, 0, 1];
     assert_eq!(

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::cluster::Wanted;
-use client::platform::{Clock, Connector, Random};
+use client::admin::Committed;
+use client::cluster::{ClusterView, Wanted};
+use client::platform::{Clock, Connector};
 use client::settings::Settings;
 use client::{Address, Cluster, ClusterOptions, pattern};
 use parking_lot::Mutex;
@@ -19,6 +20,7 @@ use super::Broker;
 use super::following::Key;
 use super::throttle::Throttle;
 use crate::controller::{Refusal, find_link};
+use crate::metadata::Links;
 use crate::platform::Platform;
 
 /// The time limit for an operation at the source, including retries.
@@ -50,6 +52,8 @@ pub(crate) struct LinkSource {
     pub(crate) throttle: Throttle,
     /// The partitions that this broker copies.
     pub(crate) progress: Mutex<BTreeMap<Key, CopyProgress>>,
+    /// The offsets of the groups that this broker coordinates, by group.
+    pub(crate) offsets: tokio::sync::Mutex<BTreeMap<String, CopiedOffsets>>,
     /// The current problems of each task.
     problems: Mutex<BTreeMap<&'static str, Vec<String>>>,
     events: Mutex<VecDeque<String>>,
@@ -62,6 +66,15 @@ pub(crate) struct CopyProgress {
     pub(crate) source_high_watermark: Option<Offset>,
     /// The reason why the latest attempt failed.
     pub(crate) problem: Option<String>,
+}
+
+/// The progress of copying one group's offsets.
+#[derive(Debug, Default)]
+pub(crate) struct CopiedOffsets {
+    /// The offsets that were committed here.
+    pub(crate) committed: Committed,
+    /// The offsets that are ahead of the copy.
+    pub(crate) waiting: Committed,
 }
 
 /// The names that a link's patterns select.
@@ -85,6 +98,24 @@ impl Broker {
         open.insert(name.to_owned(), Arc::clone(&source));
         Ok(source)
     }
+
+    /// Checks that metadata has come from the cluster for which the link was created. Its addresses may lead to another one by now.
+    pub(crate) fn check_source(
+        &self,
+        source: &LinkSource,
+        view: &ClusterView,
+    ) -> Result<(), String> {
+        let image = self.image();
+        let link = find_link(&source.spec.name, &image).map_err(|refusal| refusal.message)?;
+        let expected = &*link.source_cluster_id;
+        match view.cluster_id.as_deref().unwrap_or_default() {
+            _ if view.brokers.is_empty() => Err("the source has not been reached yet".into()),
+            found if found == expected => Ok(()),
+            found => {
+                Err(format!("the source's addresses lead to cluster {found}, not to {expected}"))
+            }
+        }
+    }
 }
 
 impl Sources {
@@ -106,15 +137,16 @@ impl Sources {
             groups: Selection::new(&spec.groups, &spec.exclude_groups).map_err(invalid)?,
             throttle: Throttle::default(),
             progress: Mutex::default(),
+            offsets: tokio::sync::Mutex::default(),
             problems: Mutex::default(),
             events: Mutex::default(),
             spec,
         })
     }
 
-    /// Drops the source of a link that has ended.
-    pub(crate) fn forget(&self, name: &str) {
-        self.open.lock().remove(name);
+    /// Drops the sources of links that have ended.
+    pub(crate) fn retain(&self, links: &Links) {
+        self.open.lock().retain(|name, _| links.get(name).is_some());
     }
 
     fn options(&self, spec: &LinkSpec, platform: &Platform) -> Result<ClusterOptions, String> {
@@ -124,14 +156,16 @@ impl Sources {
         options.platform = client::Platform {
             connector: Arc::clone(&self.connector),
             clock: Clock::from_fn(move || clock.wall()),
-            random: Random::seeded(platform.random.seed()),
+            random: platform.random.for_client(),
         };
         options.operation_timeout = OPERATION_TIMEOUT;
         options.connection.client_id = StrBytes::from_string(format!("sapwood-link-{}", spec.name));
         let mut settings = Settings::default();
         for setting in &spec.settings {
             // The broker would send the content of any of its files to a server that the request names (CVE-2025-27817).
-            if setting.key.ends_with(".url") && !setting.value.starts_with("http") {
+            let is_http =
+                ["http://", "https://"].iter().any(|scheme| setting.value.starts_with(scheme));
+            if setting.key.ends_with(".url") && !is_http {
                 return Err(format!("{} of a link must be an http or https URL", setting.key));
             }
             settings.set(&setting.key, &setting.value).map_err(|error| error.to_string())?;

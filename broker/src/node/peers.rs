@@ -150,7 +150,7 @@ impl Peers {
     }
 
     /// Like [`Self::ask`], but the connection belongs to one task, so the requests of other tasks cannot delay this one.
-    pub(super) async fn ask_for<R: client::connection::Call>(
+    pub(crate) async fn ask_for<R: client::connection::Call>(
         &self,
         task: &'static str,
         peer: NodeId,

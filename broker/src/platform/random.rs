@@ -27,6 +27,14 @@ impl Random {
         Self(self.0.as_ref().map(|seeded| Arc::new(Mutex::new(seeded.lock().clone()))))
     }
 
+    /// Returns a source for the client library. It is seeded only if this one is, because it also generates the nonces of logins.
+    pub fn for_client(&self) -> client::platform::Random {
+        match &self.0 {
+            None => client::platform::Random::system(),
+            Some(_) => client::platform::Random::seeded(self.seed()),
+        }
+    }
+
     /// Returns a unique id.
     pub fn uuid(&self) -> Uuid {
         match &self.0 {

@@ -15,11 +15,11 @@ use crate::wire::by_topic;
 
 /// The end of a leader epoch in a leader's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct EpochEnd {
+pub struct EpochEnd {
     /// The requested epoch, or the last one before it in the leader's log.
-    pub(crate) epoch: LeaderEpoch,
+    pub epoch: LeaderEpoch,
     /// The offset after the last record of the epoch.
-    pub(crate) end: Offset,
+    pub end: Offset,
 }
 
 impl EpochEnd {
@@ -31,16 +31,18 @@ impl EpochEnd {
 
 /// The epoch of the last record that was read from a partition, and the current leader epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct ReadEpoch {
-    pub(crate) read: LeaderEpoch,
-    pub(crate) leader: LeaderEpoch,
+pub struct ReadEpoch {
+    /// The epoch of the last record.
+    pub read: LeaderEpoch,
+    /// The epoch of the current leader.
+    pub leader: LeaderEpoch,
 }
 
 /// The response for each partition.
 pub(crate) type EpochEnds = Answers<Option<EpochEnd>>;
 
 /// Requests the end offsets of these epochs from all leaders concurrently, without retries.
-pub(crate) async fn epoch_ends(
+pub async fn epoch_ends(
     cluster: &Cluster,
     wanted: &BTreeMap<TopicPartition, ReadEpoch>,
 ) -> EpochEnds {

@@ -7,8 +7,9 @@ mod epochs;
 mod listed;
 
 pub use committed::{Committed, CommittedOffset, GroupOffsets};
+pub use epochs::{EpochEnd, ReadEpoch, epoch_ends};
 pub use listed::{Isolation, ListedOffset, OffsetAt};
 
 pub(crate) use committed::{fetch_all, fetch_some, to_commit};
-pub(crate) use epochs::{EpochEnd, EpochEnds, ReadEpoch, epoch_ends};
+pub(crate) use epochs::EpochEnds;
 pub(crate) use listed::{Listed, list};

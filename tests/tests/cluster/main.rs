@@ -8,6 +8,7 @@ mod deletions;
 mod guard_rails;
 mod identity;
 mod kubernetes;
+mod links;
 mod procedures;
 mod producer_ids;
 mod reassignments;

@@ -17,9 +17,6 @@ use crate::api::shape::push;
 use crate::controller::{AlterCredentials, Refusal, UserChange};
 use crate::metadata::ScramCredential;
 
-/// The accepted iteration counts, as in Kafka: fewer would be too weak, and more would keep brokers busy.
-const ITERATIONS: RangeInclusive<i32> = 4_096..=16_384;
-
 /// The changes to one user's credentials; `None` deletes a credential.
 type Changes = Vec<(ScramHash, Option<ScramCredential>)>;
 
@@ -105,10 +102,10 @@ fn change(
 fn credential(asked: &ScramCredentialUpsertion) -> Result<ScramCredential, Refusal> {
     let refuse = |message: &str| Err(Refusal::new(ErrorCode::UnacceptableCredential, message));
     let iterations = u32::try_from(asked.iterations).unwrap_or(0);
-    if asked.iterations < *ITERATIONS.start() {
+    if asked.iterations < *ScramCredential::ITERATIONS.start() {
         return refuse("Too few iterations");
     }
-    if asked.iterations > *ITERATIONS.end() {
+    if asked.iterations > *ScramCredential::ITERATIONS.end() {
         return refuse("Too many iterations");
     }
     let hash = ScramHash::from_code(asked.mechanism).unwrap_or(ScramHash::Sha256);

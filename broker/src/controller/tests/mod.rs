@@ -3,6 +3,7 @@
 mod brokers;
 mod configs;
 mod eligible;
+mod links;
 mod partitions;
 mod topics;
 

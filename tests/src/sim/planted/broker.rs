@@ -161,7 +161,7 @@ pub(super) const FAULTS: &[Planted] = &[
         fault: "a follower truncates to the end of the leader's epoch, even if its own ends earlier (KIP-279)",
         by: By::Replicas,
         file: "broker/src/partition/follower.rs",
-        place: "let agreed = «ours.map_or(end, |ours| ours.end_offset.min(end))»;",
+        place: "«ours.map_or(end, |ours| ours.end_offset.min(end))»",
         wrong: "{ let _ = ours; end }",
     },
     Planted {

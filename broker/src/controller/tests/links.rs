@@ -1,0 +1,194 @@
+//! Tests of links.
+
+use protocol::ids::{LeaderEpoch, ProducerId, TopicName};
+use protocol::link::{LinkSpec, LinkState};
+
+use super::*;
+use crate::metadata::{
+    ConfigResource, EntityName, LINK_VERSION, LinkedItem, LinkedTopic, Quota, QuotaEntity,
+    QuotaKey, framing,
+};
+
+const ID: TopicId = TopicId(Uuid::from_u128(77));
+
+fn set_level(harness: &mut Harness, level: i16) -> Result<(), Refusal> {
+    let update = FeatureUpdate { name: LINK_VERSION.into(), level, allow_downgrade: level == 0 };
+    harness.ask(UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() })
+}
+
+fn put(source: &str, is_new: bool) -> PutLink {
+    let spec =
+        LinkSpec { name: "old".into(), bootstrap: "kafka:9092".into(), ..LinkSpec::default() };
+    PutLink { spec, source_cluster_id: source.into(), is_new }
+}
+
+/// Returns a cluster of one broker with the link "old".
+fn with_link() -> Harness {
+    let mut harness = Harness::new(Options::default());
+    harness.ask(Bootstrap { cluster_id: None, fresh_cluster_id: "ours".into() }).expect("founded");
+    harness.ask(registration(1, false)).expect("registered");
+    set_level(&mut harness, 1).expect("enabled");
+    harness.ask(put("theirs", true)).expect("created");
+    harness
+}
+
+fn orders(partitions: i32, configs: &[(&str, &str)]) -> SourceTopic {
+    SourceTopic {
+        name: TopicName::new("orders").expect("a valid topic name"),
+        source_id: ID,
+        fresh_id: TopicId(Uuid::from_u128(78)),
+        partitions,
+        replication_factor: 3,
+        configs: configs.iter().map(|(key, value)| (Arc::from(*key), Arc::from(*value))).collect(),
+    }
+}
+
+fn copy(harness: &mut Harness, topic: SourceTopic) -> CopiedTopics {
+    harness.ask(CopyTopics { link: "old".into(), topics: vec![topic] }).expect("the link exists")
+}
+
+fn linked(harness: &Harness) -> LinkedTopic {
+    harness.controller.image().links().topic(ID).expect("the topic is linked").clone()
+}
+
+fn change(harness: &Harness, to: LinkState) -> ChangeLinkState {
+    let topics = vec![(ID, linked(harness).since)];
+    ChangeLinkState { link: "old".into(), topics, to, producer_ids_from: None }
+}
+
+fn go(harness: &mut Harness, to: LinkState) -> Result<(), Refusal> {
+    let request = change(harness, to);
+    harness.ask(request)
+}
+
+fn delete(harness: &mut Harness) -> Result<DeletedTopic, Refusal> {
+    harness.ask(DeleteTopics { topics: vec![TopicRef::Id(ID)] }).remove(0)
+}
+
+#[test]
+fn a_link_stays_with_its_source_and_keeps_its_feature_enabled() {
+    let mut harness = with_link();
+    assert_eq!(code(harness.ask(put("theirs", true))), ErrorCode::DuplicateResource);
+    assert_eq!(code(harness.ask(put("others", false))), ErrorCode::InvalidRequest);
+    assert_eq!(code(harness.ask(put("ours", false))), ErrorCode::InvalidRequest);
+    assert_eq!(code(set_level(&mut harness, 0)), ErrorCode::InvalidUpdateVersion);
+    harness
+        .ask(FinishLink { link: "old".into(), force: false, validate_only: false })
+        .expect("finished");
+    assert_eq!(harness.controller.image().features().level(LINK_VERSION), 0);
+    assert_eq!(code(harness.ask(put("theirs", true))), ErrorCode::InvalidRequest);
+}
+
+#[test]
+fn a_copy_follows_the_partitions_and_the_configuration_of_the_source() {
+    let mut harness = with_link();
+    let throttle = ("leader.replication.throttled.replicas", "*");
+    copy(&mut harness, orders(1, &[("a", "1"), ("b", "2"), throttle]));
+    let copied = copy(&mut harness, orders(2, &[("a", "3")]));
+    assert_eq!((copied.reconfigured.len(), copied.problems.len()), (1, 0));
+    let image = harness.controller.image().clone();
+    let topic = image.topics().by_id(ID).expect("it has the source's id");
+    assert_eq!((topic.partitions.len(), topic.replication_factor()), (2, 1));
+    let configs =
+        image.configs().of(&ConfigResource::topic(&topic.name)).expect("it is configured");
+    assert_eq!(format!("{configs:?}"), r#"{"a": "3"}"#);
+    let written = harness.log.len();
+    assert_eq!(copy(&mut harness, orders(2, &[("a", "3")])), CopiedTopics::default());
+    assert_eq!(harness.log.len(), written, "an unchanged source costs no records");
+}
+
+#[test]
+fn a_local_topic_of_the_same_name_is_left_alone() {
+    let mut harness = with_link();
+    let local = harness.create("orders", 1, 1);
+    assert_eq!(copy(&mut harness, orders(2, &[])).problems.len(), 1);
+    assert_eq!(harness.controller.image().links().topic(local.id), None);
+}
+
+#[test]
+fn a_copy_accepts_no_local_changes_and_may_be_deleted_once_its_source_is_recreated() {
+    let mut harness = with_link();
+    copy(&mut harness, orders(1, &[]));
+    let topics = vec![MorePartitions { name: "orders".into(), count: 2, assignments: None }];
+    let refused = harness.ask(CreatePartitions { topics, validate_only: false }).remove(0);
+    assert_eq!(
+        refused.expect_err("the topic is linked").message,
+        "topic orders belongs to link \"old\": add partitions at its source (kafka:9092), or switch the link first"
+    );
+    assert_eq!(code(delete(&mut harness)), ErrorCode::PolicyViolation);
+    copy(&mut harness, SourceTopic { source_id: TopicId(Uuid::from_u128(99)), ..orders(1, &[]) });
+    assert!(linked(&harness).stopped.is_some());
+    assert_eq!(code(go(&mut harness, LinkState::Switched)), ErrorCode::InvalidRequest);
+    delete(&mut harness).expect("deleted");
+    assert_eq!(harness.controller.image().links().topic(ID), None);
+}
+
+#[test]
+fn a_change_of_direction_starts_a_leader_epoch_and_a_switch_back_shifts_the_epochs() {
+    let mut harness = with_link();
+    copy(&mut harness, orders(1, &[]));
+    let epoch = |harness: &Harness| harness.partition("orders", 0).leader_epoch;
+    let raise = RaiseLeaderEpochs { partitions: vec![((ID, PartitionIndex(0)), LeaderEpoch(6))] };
+    harness.ask(raise.clone()).expect("raised");
+    harness.ask(raise).expect("a repetition changes nothing");
+    assert_eq!(code(go(&mut harness, LinkState::SwitchingBack)), ErrorCode::InvalidRequest);
+    go(&mut harness, LinkState::Joined).expect("joined");
+    go(&mut harness, LinkState::Switching).expect("switching");
+    assert_eq!(epoch(&harness), LeaderEpoch(7));
+    go(&mut harness, LinkState::Switched).expect("switched");
+    assert_eq!(epoch(&harness), LeaderEpoch(8));
+    go(&mut harness, LinkState::SwitchingBack).expect("switching back");
+    go(&mut harness, LinkState::Joined).expect("joined");
+    assert_eq!((epoch(&harness), linked(&harness).epoch_shift), (LeaderEpoch(9), 9));
+}
+
+#[test]
+fn a_switch_that_was_given_up_cannot_complete_a_later_one() {
+    let mut harness = with_link();
+    copy(&mut harness, orders(1, &[]));
+    go(&mut harness, LinkState::Joined).expect("joined");
+    go(&mut harness, LinkState::Switching).expect("switching");
+    let producer_ids_from = Some(ProducerId(1 << 40));
+    let late = ChangeLinkState { producer_ids_from, ..change(&harness, LinkState::Switched) };
+    go(&mut harness, LinkState::Joined).expect("given up");
+    go(&mut harness, LinkState::Switching).expect("switching again");
+    assert_eq!(code(harness.ask(late)), ErrorCode::InvalidUpdateVersion);
+    assert_eq!(harness.controller.image().producer_ids().next, ProducerId(0));
+}
+
+#[test]
+fn only_force_finishes_a_link_whose_topics_are_still_copies() {
+    let mut harness = with_link();
+    copy(&mut harness, orders(1, &[]));
+    let finish = |force| FinishLink { link: "old".into(), force, validate_only: false };
+    assert_eq!(code(harness.ask(finish(false))), ErrorCode::InvalidRequest);
+    harness.ask(finish(true)).expect("finished");
+    assert_eq!(harness.controller.image().links().topic(ID), None);
+    assert_eq!(harness.partition("orders", 0).leader_epoch, LeaderEpoch(1));
+}
+
+#[test]
+fn a_link_removes_only_its_own_quotas_and_a_snapshot_keeps_all_of_its_state() {
+    let mut harness = with_link();
+    copy(&mut harness, orders(1, &[]));
+    let (key, quota) = (QuotaKey::Produced, Some(Quota::new(1.0)));
+    let entity = |name: &str| QuotaEntity::Topic(EntityName::Name(name.into()));
+    let entities = vec![QuotaChange { entity: entity("local"), quotas: vec![(key, quota)] }];
+    harness.ask(AlterQuotas { entities, validate_only: false }).remove(0).expect("set");
+    let change = |(name, quota): (&str, Option<Quota>)| ItemChange {
+        item: LinkedItem::Quota((entity(name), key)),
+        is_present: quota.is_some(),
+        quota,
+    };
+    let changes = [("kept", quota), ("gone", quota), ("gone", None), ("local", None)].map(change);
+    assert_eq!(
+        harness.ask(CopyItems { link: "old".into(), changes: changes.to_vec() }),
+        Ok(Vec::new())
+    );
+    let image = harness.controller.image();
+    let left: Vec<_> = image.quotas().iter().map(|(entity, _)| entity.clone()).collect();
+    assert_eq!(left, [entity("kept"), entity("local")]);
+    let mut snapshot = Vec::new();
+    framing::encode(&image.to_records(), image.features().metadata_version(), &mut snapshot);
+    assert_eq!(Image::default().apply(&framing::decode(&snapshot).expect("decoded")), *image);
+}
