@@ -121,6 +121,11 @@ fn link(source: &Source) -> Vec<Finding> {
         let finding = Finding::new(Impact::Action, counted(acls, "ACL"), detail);
         findings.push(finding.advise("Configure it with `sapwood server secure`"));
     }
+    let compacted = source.topics_with("cleanup.policy", |value| value.contains("compact"));
+    if !compacted.is_empty() {
+        let detail = "the copies are not compacted until the switch, so they keep growing";
+        findings.push(Finding::new(Impact::Note, topics(&compacted), detail));
+    }
     if !source.supports(ApiKey::DescribeTransactions, 0) {
         let detail = "Kafka before 3.0 does not reveal the state of transactional ids";
         let finding = Finding::new(Impact::Action, "transactional producers", detail);

@@ -49,11 +49,29 @@ pub struct Switch {
     change: Change,
 }
 
+/// The arguments of `link leave`.
+#[derive(Debug, Args)]
+pub struct Leave {
+    /// Leave even if group members are connected to this cluster, or the source is unreachable
+    #[arg(long)]
+    force: bool,
+    #[command(flatten)]
+    change: Change,
+}
+
 const CHECKS: &[Column] = &[Column::text("check"), Column::text("passed"), Column::text("detail")];
 
 impl Switch {
     pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
-        self.change.run(LinkAction::Switch, self.fence, out).await
+        let request = LinkChange { fence: self.fence, ..self.change.request(LinkAction::Switch) };
+        self.change.send(request, out).await
+    }
+}
+
+impl Leave {
+    pub(super) async fn run(self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let request = LinkChange { force: self.force, ..self.change.request(LinkAction::Leave) };
+        self.change.send(request, out).await
     }
 }
 
@@ -61,13 +79,19 @@ impl Change {
     pub(super) async fn run(
         self,
         action: LinkAction,
-        fence: bool,
         out: &mut (dyn Write + Send),
     ) -> Result<(), Failure> {
-        let admin = self.brokers.admin()?;
-        require_link(&admin, &self.name).await?;
+        self.send(self.request(action), out).await
+    }
+
+    fn request(&self, action: LinkAction) -> LinkChange {
         let (link, topics, dry_run) = (self.name.clone(), self.topics.clone(), self.dry_run);
-        let change = LinkChange { link, action, topics, dry_run, fence, force: false };
+        LinkChange { link, action, topics, dry_run, ..LinkChange::default() }
+    }
+
+    async fn send(&self, change: LinkChange, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
+        let (admin, action) = (self.brokers.admin()?, change.action);
+        require_link(&admin, &self.name).await?;
         if let Some(DurationArg(limit)) = self.wait {
             await_checks(&admin, &change, limit).await?;
         }
@@ -118,8 +142,9 @@ pub(super) fn verdict(link: &str, action: LinkAction, checks: &[LinkCheck]) -> R
     let Some(failed) = checks.iter().find(|check| !check.passed) else {
         return Ok(());
     };
-    let what = format!("cannot {action} link \"{link}\"; nothing was changed");
-    Err(Failure::failed(what).because(reason(failed)))
+    let what = format!("cannot {action} link \"{link}\"");
+    let advice = format!("`sapwood link describe {link}` shows the state of its topics");
+    Err(Failure::failed(what).because(reason(failed)).advise(advice))
 }
 
 /// Repeats the checks until they pass or the time is up. The change itself then runs them once more.

@@ -31,7 +31,7 @@ pub enum Link {
     /// Forward producers and groups to the source, so that clients can use either cluster
     Join(change::Change),
     /// Stop forwarding to the source; copying continues
-    Leave(change::Change),
+    Leave(change::Leave),
     /// Write new records to this cluster, and copy them back to the source
     Switch(change::Switch),
     /// Undo a switch: write new records to the source again
@@ -48,10 +48,10 @@ impl Link {
             Self::List(list) => list.run(out).await,
             Self::Describe(describe) => describe.run(out).await,
             Self::Update(update) => update.run(out).await,
-            Self::Join(change) => change.run(LinkAction::Join, false, out).await,
-            Self::Leave(change) => change.run(LinkAction::Leave, false, out).await,
+            Self::Join(change) => change.run(LinkAction::Join, out).await,
+            Self::Leave(leave) => leave.run(out).await,
             Self::Switch(switch) => switch.run(out).await,
-            Self::SwitchBack(change) => change.run(LinkAction::SwitchBack, false, out).await,
+            Self::SwitchBack(change) => change.run(LinkAction::SwitchBack, out).await,
             Self::Finish(finish) => finish.run(out).await,
         }
     }
