@@ -22,6 +22,10 @@ const LINKS_MAX: usize = 16;
 /// The highest epoch that a source may impose. The rest of the range is left for later changes of the leader.
 const EPOCH_MAX: LeaderEpoch = LeaderEpoch(1 << 30);
 
+/// The lowest producer id that a cluster assigns once it has a link. A copied log knows the source's producers, and would take a local
+/// producer with the same id for one of them. A switch raises the limit further, but a link may also end without one.
+pub(super) const LINKED_PRODUCER_IDS_FROM: ProducerId = ProducerId(1 << 39);
+
 /// A request to create a link, or to replace its definition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PutLink {
@@ -106,7 +110,7 @@ fn store(request: PutLink, draft: &mut Draft) -> Result<(), Refusal> {
     }
     let producer_ids_from = if is_new {
         check_new(&name, image)?;
-        ProducerId(0)
+        LINKED_PRODUCER_IDS_FROM
     } else {
         let held = find_link(&name, image)?;
         if held.source_cluster_id != source_cluster_id {
@@ -118,6 +122,7 @@ fn store(request: PutLink, draft: &mut Draft) -> Result<(), Refusal> {
         held.producer_ids_from
     };
     let link = Link { spec, source_cluster_id, producer_ids_from };
+    reserve_producer_ids(&link, producer_ids_from, draft);
     draft.add(LinkRecord { name, link: Some(Arc::new(link)) });
     Ok(())
 }

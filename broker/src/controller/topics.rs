@@ -227,7 +227,7 @@ impl Controller {
             return Err(Refusal::new(ErrorCode::TopicDeletionDisabled, message));
         }
         let topic = find(topic, draft)?;
-        // A copy that has stopped may be deleted. The link then copies the topic anew, if the source still has it.
+        // Only a stopped copy may be deleted. If the source still has the topic, the link then copies it again.
         if draft.image().links().topic(topic.id).is_some_and(|linked| linked.stopped.is_none()) {
             let advice =
                 "exclude the topic from the link, or finish the link, before you delete it";

@@ -17,7 +17,7 @@ pub struct Link {
     pub spec: LinkSpec,
     /// The cluster id of the source. Nothing is copied from a cluster with another id.
     pub source_cluster_id: Arc<str>,
-    /// The lowest producer id that this cluster may assign without colliding with those of the source; 0 until that matters.
+    /// The lowest producer id that this cluster may assign without colliding with those of the source.
     pub producer_ids_from: ProducerId,
 }
 

@@ -84,7 +84,8 @@ async fn a_copy_has_the_ids_and_offsets_of_its_source_and_accepts_records_once_t
         ..LinkChange::default()
     };
     here.admin().change_link(finish).await.expect("the link ends");
-    write(&here, &topic, 1).await;
+    let written = here.write([Record::new(topic.clone(), "x")]).await;
+    written.expect("a local producer is not mistaken for one of the source's");
     await_extent(&here, &topic, (4, 11)).await;
 }
 

@@ -4,6 +4,7 @@ use protocol::ids::{LeaderEpoch, ProducerId, TopicName};
 use protocol::link::{LinkSpec, LinkState};
 
 use super::*;
+use crate::controller::links::LINKED_PRODUCER_IDS_FROM;
 use crate::metadata::{
     ConfigResource, EntityName, LINK_VERSION, LinkedItem, LinkedTopic, Quota, QuotaEntity,
     QuotaKey, framing,
@@ -153,7 +154,7 @@ fn a_switch_that_was_given_up_cannot_complete_a_later_one() {
     go(&mut harness, LinkState::Joined).expect("given up");
     go(&mut harness, LinkState::Switching).expect("switching again");
     assert_eq!(code(harness.ask(late)), ErrorCode::InvalidUpdateVersion);
-    assert_eq!(harness.controller.image().producer_ids().next, ProducerId(0));
+    assert_eq!(harness.controller.image().producer_ids().next, LINKED_PRODUCER_IDS_FROM);
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use client::admin::Admin;
 use client::offsets::{Committed, CommittedOffset};
-use client::platform::{Clock, Random};
+use client::platform::Clock;
 use client::{Address, Cluster, ClusterOptions, Error};
 use futures::future::join_all;
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TopicName, TopicPartition};
@@ -180,7 +180,7 @@ pub(in crate::link) fn own_client(broker: &Broker) -> Admin {
     options.platform = client::Platform {
         connector: Arc::clone(&broker.platform.connector),
         clock: Clock::from_fn(move || clock.wall()),
-        random: Random::seeded(broker.platform.random.seed()),
+        random: broker.platform.random.for_client(),
     };
     options.operation_timeout = OPERATION_TIMEOUT;
     options.connection.client_id = StrBytes::from_static_str(SWITCH_CLIENT_ID);

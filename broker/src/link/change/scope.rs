@@ -103,10 +103,10 @@ impl Scope {
         }
     }
 
-    /// Returns the first producer id for this cluster, unless the link has one already.
+    /// Returns the first producer id for this cluster, unless the link has one already that is based on the source's.
     pub(super) async fn producer_ids_from(&self) -> Result<Option<ProducerId>, client::Error> {
         let link = self.broker.image().links().get(&self.change.link).cloned();
-        if link.is_some_and(|link| link.producer_ids_from.get() > 0) {
+        if link.is_some_and(|link| link.producer_ids_from.get() >= PRODUCER_ID_GAP) {
             return Ok(None);
         }
         let (cluster, request) =
