@@ -105,10 +105,8 @@ async fn round(
         }
     }
     for some in due.chunks(IN_FLIGHT_MAX) {
-        let copying: Vec<_> = some
-            .iter()
-            .map(|(hosted, next)| advance(broker, &source.cluster, hosted, *next))
-            .collect();
+        let copying: Vec<_> =
+            some.iter().map(|(hosted, next)| advance(broker, source, hosted, *next)).collect();
         let results = join_all(copying).await;
         for ((hosted, _), result) in some.iter().zip(results) {
             match result {
@@ -151,16 +149,16 @@ fn led_partitions(broker: &Broker, link: &str) -> Vec<(Arc<Hosted>, Offset)> {
 /// Copies the batch at `next`, or finds that offset if it is unknown. Returns the end of the source's log.
 async fn advance(
     broker: &Arc<Broker>,
-    cluster: &Cluster,
+    source: &LinkSource,
     hosted: &Hosted,
     next: Option<Offset>,
 ) -> Result<Offset, Failure> {
-    let Some(next) = next else { return Box::pin(locate(broker, cluster, hosted)).await };
+    let Some(next) = next else { return Box::pin(locate(broker, source, hosted)).await };
     let Some(batch) = read(broker, hosted, next).await? else {
         return Err(Failure::Permanent(format!("offset {next} was deleted before it was copied")));
     };
     check_copyable(batch.header(), next).map_err(Failure::Permanent)?;
-    match Box::pin(produce(cluster, &hosted.id, &batch)).await? {
+    match Box::pin(produce(&source.cluster, &hosted.id, &batch)).await? {
         appended if appended == next => Ok(batch.header().next_offset()),
         appended => Err(Failure::Permanent(format!(
             "the source appended offset {next} at {appended}, because another producer has written there"
@@ -184,17 +182,15 @@ fn check_copyable(header: &BatchHeader, next: Offset) -> Result<(), String> {
 /// Returns the end of the source's log, if that log is a prefix of the one here.
 async fn locate(
     broker: &Arc<Broker>,
-    cluster: &Cluster,
+    source: &LinkSource,
     hosted: &Hosted,
 ) -> Result<Offset, Failure> {
-    let (of, admin) = (&hosted.id, Admin::new(cluster.clone()));
+    let (of, cluster) = (&hosted.id, &source.cluster);
+    let admin = Admin::new(cluster.clone());
     let view = cluster.refresh(Wanted::one(&of.topic)).await?;
-    let image = broker.image();
-    let linked = image.links().topic(hosted.topic_id).map(|it| it.source_id);
-    let link = image.links().topic(hosted.topic_id).and_then(|it| image.links().get(&it.link));
-    if view.topics.get(&of.topic).map(|it| it.id) != linked
-        || view.cluster_id.as_deref() != link.map(|it| &*it.source_cluster_id)
-    {
+    broker.check_source(source, &view).map_err(Failure::Temporary)?;
+    let linked = broker.image().links().topic(hosted.topic_id).map(|it| it.source_id);
+    if view.topics.get(&of.topic).map(|it| it.id) != linked {
         return Err(Failure::Temporary("the source no longer has this topic".into()));
     }
     let wanted = BTreeMap::from([(of.clone(), OffsetAt::End)]);

@@ -9,7 +9,8 @@ use protocol::ids::{TimestampMs, TopicId};
 use protocol::link::LinkState;
 use tokio::time::{Instant, sleep};
 
-use super::change::handover::{copy_offsets, has_members, linked_partitions, own_client};
+use super::change::handover::{copy_offsets, has_members};
+use super::change::scope::{linked_partitions, own_client};
 use super::copy_back;
 use crate::controller::ChangeLinkState;
 use crate::node::Broker;

@@ -1,7 +1,7 @@
 //! A node: the state of a running broker, which all its tasks share.
 //!
 //! Request handlers, housekeeping and the reconciler work on a [`Broker`]. It has the node's identity, configuration and metadata,
-//! and seven parts that do not depend on each other. Its own methods are those that need several parts.
+//! and eight parts that do not depend on each other. Its own methods are those that need several parts.
 
 pub(crate) mod access;
 pub(crate) mod audit;

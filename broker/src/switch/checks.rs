@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use protocol::ids::{Offset, ProducerId};
 
-use super::machine::{Direction, Plan};
 use super::observation::{Observation, Progress, SourceEnd};
+use super::plan::{Direction, Plan};
 
 /// The age at which an open transaction is unlikely to end during the hold.
 const TRANSACTION_AGE_MAX: Duration = Duration::from_secs(5);

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use super::checks::{self, Check, Obstacle};
 use super::observation::Observation;
+use super::plan::Plan;
 use crate::machine::Instant;
 
 /// The maximum time for which a request waits for a switch. Clients allow 30 seconds by default.
@@ -25,28 +26,6 @@ const CHECKS_MAX: Duration = Duration::from_secs(10);
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The time for which the logs must be at rest during the hold.
 const SETTLE_INTERVAL: Duration = Duration::from_millis(200);
-
-/// The direction of a switch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Direction {
-    /// To this cluster.
-    Forward,
-    /// Back to the source.
-    Back,
-}
-
-/// The parameters of a switch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Plan {
-    /// The direction.
-    pub direction: Direction,
-    /// True to run the checks only.
-    pub is_dry_run: bool,
-    /// True if direct writers are locked out when the hold begins, so that they are no obstacle.
-    pub is_fenced: bool,
-    /// True if other topics stay joined, so that transactions are still coordinated by the source.
-    pub is_partial: bool,
-}
 
 /// The next action of the driver.
 #[derive(Clone, Debug, PartialEq, Eq)]

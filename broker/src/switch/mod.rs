@@ -9,11 +9,13 @@ mod coordination;
 mod ledger;
 mod machine;
 mod observation;
+mod plan;
 #[cfg(test)]
 mod tests;
 
 pub use checks::{Check, Obstacle, list};
 pub use coordination::{Coordination, Place};
 pub use ledger::Ledger;
-pub use machine::{Direction, Event, HOLD_MAX, Outcome, Plan, Step, Switch};
+pub use machine::{Event, HOLD_MAX, Outcome, Step, Switch};
 pub use observation::{DirectMember, Observation, Progress, SourceEnd};
+pub use plan::{Direction, Plan};

@@ -16,6 +16,7 @@ mod release;
 mod replicas;
 mod secured;
 mod siege;
+mod switches;
 mod unclean;
 mod upgrade;
 mod zookeeper;

@@ -43,7 +43,8 @@ pub(super) enum Failure {
 
 impl Failure {
     /// The reason for closing a connection after [`Self::VersionTooNew`].
-    pub(super) const RENEGOTIATE: &str = "the source of a link does not support the version of the request; the client must negotiate again";
+    pub(super) const RENEGOTIATE: &str =
+        "the source of a link needs an older version of the request";
 }
 
 impl From<client::Error> for Failure {
@@ -86,10 +87,7 @@ impl Relay {
     async fn connect(&self, source: &LinkSource, node: NodeId) -> Result<Open, Failure> {
         let unavailable = |why: &str| Failure::Unavailable(why.to_owned());
         let (switching, view) = (&self.broker.switching, source.cluster.view());
-        let link = self.broker.image().links().get(&source.spec.name).cloned();
-        if link.is_none_or(|link| view.cluster_id.as_deref() != Some(&*link.source_cluster_id)) {
-            return Err(unavailable("the cluster at the link's address is not its source"));
-        }
+        self.broker.check_source(source, &view).map_err(Failure::Unavailable)?;
         let target = view.brokers.get(&node).ok_or_else(|| unavailable("its broker is down"))?;
         let permit = Arc::clone(&switching.upstream_permits).try_acquire_owned();
         let permit =

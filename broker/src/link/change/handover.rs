@@ -1,30 +1,23 @@
 //! The handover: copies group offsets and transactional ids to the cluster that takes over.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::time::Duration;
 
+use client::Error;
 use client::admin::Admin;
 use client::offsets::{Committed, CommittedOffset};
-use client::platform::Clock;
-use client::{Address, Cluster, ClusterOptions, Error};
 use futures::future::join_all;
 use protocol::ids::{LeaderEpoch, NodeId, Offset, TopicName, TopicPartition};
 use protocol::link::LinkState;
-use protocol::{ErrorCode, Isolation, StrBytes};
+use protocol::{ErrorCode, Isolation};
 
 use super::groups::{CONCURRENT_MAX, transactions};
 use super::observe::ends;
-use super::scope::{Scope, partitions_of};
+use super::scope::{Scope, linked_partitions};
 use crate::controller::RaiseLeaderEpochs;
 use crate::link::peer::{self, ImportedProducer, PeerRequest};
-use crate::node::Broker;
 use crate::node::links::LinkSource;
-use crate::node::switching::SWITCH_CLIENT_ID;
 use crate::switch::Direction;
 
-/// The time limit for an operation in this cluster, including retries.
-const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum number of transactional ids in one request to another broker.
 const IMPORTS_MAX: usize = 1_000;
 
@@ -106,18 +99,6 @@ impl Scope {
     }
 }
 
-/// Returns the partitions of a link's topics in the states that `is_wanted` accepts.
-pub(in crate::link) fn linked_partitions(
-    broker: &Broker,
-    link: &str,
-    is_wanted: impl Fn(LinkState) -> bool,
-) -> Vec<TopicPartition> {
-    let image = broker.image();
-    let wanted = image.links().topics_of(link).filter(|(_, linked)| is_wanted(linked.state));
-    let topics = wanted.filter_map(|(id, _)| image.topics().by_id(id));
-    topics.flat_map(|topic| partitions_of(topic)).collect()
-}
-
 /// Copies the offsets of the link's groups in these partitions, never beyond the end of the receiving log. Returns the failures.
 pub(in crate::link) async fn copy_offsets(
     from: &Admin,
@@ -168,22 +149,4 @@ async fn copy_group(
 /// Returns whether a commit has failed because the group has members.
 pub(in crate::link) fn has_members(error: &Error) -> bool {
     error.code() == Some(ErrorCode::UnknownMemberId)
-}
-
-/// Returns a client for this cluster, with the broker's credentials. Its requests are never forwarded to a source.
-pub(in crate::link) fn own_client(broker: &Broker) -> Admin {
-    let (config, image, clock) = (broker.config(), broker.image(), broker.platform.clock);
-    let listener = config.cluster.inter_broker.as_str();
-    let endpoints = image.brokers().active().filter_map(|it| it.endpoint(listener));
-    let addresses = endpoints.map(|it| Address::new(&*it.host, it.port)).collect();
-    let mut options = ClusterOptions::new(addresses);
-    options.platform = client::Platform {
-        connector: Arc::clone(&broker.platform.connector),
-        clock: Clock::from_fn(move || clock.wall()),
-        random: broker.platform.random.for_client(),
-    };
-    options.operation_timeout = OPERATION_TIMEOUT;
-    options.connection.client_id = StrBytes::from_static_str(SWITCH_CLIENT_ID);
-    options.connection.login = config.cluster.own_login().cloned();
-    Admin::new(Cluster::lazily(options))
 }

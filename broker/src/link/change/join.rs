@@ -10,8 +10,7 @@ use tracing::info;
 
 use super::check;
 use super::groups::{active_groups, list_transactions};
-use super::handover::linked_partitions;
-use super::scope::Scope;
+use super::scope::{Scope, linked_partitions};
 use crate::controller::{ChangeLinkState, Refusal};
 use crate::node::switching::RELAY_PREFIX;
 use crate::switch::list;

@@ -5,7 +5,7 @@ mod groups;
 pub(super) mod handover;
 mod join;
 mod observe;
-mod scope;
+pub(super) mod scope;
 mod switch;
 
 use std::sync::Arc;

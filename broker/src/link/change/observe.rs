@@ -64,6 +64,7 @@ impl Scope {
         let text = |error: Error| error.to_string();
         let wanted = Wanted::Topics(self.names().into_iter().collect());
         let view = self.source.cluster.refresh(wanted).await.map_err(text)?;
+        self.broker.check_source(&self.source, &view)?;
         for (topic, linked) in &self.topics {
             let there = view.topics.get(&topic.name).filter(|it| it.id == linked.source_id);
             if there.is_none_or(|it| it.partitions.len() != topic.partitions.len()) {

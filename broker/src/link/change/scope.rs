@@ -2,20 +2,26 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use client::admin::Admin;
+use client::platform::Clock;
+use client::{Address, Cluster, ClusterOptions};
+use protocol::StrBytes;
 use protocol::ids::{ProducerId, TimestampMs, TopicId, TopicName, TopicPartition};
 use protocol::link::{LinkAction, LinkChange, LinkState};
 use protocol::messages::InitProducerIdRequest;
 
-use super::handover::own_client;
 use super::invalid;
 use crate::controller::{ChangeLinkState, Refusal};
 use crate::metadata::{Image, LinkedTopic, Topic};
 use crate::node::Broker;
 use crate::node::links::LinkSource;
+use crate::node::switching::SWITCH_CLIENT_ID;
 use crate::switch::Place;
 
+/// The time limit for an operation in this cluster, including retries.
+const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
 /// The distance between the source's producer ids and this cluster's. The source never assigns that many.
 const PRODUCER_ID_GAP: i64 = 1 << 40;
 
@@ -120,7 +126,37 @@ impl Scope {
     }
 }
 
-pub(super) fn partitions_of(topic: &Topic) -> Vec<TopicPartition> {
+/// Returns a client for this cluster, with the broker's credentials. Its requests are never forwarded to a source.
+pub(in crate::link) fn own_client(broker: &Broker) -> Admin {
+    let (config, image, clock) = (broker.config(), broker.image(), broker.platform.clock);
+    let listener = config.cluster.inter_broker.as_str();
+    let endpoints = image.brokers().active().filter_map(|it| it.endpoint(listener));
+    let addresses = endpoints.map(|it| Address::new(&*it.host, it.port)).collect();
+    let mut options = ClusterOptions::new(addresses);
+    options.platform = client::Platform {
+        connector: Arc::clone(&broker.platform.connector),
+        clock: Clock::from_fn(move || clock.wall()),
+        random: broker.platform.random.for_client(),
+    };
+    options.operation_timeout = OPERATION_TIMEOUT;
+    options.connection.client_id = StrBytes::from_static_str(SWITCH_CLIENT_ID);
+    options.connection.login = config.cluster.own_login().cloned();
+    Admin::new(Cluster::lazily(options))
+}
+
+/// Returns the partitions of a link's topics in the states that `is_wanted` accepts.
+pub(in crate::link) fn linked_partitions(
+    broker: &Broker,
+    link: &str,
+    is_wanted: impl Fn(LinkState) -> bool,
+) -> Vec<TopicPartition> {
+    let image = broker.image();
+    let wanted = image.links().topics_of(link).filter(|(_, linked)| is_wanted(linked.state));
+    let topics = wanted.filter_map(|(id, _)| image.topics().by_id(id));
+    topics.flat_map(|topic| partitions_of(topic)).collect()
+}
+
+fn partitions_of(topic: &Topic) -> Vec<TopicPartition> {
     let name = |partition| TopicPartition { topic: topic.name.clone(), partition };
     topic.numbered().map(|(index, _)| name(index)).collect()
 }
