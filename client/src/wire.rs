@@ -22,9 +22,10 @@ pub trait Call: RequestBody<Response: Send + Sync> + Send + Sync {}
 
 impl<R: RequestBody<Response: Send + Sync> + Send + Sync> Call for R {}
 
-/// Returns the versions of an API that this client uses.
+/// Returns the versions of an API that this client uses. They exclude the versions that Kafka 4.0 has dropped.
 pub fn supported(key: ApiKey) -> Option<RangeInclusive<i16>> {
-    let range = versions::supported(key)?;
+    let all = versions::supported(key)?;
+    let range = versions::oldest_current(key).max(*all.start())..=*all.end();
     match key {
         ApiKey::OffsetCommit | ApiKey::OffsetFetch => {
             Some(*range.start()..=(*range.end()).min(OFFSETS_BY_NAME_MAX))

@@ -17,12 +17,12 @@ use crate::messages::*;
 macro_rules! with_apis {
     ($then:ident) => {
         $then! {
-            Produce: ProduceRequest => ProduceResponse, 3..=13, flexible from 9, shared;
-            Fetch: FetchRequest => FetchResponse, 4..=18, flexible from 12, shared;
+            Produce: ProduceRequest => ProduceResponse, 0..=13, flexible from 9, shared;
+            Fetch: FetchRequest => FetchResponse, 0..=18, flexible from 12, shared;
             ListOffsets: ListOffsetsRequest => ListOffsetsResponse, 0..=11, flexible from 6, own;
             Metadata: MetadataRequest => MetadataResponse, 0..=13, flexible from 9, plain;
-            OffsetCommit: OffsetCommitRequest => OffsetCommitResponse, 2..=10, flexible from 8, own;
-            OffsetFetch: OffsetFetchRequest => OffsetFetchResponse, 1..=10, flexible from 6, own;
+            OffsetCommit: OffsetCommitRequest => OffsetCommitResponse, 0..=10, flexible from 8, own;
+            OffsetFetch: OffsetFetchRequest => OffsetFetchResponse, 0..=10, flexible from 6, own;
             FindCoordinator: FindCoordinatorRequest => FindCoordinatorResponse, 0..=6, flexible from 3, plain;
             JoinGroup: JoinGroupRequest => JoinGroupResponse, 0..=9, flexible from 6, plain;
             Heartbeat: HeartbeatRequest => HeartbeatResponse, 0..=4, flexible from 4, plain;
@@ -32,29 +32,29 @@ macro_rules! with_apis {
             ListGroups: ListGroupsRequest => ListGroupsResponse, 0..=5, flexible from 3, plain;
             SaslHandshake: SaslHandshakeRequest => SaslHandshakeResponse, 0..=1, flexible from NEVER, plain;
             ApiVersions: ApiVersionsRequest => ApiVersionsResponse, 0..=5, flexible from 3, own;
-            CreateTopics: CreateTopicsRequest => CreateTopicsResponse, 2..=7, flexible from 5, plain;
-            DeleteTopics: DeleteTopicsRequest => DeleteTopicsResponse, 1..=6, flexible from 4, plain;
+            CreateTopics: CreateTopicsRequest => CreateTopicsResponse, 0..=7, flexible from 5, plain;
+            DeleteTopics: DeleteTopicsRequest => DeleteTopicsResponse, 0..=6, flexible from 4, plain;
             DeleteRecords: DeleteRecordsRequest => DeleteRecordsResponse, 0..=2, flexible from 2, plain;
             InitProducerId: InitProducerIdRequest => InitProducerIdResponse, 0..=5, flexible from 2, plain;
-            OffsetForLeaderEpoch: OffsetForLeaderEpochRequest => OffsetForLeaderEpochResponse, 2..=4, flexible from 4, plain;
+            OffsetForLeaderEpoch: OffsetForLeaderEpochRequest => OffsetForLeaderEpochResponse, 0..=4, flexible from 4, plain;
             AddPartitionsToTxn: AddPartitionsToTxnRequest => AddPartitionsToTxnResponse, 0..=5, flexible from 3, plain;
             AddOffsetsToTxn: AddOffsetsToTxnRequest => AddOffsetsToTxnResponse, 0..=4, flexible from 3, plain;
             EndTxn: EndTxnRequest => EndTxnResponse, 0..=5, flexible from 3, plain;
             WriteTxnMarkers: WriteTxnMarkersRequest => WriteTxnMarkersResponse, 1..=2, flexible from 1, own;
             TxnOffsetCommit: TxnOffsetCommitRequest => TxnOffsetCommitResponse, 0..=5, flexible from 3, plain;
-            DescribeAcls: DescribeAclsRequest => DescribeAclsResponse, 1..=3, flexible from 2, plain;
-            CreateAcls: CreateAclsRequest => CreateAclsResponse, 1..=3, flexible from 2, plain;
-            DeleteAcls: DeleteAclsRequest => DeleteAclsResponse, 1..=3, flexible from 2, plain;
-            DescribeConfigs: DescribeConfigsRequest => DescribeConfigsResponse, 1..=4, flexible from 4, plain;
+            DescribeAcls: DescribeAclsRequest => DescribeAclsResponse, 0..=3, flexible from 2, plain;
+            CreateAcls: CreateAclsRequest => CreateAclsResponse, 0..=3, flexible from 2, plain;
+            DeleteAcls: DeleteAclsRequest => DeleteAclsResponse, 0..=3, flexible from 2, plain;
+            DescribeConfigs: DescribeConfigsRequest => DescribeConfigsResponse, 0..=4, flexible from 4, plain;
             AlterConfigs: AlterConfigsRequest => AlterConfigsResponse, 0..=2, flexible from 2, plain;
-            AlterReplicaLogDirs: AlterReplicaLogDirsRequest => AlterReplicaLogDirsResponse, 1..=2, flexible from 2, plain;
-            DescribeLogDirs: DescribeLogDirsRequest => DescribeLogDirsResponse, 1..=5, flexible from 2, own;
+            AlterReplicaLogDirs: AlterReplicaLogDirsRequest => AlterReplicaLogDirsResponse, 0..=2, flexible from 2, plain;
+            DescribeLogDirs: DescribeLogDirsRequest => DescribeLogDirsResponse, 0..=5, flexible from 2, own;
             SaslAuthenticate: SaslAuthenticateRequest => SaslAuthenticateResponse, 0..=2, flexible from 2, plain;
             CreatePartitions: CreatePartitionsRequest => CreatePartitionsResponse, 0..=3, flexible from 2, plain;
-            CreateDelegationToken: CreateDelegationTokenRequest => CreateDelegationTokenResponse, 1..=3, flexible from 2, plain;
-            RenewDelegationToken: RenewDelegationTokenRequest => RenewDelegationTokenResponse, 1..=2, flexible from 2, plain;
-            ExpireDelegationToken: ExpireDelegationTokenRequest => ExpireDelegationTokenResponse, 1..=2, flexible from 2, plain;
-            DescribeDelegationToken: DescribeDelegationTokenRequest => DescribeDelegationTokenResponse, 1..=3, flexible from 2, plain;
+            CreateDelegationToken: CreateDelegationTokenRequest => CreateDelegationTokenResponse, 0..=3, flexible from 2, plain;
+            RenewDelegationToken: RenewDelegationTokenRequest => RenewDelegationTokenResponse, 0..=2, flexible from 2, plain;
+            ExpireDelegationToken: ExpireDelegationTokenRequest => ExpireDelegationTokenResponse, 0..=2, flexible from 2, plain;
+            DescribeDelegationToken: DescribeDelegationTokenRequest => DescribeDelegationTokenResponse, 0..=3, flexible from 2, plain;
             DeleteGroups: DeleteGroupsRequest => DeleteGroupsResponse, 0..=3, flexible from 2, own;
             ElectLeaders: ElectLeadersRequest => ElectLeadersResponse, 0..=2, flexible from 2, plain;
             IncrementalAlterConfigs: IncrementalAlterConfigsRequest => IncrementalAlterConfigsResponse, 0..=1, flexible from 1, plain;
@@ -131,6 +131,22 @@ with_apis!(tables);
 /// flexible one are flexible, including unknown ones.
 pub const fn is_flexible(key: ApiKey, version: i16) -> bool {
     version >= flexible_from(key)
+}
+
+/// Returns the oldest version of `key` that the crate's codec supports, if Kafka 4.0 has dropped older ones (KIP-896); otherwise 0.
+/// Older bodies are translated to and from this version.
+pub const fn oldest_current(key: ApiKey) -> i16 {
+    use ApiKey::*;
+    match key {
+        Fetch => 4,
+        Produce => 3,
+        OffsetCommit | CreateTopics | OffsetForLeaderEpoch => 2,
+        OffsetFetch | DeleteTopics | DescribeConfigs | AlterReplicaLogDirs | DescribeLogDirs => 1,
+        DescribeAcls | CreateAcls | DeleteAcls => 1,
+        CreateDelegationToken | RenewDelegationToken => 1,
+        ExpireDelegationToken | DescribeDelegationToken => 1,
+        _ => 0,
+    }
 }
 
 /// Returns whether the codec supports this version of `key`.

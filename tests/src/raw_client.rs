@@ -158,12 +158,7 @@ impl Advertised {
 
     /// Removes an API, and returns the versions that are served.
     pub fn take(&mut self, key: ApiKey) -> RangeInclusive<i16> {
-        let versions = self.0.remove(&(key as i16)).expect("an advertised API, taken once");
-        match key {
-            // Advertised from version 0 for librdkafka, but served from version 3.
-            ApiKey::Produce => 3..=*versions.end(),
-            _ => versions,
-        }
+        self.0.remove(&(key as i16)).expect("an advertised API, taken once")
     }
 
     /// The APIs that were not taken.

@@ -113,7 +113,7 @@ impl Dispatcher {
             return RawResponse::Close(format!("{:?} refused: {why}", row.key));
         }
         if !row.versions.contains(&head.version) {
-            return unsupported(row, &head, &frame);
+            return unsupported(row, &head);
         }
         let client_id = head.client_id.as_deref().unwrap_or_default();
         let rights = Rights::new(&self.broker, || peer.client(client_id, Interface::Api(row.key)));
@@ -255,9 +255,8 @@ impl Stopwatch {
 }
 
 /// Handles a request with an unsupported version. ApiVersions gets a version 0 response with the supported version range (KIP-511),
-/// so that the client can retry. A version that Kafka has since removed gets an error response in that version's format. For any
-/// other version there is no format that the client is sure to understand, so the connection is closed.
-fn unsupported(row: &Row, head: &RequestHead, body: &[u8]) -> RawResponse {
+/// so that the client can retry. For any other API there is no format that the client is sure to understand, so the connection is closed.
+fn unsupported(row: &Row, head: &RequestHead) -> RawResponse {
     if row.key == ApiKey::ApiVersions {
         let response = api_versions::unsupported_version();
         return RawResponse::Ready(encode::<ApiVersionsRequest>(0, head.correlation_id, &response));
@@ -267,14 +266,9 @@ fn unsupported(row: &Row, head: &RequestHead, body: &[u8]) -> RawResponse {
         version = head.version,
         client_id = head.client_id.as_deref().unwrap_or_default(),
         "unsupported API version (supported: {} to {}): the client does not negotiate versions, \
-         so set its protocol version to Kafka 2.1 or newer",
+         so set its protocol version to that of an older Kafka release",
         row.versions.start(),
         row.versions.end(),
     );
-    match message::refusal(head, body) {
-        Some(frame) => RawResponse::Ready(vec![frame]),
-        None => {
-            RawResponse::Close(format!("{:?} version {} is not supported", row.key, head.version))
-        }
-    }
+    RawResponse::Close(format!("{:?} version {} is not supported", row.key, head.version))
 }

@@ -10,10 +10,9 @@ const HEAD: &str = "# The protocol\n\n\
     Kafka's wire protocol as this broker supports it, with the versions of each API. This page is generated from the code; \
     `SAPWOOD_REGENERATE=1 cargo test -p sapwood protocol_page` updates it.\n\n\
     Versions outside this table are not supported. If a client sends one, the broker closes the connection, and its log \
-    names the client id, the API and the version. There are two exceptions. An unknown version of ApiVersions is answered \
-    in the oldest format, with error 35 and the supported range. Versions of Produce, Fetch, OffsetCommit, OffsetFetch and \
-    OffsetForLeaderEpoch that Kafka dropped in 4.0 are answered with error 35 for each partition. Produce is advertised \
-    from version 0 because librdkafka requires it (KAFKA-18659).\n\n\
+    names the client id, the API and the version. The exception is an unknown version of ApiVersions, which is answered \
+    in the oldest format, with error 35 and the supported range. The table includes the versions that Kafka dropped in 4.0, \
+    which [old clients](clients/old.md) need.\n\n\
     APIs marked in the column *controllers* are also served by controllers, on their own listener, for administrators \
     (KIP-919).\n\n\
     The last column lists the permissions that a user needs if [access control lists](security.md#access-control) are \

@@ -9,6 +9,7 @@
 //! - [`builder`]: builds a batch from records;
 //! - [`walk`]: reads all records in one pass without keeping them;
 //! - [`validate`]: decides whether a broker accepts a produced batch;
+//! - [`message_set`]: converts from and to the formats before Kafka 0.11;
 //! - [`patch`]: changes the fields that a broker sets when it appends a batch.
 
 pub mod builder;
@@ -16,6 +17,7 @@ pub mod compression;
 mod correct;
 pub mod error;
 pub mod header;
+pub mod message_set;
 pub mod patch;
 pub mod records;
 pub mod validate;

@@ -212,6 +212,11 @@ impl Records {
         Self { headers_max, ..self }
     }
 
+    /// Returns the uncompressed size of all records.
+    pub(super) fn size_in_bytes(&self) -> usize {
+        self.data.len()
+    }
+
     fn take(&mut self) -> Result<Record, RecordProblem> {
         let all = self.data.get(self.read..).unwrap_or_default();
         let mut rest = all;

@@ -38,6 +38,7 @@ use super::compression::{Compression, CompressionError};
 use super::correct::correct;
 use super::error::BatchError;
 use super::header::{BatchHeader, TimestampType};
+use super::message_set;
 use super::walk::Step;
 use crate::error::ErrorCode;
 use crate::ids::{Offset, ProducerEpoch, ProducerId, Sequence, TimestampMs};
@@ -129,8 +130,12 @@ pub(super) fn invalid(message: impl Into<String>) -> Rejected {
     rejected(ErrorCode::InvalidRecord, message)
 }
 
-/// Validates the records of a partition in a Produce request of version 3 or later. They must be exactly one batch.
+/// Validates the records of a partition in a Produce request. They must be exactly one batch or, before version 3, a message set.
 pub fn produced(records: Bytes, rules: &Rules) -> Result<Valid, Rejected> {
+    let records = match rules.produce_version < message_set::PRODUCE_BATCHES_SINCE {
+        true => message_set::to_batch(records, rules)?,
+        false => records,
+    };
     let batch = one_batch(records, rules)?;
     check_size(batch.size_in_bytes(), rules)?;
     batch.verify_crc().map_err(|error| rejected(ErrorCode::CorruptMessage, error.to_string()))?;
@@ -270,7 +275,7 @@ fn inspect(batch: &RecordBatch, rules: &Rules) -> Result<Summary, Rejected> {
     faults.into_result().map(|()| seen)
 }
 
-fn unpacks_to_more(limit: usize) -> Rejected {
+pub(super) fn unpacks_to_more(limit: usize) -> Rejected {
     let message = format!("the records of the batch decompress to more than {limit} bytes");
     Rejected { unpacks_to_more: true, ..rejected(ErrorCode::MessageTooLarge, message) }
 }

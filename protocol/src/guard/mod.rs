@@ -20,6 +20,7 @@
 mod sanitized;
 mod schema;
 mod schemas;
+mod translate;
 
 #[cfg(test)]
 mod counting;
@@ -32,6 +33,7 @@ use crate::ApiKey;
 use crate::varint;
 use sanitized::Sanitized;
 use schema::{Element, Field, Kind, Schema};
+pub(crate) use translate::translate;
 
 /// The memory that decoding may allocate for each byte of a body.
 const COST_PER_BYTE: usize = 36;

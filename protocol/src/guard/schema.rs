@@ -24,6 +24,8 @@ pub(super) struct Field {
     until: i16,
     nullable_since: i16,
     tag: Option<(u32, i16)>,
+    /// Begins with the encoded value that the field has in versions that lack it.
+    pub(super) default: &'static [u8],
 }
 
 /// The type of a field.
@@ -64,6 +66,9 @@ pub(super) const STRING: Kind = Kind::String;
 pub(super) const BYTES: Kind = Kind::Bytes;
 pub(super) const RECORDS: Kind = Kind::Bytes;
 
+/// The encoding of −1 in any width. As a length, it means null.
+pub(super) const MINUS_ONE: &[u8] = &[0xff; 8];
+
 /// Creates the schema of a message that is flexible since this version.
 pub(super) const fn flexible_from(version: i16, fields: &'static [Field]) -> Schema {
     Schema { flexible_from: version, fields }
@@ -71,7 +76,15 @@ pub(super) const fn flexible_from(version: i16, fields: &'static [Field]) -> Sch
 
 /// Creates a field that exists in every version, and is neither nullable nor tagged.
 pub(super) const fn field(name: &'static str, kind: Kind) -> Field {
-    Field { name, kind, since: 0, until: i16::MAX, nullable_since: i16::MAX, tag: None }
+    Field {
+        name,
+        kind,
+        since: 0,
+        until: i16::MAX,
+        nullable_since: i16::MAX,
+        tag: None,
+        default: &[0; 8],
+    }
 }
 
 /// Creates the type of an embedded struct.
@@ -109,6 +122,12 @@ impl Field {
     /// The field is nullable since this version.
     pub(super) const fn nullable(mut self, since: i16) -> Self {
         self.nullable_since = since;
+        self
+    }
+
+    /// The field has this encoded value, instead of zero or empty, in the versions that lack it.
+    pub(super) const fn or(mut self, default: &'static [u8]) -> Self {
+        self.default = default;
         self
     }
 

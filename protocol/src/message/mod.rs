@@ -2,25 +2,24 @@
 //!
 //! Bodies are structs of the `kafka-protocol` crate and mostly use its codec, which is fast and copies nothing, but trusts
 //! its input: it reserves memory for as many elements as a peer declares. So each body must pass the [`guard`] before it is
-//! decoded. The `own` module implements the versions that the crate does not support.
+//! decoded. The `own` module implements the versions that are too new for the crate. Versions that are too old are translated.
 //!
 //! Decoded strings and records share the frame's memory. Copy a string that outlives its request, because it would keep the
 //! whole frame alive.
 
 pub mod chunks;
-mod dropped;
 mod own;
 mod shared;
 
 use std::marker::PhantomData;
 
-use bytes::{BufMut, Bytes};
+use bytes::{Buf, BufMut, Bytes};
 use kafka_protocol::protocol::{Decodable, Encodable};
 
 pub use chunks::{ChunkWriter, Chunks};
-pub use dropped::refusal;
 pub use own::offsets_max;
 
+use crate::frame::SIZE_LEN;
 use crate::guard::{self, GuardError, GuardProblem};
 use crate::header::{self, HeaderError};
 use crate::{ApiKey, versions};
@@ -53,17 +52,35 @@ pub trait Wire: Sized {
     }
 }
 
-fn read_by_crate<T: Decodable>(body: &mut Bytes, version: i16) -> Result<T, String> {
-    T::decode(body, version).map_err(|error| error.to_string())
+fn read_by_crate<T: Decodable + ApiBody>(body: &mut Bytes, version: i16) -> Result<T, String> {
+    let oldest = versions::oldest_current(T::KEY);
+    if version >= oldest {
+        return T::decode(body, version).map_err(|error| error.to_string());
+    }
+    let mut rest: &[u8] = body;
+    let translated = guard::translate(T::KEY, T::IS_REQUEST, (version, oldest), &mut rest);
+    body.advance(body.len() - rest.len());
+    read_by_crate(&mut translated.ok_or(UNTRANSLATABLE)?.into(), oldest)
 }
 
-fn write_by_crate<T: Encodable>(
+fn write_by_crate<T: Encodable + ApiBody>(
     body: &T,
     out: &mut ChunkWriter,
     version: i16,
 ) -> Result<(), String> {
-    body.encode(out, version).map_err(|error| error.to_string())
+    let oldest = versions::oldest_current(T::KEY);
+    if version >= oldest {
+        return body.encode(out, version).map_err(|error| error.to_string());
+    }
+    let mut newer = ChunkWriter::new(Vec::new());
+    write_by_crate(body, &mut newer, oldest)?;
+    let newer = newer.finish().ok_or(UNTRANSLATABLE)?.into_bytes().slice(SIZE_LEN..);
+    let translated = guard::translate(T::KEY, T::IS_REQUEST, (oldest, version), &mut &*newer);
+    out.put_shared(&translated.ok_or(UNTRANSLATABLE)?.into());
+    Ok(())
 }
+
+const UNTRANSLATABLE: &str = "the body cannot be translated to another version";
 
 /// Implements [`Wire::read`] and [`Wire::write`] with the crate's codec. Versions after `$last` use the same format as `$last`.
 macro_rules! crate_codec {

@@ -1,7 +1,5 @@
 //! Encodes and decodes messages in every version of every API.
 
-use bytes::Buf;
-
 use super::*;
 use crate::messages::fetch_response::{FetchableTopicResponse, PartitionData};
 use crate::messages::offset_commit_request::{
@@ -59,9 +57,9 @@ fn empty_messages_of_every_version_survive_the_round_trip() {
 fn unsupported_versions_are_rejected() {
     let error = DecodeError::Version { key: ApiKey::OffsetCommit, version: 11 };
     assert_eq!(decode_request::<OffsetCommitRequest>(11, &mut Bytes::new()), Err(error));
-    let error = EncodeError::Version { key: ApiKey::Produce, version: 2 };
+    let error = EncodeError::Version { key: ApiKey::Produce, version: 14 };
     let request = ProduceRequest::default();
-    assert_eq!(encode_request(2, 0, None, &request), Err(error));
+    assert_eq!(encode_request(14, 0, None, &request), Err(error));
 }
 
 #[test]
@@ -109,4 +107,43 @@ fn produced_records_are_slices_of_the_frame_and_not_copies() {
     let back: ProduceRequest = decode_request(9, &mut frame).expect("decodes");
     let records = back.topic_data[0].partition_data[0].records.as_ref().expect("has some");
     assert!(range.contains(&records.as_ptr()));
+}
+
+#[test]
+fn dropped_versions_have_the_format_of_kafka_3_9() {
+    fn again<B: ApiBody>(version: i16, hex: &str) -> B {
+        let digit = |at| u8::from_str_radix(&hex[at..at + 2], 16).expect("hex");
+        let bytes: Bytes = (0..hex.len()).step_by(2).map(digit).collect();
+        let body = check::<B>(version, &mut bytes.clone()).and_then(Checked::decode).expect(hex);
+        let encoded = encode(version, &body, |_| {}).expect(hex).into_bytes();
+        assert_eq!(encoded.slice(SIZE_LEN..), bytes, "{:?} {version}", B::KEY);
+        body
+    }
+    fn both<R: RequestBody>(version: i16, request: &str, response: &str) -> R {
+        again::<R::Response>(version, response);
+        again(version, request)
+    }
+    let text = include_str!("../../tests/golden/dropped_versions_3.9.1.txt");
+    for line in text.lines().filter(|line| !line.starts_with('#')) {
+        let [api, version, asked, told] = line.split(' ').collect::<Vec<_>>()[..] else {
+            panic!("invalid line {line}")
+        };
+        let version = version.parse().expect("a version");
+        match api {
+            "Produce" => {
+                assert_eq!(both::<ProduceRequest>(version, asked, told).transactional_id, None);
+            }
+            "Fetch" => assert_eq!(both::<FetchRequest>(version, asked, told).max_bytes, i32::MAX),
+            "OffsetCommit" => {
+                let request: OffsetCommitRequest = both(version, asked, told);
+                let generation = request.generation_id_or_member_epoch;
+                assert_eq!((generation, request.retention_time_ms), (-1, -1));
+            }
+            "OffsetFetch" => drop(both::<OffsetFetchRequest>(version, asked, told)),
+            _ => {
+                let request: OffsetForLeaderEpochRequest = both(version, asked, told);
+                assert_eq!(request.topics[0].partitions[0].current_leader_epoch, -1);
+            }
+        }
+    }
 }

@@ -31,7 +31,7 @@ const MANIFEST: &str = include_str!("../../../Cargo.toml");
 
 /// The crates that rings 1 and 2 may use. Every other dependency of the workspace is forbidden, including new ones.
 const CRATES: &str = "protocol storage kafka_protocol bytes uuid thiserror tracing arc_swap base64 serde serde_json \
-                      crc_fast flate2 lz4_flex snap zstd aws_lc_rs jsonwebtoken libgssapi proptest";
+                      crc_fast crc32fast flate2 lz4_flex twox_hash snap zstd aws_lc_rs jsonwebtoken libgssapi proptest";
 
 /// The parts of the language, of `std` and of the allowed crates that rings 1 and 2 must not use, each with the reason.
 const FORBIDDEN: &[(&str, &str)] = &[

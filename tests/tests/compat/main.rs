@@ -9,6 +9,7 @@ mod kcat;
 mod librdkafka;
 mod link;
 mod logging;
+mod message_sets;
 mod migrate;
 mod mirror;
 mod node;

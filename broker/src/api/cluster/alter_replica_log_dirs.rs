@@ -15,7 +15,7 @@ use crate::metadata::TopicRef;
 use crate::node::Broker;
 
 impl Api for AlterReplicaLogDirsRequest {
-    const VERSIONS: RangeInclusive<i16> = 1..=2;
+    const VERSIONS: RangeInclusive<i16> = 0..=2;
     const ITEMS_MAX: usize = CHANGES_MAX;
 
     errors!(results.partitions.error_code);

@@ -1,7 +1,6 @@
 //! ApiVersions (key 18): lists the APIs that this broker serves, derived from the table of APIs.
 //!
-//! Produce is advertised from version 0, although only 3 and later are served: librdkafka derives the supported record format from
-//! the oldest version (KAFKA-18659). An ApiVersions request with an unknown version gets a version 0 response that contains
+//! An ApiVersions request with an unknown version gets a version 0 response that contains
 //! `UNSUPPORTED_VERSION` (35) and the range of ApiVersions versions that this broker supports (KIP-511; see the dispatcher).
 //!
 //! Since version 5 a client names the cluster and node that it expects (KIP-1242). If they do not match this broker, the client
@@ -137,10 +136,7 @@ fn is_plain(text: &str) -> bool {
 }
 
 fn advertised(on: EndpointType) -> impl Iterator<Item = ApiVersion> {
-    crate::api::served(on).map(|row| {
-        let first = if row.key == ApiKey::Produce { 0 } else { *row.versions.start() };
-        version(row.key, first, *row.versions.end())
-    })
+    crate::api::served(on).map(|row| version(row.key, *row.versions.start(), *row.versions.end()))
 }
 
 fn version(key: ApiKey, first: i16, last: i16) -> ApiVersion {

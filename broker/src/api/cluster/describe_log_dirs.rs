@@ -29,7 +29,7 @@ use crate::node::moves::PendingMove;
 use crate::node::reports::REPORT_TAG;
 
 impl Api for DescribeLogDirsRequest {
-    const VERSIONS: RangeInclusive<i16> = 1..=5;
+    const VERSIONS: RangeInclusive<i16> = 0..=5;
 
     errors!(error_code, results.error_code);
     needs!(Describe on Cluster);

@@ -1,11 +1,11 @@
 //! DescribeConfigs (key 32): returns the configuration of resources, with the value, source and synonyms of each key.
 
-use protocol::ConfigResourceKind;
 use protocol::messages::describe_configs_request::DescribeConfigsResource;
 use protocol::messages::describe_configs_response::{
     DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym,
 };
 use protocol::messages::{DescribeConfigsRequest, DescribeConfigsResponse};
+use protocol::{ConfigResourceKind, ConfigSource};
 
 use super::broker_loggers;
 use super::resources::{needs_on_each_resource, resource};
@@ -17,7 +17,7 @@ use crate::metadata::{ConfigResource, ConfigValues, ResourceKind};
 use crate::node::Broker;
 
 impl Api for DescribeConfigsRequest {
-    const VERSIONS: RangeInclusive<i16> = 1..=4;
+    const VERSIONS: RangeInclusive<i16> = 0..=4;
     const ON_CONTROLLERS: bool = true;
     const ITEMS_MAX: usize = DESCRIPTIONS_MAX;
 
@@ -31,8 +31,15 @@ impl Api for DescribeConfigsRequest {
             documentation: call.version() >= 3 && request.include_documentation,
         };
         let resources = request.resources.into_iter();
-        let results = resources.map(|asked| result(call.broker, asked, details));
-        Stage::Ready(DescribeConfigsResponse::default().with_results(results.collect()))
+        let mut results: Vec<_> =
+            resources.map(|asked| result(call.broker, asked, details)).collect();
+        if call.version() == 0 {
+            // Version 0 has the flag `is_default` in the place of the source.
+            for entry in results.iter_mut().flat_map(|result| &mut result.configs) {
+                entry.config_source = (entry.config_source == ConfigSource::Default.code()).into();
+            }
+        }
+        Stage::Ready(DescribeConfigsResponse::default().with_results(results))
     }
 }
 

@@ -19,7 +19,7 @@ use crate::group::{
 use crate::metadata::{Image, Topic, TopicRef};
 
 impl Api for OffsetCommitRequest {
-    const VERSIONS: RangeInclusive<i16> = 2..=10;
+    const VERSIONS: RangeInclusive<i16> = 0..=10;
     const NEEDS: &str = "Read on Group; Read on each Topic";
 
     shape!(topics(name, topic_id).partitions(partition_index) => topics.partitions(partition_index));

@@ -18,7 +18,7 @@ use crate::metadata::{Image, TopicRef};
 use crate::node::rights::Rights;
 
 impl Api for OffsetFetchRequest {
-    const VERSIONS: RangeInclusive<i16> = 1..=10;
+    const VERSIONS: RangeInclusive<i16> = 0..=10;
     const NEEDS: &str = "Describe on each Group; Describe on each Topic";
 
     errors!(
@@ -361,7 +361,7 @@ mod tests {
         in_every_version(ApiKey::OffsetFetch, answer, |version, decoded| {
             let of_partitions = decoded.topics.iter().flat_map(|topic| &topic.partitions);
             let result = match version {
-                1 => of_partitions.map(|fetched| fetched.error_code).next(),
+                0 | 1 => of_partitions.map(|fetched| fetched.error_code).next(),
                 2..8 => Some(decoded.error_code),
                 _ => decoded.groups.first().map(|group| group.error_code),
             };

@@ -13,7 +13,7 @@ use crate::metadata::TopicRef;
 use crate::node::Broker;
 
 impl Api for OffsetForLeaderEpochRequest {
-    const VERSIONS: RangeInclusive<i16> = 2..=4;
+    const VERSIONS: RangeInclusive<i16> = 0..=4;
     const NEEDS: &str = "Describe on each Topic, or ClusterAction on Cluster";
 
     shape!(unique topics(topic).partitions(partition) => topics.partitions(partition));

@@ -17,7 +17,7 @@ use crate::metadata::{AclEntry, ResourcePattern};
 const UNKNOWN: &str = "The entry has an unknown resource, pattern, operation or permission type.";
 
 impl Api for CreateAclsRequest {
-    const VERSIONS: RangeInclusive<i16> = 1..=3;
+    const VERSIONS: RangeInclusive<i16> = 0..=3;
     const ON_CONTROLLERS: bool = true;
     const ITEMS_MAX: usize = CHANGES_MAX;
 

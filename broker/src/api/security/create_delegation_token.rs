@@ -14,7 +14,7 @@ use crate::metadata::DelegationToken;
 use crate::node::Broker;
 
 impl Api for CreateDelegationTokenRequest {
-    const VERSIONS: RangeInclusive<i16> = 1..=3;
+    const VERSIONS: RangeInclusive<i16> = 0..=3;
     const NEEDS: &str = "CreateTokens on User, if the owner is another user";
 
     shape!(error_code);

@@ -11,7 +11,7 @@ use crate::controller::{self, Refusal};
 use crate::metadata::{AclEntry, ResourcePattern};
 
 impl Api for DeleteAclsRequest {
-    const VERSIONS: RangeInclusive<i16> = 1..=3;
+    const VERSIONS: RangeInclusive<i16> = 0..=3;
     const ON_CONTROLLERS: bool = true;
     /// Each filter is compared with all existing entries.
     const ITEMS_MAX: usize = 1_000;

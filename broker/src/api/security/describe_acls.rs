@@ -16,7 +16,7 @@ use crate::metadata::{AclFilter, PatternFilter};
 pub(super) const NO_AUTHORIZER: &str = "No Authorizer is configured.";
 
 impl Api for DescribeAclsRequest {
-    const VERSIONS: RangeInclusive<i16> = 1..=3;
+    const VERSIONS: RangeInclusive<i16> = 0..=3;
     const ON_CONTROLLERS: bool = true;
 
     shape!(error_code, error_message);

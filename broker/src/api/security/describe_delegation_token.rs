@@ -13,7 +13,7 @@ use crate::config::Secret;
 use crate::metadata::DelegationToken;
 
 impl Api for DescribeDelegationTokenRequest {
-    const VERSIONS: RangeInclusive<i16> = 1..=3;
+    const VERSIONS: RangeInclusive<i16> = 0..=3;
     const NEEDS: &str =
         "Describe on DelegationToken or DescribeTokens on User, to see the tokens of others";
 

@@ -10,7 +10,7 @@ use crate::auth::delegation;
 use crate::controller::{ChangeToken, TokenChange};
 
 impl Api for ExpireDelegationTokenRequest {
-    const VERSIONS: RangeInclusive<i16> = 1..=2;
+    const VERSIONS: RangeInclusive<i16> = 0..=2;
 
     shape!(error_code);
     needs!(nothing);

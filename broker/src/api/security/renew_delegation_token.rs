@@ -6,7 +6,7 @@ use super::expire_delegation_token::set_expiry;
 use crate::api::prelude::*;
 
 impl Api for RenewDelegationTokenRequest {
-    const VERSIONS: RangeInclusive<i16> = 1..=2;
+    const VERSIONS: RangeInclusive<i16> = 0..=2;
 
     shape!(error_code);
     needs!(nothing);

@@ -29,7 +29,7 @@ const QUOTA_ERROR_SINCE: i16 = 6;
 const CONFIGS_SINCE: i16 = 5;
 
 impl Api for CreateTopicsRequest {
-    const VERSIONS: RangeInclusive<i16> = 2..=7;
+    const VERSIONS: RangeInclusive<i16> = 0..=7;
     const ITEMS_MAX: usize = CHANGES_MAX;
     const NEEDS: &str = "Create on each Topic or on Cluster; DescribeConfigs on each Topic, to see its configuration in the response";
 

@@ -20,7 +20,7 @@ use crate::node::rights::Rights;
 const QUOTA_ERROR_SINCE: i16 = 5;
 
 impl Api for DeleteTopicsRequest {
-    const VERSIONS: RangeInclusive<i16> = 1..=6;
+    const VERSIONS: RangeInclusive<i16> = 0..=6;
     const ITEMS_MAX: usize = CHANGES_MAX;
     const NEEDS: &str = "Delete on each Topic or on Cluster";
 

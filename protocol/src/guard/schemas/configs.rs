@@ -19,10 +19,10 @@ pub(super) const DESCRIBE_CONFIGS_REQUEST: Schema = flexible_from(
             array_of::<describe_configs_request::DescribeConfigsResource>(&[
                 field("resource_type", INT8),
                 field("resource_name", STRING),
-                field("configuration_keys", array(STRING)).nullable(1),
+                field("configuration_keys", array(STRING)).nullable(0),
             ]),
         ),
-        field("include_synonyms", BOOL),
+        field("include_synonyms", BOOL).since(1),
         field("include_documentation", BOOL).since(3),
     ],
 );
@@ -35,14 +35,14 @@ pub(super) const DESCRIBE_CONFIGS_RESPONSE: Schema = flexible_from(
             "results",
             array_of::<describe_configs_response::DescribeConfigsResult>(&[
                 field("error_code", INT16),
-                field("error_message", STRING).nullable(1),
+                field("error_message", STRING).nullable(0),
                 field("resource_type", INT8),
                 field("resource_name", STRING),
                 field(
                     "configs",
                     array_of::<describe_configs_response::DescribeConfigsResourceResult>(&[
                         field("name", STRING),
-                        field("value", STRING).nullable(1),
+                        field("value", STRING).nullable(0),
                         field("read_only", BOOL),
                         field("config_source", INT8),
                         field("is_sensitive", BOOL),
@@ -50,10 +50,11 @@ pub(super) const DESCRIBE_CONFIGS_RESPONSE: Schema = flexible_from(
                             "synonyms",
                             array_of::<describe_configs_response::DescribeConfigsSynonym>(&[
                                 field("name", STRING),
-                                field("value", STRING).nullable(1),
+                                field("value", STRING).nullable(0),
                                 field("source", INT8),
                             ]),
-                        ),
+                        )
+                        .since(1),
                         field("config_type", INT8).since(3),
                         field("documentation", STRING).since(3).nullable(3),
                     ]),

@@ -1,7 +1,8 @@
 //! Schemas of the APIs for committed offsets.
 
 use super::super::schema::{
-    BOOL, INT16, INT32, INT64, STRING, Schema, UUID, array, array_of, field, flexible_from,
+    BOOL, INT16, INT32, INT64, MINUS_ONE, STRING, Schema, UUID, array, array_of, field,
+    flexible_from,
 };
 use crate::messages::{
     offset_commit_request, offset_commit_response, offset_delete_request, offset_delete_response,
@@ -14,10 +15,10 @@ pub(super) const OFFSET_COMMIT_REQUEST: Schema = flexible_from(
     8,
     &[
         field("group_id", STRING),
-        field("generation_id_or_member_epoch", INT32),
-        field("member_id", STRING),
+        field("generation_id_or_member_epoch", INT32).since(1).or(MINUS_ONE),
+        field("member_id", STRING).since(1),
         field("group_instance_id", STRING).since(7).nullable(7),
-        field("retention_time_ms", INT64).until(4),
+        field("retention_time_ms", INT64).since(2).until(4).or(MINUS_ONE),
         field(
             "topics",
             array_of::<offset_commit_request::OffsetCommitRequestTopic>(&[
@@ -29,7 +30,8 @@ pub(super) const OFFSET_COMMIT_REQUEST: Schema = flexible_from(
                         field("partition_index", INT32),
                         field("committed_offset", INT64),
                         field("committed_leader_epoch", INT32).since(6),
-                        field("committed_metadata", STRING).nullable(2),
+                        field("commit_timestamp", INT64).since(1).until(1).or(MINUS_ONE),
+                        field("committed_metadata", STRING).nullable(0),
                     ]),
                 ),
             ]),
@@ -107,7 +109,7 @@ pub(super) const OFFSET_FETCH_RESPONSE: Schema = flexible_from(
                         field("partition_index", INT32),
                         field("committed_offset", INT64),
                         field("committed_leader_epoch", INT32).since(5),
-                        field("metadata", STRING).nullable(1),
+                        field("metadata", STRING).nullable(0),
                         field("error_code", INT16),
                     ]),
                 ),

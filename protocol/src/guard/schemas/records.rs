@@ -1,7 +1,7 @@
 //! Schemas of the APIs for records.
 
 use super::super::schema::{
-    INT8, INT16, INT32, INT64, RECORDS, STRING, Schema, UUID, array, array_of, field,
+    INT8, INT16, INT32, INT64, MINUS_ONE, RECORDS, STRING, Schema, UUID, array, array_of, field,
     flexible_from, inline,
 };
 use crate::messages::{
@@ -13,7 +13,7 @@ use crate::messages::{
 pub(super) const PRODUCE_REQUEST: Schema = flexible_from(
     9,
     &[
-        field("transactional_id", STRING).nullable(3),
+        field("transactional_id", STRING).since(3).nullable(3).or(MINUS_ONE),
         field("acks", INT16),
         field("timeout_ms", INT32),
         field(
@@ -25,7 +25,7 @@ pub(super) const PRODUCE_REQUEST: Schema = flexible_from(
                     "partition_data",
                     array_of::<produce_request::PartitionProduceData>(&[
                         field("index", INT32),
-                        field("records", RECORDS).nullable(3),
+                        field("records", RECORDS).nullable(0),
                     ]),
                 ),
             ]),
@@ -47,7 +47,7 @@ pub(super) const PRODUCE_RESPONSE: Schema = flexible_from(
                         field("index", INT32),
                         field("error_code", INT16),
                         field("base_offset", INT64),
-                        field("log_append_time_ms", INT64),
+                        field("log_append_time_ms", INT64).since(2).or(MINUS_ONE),
                         field("log_start_offset", INT64).since(5),
                         field(
                             "record_errors",
@@ -68,7 +68,7 @@ pub(super) const PRODUCE_RESPONSE: Schema = flexible_from(
                 ),
             ]),
         ),
-        field("throttle_time_ms", INT32),
+        field("throttle_time_ms", INT32).since(1),
         field(
             "node_endpoints",
             array_of::<produce_response::NodeEndpoint>(&[
@@ -96,8 +96,8 @@ pub(super) const FETCH_REQUEST: Schema = flexible_from(
         .tagged(1, 15),
         field("max_wait_ms", INT32),
         field("min_bytes", INT32),
-        field("max_bytes", INT32),
-        field("isolation_level", INT8),
+        field("max_bytes", INT32).since(3).or(&i32::MAX.to_be_bytes()),
+        field("isolation_level", INT8).since(4),
         field("session_id", INT32).since(7),
         field("session_epoch", INT32).since(7),
         field(
@@ -136,7 +136,7 @@ pub(super) const FETCH_REQUEST: Schema = flexible_from(
 pub(super) const FETCH_RESPONSE: Schema = flexible_from(
     12,
     &[
-        field("throttle_time_ms", INT32),
+        field("throttle_time_ms", INT32).since(1),
         field("error_code", INT16).since(7),
         field("session_id", INT32).since(7),
         field(
@@ -150,7 +150,7 @@ pub(super) const FETCH_RESPONSE: Schema = flexible_from(
                         field("partition_index", INT32),
                         field("error_code", INT16),
                         field("high_watermark", INT64),
-                        field("last_stable_offset", INT64),
+                        field("last_stable_offset", INT64).since(4).or(MINUS_ONE),
                         field("log_start_offset", INT64).since(5),
                         field(
                             "diverging_epoch",
@@ -177,9 +177,10 @@ pub(super) const FETCH_RESPONSE: Schema = flexible_from(
                                 field("first_offset", INT64),
                             ]),
                         )
-                        .nullable(4),
+                        .since(4)
+                        .nullable(0),
                         field("preferred_read_replica", INT32).since(11),
-                        field("records", RECORDS).nullable(4),
+                        field("records", RECORDS).nullable(0),
                     ]),
                 ),
             ]),
@@ -258,7 +259,7 @@ pub(super) const OFFSET_FOR_LEADER_EPOCH_REQUEST: Schema = flexible_from(
                     "partitions",
                     array_of::<offset_for_leader_epoch_request::OffsetForLeaderPartition>(&[
                         field("partition", INT32),
-                        field("current_leader_epoch", INT32),
+                        field("current_leader_epoch", INT32).since(2).or(MINUS_ONE),
                         field("leader_epoch", INT32),
                     ]),
                 ),
@@ -270,7 +271,7 @@ pub(super) const OFFSET_FOR_LEADER_EPOCH_REQUEST: Schema = flexible_from(
 pub(super) const OFFSET_FOR_LEADER_EPOCH_RESPONSE: Schema = flexible_from(
     4,
     &[
-        field("throttle_time_ms", INT32),
+        field("throttle_time_ms", INT32).since(2),
         field(
             "topics",
             array_of::<offset_for_leader_epoch_response::OffsetForLeaderTopicResult>(&[
@@ -280,7 +281,7 @@ pub(super) const OFFSET_FOR_LEADER_EPOCH_RESPONSE: Schema = flexible_from(
                     array_of::<offset_for_leader_epoch_response::EpochEndOffset>(&[
                         field("error_code", INT16),
                         field("partition", INT32),
-                        field("leader_epoch", INT32),
+                        field("leader_epoch", INT32).since(1).or(MINUS_ONE),
                         field("end_offset", INT64),
                     ]),
                 ),

@@ -12,6 +12,9 @@ use crate::messages::{
 };
 use crate::versions::NEVER;
 
+/// The pattern type of all ACLs before version 1 (KIP-290).
+const LITERAL: &[u8] = &[3];
+
 pub(super) const SASL_HANDSHAKE_REQUEST: Schema =
     flexible_from(NEVER, &[field("mechanism", STRING)]);
 
@@ -35,10 +38,10 @@ pub(super) const DESCRIBE_ACLS_REQUEST: Schema = flexible_from(
     2,
     &[
         field("resource_type_filter", INT8),
-        field("resource_name_filter", STRING).nullable(1),
-        field("pattern_type_filter", INT8),
-        field("principal_filter", STRING).nullable(1),
-        field("host_filter", STRING).nullable(1),
+        field("resource_name_filter", STRING).nullable(0),
+        field("pattern_type_filter", INT8).since(1).or(LITERAL),
+        field("principal_filter", STRING).nullable(0),
+        field("host_filter", STRING).nullable(0),
         field("operation", INT8),
         field("permission_type", INT8),
     ],
@@ -49,13 +52,13 @@ pub(super) const DESCRIBE_ACLS_RESPONSE: Schema = flexible_from(
     &[
         field("throttle_time_ms", INT32),
         field("error_code", INT16),
-        field("error_message", STRING).nullable(1),
+        field("error_message", STRING).nullable(0),
         field(
             "resources",
             array_of::<describe_acls_response::DescribeAclsResource>(&[
                 field("resource_type", INT8),
                 field("resource_name", STRING),
-                field("pattern_type", INT8),
+                field("pattern_type", INT8).since(1).or(LITERAL),
                 field(
                     "acls",
                     array_of::<describe_acls_response::AclDescription>(&[
@@ -77,7 +80,7 @@ pub(super) const CREATE_ACLS_REQUEST: Schema = flexible_from(
         array_of::<create_acls_request::AclCreation>(&[
             field("resource_type", INT8),
             field("resource_name", STRING),
-            field("resource_pattern_type", INT8),
+            field("resource_pattern_type", INT8).since(1).or(LITERAL),
             field("principal", STRING),
             field("host", STRING),
             field("operation", INT8),
@@ -94,7 +97,7 @@ pub(super) const CREATE_ACLS_RESPONSE: Schema = flexible_from(
             "results",
             array_of::<create_acls_response::AclCreationResult>(&[
                 field("error_code", INT16),
-                field("error_message", STRING).nullable(1),
+                field("error_message", STRING).nullable(0),
             ]),
         ),
     ],
@@ -106,10 +109,10 @@ pub(super) const DELETE_ACLS_REQUEST: Schema = flexible_from(
         "filters",
         array_of::<delete_acls_request::DeleteAclsFilter>(&[
             field("resource_type_filter", INT8),
-            field("resource_name_filter", STRING).nullable(1),
-            field("pattern_type_filter", INT8),
-            field("principal_filter", STRING).nullable(1),
-            field("host_filter", STRING).nullable(1),
+            field("resource_name_filter", STRING).nullable(0),
+            field("pattern_type_filter", INT8).since(1).or(LITERAL),
+            field("principal_filter", STRING).nullable(0),
+            field("host_filter", STRING).nullable(0),
             field("operation", INT8),
             field("permission_type", INT8),
         ]),
@@ -124,15 +127,15 @@ pub(super) const DELETE_ACLS_RESPONSE: Schema = flexible_from(
             "filter_results",
             array_of::<delete_acls_response::DeleteAclsFilterResult>(&[
                 field("error_code", INT16),
-                field("error_message", STRING).nullable(1),
+                field("error_message", STRING).nullable(0),
                 field(
                     "matching_acls",
                     array_of::<delete_acls_response::DeleteAclsMatchingAcl>(&[
                         field("error_code", INT16),
-                        field("error_message", STRING).nullable(1),
+                        field("error_message", STRING).nullable(0),
                         field("resource_type", INT8),
                         field("resource_name", STRING),
-                        field("pattern_type", INT8),
+                        field("pattern_type", INT8).since(1).or(LITERAL),
                         field("principal", STRING),
                         field("host", STRING),
                         field("operation", INT8),
@@ -210,7 +213,7 @@ pub(super) const DESCRIBE_DELEGATION_TOKEN_REQUEST: Schema = flexible_from(
             field("principal_name", STRING),
         ]),
     )
-    .nullable(1)],
+    .nullable(0)],
 );
 
 pub(super) const DESCRIBE_DELEGATION_TOKEN_RESPONSE: Schema = flexible_from(

@@ -94,27 +94,27 @@ pub(super) const CREATE_TOPICS_REQUEST: Schema = flexible_from(
                     "configs",
                     array_of::<create_topics_request::CreatableTopicConfig>(&[
                         field("name", STRING),
-                        field("value", STRING).nullable(2),
+                        field("value", STRING).nullable(0),
                     ]),
                 ),
             ]),
         ),
         field("timeout_ms", INT32),
-        field("validate_only", BOOL),
+        field("validate_only", BOOL).since(1),
     ],
 );
 
 pub(super) const CREATE_TOPICS_RESPONSE: Schema = flexible_from(
     5,
     &[
-        field("throttle_time_ms", INT32),
+        field("throttle_time_ms", INT32).since(2),
         field(
             "topics",
             array_of::<create_topics_response::CreatableTopicResult>(&[
                 field("name", STRING),
                 field("topic_id", UUID).since(7),
                 field("error_code", INT16),
-                field("error_message", STRING).nullable(2),
+                field("error_message", STRING).since(1).nullable(0),
                 field("topic_config_error_code", INT16).since(5).tagged(0, 5),
                 field("num_partitions", INT32).since(5),
                 field("replication_factor", INT16).since(5),
@@ -154,7 +154,7 @@ pub(super) const DELETE_TOPICS_REQUEST: Schema = flexible_from(
 pub(super) const DELETE_TOPICS_RESPONSE: Schema = flexible_from(
     4,
     &[
-        field("throttle_time_ms", INT32),
+        field("throttle_time_ms", INT32).since(1),
         field(
             "responses",
             array_of::<delete_topics_response::DeletableTopicResult>(&[
@@ -415,7 +415,7 @@ pub(super) const DESCRIBE_LOG_DIRS_REQUEST: Schema = flexible_from(
             field("partitions", array(INT32)),
         ]),
     )
-    .nullable(1)],
+    .nullable(0)],
 );
 
 pub(super) const DESCRIBE_LOG_DIRS_RESPONSE: Schema = flexible_from(

@@ -5,8 +5,10 @@
 //! later requests. Segments that are not cached are read on the blocking pool, and a fetch that found too little data waits on its
 //! partitions until the high watermark advances or `max_wait_ms` expires.
 //!
-//! Records are sent as slices of the log's memory map, without a copy in user space.
+//! Records are sent as slices of the log's memory map, without a copy in user space. Only consumers from before Kafka 0.11
+//! need a [`conversion`].
 
+mod conversion;
 mod readable;
 mod reader;
 mod request;
@@ -18,6 +20,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use protocol::acl::CLUSTER_NAME;
+use protocol::batch::message_set::Format;
 use protocol::ids::NodeId;
 use protocol::messages::{FetchRequest, FetchResponse};
 
@@ -42,7 +45,7 @@ use storage::log::ReadPlan;
 const DEDUPLICATE_ABOVE: usize = 1_000;
 
 impl Api for FetchRequest {
-    const VERSIONS: RangeInclusive<i16> = 4..=18;
+    const VERSIONS: RangeInclusive<i16> = 0..=18;
     const NEEDS: &str = "Read on each Topic; for a follower, only ClusterAction on Cluster";
 
     shape!(
@@ -111,7 +114,10 @@ impl Api for FetchRequest {
             wait,
             responder,
         };
-        let stage = fetch.first_attempt();
+        let stage = match Format::of_fetch(version) {
+            None => fetch.first_attempt(),
+            Some(format) => Stage::waiting(fetch.converted(format)),
+        };
         let Some(meter) = meter else { return stage };
         stage.map(move |response| {
             meter.charge_topics(QuotaKey::Fetched, response::sizes(&response));
@@ -156,13 +162,18 @@ impl FetchContext {
         Stage::waiting(async move {
             let _waiting = metrics.totals.waiting_fetches.hold();
             let deadline = tokio::time::Instant::now() + self.wait;
-            let mut attempt = attempt;
-            while !attempt.is_enough && self.wait_for_more(&attempt, deadline).await {
-                attempt = self.attempt();
-            }
-            attempt.load_cold(&self.broker.platform.workers).await;
+            let attempt = self.complete(attempt, deadline).await;
             self.respond(attempt)
         })
+    }
+
+    /// Repeats an attempt until it has enough data or the time is up, and loads the records that are not in memory.
+    async fn complete(&mut self, mut attempt: Attempt, deadline: tokio::time::Instant) -> Attempt {
+        while !attempt.is_enough && self.wait_for_more(&attempt, deadline).await {
+            attempt = self.attempt();
+        }
+        attempt.load_cold(&self.broker.platform.workers).await;
+        attempt
     }
 
     /// Plans a read of every requested partition, in the session's order.
@@ -209,6 +220,10 @@ impl FetchContext {
             match throttled_follower {
                 Some(follower) if !partition.has_in_sync(follower) => {
                     self.fetch_throttled(&partition, fetch)
+                }
+                // These consumers never reorder their partitions, so a large batch must not have to wait for the first place.
+                _ if self.version < 3 && fetch.wanted.bytes_max > 0 => {
+                    partition.fetch(&partition::Fetch { at_least_one: true, ..*fetch })
                 }
                 _ => partition.fetch(fetch),
             }

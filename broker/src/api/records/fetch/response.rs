@@ -5,6 +5,7 @@ use std::task::Waker;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use protocol::ids::Offset;
 use protocol::messages::fetch_response::{
     AbortedTransaction, EpochEndOffset, FetchableTopicResponse, PartitionData,
 };
@@ -49,6 +50,13 @@ impl Responder {
         }
     }
 
+    /// Makes the next reads of a fetch without a session begin at another offset. `place` is an index into [`Self::wanted`].
+    pub(super) fn skip_to(&mut self, place: usize, from: Offset) {
+        if let Opened::Sessionless(wanted) = &mut self.opened {
+            wanted[place].1.from = from;
+        }
+    }
+
     /// Registers a waker that fires when partitions are added to the session. `seen` is the number of additions that the caller has seen.
     pub(super) fn park(&self, seen: u64, waker: Waker) {
         if let Opened::Created(_, session) | Opened::Continued(_, session) = &self.opened {
@@ -68,7 +76,11 @@ impl Responder {
         let mut topics: Vec<(TopicKey, FetchableTopicResponse)> = Vec::new();
         let mut results = results.into_iter();
         while let Some(PartitionResult { key, outcome }) = results.next() {
-            let data = partition(reader, key.1.get(), outcome);
+            let mut data = partition(reader, key.1.get(), outcome);
+            // Older clients do not know this error, and would not retry.
+            if self.version < 6 && data.error_code == ErrorCode::KafkaStorageError.code() {
+                data.error_code = ErrorCode::NotLeaderOrFollower.code();
+            }
             let diverges = data.diverging_epoch.epoch >= 0;
             let has_news = has_records(&data) || diverges || data.preferred_read_replica.0 >= 0;
             let must_send = session

@@ -45,7 +45,7 @@ const ABORTABLE_SINCE: i16 = 11;
 const TXN_V2_SINCE: i16 = 12;
 
 impl Api for ProduceRequest {
-    const VERSIONS: RangeInclusive<i16> = 3..=13;
+    const VERSIONS: RangeInclusive<i16> = 0..=13;
     const NEEDS: &str = "Write on each Topic; Write on TransactionalId, if there is one";
 
     shape!(

@@ -5,6 +5,7 @@
 
 use bytes::Bytes;
 use protocol::ErrorCode;
+use protocol::batch::message_set::PRODUCE_BATCHES_SINCE;
 use protocol::batch::validate::{RecordError, Rejected, Rules, Valid, produced};
 use protocol::batch::{RecordBatch, batches};
 
@@ -20,7 +21,7 @@ pub(super) const INLINE_UNPACKED_MAX: usize = 16 << 20;
 pub(super) enum Records {
     /// Valid records, which can be appended.
     Valid(RecordBatch),
-    /// Records that are too large to decompress on the connection's own thread.
+    /// Records that are too large to decompress on the connection's own thread, or that need a conversion.
     Deferred(Bytes, Rules),
 }
 
@@ -71,6 +72,9 @@ impl Records {
         rules: Rules,
         left: &mut usize,
     ) -> Result<Self, Refused> {
+        if rules.produce_version < PRODUCE_BATCHES_SINCE && !bytes.is_empty() {
+            return Ok(Self::Deferred(bytes, rules));
+        }
         let here = Rules { unpacked_len_max: rules.unpacked_len_max.min(*left), ..rules };
         match produced(bytes.clone(), &here) {
             Ok(Valid { batch, unpacked_len }) => {

@@ -17,9 +17,14 @@ pub(super) fn refusal(version: i16, index: i32, refused: Refused) -> PartitionPr
                 (version >= 9).then(|| StrBytes::from_string(record.message)),
             )
     });
+    let code = match refused.code {
+        // Older clients do not know this error, and would not retry.
+        ErrorCode::KafkaStorageError if version < 4 => ErrorCode::NotLeaderOrFollower,
+        code => code,
+    };
     PartitionProduceResponse::default()
         .with_index(index)
-        .with_error_code(refused.code.code())
+        .with_error_code(code.code())
         .with_base_offset(-1)
         .with_log_append_time_ms(-1)
         .with_log_start_offset(-1)

@@ -1,0 +1,117 @@
+//! Converts fetched batches to a message set.
+//!
+//! As in Kafka, headers and control records are dropped, and so are timestamps in format 0.
+
+use bytes::Bytes;
+
+use super::UNPACKED_LEN_MAX;
+use super::message::{Format, Message};
+use crate::batch::{BatchError, Compression, Record, RecordBatch, batches};
+use crate::ids::{Offset, TimestampMs};
+
+/// The result of a conversion.
+#[derive(Debug)]
+pub struct Converted {
+    /// The message set. It is empty if the batches have no record for this consumer, for example only transaction markers.
+    pub messages: Vec<u8>,
+    /// The offset after the last batch that was read to its end.
+    pub next: Offset,
+}
+
+/// Converts the records from offset `from` on. Stops when the message set has reached `bytes_max`, or when `budget` is spent, but
+/// converts at least one record unless the budget is zero from the start. Uncompressed bytes that are read or written reduce the budget.
+///
+/// A damaged batch is an error only if no record precedes it. Otherwise, the consumer's next fetch reports it.
+pub fn from_batches(
+    stored: Bytes,
+    (format, from, bytes_max): (Format, Offset, usize),
+    budget: &mut usize,
+) -> Result<Converted, BatchError> {
+    let mut set = Conversion { format, from, bytes_max, budget, out: Vec::new() };
+    let mut next = from;
+    for batch in batches(stored) {
+        if *set.budget == 0 || (!set.out.is_empty() && set.out.len() >= bytes_max) {
+            break;
+        }
+        match batch.and_then(|batch| set.append(&batch)) {
+            Ok(Some(end)) => next = end,
+            Err(error) if set.out.is_empty() => return Err(error),
+            Ok(None) | Err(_) => break,
+        }
+    }
+    Ok(Converted { messages: set.out, next })
+}
+
+struct Conversion<'a> {
+    format: Format,
+    from: Offset,
+    bytes_max: usize,
+    budget: &'a mut usize,
+    out: Vec<u8>,
+}
+
+impl Conversion<'_> {
+    /// Appends the records of a batch. Returns the offset after the batch, or `None` if some records did not fit.
+    fn append(&mut self, batch: &RecordBatch) -> Result<Option<Offset>, BatchError> {
+        // The messages get new checksums, so the consumer could not detect damage.
+        batch.verify_crc()?;
+        let header = batch.header();
+        if header.is_control() {
+            return Ok(Some(header.next_offset()));
+        }
+        // A failed decompression may have taken as long as the whole budget allows.
+        let records = batch.records_within(UNPACKED_LEN_MAX).inspect_err(|_| *self.budget = 0)?;
+        *self.budget = self.budget.saturating_sub(records.size_in_bytes());
+        let is_wrapped = header.compression() != Compression::None;
+        let mut inner = Vec::new();
+        let (mut first, mut last) = (None, None::<Message<'static>>);
+        let mut is_complete = true;
+        for record in records.with_headers_max(0) {
+            let Record { offset, timestamp, key, value, .. } = record?;
+            if offset < self.from {
+                continue;
+            }
+            let base = *first.get_or_insert(offset.get());
+            let outer = Message {
+                offset: offset.get(),
+                format: self.format,
+                compression: Compression::None,
+                timestamp_type: header.timestamp_type(),
+                timestamp: timestamp.max(last.map_or(TimestampMs::NONE, |last| last.timestamp)),
+                key: None,
+                value: None,
+            };
+            let is_relative = is_wrapped && self.format == Format::V1;
+            let offset = offset.get() - if is_relative { base } else { 0 };
+            let (key, value) = (key.as_deref(), value.as_deref());
+            let message = Message { offset, timestamp, key, value, ..outer };
+            let size = message.size_in_bytes();
+            let fits = *self.budget > 0 && (is_wrapped || self.out.len() + size <= self.bytes_max);
+            if !fits && (last.is_some() || !self.out.is_empty()) {
+                is_complete = false;
+                break;
+            }
+            message.write(if is_wrapped { &mut inner } else { &mut self.out });
+            *self.budget = self.budget.saturating_sub(size);
+            last = Some(outer);
+        }
+        if let Some(last) = last.filter(|_| is_wrapped) {
+            self.wrap(header.compression(), last, &inner)?;
+        }
+        Ok(is_complete.then(|| header.next_offset()))
+    }
+
+    /// Appends a wrapper. `last` has the offset of the last inner message, and the highest timestamp.
+    fn wrap(
+        &mut self,
+        codec: Compression,
+        last: Message<'_>,
+        inner: &[u8],
+    ) -> Result<(), BatchError> {
+        // Old clients lack zstd. Kafka returns an error, but every client can read gzip.
+        let compression = if codec == Compression::Zstd { Compression::Gzip } else { codec };
+        let packed = self.format.compress(compression, inner)?;
+        Message { compression, value: Some(&packed), ..last }.write(&mut self.out);
+        Ok(())
+    }
+}

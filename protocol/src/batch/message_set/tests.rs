@@ -1,0 +1,150 @@
+//! Tests of the conversions. The compatibility tests check the formats against real clients.
+
+use bytes::Bytes;
+use proptest::prelude::*;
+
+use super::message::Message;
+use super::*;
+use crate::ErrorCode;
+use crate::batch::validate::{Rules, produced};
+use crate::batch::{BatchBuilder, BatchError, BatchOptions, Compression, TimestampType};
+use crate::ids::{Offset, TimestampMs};
+
+const FORMATS: [Format; 2] = [Format::V0, Format::V1];
+
+fn rules() -> Rules {
+    Rules { produce_version: 2, ..Rules::at(TimestampMs(0)) }
+}
+
+/// Returns a batch with the offsets 10, 11 and 15, as compaction may leave it.
+fn batch(options: BatchOptions) -> Bytes {
+    let mut builder = BatchBuilder::new(options);
+    builder.append_at(0, TimestampMs(7), None, Some(b"one"), &[]);
+    builder.append_at(1, TimestampMs(9), Some(b"key"), None, &[]);
+    builder.append_at(5, TimestampMs(8), Some(b""), Some(b"three"), &[]);
+    builder.build(Offset(10)).expect("a batch").into_bytes()
+}
+
+fn packed(compression: Compression) -> Bytes {
+    batch(BatchOptions { compression, ..BatchOptions::default() })
+}
+
+fn down(stored: Bytes, format: Format, from: i64) -> Converted {
+    from_batches(stored, (format, Offset(from), 1 << 20), &mut (1 << 20)).expect("valid batches")
+}
+
+fn offsets(mut set: &[u8]) -> Vec<i64> {
+    let take = || (!set.is_empty()).then(|| Message::take(&mut set).expect("a message").offset);
+    std::iter::from_fn(take).collect()
+}
+
+fn wrapper(compression: Compression, value: &[u8]) -> Bytes {
+    let (timestamp_type, timestamp) = (TimestampType::CreateTime, TimestampMs(0));
+    let (format, key, value, mut out) = (Format::V1, None, Some(value), Vec::new());
+    Message { offset: 0, format, compression, timestamp_type, timestamp, key, value }
+        .write(&mut out);
+    out.into()
+}
+
+#[test]
+fn records_survive_both_conversions() {
+    for (format, codec) in FORMATS.iter().flat_map(|one| Compression::ALL.map(|two| (*one, two))) {
+        let set = down(packed(codec), format, 0).messages;
+        let batch = produced(set.into(), &rules()).expect("a valid message set").batch;
+        let expected = if codec == Compression::Zstd { Compression::Gzip } else { codec };
+        assert_eq!(batch.header().compression(), expected);
+        let records: Vec<_> = batch.records().expect("records").map_while(Result::ok).collect();
+        let data = records.iter().map(|one| (one.key.as_deref(), one.value.as_deref()));
+        let [one, key, empty, three] = [&b"one"[..], b"key", b"", b"three"].map(Some);
+        assert!(data.eq([(None, one), (key, None), (empty, three)]), "{records:?}");
+        let times = if format == Format::V0 { [-1; 3] } else { [7, 9, 8] };
+        assert!(records.iter().map(|one| one.timestamp.get()).eq(times), "{records:?}");
+    }
+}
+
+#[test]
+fn inner_offsets_are_relative_only_in_format_1() {
+    for (format, inner) in [(Format::V0, [11, 15]), (Format::V1, [0, 4])] {
+        let set = down(packed(Compression::Lz4), format, 11).messages;
+        let wrapper = Message::take(&mut set.as_slice()).expect("a wrapper");
+        assert_eq!(wrapper.offset, 15);
+        let value = wrapper.value.expect("a value");
+        // The header checksums of Kafka 0.9 and of the lz4 specification.
+        assert_eq!(value[4..7], [0x60, 0x40, if format == Format::V0 { 0x1a } else { 0x82 }]);
+        let unpacked = format.decompress(Compression::Lz4, value, 1000).expect("valid lz4");
+        assert_eq!(offsets(&unpacked), inner);
+    }
+}
+
+#[test]
+fn control_records_are_skipped() {
+    let converted =
+        down(batch(BatchOptions { control: true, ..Default::default() }), Format::V1, 0);
+    assert_eq!((converted.messages.len(), converted.next), (0, Offset(16)));
+}
+
+#[test]
+fn a_conversion_stops_at_its_limits_but_always_makes_progress() {
+    for (bytes_max, mut budget, expected) in
+        [(1, 1000, &[10][..]), (60, 1000, &[10, 11]), (1000, 1, &[10]), (1000, 0, &[])]
+    {
+        let wanted = (Format::V0, Offset(0), bytes_max);
+        let set = from_batches(packed(Compression::None), wanted, &mut budget).expect("valid");
+        assert_eq!((offsets(&set.messages).as_slice(), set.next), (expected, Offset(0)));
+    }
+}
+
+#[test]
+fn a_damaged_batch_does_not_get_a_valid_checksum() {
+    let mut damaged = packed(Compression::None).to_vec();
+    *damaged.iter_mut().nth_back(2).expect("a value") ^= 1;
+    let converted = from_batches(damaged.into(), (Format::V1, Offset(0), 1000), &mut 1000);
+    assert!(matches!(converted, Err(BatchError::Crc { .. })), "{converted:?}");
+}
+
+#[test]
+fn the_codec_of_the_topic_applies() {
+    for codec in Compression::ALL {
+        let rules = Rules { compression: Some((codec, None)), ..rules() };
+        let set = down(packed(Compression::Snappy), Format::V0, 0).messages;
+        assert_eq!(
+            produced(set.into(), &rules).expect("valid").batch.header().compression(),
+            codec
+        );
+    }
+}
+
+#[test]
+fn invalid_message_sets_are_rejected() {
+    let gzip = |data: &[u8]| {
+        wrapper(Compression::Gzip, &Format::V1.compress(Compression::Gzip, data).expect("gzip"))
+    };
+    let good = wrapper(Compression::None, b"value");
+    let append_time =
+        BatchOptions { timestamp_type: TimestampType::LogAppendTime, ..Default::default() };
+    let rules = Rules { unpacked_len_max: 1000, ..rules() };
+    for (set, code) in [
+        (good.slice(..good.len() - 1), ErrorCode::CorruptMessage),
+        ([&good[..good.len() - 1], b"x"].concat().into(), ErrorCode::CorruptMessage),
+        (gzip(b""), ErrorCode::CorruptMessage),
+        (gzip(&gzip(&good)), ErrorCode::InvalidRecord),
+        (gzip(&good.repeat(20)).repeat(2).into(), ErrorCode::MessageTooLarge),
+        (wrapper(Compression::Zstd, b""), ErrorCode::UnsupportedCompressionType),
+        (down(batch(append_time), Format::V1, 0).messages.into(), ErrorCode::InvalidTimestamp),
+    ] {
+        assert_eq!(produced(set, &rules).err().map(|error| error.code), Some(code));
+    }
+}
+
+proptest! {
+    #[test]
+    fn damaged_wrappers_never_cause_a_panic(value: Vec<u8>, codec in 0_usize..5, at: usize, flip: u8) {
+        let codec = Compression::ALL[codec];
+        let _ = produced(wrapper(codec, &value), &rules());
+        let mut inner = down(packed(Compression::None), Format::V1, 0).messages;
+        let at = at % inner.len();
+        inner[at] ^= flip;
+        let _ = produced(inner.into(), &rules());
+        let _ = Format::V0.decompress(codec, &value, 1000);
+    }
+}

@@ -1,0 +1,89 @@
+//! Converts a produced message set to a batch.
+
+use bytes::Bytes;
+
+use super::UNPACKED_LEN_MAX;
+use super::message::{Format, Message};
+use crate::ErrorCode;
+use crate::batch::validate::{Rejected, Rules, invalid, rejected, unpacks_to_more};
+use crate::batch::{BatchBuilder, BatchOptions, Compression, CompressionError, TimestampType};
+use crate::ids::Offset;
+
+/// Converts a message set to one batch, which the caller validates like any other. Other data is returned unchanged. As in Kafka, the
+/// producer's offsets are ignored.
+pub(in crate::batch) fn to_batch(records: Bytes, rules: &Rules) -> Result<Bytes, Rejected> {
+    if Format::of_first(&records).is_none() {
+        return Ok(records);
+    }
+    let limit = rules.unpacked_len_max.min(UNPACKED_LEN_MAX);
+    let options = BatchOptions::default();
+    let mut batch = Conversion { builder: BatchBuilder::new(options), options, limit, left: limit };
+    let mut rest: &[u8] = &records;
+    while !rest.is_empty() {
+        let message = batch.take(&mut rest)?;
+        match message.compression {
+            Compression::None => batch.append(&message),
+            _ => batch.append_inner(&message)?,
+        }
+    }
+    let Conversion { mut builder, mut options, .. } = batch;
+    // Validation rejects zstd in old requests, but applies it afterwards if it is the topic's codec.
+    if let Some(of_topic) = rules.compression.filter(|(codec, _)| *codec != Compression::Zstd) {
+        (options.compression, options.compression_level) = of_topic;
+    }
+    builder.set_options(options);
+    let built = builder.build(Offset::ZERO).map_err(|error| invalid(error.to_string()))?;
+    Ok(built.into_bytes())
+}
+
+struct Conversion {
+    builder: BatchBuilder,
+    options: BatchOptions,
+    /// The number of bytes that may be decompressed in total.
+    limit: usize,
+    /// The rest of that limit.
+    left: usize,
+}
+
+impl Conversion {
+    fn take<'a>(&mut self, rest: &mut &'a [u8]) -> Result<Message<'a>, Rejected> {
+        let message = Message::take(rest).map_err(|damage| {
+            rejected(ErrorCode::CorruptMessage, format!("a message is damaged: {damage}"))
+        })?;
+        if message.timestamp_type == TimestampType::LogAppendTime {
+            // Validation rejects this type.
+            self.options.timestamp_type = message.timestamp_type;
+        }
+        Ok(message)
+    }
+
+    fn append(&mut self, message: &Message<'_>) {
+        self.builder.append(message.timestamp, message.key, message.value, &[]);
+    }
+
+    fn append_inner(&mut self, wrapper: &Message<'_>) -> Result<(), Rejected> {
+        let Message { format, compression, value, .. } = *wrapper;
+        if compression == Compression::Zstd {
+            let why = "zstd requires record format 2";
+            return Err(rejected(ErrorCode::UnsupportedCompressionType, why));
+        }
+        let inner = format.decompress(compression, value.unwrap_or_default(), self.left);
+        let inner = inner.map_err(|error| match error {
+            CompressionError::TooLarge { .. } => unpacks_to_more(self.limit),
+            error => rejected(ErrorCode::CorruptMessage, error.to_string()),
+        })?;
+        self.left -= inner.len();
+        self.options.compression = compression;
+        let mut rest: &[u8] = &inner;
+        loop {
+            let message = self.take(&mut rest)?;
+            if message.compression != Compression::None {
+                return Err(invalid("a compressed message contains another compressed message"));
+            }
+            self.append(&message);
+            if rest.is_empty() {
+                return Ok(());
+            }
+        }
+    }
+}
