@@ -33,6 +33,11 @@ pub(super) trait Api:
     /// The required permissions, as `docs/protocol.md` lists them.
     const NEEDS: &str;
 
+    /// Counts the items that are limited to [`DESCRIPTIONS_MAX`], in a request whose other items are much cheaper.
+    fn descriptions(&self) -> usize {
+        0
+    }
+
     /// Drops repeated items from a query. Requests that change state keep them, and reject them later as ambiguous.
     fn deduplicate(&mut self) {}
 

@@ -11,7 +11,7 @@ use protocol::{ApiKey, ErrorCode};
 use tracing::warn;
 
 use super::access::{Amendments, Gate};
-use super::call::{Api, Call, RawResponse, Stage};
+use super::call::{Api, Call, DESCRIPTIONS_MAX, RawResponse, Stage};
 use super::cluster::api_versions;
 use super::meter::Meter;
 use super::peer::{EndpointType, Peer};
@@ -166,7 +166,9 @@ fn process<A: Api>(
     let items = checked.elements();
     let mut request = checked.decode()?;
     let stopwatch = Stopwatch::start(call.broker, A::KEY);
-    let admitted = check_limit(&call, A::KEY, items, A::ITEMS_MAX).and_then(|()| {
+    let within_limits = check_limit(&call, A::KEY, items, A::ITEMS_MAX)
+        .and_then(|()| check_limit(&call, A::KEY, request.descriptions(), DESCRIPTIONS_MAX));
+    let admitted = within_limits.and_then(|()| {
         request.deduplicate();
         let authorized = authorize(&mut request, version, &call.rights);
         authorized.map_err(|denial| Rejection::new(version, denial.code(), &denial))

@@ -12,6 +12,11 @@ mod recipes;
 mod siege;
 mod unauthorized;
 
+use protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
+use protocol::messages::{GroupId, OffsetFetchRequest};
+use protocol::{ErrorCode, StrBytes};
+use sapwood_tests::process::Sapwood;
+use sapwood_tests::raw_client::RawClient;
 use siege::{Attacker, Siege, Versions};
 
 /// The attackers run one after the other, so that they do not disturb each other's measurements.
@@ -32,4 +37,19 @@ fn no_request_delays_others_or_costs_many_times_its_size() {
 #[ignore = "slow: sends every older version of every request"]
 fn no_older_request_delays_others_or_costs_many_times_its_size() {
     attack(Versions::Older);
+}
+
+/// Regression: a request for 110,000 groups took ten times the processor time of any other request of its size.
+#[test]
+fn offset_fetch_has_the_same_limit_on_groups_as_describe_groups() {
+    let broker = Sapwood::start().expect("a broker");
+    let mut client = RawClient::connect(broker.address());
+    let mut errors = |count: usize| -> Vec<i16> {
+        let ids = (0..count).map(|number| GroupId(StrBytes::from_string(format!("g{number}"))));
+        let groups = ids.map(|id| OffsetFetchRequestGroup::default().with_group_id(id));
+        let response = client.ask(8, &OffsetFetchRequest::default().with_groups(groups.collect()));
+        response.groups.iter().map(|group| group.error_code).collect()
+    };
+    assert_eq!(errors(20_000).len(), 20_000);
+    assert_eq!(errors(20_001), [ErrorCode::PolicyViolation.code()]);
 }

@@ -28,6 +28,11 @@ impl Api for OffsetFetchRequest {
         groups.topics.partitions.error_code
     );
 
+    /// Each group takes a request to its coordinator, as in DescribeGroups. A partition takes only a lookup.
+    fn descriptions(&self) -> usize {
+        self.groups.len()
+    }
+
     fn deduplicate(&mut self) {
         keep_first(&mut self.groups, |group| group.group_id.clone());
         if let Some(topics) = &mut self.topics {
