@@ -32,6 +32,14 @@ pub enum CredentialChange {
     Delete(ScramHash),
 }
 
+impl CredentialChange {
+    const fn hash(&self) -> ScramHash {
+        match self {
+            Self::Set { hash, .. } | Self::Delete(hash) => *hash,
+        }
+    }
+}
+
 /// The credentials of a user: each mechanism with its number of iterations.
 pub type Credentials = Vec<(ScramHash, u32)>;
 
@@ -56,8 +64,23 @@ impl Admin {
         Ok(results.collect())
     }
 
-    /// Changes a user's credentials atomically.
+    /// Changes a user's credentials. Sapwood applies the changes atomically. Kafka with KRaft accepts only one change for a user in each
+    /// request, so it gets them one by one.
     pub async fn alter_user(&self, user: &str, changes: &[CredentialChange]) -> Result<(), Error> {
+        let count = |hash| changes.iter().filter(|change| change.hash() == hash).count();
+        let are_distinct = ScramHash::ALL.into_iter().all(|hash| count(hash) <= 1);
+        match self.alter_credentials(user, changes).await {
+            Err(error) if are_distinct && error.code() == Some(ErrorCode::DuplicateResource) => {
+                for change in changes.chunks(1) {
+                    self.alter_credentials(user, change).await?;
+                }
+                Ok(())
+            }
+            result => result,
+        }
+    }
+
+    async fn alter_credentials(&self, user: &str, changes: &[CredentialChange]) -> Result<(), Error> {
         let mut request = AlterUserScramCredentialsRequest::default();
         for change in changes {
             match change {

@@ -119,13 +119,13 @@ impl<'a> Executor<'a> {
             Step::SetPassword { user, hashes, .. } => {
                 let set =
                     hashes.iter().map(|hash| password::credential(*hash, &self.passwords[user]));
-                self.alter_user(user, &set.collect::<Vec<_>>()).await?;
+                admin.alter_user(user, &set.collect::<Vec<_>>()).await?;
             }
             Step::DeleteTopics(topics) => all(admin.delete_topics(topics).await?)?,
             Step::DeleteCredentials { user, hashes, .. } => {
                 let deleted: Vec<_> =
                     hashes.iter().copied().map(CredentialChange::Delete).collect();
-                self.alter_user(user, &deleted).await?;
+                admin.alter_user(user, &deleted).await?;
             }
             Step::DeleteAcls(acls) => {
                 admin.delete_acls(&acls.iter().map(exactly).collect::<Vec<_>>()).await?;
@@ -185,19 +185,6 @@ impl<'a> Executor<'a> {
         };
         let advice = "run the command again later, or with a longer --timeout";
         cluster.retrying(look).await.map_err(|error| Failure::from(error).advise(advice))
-    }
-
-    async fn alter_user(&self, user: &str, changes: &[CredentialChange]) -> Result<(), Error> {
-        match self.admin.alter_user(user, changes).await {
-            // Kafka changes only one credential of a user in a request.
-            Err(error) if error.code() == Some(ErrorCode::DuplicateResource) => {
-                for change in changes.chunks(1) {
-                    self.admin.alter_user(user, change).await?;
-                }
-                Ok(())
-            }
-            done => done,
-        }
     }
 }
 
