@@ -80,7 +80,11 @@ impl Admin {
         }
     }
 
-    async fn alter_credentials(&self, user: &str, changes: &[CredentialChange]) -> Result<(), Error> {
+    async fn alter_credentials(
+        &self,
+        user: &str,
+        changes: &[CredentialChange],
+    ) -> Result<(), Error> {
         let mut request = AlterUserScramCredentialsRequest::default();
         for change in changes {
             match change {

@@ -1,6 +1,6 @@
 """Copies one topic to another exactly once, even if brokers and copiers are killed.
 
-    copier.py BOOTSTRAP fill FIRST END  writes the numbers from FIRST to END - 1 to the source; creates both topics if FIRST is 0
+    copier.py BOOTSTRAP fill FIRST END  writes the numbers from FIRST to END - 1 to the source; creates missing topics if FIRST is 0
     copier.py BOOTSTRAP copy NAME       copies until it is killed, or exits with an error and must be started again
     copier.py BOOTSTRAP count           prints how many records have been committed
     copier.py BOOTSTRAP check COUNT     checks that each record was copied once, in order
@@ -19,10 +19,10 @@ LIMIT = 60.0
 
 
 def fill(bootstrap, first, end):
-    topics = [NewTopic(name, PARTITIONS, 3) for name in (FROM, TO)]
     admin = AdminClient({"bootstrap.servers": bootstrap})
-    for made in admin.create_topics(topics).values() if first == 0 else ():
-        made.result(LIMIT)
+    if first == 0 and FROM not in admin.list_topics(timeout=LIMIT).topics:
+        for made in admin.create_topics([NewTopic(name, PARTITIONS, 3) for name in (FROM, TO)]).values():
+            made.result(LIMIT)
     producer = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True})
     for number in range(first, end):
         producer.produce(FROM, str(number), partition=number % PARTITIONS)

@@ -6,6 +6,7 @@ error if the client reports one. The programs in the other languages do the same
 """
 
 import itertools
+import os
 import pathlib
 import sys
 import time
@@ -13,6 +14,8 @@ import time
 from confluent_kafka import Consumer, Producer
 
 LIMIT = 120.0
+# The number of records that it writes between two pauses.
+BURST = int(os.environ.get("SERVICE_BURST", 1))
 
 
 def serve(bootstrap, topic, group, directory):
@@ -36,6 +39,8 @@ def serve(bootstrap, topic, group, directory):
                 break
             producer.produce(topic, f"{directory.name}-{number}", on_delivery=delivered)
             producer.poll(0)
+            if number % BURST:
+                continue
             time.sleep(0.05)
             # A rebalance within consume() could commit too early or too late for the batch that it returns.
             while (message := consumer.poll(0)) is not None:

@@ -28,6 +28,7 @@ pub struct Copiers {
     dir: TempDir,
     /// Empty until there are records to copy.
     running: Vec<Child>,
+    restarts: usize,
 }
 
 impl Copiers {
@@ -35,7 +36,7 @@ impl Copiers {
     pub fn of(bootstrap: String) -> Result<Self> {
         let packages = python_packages("confluent-kafka", &["confluent-kafka==2.16.1"])?;
         let (other, dir, running) = (None, tempfile::tempdir()?, Vec::new());
-        Ok(Self { packages, bootstrap, other, dir, running })
+        Ok(Self { packages, bootstrap, other, dir, running, restarts: 0 })
     }
 
     /// Like [`Copiers::of`], but the copiers run this command.
@@ -81,8 +82,15 @@ impl Copiers {
         for (which, name) in NAMES.iter().enumerate() {
             if self.running[which].ended().is_some() {
                 self.running[which] = self.start(name);
+                self.restarts += 1;
             }
         }
+    }
+
+    /// Checks that no copier has ever given up.
+    pub fn assert_never_restarted(&mut self) {
+        self.revive();
+        assert_eq!(self.restarts, 0, "a copier has exited with an error");
     }
 
     /// Waits until this many records are copied, and checks that each was copied once and in order.

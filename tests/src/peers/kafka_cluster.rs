@@ -115,7 +115,7 @@ impl KafkaCluster {
             let brokers = run_sapwood(&address, "cluster brokers -o name --timeout 2s");
             brokers.is_ok_and(|brokers| brokers.lines().any(|listed| listed == id.to_string()))
         };
-        let served = wait::until("Apache Kafka to serve", LIMIT, || {
+        let served = wait::until_slowly("Apache Kafka to serve", LIMIT, || {
             (child.ended().is_some() || is_listed()).then_some(())
         });
         if served.is_err() || child.ended().is_some() {
@@ -135,6 +135,7 @@ fn node_properties(home: &Path, id: &str, brokers: usize) -> Result<Properties> 
         .set("listeners", &clients)
         .set("default.replication.factor", &replicas)
         .set("offsets.topic.replication.factor", &replicas)
+        .set("log.cleaner.dedupe.buffer.size", "2097152")
         .set("min.insync.replicas", &brokers.div_ceil(2).to_string())
         .remove("controller.quorum.bootstrap.servers")
         .remove("http.listener");

@@ -19,6 +19,8 @@ pub enum Library {
     JavaConsumerProtocol,
     /// librdkafka's Python client.
     Python,
+    /// Like [`Library::Python`], but it writes up to 200 records per second instead of 20.
+    BusyPython,
     /// franz-go.
     Go,
     /// KafkaJS.
@@ -33,7 +35,7 @@ impl Library {
         match self {
             Self::Java(_) => "java-classic",
             Self::JavaConsumerProtocol => "java-consumer",
-            Self::Python => "python",
+            Self::Python | Self::BusyPython => "python",
             Self::Go => "go",
             Self::Node => "node",
             Self::Rust => "rust",
@@ -44,7 +46,7 @@ impl Library {
         match self {
             Self::Java(version) => Peer::java(version, "Service"),
             Self::JavaConsumerProtocol => Peer::java(super::apache::VERSION, "Service"),
-            Self::Python => {
+            Self::Python | Self::BusyPython => {
                 Peer::python("confluent-kafka", "service.py", &["confluent-kafka==2.16.1"])
             }
             Self::Go => Peer::go("franz-go"),
@@ -68,6 +70,9 @@ impl Service {
         fs::create_dir(dir).context("a directory for a service")?;
         let mut command = library.peer()?.into_command();
         command.args(["serve", bootstrap, topic, library.group()]).arg(dir);
+        if library == Library::BusyPython {
+            command.env("SERVICE_BURST", "10");
+        }
         let child = Child::start(library.group(), &mut command, &dir.join("service.log"))?;
         Ok(Self { library, child, dir: dir.to_owned() })
     }
@@ -90,7 +95,7 @@ impl Service {
     /// Waits until it has both written and read more records.
     pub fn await_progress(&mut self) -> Result<()> {
         let (acknowledged, read) = (self.acknowledged().len(), self.read().len());
-        let progress = wait::until("a service to write and read", LIMIT, || {
+        let progress = wait::until_slowly("a service to write and read", LIMIT, || {
             let is_busy = self.acknowledged().len() > acknowledged + 10 && self.read().len() > read;
             (is_busy || self.child.ended().is_some()).then_some(())
         });

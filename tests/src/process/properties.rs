@@ -71,6 +71,36 @@ impl Properties {
         properties
     }
 
+    /// Enables ACLs, and gives a broker a second listener, for SCRAM-SHA-256. Clients of the plaintext listener are super users.
+    pub fn enable_scram_and_acls(&mut self) {
+        self.set(
+            "authorizer.class.name",
+            "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        )
+        .set("super.users", "User:ANONYMOUS");
+        if !self.get("process.roles").contains("broker") {
+            return;
+        }
+        let sasl = format!("SASL://{}", SocketAddr::new(self.address.ip(), free_port()));
+        let listeners = format!("{},{sasl}", self.get("listeners"));
+        let advertised = format!("{},{sasl}", self.get("advertised.listeners"));
+        let protocols =
+            format!("{},SASL:SASL_PLAINTEXT", self.get("listener.security.protocol.map"));
+        self.set("listeners", &listeners)
+            .set("advertised.listeners", &advertised)
+            .set("listener.security.protocol.map", &protocols)
+            .set("sasl.enabled.mechanisms", "SCRAM-SHA-256")
+            .set(
+                "listener.name.sasl.scram-sha-256.sasl.jaas.config",
+                "org.apache.kafka.common.security.scram.ScramLoginModule required;",
+            );
+    }
+
+    /// The address of the listener that [`Properties::enable_scram_and_acls`] has added.
+    pub fn scram_address(&self) -> &str {
+        self.get("advertised.listeners").split_once("SASL://").expect("a listener for SCRAM").1
+    }
+
     /// Sets a key.
     pub fn set(&mut self, key: &str, value: &str) -> &mut Self {
         self.values.insert(key.to_owned(), value.to_owned());

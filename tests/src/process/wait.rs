@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 /// The pause between two checks of a condition.
 const PAUSE: Duration = Duration::from_millis(10);
+const LONG_PAUSE: Duration = Duration::from_millis(300);
 
 /// The error when a condition was not met in time.
 #[derive(Debug)]
@@ -36,6 +37,20 @@ pub fn until<T>(
         }
         pause(PAUSE);
     }
+}
+
+/// Like [`until`], with long pauses. Use it for a probe that starts a process, which would otherwise take CPU from the brokers.
+pub fn until_slowly<T>(
+    what: &str,
+    limit: Duration,
+    mut probe: impl FnMut() -> Option<T>,
+) -> Result<T, TimedOut> {
+    until(what, limit, || {
+        probe().or_else(|| {
+            pause(LONG_PAUSE);
+            None
+        })
+    })
 }
 
 /// Like [`until`], for a condition that is checked asynchronously.

@@ -1,6 +1,5 @@
 //! `sapwood migrate`: the method that it recommends, the differences that it lists, and the commands that it prints.
 
-use sapwood_tests::peers::KafkaCluster;
 use sapwood_tests::process::{CmdOutput, Sapwood, run_sapwood};
 use serde_json::Value;
 
@@ -51,17 +50,12 @@ fn the_plan_for_a_link_lists_the_differences_and_the_commands() {
     assert!(!adopt.out.contains("Steps"), "{}", adopt.out);
 }
 
-#[test]
-#[ignore = "slow: starts Apache Kafka"]
-fn a_link_is_recommended_for_zookeeper_and_adoption_for_kraft() {
-    for (release, metadata, method) in [("2.8.2", "ZooKeeper", "link"), ("4.3.1", "KRaft", "adopt")]
-    {
-        let kafka = KafkaCluster::start(release, 1).expect("Apache Kafka");
-        run_sapwood(&kafka.bootstrap(), "topic create orders").expect("a topic");
-        let plan = plan(&kafka.bootstrap(), "");
-        assert_eq!(plan["metadata"], metadata);
-        assert_eq!(plan["method"], method);
-        assert_eq!(plan["topics"], 1, "{plan:#}");
-        assert_commands_exist(&plan);
-    }
+/// Checks the plan for a cluster of this release of Apache Kafka, which has one topic.
+pub(crate) fn assert_recommends(bootstrap: &str, release: &str, method: &str) {
+    let plan = plan(bootstrap, "");
+    assert_eq!(plan["method"], method, "{plan:#}");
+    assert_eq!(plan["metadata"], if release < "3" { "ZooKeeper" } else { "KRaft" });
+    assert!(plan["protocol"].as_str().is_some_and(|oldest| oldest <= release), "{plan:#}");
+    assert_eq!(plan["topics"], 1, "{plan:#}");
+    assert_commands_exist(&plan);
 }

@@ -24,20 +24,26 @@ pub(super) struct Migration {
 }
 
 impl Migration {
-    /// Starts this many brokers on each side, and links a topic with this many partitions.
-    pub(super) fn start(release: &str, brokers: usize, partitions: usize) -> Self {
+    /// Starts this many brokers of Kafka and three of Sapwood, and links a topic with three partitions.
+    pub(super) fn start(release: &str, brokers: usize) -> Self {
         let kafka = KafkaCluster::start(release, brokers).expect("Apache Kafka");
-        Self::between(kafka, Cluster::start(brokers).expect("Sapwood"), partitions)
+        let migration = Self::between(kafka, Cluster::start(3).expect("Sapwood"));
+        migration.link(&format!("--source {} --replicas 3", migration.source));
+        migration
     }
 
-    /// Like [`Migration::start`], with clusters that are already running.
-    pub(super) fn between(kafka: KafkaCluster, sapwood: Cluster, partitions: usize) -> Self {
+    /// Takes two running clusters, and creates the topic in Kafka.
+    pub(super) fn between(kafka: KafkaCluster, sapwood: Cluster) -> Self {
         let (source, target) = (kafka.bootstrap(), sapwood.bootstrap());
         let migration = Self { kafka, sapwood, source, target };
-        migration.on_source(&format!("topic create {TOPIC} -p {partitions}"));
-        migration.on_target(&format!("link create kafka --source {}", migration.source));
-        await_output(&migration.target, "topic list", TOPIC);
+        migration.on_source(&format!("topic create {TOPIC} -p 3"));
         migration
+    }
+
+    /// Creates the link with these flags, and waits until it has created the topic.
+    pub(super) fn link(&self, flags: &str) {
+        self.on_target(&format!("link create kafka {flags}"));
+        await_output(&self.target, "topic list", TOPIC);
     }
 
     /// Runs a command against Kafka. It must succeed.
@@ -50,14 +56,17 @@ impl Migration {
         run_sapwood(&self.target, words).unwrap_or_else(|error| panic!("{error:#}"))
     }
 
-    /// Runs `switch` or `switch-back` as soon as its checks pass. It must succeed.
+    /// Runs `switch` or `switch-back`, which may have flags, as soon as its checks pass. It must succeed.
     pub(super) fn switch(&self, verb: &str) {
-        self.on_target(&format!("link {verb} kafka --wait 3m"));
+        let started = wait::now();
+        let switched = output(&self.target, &format!("link {verb} kafka --wait 3m"));
+        println!("{verb} took {:?}\n{}", wait::now() - started, switched.err);
+        assert_eq!(switched.code, Some(0), "{}", switched.out);
     }
 
     /// Waits until both clusters have the same records at the same offsets, and returns them.
     pub(super) fn await_same_records(&self, format: &str) -> Vec<String> {
-        let same = wait::until("the same records in both clusters", LIMIT, || {
+        let same = wait::until_slowly("the same records in both clusters", LIMIT, || {
             let original = records(&self.source, format)?;
             (records(&self.target, format)? == original).then_some(original)
         });
@@ -77,7 +86,7 @@ pub(super) fn records(bootstrap: &str, format: &str) -> Option<Vec<String>> {
 /// Waits until a command succeeds and prints `text`.
 pub(super) fn await_output(bootstrap: &str, words: &str, text: &str) {
     let mut last = None;
-    let printed = wait::until(&format!("{text:?} from `{words}`"), LIMIT, || {
+    let printed = wait::until_slowly(&format!("{text:?} from `{words}`"), LIMIT, || {
         let output = last.insert(output(bootstrap, words));
         (output.code == Some(0) && output.out.contains(text)).then_some(())
     });
@@ -98,7 +107,7 @@ pub(super) fn json(bootstrap: &str, words: &str) -> Option<Value> {
 
 /// Waits until every partition of the topic has this many in-sync replicas, and returns the leader of the first partition.
 pub(super) fn await_leader(bootstrap: &str, in_sync: usize) -> usize {
-    let leader = wait::until(&format!("{in_sync} in-sync replicas"), LIMIT, || {
+    let leader = wait::until_slowly(&format!("{in_sync} in-sync replicas"), LIMIT, || {
         let topic = json(bootstrap, &format!("topic describe {TOPIC} --timeout 5s"))?;
         let partitions = topic[0]["partitions"].as_array()?;
         let is_ready =

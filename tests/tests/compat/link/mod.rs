@@ -4,4 +4,6 @@ mod clients;
 mod commands;
 mod copying;
 mod migration;
+mod releases;
+mod secured;
 mod services;

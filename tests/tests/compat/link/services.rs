@@ -60,7 +60,7 @@ impl Services {
                     self.reads().remove(group).into_iter().flatten().collect();
                 acknowledged.iter().find(|value| !read.contains(*value))
             };
-            let read = wait::until(group, LIMIT, || missing().is_none().then_some(()));
+            let read = wait::until_slowly(group, LIMIT, || missing().is_none().then_some(()));
             assert!(read.is_ok(), "group {group} has skipped {:?}", missing());
         }
     }
@@ -86,7 +86,7 @@ impl Services {
     pub(super) fn assert_stored_once(&self, bootstrap: &str) {
         let acknowledged = self.acknowledged();
         // The high watermark may pass the last records a moment after they were acknowledged.
-        let stored = wait::until("all acknowledged records", LIMIT, || {
+        let stored = wait::until_slowly("all acknowledged records", LIMIT, || {
             records(bootstrap, "%v\\n").filter(|stored| stored.len() >= acknowledged.len())
         });
         let stored = stored.expect("in time");

@@ -1,0 +1,89 @@
+//! A source with users and ACLs. The link has only the permissions that `docs/moving-in.md` lists.
+
+use sapwood_tests::peers::{Copiers, KafkaCluster, apache};
+use sapwood_tests::process::{Cluster, CmdOutput, Properties, wait};
+
+use super::migration::{LIMIT, Migration, TOPIC, await_output, output};
+
+const PERMISSIONS: [&str; 5] = [
+    "--allow link --topic * --operation read,write,describe-configs",
+    "--allow link --group * --operation read",
+    "--allow link --transactional-id * --operation write",
+    "--allow link --cluster --operation describe,describe-configs,alter",
+    "--allow alice --topic * --producer",
+];
+
+#[test]
+#[ignore = "slow: starts Apache Kafka"]
+fn users_acls_and_transactions_move_in_behind_a_fence() {
+    let kafka = KafkaCluster::start_with(apache::VERSION, 1, Properties::enable_scram_and_acls);
+    let sapwood = Cluster::start_with(1, |_, properties| properties.enable_scram_and_acls());
+    let migration = Migration::between(kafka.expect("Apache Kafka"), sapwood.expect("Sapwood"));
+    let source = migration.kafka.nodes().1[0].scram_address().to_owned();
+    let target = migration.sapwood.brokers[0].properties().scram_address();
+    // Kafka rejects a request that changes both mechanisms of a user.
+    for user in ["link", "alice", "bob"] {
+        migration.on_source(&format!("user create {user} --password secret-of-{user}"));
+    }
+    migration.on_source("user delete bob --yes");
+    for permission in PERMISSIONS {
+        migration.on_source(&format!("acl create {permission}"));
+    }
+    migration.on_source("topic create from to -p 4");
+    await_write(&source, Some(0));
+    migration.link(&format!("--source {source} {}", login("--source-setting", "link")));
+    import_users(&migration);
+    await_output(&migration.target, "acl list", "alice");
+
+    let mut copiers = Copiers::of(migration.source.clone()).expect("librdkafka");
+    copiers.fill(0..400);
+    copiers.finish(400);
+    drop(copiers);
+    migration.on_target("link join kafka");
+    let mut copiers = Copiers::of(migration.target.clone()).expect("librdkafka");
+    copiers.fill(400..800);
+    copiers.finish(800);
+    await_write(target, Some(0));
+    copiers.fill(800..4_000);
+    migration.switch("switch --fence");
+    copiers.fill(4_000..4_400);
+    copiers.finish(4_400);
+    copiers.assert_never_restarted();
+
+    await_write(&source, Some(4));
+    await_write(target, Some(0));
+    assert!(!migration.on_target("acl list").contains("fence"));
+    let refused = output(&migration.target, "link switch-back kafka --dry-run");
+    assert!(refused.code == Some(1) && refused.out.contains("transaction"), "{refused:#?}");
+}
+
+fn import_users(migration: &Migration) {
+    let import = format!("link users kafka --from {}", migration.kafka.metadata_dir().display());
+    assert!(migration.on_target(&format!("{import} --dry-run")).contains("alice"));
+    assert!(!migration.on_target("user list").contains("alice"));
+    migration.on_target(&import);
+    await_output(&migration.target, "user list", &migration.on_source("user list"));
+}
+
+/// Returns the client settings of a user, each after `flag`.
+fn login(flag: &str, user: &str) -> String {
+    let settings = [
+        "security.protocol=SASL_PLAINTEXT",
+        "sasl.mechanism=SCRAM-SHA-256",
+        &format!("sasl.username={user}"),
+        &format!("sasl.password=secret-of-{user}"),
+    ];
+    settings.map(|setting| format!("{flag} {setting}")).join(" ")
+}
+
+/// Writes a record as alice, until the command has this exit code.
+fn await_write(bootstrap: &str, code: Option<i32>) {
+    let record = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(&record, "hello\n").expect("a record");
+    let file = record.path().display();
+    let words = format!("topic produce {TOPIC} --file {file} {}", login("-X", "alice"));
+    let mut last: Option<CmdOutput> = None;
+    let has_code = || (last.insert(output(bootstrap, &words)).code == code).then_some(());
+    let written = wait::until_slowly("the outcome of a write", LIMIT, has_code);
+    assert!(written.is_ok(), "{last:#?}");
+}
