@@ -29,6 +29,9 @@ const CONNECTIONS_MAX: usize = 24;
 /// A metric that appears only after a disk has lost records.
 pub const AFTER_A_LOSS: &str = "sapwood_partition_lost_records";
 
+/// The prefix of the metrics that appear only while a link exists.
+pub const OF_LINKS: &str = "sapwood_link_";
+
 /// The samples of a page, by name and labels.
 #[derive(Debug, Clone, Default)]
 pub struct Samples(BTreeMap<String, f64>);

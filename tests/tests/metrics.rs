@@ -2,10 +2,12 @@
 
 use broker::telemetry::MetricRow;
 use broker::telemetry::rows;
+use client::admin::{LinkAction, LinkChange, LinkSpec, NewTopic};
+use client::producer::Record;
 use protocol::StrBytes;
 use protocol::messages::FetchRequest;
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
-use sapwood_tests::metrics::{AFTER_A_LOSS, MetricsFixture, READ, RECORD_BYTES, Samples};
+use sapwood_tests::metrics::{AFTER_A_LOSS, MetricsFixture, OF_LINKS, READ, RECORD_BYTES, Samples};
 use sapwood_tests::process::http::{Answer, get, request};
 use sapwood_tests::process::{
     Child, CmdOutput, Properties, Sapwood, binary, free_port, signal, wait,
@@ -33,7 +35,8 @@ async fn every_metric_is_on_the_metrics_page() {
     let samples = Samples::of(told.http).expect("the page");
     let absent: Vec<&str> = rows::all()
         .flat_map(names)
-        .filter(|name| *name != AFTER_A_LOSS && samples.of_metric(name).next().is_none())
+        .filter(|name| *name != AFTER_A_LOSS && !name.starts_with(OF_LINKS))
+        .filter(|name| samples.of_metric(name).next().is_none())
         .collect();
     assert_eq!(absent, Vec::<&str>::new(), "these metrics have no value");
 
@@ -256,4 +259,60 @@ fn unknown_pages_and_post_requests_are_rejected() {
     assert_eq!(page.header("content-type"), Some("text/plain; version=0.0.4; charset=utf-8"));
     assert!(page.body.contains("\nkafka_brokers 1\n"), "{}", page.body);
     assert!(!page.body.contains("kafka_server_"), "JMX exporter names must be left out");
+}
+
+#[tokio::test]
+#[ignore = "slow: waits for a switch"]
+async fn the_metrics_of_a_link_follow_it_through_a_switch_and_the_loss_of_its_source() {
+    let http = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
+    let old = Sapwood::start().expect("a source");
+    let new = Sapwood::start_with(|properties| {
+        properties.set("http.listener", &http.to_string());
+    });
+    let new = new.expect("a broker");
+    let (source, here) = (TestClient::to(old.address()), TestClient::to(new.address()));
+    let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
+    let write = async || here.write([Record::new(topic.clone(), "x")]).await.expect("a record");
+    let change = async |action| {
+        let change = LinkChange { link: "old".into(), action, ..LinkChange::default() };
+        let checks = here.admin().change_link(change).await.expect("the change is valid");
+        assert!(checks.iter().all(|check| check.passed), "{checks:?}");
+    };
+    let reaches = async |metric: &str, labels: &str, is_right: fn(f64) -> bool| {
+        let sample = format!("{OF_LINKS}{metric}{{link=\"old\"{labels}}}");
+        let has_it =
+            async || Samples::of(http).is_ok_and(|page| page.get(&sample).is_some_and(is_right));
+        wait::until_async(&sample, LIMIT, has_it).await.expect("in time");
+    };
+    let partition = ",topic=\"orders\",partition=\"0\"";
+
+    let bootstrap = old.address().to_string();
+    let spec = LinkSpec { name: "old".into(), bootstrap, ..LinkSpec::default() };
+    here.admin().create_link(spec).await.expect("the link is created");
+    reaches("topics", ",state=\"copying\"", |count| count == 1.0).await;
+    change(LinkAction::Join).await;
+    write().await;
+    reaches("forwarded_requests_total", ",api=\"Produce\"", |count| count > 0.0).await;
+    reaches("copied_bytes_total", "", |bytes| bytes > 0.0).await;
+    reaches("lag_records", partition, |lag| lag == 0.0).await;
+
+    change(LinkAction::Switch).await;
+    write().await;
+    reaches("topics", ",state=\"switched\"", |count| count == 1.0).await;
+    reaches("copied_back_bytes_total", "", |bytes| bytes > 0.0).await;
+    reaches("copy_back_lag_records", partition, |lag| lag == 0.0).await;
+    reaches("problems", "", |count| count == 0.0).await;
+
+    drop(old);
+    write().await;
+    reaches("copy_back_lag_records", partition, |lag| lag == 1.0).await;
+    reaches("errors_total", ",task=\"copy_back\"", |count| count > 0.0).await;
+    reaches("problems", "", |count| count > 0.0).await;
+    reaches("stopped_topics", "", |count| count == 0.0).await;
+
+    change(LinkAction::Finish).await;
+    let is_gone = async || {
+        Samples::of(http).is_ok_and(|page| page.of_metric("sapwood_link_topics").next().is_none())
+    };
+    wait::until_async("the metrics to disappear", LIMIT, is_gone).await.expect("in time");
 }

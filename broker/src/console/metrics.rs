@@ -9,6 +9,7 @@ use super::derived::Threads;
 use super::observer::{ANSWER_WAIT, groups_with_lag};
 use super::state::Console;
 use super::{observe, transactions};
+use crate::link;
 use crate::telemetry::rows::DROPPED_SERIES;
 use crate::telemetry::{Compat, Page};
 
@@ -40,6 +41,7 @@ pub(super) async fn text(console: &Console, compat: &[Compat]) -> Result<String,
         broker.metrics.page(&compat, |page| {
             observe::process(&console, page);
             observe::broker(&broker, page);
+            link::metrics::observe(&broker, page);
             observe::groups(&groups, page);
             observe::transactions(&broker, &transactions, page);
             console.derived.observe(&broker, threads, page);

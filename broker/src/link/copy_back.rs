@@ -4,7 +4,7 @@
 //! only record of progress, so a new leader continues where the old one stopped. A partition that cannot keep its offsets stops for good,
 //! and the others continue.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,6 +28,7 @@ use crate::node::Broker;
 use crate::node::following::Key;
 use crate::node::hosted::Hosted;
 use crate::node::links::LinkSource;
+use crate::telemetry::choices::LinkTask;
 
 /// The delay before the next round, if no partition had a batch to copy.
 const IDLE_DELAY: Duration = Duration::from_millis(50);
@@ -88,7 +89,7 @@ async fn round(
     source: &LinkSource,
     cursors: &mut BTreeMap<Key, Cursor>,
 ) -> Duration {
-    let (led, mut earlier) = (led_partitions(broker, &source.spec.name), std::mem::take(cursors));
+    let (led, mut earlier) = (led_partitions(broker, source), std::mem::take(cursors));
     let (mut due, mut problems) = (Vec::new(), Vec::new());
     for (hosted, high_watermark) in &led {
         if let Some(why) = broker.switching.copy_back_errors.lock().get(&hosted.key()) {
@@ -109,6 +110,10 @@ async fn round(
             some.iter().map(|(hosted, next)| advance(broker, source, hosted, *next)).collect();
         let results = join_all(copying).await;
         for ((hosted, _), result) in some.iter().zip(results) {
+            match &result {
+                Ok(next) => drop(source.copied_back.lock().insert(hosted.key(), *next)),
+                Err(_) => source.metrics.errors.of(LinkTask::CopyBack).increment(),
+            }
             match result {
                 Ok(next) => drop(cursors.insert(hosted.key(), Cursor::At(next))),
                 Err(Failure::Temporary(why)) => {
@@ -134,7 +139,8 @@ async fn round(
 }
 
 /// Returns the link's switched partitions that this broker leads, each with its high watermark.
-fn led_partitions(broker: &Broker, link: &str) -> Vec<(Arc<Hosted>, Offset)> {
+fn led_partitions(broker: &Broker, source: &LinkSource) -> Vec<(Arc<Hosted>, Offset)> {
+    let link = &source.spec.name;
     let (image, registry) = (broker.image(), broker.partitions.registry.topics());
     let switched = image.links().topics_of(link).filter(|(_, linked)| !linked.state.is_copy());
     let topics = switched.filter_map(|(id, _)| registry.by_id(id));
@@ -143,7 +149,10 @@ fn led_partitions(broker: &Broker, link: &str) -> Vec<(Arc<Hosted>, Offset)> {
         let partition = broker.partitions.observe(hosted).filter(|it| it.leader().is_ok())?;
         Some((Arc::clone(hosted), partition.offsets().high_watermark))
     });
-    led.collect()
+    let led: Vec<_> = led.collect();
+    let keys: BTreeSet<Key> = led.iter().map(|(hosted, _)| hosted.key()).collect();
+    source.copied_back.lock().retain(|key, _| keys.contains(key));
+    led
 }
 
 /// Copies the batch at `next`, or finds that offset if it is unknown. Returns the end of the source's log.
@@ -159,7 +168,10 @@ async fn advance(
     };
     check_copyable(batch.header(), next).map_err(Failure::Permanent)?;
     match Box::pin(produce(&source.cluster, &hosted.id, &batch)).await? {
-        appended if appended == next => Ok(batch.header().next_offset()),
+        appended if appended == next => {
+            source.metrics.copied_back_bytes.add(batch.bytes().len() as u64);
+            Ok(batch.header().next_offset())
+        }
         appended => Err(Failure::Permanent(format!(
             "the source appended offset {next} at {appended}, because another producer has written there"
         ))),

@@ -17,6 +17,7 @@ mod change;
 mod copier;
 mod copy_back;
 mod describe;
+pub(crate) mod metrics;
 mod offsets;
 pub(crate) mod peer;
 mod router;

@@ -22,6 +22,7 @@ use super::throttle::Throttle;
 use crate::controller::{Refusal, find_link};
 use crate::metadata::Links;
 use crate::platform::Platform;
+use crate::telemetry::LinkMetrics;
 
 /// The time limit for an operation at the source, including retries.
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
@@ -54,6 +55,9 @@ pub(crate) struct LinkSource {
     pub(crate) progress: Mutex<BTreeMap<Key, CopyProgress>>,
     /// The offsets of the groups that this broker coordinates, by group.
     pub(crate) offsets: tokio::sync::Mutex<BTreeMap<String, CopiedOffsets>>,
+    /// The last known end at the source of each partition that this broker copies back.
+    pub(crate) copied_back: Mutex<BTreeMap<Key, Offset>>,
+    pub(crate) metrics: LinkMetrics,
     /// The current problems of each task.
     problems: Mutex<BTreeMap<&'static str, Vec<String>>>,
     events: Mutex<VecDeque<String>>,
@@ -138,6 +142,8 @@ impl Sources {
             throttle: Throttle::default(),
             progress: Mutex::default(),
             offsets: tokio::sync::Mutex::default(),
+            copied_back: Mutex::default(),
+            metrics: LinkMetrics::default(),
             problems: Mutex::default(),
             events: Mutex::default(),
             spec,

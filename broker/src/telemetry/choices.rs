@@ -60,3 +60,15 @@ choices! {
         Descriptors = "descriptors",
     }
 }
+
+choices! {
+    /// The work of a link.
+    LinkTask "task" {
+        /// Copying records from the source.
+        Copy = "copy",
+        /// Forwarding requests to the source.
+        Forward = "forward",
+        /// Copying records back to the source.
+        CopyBack = "copy_back",
+    }
+}

@@ -6,7 +6,7 @@ use std::fmt::Write;
 
 use super::foreign::FOREIGN;
 use super::row::MetricRow;
-use super::rows::{ListenerMetrics, OBSERVED, TopicMetrics, Totals};
+use super::rows::{LinkMetrics, ListenerMetrics, OBSERVED, TopicMetrics, Totals};
 
 const INTRODUCTION: &str = "\
 # Metrics
@@ -46,6 +46,7 @@ pub fn document() -> String {
     table(&mut text, "The broker", Totals::ROWS);
     table(&mut text, "Listeners", ListenerMetrics::ROWS);
     table(&mut text, "Topics", TopicMetrics::ROWS);
+    table(&mut text, "Links", LinkMetrics::ROWS);
     table(&mut text, "State at the time of the request", OBSERVED);
     table(&mut text, "Metrics that only have a JMX exporter name", FOREIGN);
     text.push_str(LEFT_OUT);

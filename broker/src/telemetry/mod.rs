@@ -39,5 +39,5 @@ pub use process::observe_process;
 pub use recent::Recent;
 pub use registry::Registry;
 pub use row::{Alias, Compat, MetricKind, MetricRow};
-pub use rows::{ListenerMetrics, TopicMetrics, Totals};
+pub use rows::{LinkMetrics, ListenerMetrics, TopicMetrics, Totals};
 pub use software::{Software, SoftwareGuard};

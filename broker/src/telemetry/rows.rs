@@ -3,7 +3,7 @@
 //! Names follow Prometheus' conventions: `sapwood_`, the thing that is measured, its base unit, and `_total` for counters.
 //! Aliases are the names that dashboards made for Kafka use.
 
-use super::choices::{CloseReason, RefuseReason};
+use super::choices::{CloseReason, LinkTask, RefuseReason};
 use super::counter::{Counter, Gauge, Sharded};
 use super::family::{ByApi, ByChoice, ByError, Metric};
 use super::foreign::FOREIGN;
@@ -53,6 +53,30 @@ counted! {
     connections_refused: ByChoice<RefuseReason, Counter> = "sapwood_connections_refused_total";
     /// Closed connections, by reason.
     connections_closed: ByChoice<CloseReason, Counter> = "sapwood_connections_closed_total";
+}
+
+counted! {
+    /// The counters of a link on this broker. They restart from zero when its definition changes.
+    LinkMetrics, &["link"];
+
+    /// Bytes of record batches that were copied from the source.
+    copied_bytes: Counter = "sapwood_link_copied_bytes_total";
+    /// Bytes of record batches that were copied back to the source after a switch.
+    copied_back_bytes: Counter = "sapwood_link_copied_back_bytes_total";
+    /// Requests that were forwarded to the source, by API. A produce request counts once for each leader at the source.
+    forwarded_requests: ByApi<Counter> = "sapwood_link_forwarded_requests_total";
+    /// Failed attempts to copy a partition (`copy`), to get a response to a forwarded request (`forward`), or to copy a partition back
+    /// (`copy_back`). A few are normal when a leader changes.
+    errors: ByChoice<LinkTask, Counter> = "sapwood_link_errors_total";
+    /// Records that were removed from the copy because the source had lost them.
+    truncated_records: Counter = "sapwood_link_truncated_records_total";
+}
+
+impl LinkMetrics {
+    /// Adds the counters to a page. They belong to the link, so they disappear with it.
+    pub fn report(&self, link: &str, page: &mut Page) {
+        self.write(&[link], page);
+    }
 }
 
 counted! {
@@ -243,6 +267,18 @@ observed! {
     /// Partitions led by this broker with a transaction that should have ended long ago. It blocks `read_committed` consumers.
     LATE_TRANSACTIONS: Gauge [] = "sapwood_late_transaction_partitions", jmx("kafka_server_replicamanager_partitionswithlatetransactionscount");
 
+    /// Topics of a link, by state. Every broker reports the same numbers.
+    LINK_TOPICS: Gauge ["link", "state"] = "sapwood_link_topics";
+    /// Topics of a link whose copy has stopped permanently. Every broker reports the same number.
+    LINK_STOPPED_TOPICS: Gauge ["link"] = "sapwood_link_stopped_topics";
+    /// Current problems of a link on this broker, including partitions that it cannot copy. `sapwood link describe` lists them.
+    LINK_PROBLEMS: Gauge ["link"] = "sapwood_link_problems";
+    /// The number of offsets by which the copy of a partition was behind the source at the source's latest response. The leader reports
+    /// it until the switch. It does not grow while the source is unreachable.
+    LINK_LAG: Gauge ["link", "topic", "partition"] = "sapwood_link_lag_records";
+    /// The number of offsets of a switched partition that have not been copied back to the source yet. The leader reports it.
+    LINK_COPY_BACK_LAG: Gauge ["link", "topic", "partition"] = "sapwood_link_copy_back_lag_records";
+
     /// Open connections by the name and version of the client software (KIP-511). Clients that do not send these are not included.
     CLIENT_CONNECTIONS: Gauge ["listener", "software", "version"] = "sapwood_client_connections", jmx_as("kafka_server_socket_server_metrics_connections_software", &["listener", "clientSoftwareName", "clientSoftwareVersion"]);
     /// The total time that the threads which serve clients were busy.
@@ -274,6 +310,7 @@ pub fn all() -> impl Iterator<Item = &'static MetricRow> {
         .iter()
         .chain(ListenerMetrics::ROWS)
         .chain(TopicMetrics::ROWS)
+        .chain(LinkMetrics::ROWS)
         .chain(OBSERVED)
         .chain(FOREIGN)
 }

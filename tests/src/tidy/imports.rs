@@ -91,6 +91,7 @@ const MODULES: &[(&str, &[&str])] = &[
             "partition",
             "node",
             "config",
+            "telemetry",
         ],
     ),
     (
@@ -119,6 +120,7 @@ const MODULES: &[(&str, &[&str])] = &[
     (
         "console",
         &[
+            "link",
             "platform",
             "machine",
             "metadata",

@@ -6,7 +6,7 @@ mod targets;
 
 use broker::telemetry::{MetricRow, rows};
 use regex::Regex;
-use sapwood_tests::metrics::{AFTER_A_LOSS, MetricsFixture};
+use sapwood_tests::metrics::{AFTER_A_LOSS, MetricsFixture, OF_LINKS};
 use sapwood_tests::peers::go_program;
 use sapwood_tests::peers::prometheus::{Prometheus, lint, promtool};
 use sapwood_tests::process::http::get;
@@ -159,7 +159,8 @@ async fn every_expression_of_dashboards_and_alerts_has_data() {
     assert!(unhealthy.is_empty(), "{unhealthy:?}");
     let of_rules =
         rules.iter().flat_map(|rule| selectors(rule["query"].as_str().expect("a query")));
-    let names = rows::all().flat_map(names).map(str::to_owned);
+    let names =
+        rows::all().flat_map(names).filter(|name| !name.starts_with(OF_LINKS)).map(str::to_owned);
     let theirs = JMX.iter().chain(EXPORTER).map(|expression| (*expression).to_owned());
     let all = expressions(&dashboard).into_iter().chain(variables(&dashboard));
     let all = all.chain(of_rules).chain(names).chain(theirs);

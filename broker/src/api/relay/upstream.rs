@@ -16,6 +16,7 @@ use tokio::sync::OwnedSemaphorePermit;
 use super::Relay;
 use crate::node::links::LinkSource;
 use crate::node::switching::RELAY_PREFIX;
+use crate::telemetry::choices::LinkTask;
 
 /// The number of characters of a client id that the source gets to see.
 const CLIENT_ID_LENGTH_MAX: usize = 200;
@@ -56,6 +57,19 @@ impl From<client::Error> for Failure {
 impl Relay {
     /// Sends a request to a broker of the source, in the client's version. The broker may take `wait` longer than usual to respond.
     pub(super) async fn send<R: Call>(
+        &self,
+        source: &LinkSource,
+        node: NodeId,
+        request: &R,
+        wait: Duration,
+    ) -> Result<R::Response, Failure> {
+        let sent = self.exchange(source, node, request, wait).await;
+        source.metrics.forwarded_requests.of(R::KEY).increment();
+        source.metrics.errors.of(LinkTask::Forward).add(u64::from(sent.is_err()));
+        sent
+    }
+
+    async fn exchange<R: Call>(
         &self,
         source: &LinkSource,
         node: NodeId,

@@ -119,9 +119,12 @@ impl Copier {
         let moved = self.broker.blocking(work).await.expect("a truncation does not panic");
         let (id, was) = (&hosted.id, at.end);
         match moved {
-            Ok(end) if end < was => self.source.report(format!(
-                "truncated {id} from offset {was} to {end}: the source has lost those records in a change of leader"
-            )),
+            Ok(end) if end < was => {
+                self.source.metrics.truncated_records.add(was.get().abs_diff(end.get()));
+                self.source.report(format!(
+                    "truncated {id} from offset {was} to {end}: the source has lost those records in a change of leader"
+                ));
+            }
             Ok(end) => {
                 self.broker.partitions.logs.want_checkpoints(hosted.log_dir());
                 if was > Offset::ZERO {

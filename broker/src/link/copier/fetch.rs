@@ -169,6 +169,7 @@ impl Copier {
             Ok(bytes) => {
                 self.broker.switching.copied(key, copied, self.broker.platform.clock.instant());
                 self.served = self.served.wrapping_add(1);
+                self.source.metrics.copied_bytes.add(bytes as u64);
                 hosted.metrics.bytes_in.add(bytes as u64);
                 hosted.traffic.bytes_in.add(bytes as u64);
                 if wants_sync {

@@ -26,6 +26,7 @@ use crate::node::following::Key;
 use crate::node::hosted::Hosted;
 use crate::node::links::LinkSource;
 use crate::partition::CopyPosition;
+use crate::telemetry::choices::LinkTask;
 
 /// The time for which the source may hold a fetch that finds no records.
 const FETCH_WAIT: Duration = Duration::from_millis(500);
@@ -178,6 +179,7 @@ impl Copier {
 
     /// Pauses a partition, and records the reason for the description of the link.
     fn fail(&mut self, key: Key, problem: String) {
+        self.source.metrics.errors.of(LinkTask::Copy).increment();
         self.state(key).paused_until = Some(Instant::now() + PAUSE);
         let before =
             self.source.progress.lock().entry(key).or_default().problem.replace(problem.clone());
