@@ -151,8 +151,7 @@ async fn readiness_fails_with_a_reason_while_a_broker_stops() {
     }
     // Shutdown waits for a client whose request is still pending.
     let client = TestClient::to(broker.address());
-    let topic =
-        client.create(client::admin::NewTopic::new("quiet").partitions(1)).await.expect("a topic");
+    let topic = client.create(NewTopic::new("quiet").partitions(1)).await.expect("a topic");
     let partition = FetchPartition::default().with_partition(0).with_partition_max_bytes(1000);
     let topics = vec![
         FetchTopic::default()

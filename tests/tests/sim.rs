@@ -15,6 +15,8 @@ const SEEDS: std::ops::Range<u64> = 0..200;
 const CLUSTER_SEEDS: std::ops::Range<u64> = 0..150;
 /// The seeds for the replicas of one partition.
 const REPLICA_SEEDS: std::ops::Range<u64> = 0..1_000;
+/// The seeds for two clusters with a link.
+const LINK_SEEDS: std::ops::Range<u64> = 0..4;
 
 /// The number of failed runs to report. After that many failures, no more runs are started. `SAPWOOD_REPORTS` changes it.
 const REPORTS: u64 = 3;
@@ -106,6 +108,12 @@ fn replicas_keep_every_record_in_any_order_of_messages() {
     );
 }
 
+#[test]
+fn links_keep_every_record_through_switches_and_faults() {
+    let counts = judge("links", &LINK_SEEDS, Scale::Link);
+    assert!(counts.is_none_or(|all| all.contains_key("switch") && all.contains_key("switch back")));
+}
+
 /// Checks that no seed breaks a promise. For the default seeds, returns how often each kind of fault occurred, because runs without faults
 /// prove nothing.
 fn judge(
@@ -147,6 +155,12 @@ fn ten_thousand_seeds_pass() {
     judge("promises", &(SEEDS.end..ALL_SEEDS), Scale::Alone);
     judge("clusters", &(CLUSTER_SEEDS.end..ALL_SEEDS), Scale::Cluster);
     judge("replicas", &(REPLICA_SEEDS.end..20 * ALL_SEEDS), Scale::Replicas);
+}
+
+#[test]
+#[ignore = "slow tier"]
+fn many_migrations_pass() {
+    judge("links", &(LINK_SEEDS.end..100), Scale::Link);
 }
 
 #[test]

@@ -13,7 +13,7 @@ use super::history::Event;
 use super::network::{Trouble, Way};
 use super::plan::JOURNAL;
 use super::process::Crash;
-use super::world::{self, PORT, World};
+use super::world::{PORT, World};
 
 /// The id of the client that unregisters brokers.
 const TECHNICIAN: u32 = 77;
@@ -136,7 +136,7 @@ pub(super) async fn lose_last(
     let (id, host) = (fleet.processes[victim].id, fleet.processes[victim].host.clone());
     let followers = world.shape.brokers().into_iter().filter(|other| *other != id);
     let ways: Vec<Way> =
-        followers.map(|other| Way::to_port(&world::host(other), &host, PORT)).collect();
+        followers.map(|other| Way::to_port(&world.host(other), &host, PORT)).collect();
     for way in ways.chunks(1) {
         world.network.trouble(way, Trouble::Silence);
         fleet.supervise(Instant::now() + gap).await;

@@ -107,6 +107,19 @@ impl Durability {
         self.changed.notify_one();
     }
 
+    /// Takes over the records that another check has promised.
+    pub(super) fn adopt(&self, other: &Self) {
+        let (mut state, other) = (self.state.lock(), other.state.lock());
+        for (of, Watched { promised, .. }) in &other.partitions {
+            let Some(watched) = state.partitions.get_mut(of) else { continue };
+            if watched.promised.records.len() < promised.records.len() {
+                watched.promised.records.clone_from(&promised.records);
+                watched.complete.clear();
+                self.changed.notify_one();
+            }
+        }
+    }
+
     /// Records that a coordinator has returned these offsets as committed.
     pub(super) fn promise_commits(
         &self,
@@ -239,7 +252,7 @@ impl Durability {
         let found = found.or_else(|| all.then(|| state.false_checkpoint(world)).flatten());
         let found = found.or_else(|| state.is_calm.then(|| out_of_sync(&image)).flatten());
         if let Some(found) = found.filter(|_| !world.history.has_broken()) {
-            world.broken(found);
+            world.broken(format!("{}: {found}", world.name));
         }
     }
 }
@@ -278,7 +291,7 @@ impl State {
             }
             if noted.as_ref() != Some(&**partition) {
                 *noted = Some(Partition::clone(partition));
-                world.note(Event::Struck(format!("{of} is {partition:?}")));
+                world.note(Event::Struck(format!("{}: {of} is {partition:?}", world.name)));
             }
             let counted = || counted_on(partition).filter(|(id, _)| !self.excused.contains_key(id));
             complete.retain(|id| counted().any(|(other, _)| other == *id));

@@ -174,6 +174,11 @@ impl History {
         self.events.lock().push(Timed { at: self.now(), event });
     }
 
+    /// Returns the number of times that an event has occurred.
+    pub(super) fn count(&self, event: &Event) -> usize {
+        self.events.lock().iter().filter(|timed| timed.event == *event).count()
+    }
+
     /// Returns all events so far.
     pub(super) fn events(&self) -> Vec<Timed> {
         self.events.lock().clone()

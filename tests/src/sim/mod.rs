@@ -26,6 +26,7 @@ mod fault;
 mod fleet;
 mod history;
 mod leaderless;
+mod link;
 mod log;
 mod metadata;
 mod nemesis;

@@ -143,6 +143,19 @@ impl Plan {
         }
         plan
     }
+
+    /// Draws the plans of a link's source and of its new cluster. The second one also selects the clients.
+    pub(super) fn of_link(seed: u64) -> [Self; 2] {
+        let mut rng = SmallRng::seed_from_u64(seed);
+        let length = Duration::from_secs(rng.random_range(20..36));
+        let mut plans = [(); 2].map(|()| {
+            let plan = Self::of(rng.random(), rng.random());
+            Self { faults: faults(&mut rng, &plan.shape, length), length, is_long: false, ..plan }
+        });
+        // The clusters share a network, and the settings of each allow for the latency that it has drawn.
+        plans[1].shape.latency_max = plans[0].shape.latency_max.min(plans[1].shape.latency_max);
+        plans
+    }
 }
 
 impl OperatorPlan {

@@ -23,7 +23,7 @@ use super::history::Event;
 use super::network::{Trouble, Way};
 use super::shape::Role;
 use super::topics::COORDINATORS;
-use super::world::{CONTROLLER_PORT, PORT, World, host};
+use super::world::{CONTROLLER_PORT, PORT, World};
 
 /// The time limit for startup, for shutdown, and for the tasks of a dead process to end. They may wait for minutes for a slow disk, or
 /// for a response that never comes.
@@ -71,7 +71,7 @@ impl Process {
             id,
             role,
             disk: world.disk(id).clone(),
-            host: host(id),
+            host: world.host(id),
             settings,
             clock_error: Box::leak(Box::default()),
             backups: (0, BTreeMap::new()),
@@ -179,7 +179,7 @@ impl Process {
         if shape.roles.len() == 1 {
             overrides.push(format!("listeners={clients}"));
         } else {
-            let voter = |id| format!("{id}@{}:{CONTROLLER_PORT}", host(id));
+            let voter = |id| format!("{id}@{}:{CONTROLLER_PORT}", self.world.host(id));
             let voters: Vec<_> = shape.controllers().into_iter().map(voter).collect();
             let listeners = match self.role {
                 Role::Both => format!("{clients},{controllers}"),

@@ -114,6 +114,12 @@ pub(super) fn describe(world: &World, of: &TopicPartition) -> String {
     format!("{of} has {}", each.collect::<Vec<_>>().join(", "))
 }
 
+/// Returns the log end offset of the longest replica, including unsynced records.
+pub(super) fn longest(world: &World, of: &TopicPartition) -> Offset {
+    let ends = world.shape.brokers().into_iter().map(|id| end(read(world, id, of)));
+    ends.max().unwrap_or_default()
+}
+
 fn end(log: Log) -> Offset {
     let last = log.into_values().next_back().and_then(|batch| batches(batch).next()?.ok());
     last.map_or(Offset::ZERO, |batch| batch.header().next_offset())

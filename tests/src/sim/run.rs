@@ -11,7 +11,7 @@ use super::nemesis::{FaultCounts, inject_faults};
 use super::plan::Plan;
 use super::workload::{Found, READER, READER_OF_COPIES, TIMEOUT, Workload, groups};
 use super::world::World;
-use super::{panics, replication};
+use super::{link, panics, replication};
 
 /// The longest time that a broker can remain unaware that another has taken over from it, because of silent or slow links or a hung disk.
 const TAKEOVER: Duration = Duration::from_secs(60);
@@ -52,6 +52,8 @@ pub enum Scale {
     Cluster,
     /// The replicas of one partition and a controller, without the rest of their brokers ([`replication`]).
     Replicas,
+    /// Two clusters with a [`link`] between them.
+    Link,
 }
 
 /// Runs the simulation for a seed to completion. Blocks, and needs a thread of its own.
@@ -65,7 +67,10 @@ pub fn run(seed: u64, scale: Scale) -> Outcome {
             .start_paused(true)
             .build()
             .expect("the runtime starts");
-        runtime.block_on(simulate(seed, scale))
+        match scale {
+            Scale::Link => runtime.block_on(link::simulate(seed)),
+            _ => runtime.block_on(simulate(seed, scale)),
+        }
     });
     let mut outcome = outcome.unwrap_or_else(|| Outcome::unfinished(seed));
     outcome

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::network::{Trouble, Way};
 use super::topics::topic;
-use super::world::{PORT, World, host};
+use super::world::{PORT, World};
 
 const NAME: &str = "seesaw";
 const ID: u32 = 95;
@@ -23,7 +23,7 @@ pub(super) const DURATION: Duration = Duration::from_secs(10);
 
 /// Moves the leadership back and forth between two brokers. Gives up if other faults get in the way.
 pub(super) async fn swing(world: World, pair: [NodeId; 2], turns: u32) {
-    let [one, other] = pair.map(host);
+    let [one, other] = pair.map(|id| world.host(id));
     let ways = [Way::to_port(&one, &other, PORT), Way::to_port(&other, &one, PORT)];
     let until = Instant::now() + DURATION;
     world.network.trouble(&ways, Trouble::Silence);

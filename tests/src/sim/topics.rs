@@ -25,7 +25,10 @@ pub(super) fn events(name: &str) -> impl Iterator<Item = TopicPartition> + use<>
     partitions_of(name, EVENTS_PARTITIONS)
 }
 
-fn partitions_of(name: &str, count: i32) -> impl Iterator<Item = TopicPartition> + use<> {
+pub(super) fn partitions_of(
+    name: &str,
+    count: i32,
+) -> impl Iterator<Item = TopicPartition> + use<> {
     let topic = topic(name);
     (0..count)
         .map(move |index| TopicPartition { topic: topic.clone(), partition: PartitionIndex(index) })

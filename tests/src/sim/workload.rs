@@ -41,14 +41,14 @@ const OPERATOR: u32 = 70;
 const COPIERS_FROM: u32 = 80;
 
 /// The records of each partition, in log order.
-type Logs = BTreeMap<TopicPartition, Vec<Record>>;
+pub(super) type Logs = BTreeMap<TopicPartition, Vec<Record>>;
 
 /// The contents of the logs at the end.
 #[derive(Default)]
 pub(super) struct Found {
-    written: Logs,
+    pub(super) written: Logs,
     /// The copies in committed transactions.
-    copied: Logs,
+    pub(super) copied: Logs,
 }
 
 impl Found {
@@ -276,7 +276,7 @@ async fn watch_commits(
 }
 
 /// Reads the partitions up to their current ends. Reports a violation and returns `None` if that fails.
-async fn read(
+pub(super) async fn read(
     world: &World,
     admin: &Admin,
     all: Vec<TopicPartition>,
@@ -314,13 +314,13 @@ async fn read_to_ends(
     Ok(logs)
 }
 
-fn last_records(logs: &Logs) -> Vec<(TopicPartition, Place)> {
+pub(super) fn last_records(logs: &Logs) -> Vec<(TopicPartition, Place)> {
     logs.iter().filter_map(|(of, all)| Some((of.clone(), Place::of(all.last()?)))).collect()
 }
 
 /// Returns when the group has committed the last record of each `events` partition. A commit from an earlier leader epoch may be for
 /// records that have since been lost.
-async fn drained(admin: &Admin, group: &str, last: &[(TopicPartition, Place)]) {
+pub(super) async fn drained(admin: &Admin, group: &str, last: &[(TopicPartition, Place)]) {
     loop {
         let committed = admin.committed_offsets(group).await.unwrap_or_default();
         let has = |(of, last): &(TopicPartition, Place)| {

@@ -25,6 +25,8 @@ pub(super) const CONTROLLER_PORT: u16 = 9093;
 #[derive(Clone, Debug)]
 pub(super) struct World {
     pub(super) seed: u64,
+    /// The name of the cluster, with which its host names begin.
+    pub(super) name: &'static str,
     pub(super) shape: Arc<Shape>,
     /// The disks of each node.
     pub(super) disks: Vec<MemDisk>,
@@ -44,6 +46,7 @@ impl World {
         };
         Self {
             seed,
+            name: "sapwood",
             disks: shape.roles.iter().map(|_| disk()).collect(),
             network: Network::new(seed, shape.latency_max),
             shape: Arc::new(shape),
@@ -51,6 +54,17 @@ impl World {
             metadata: Metadata::default(),
             durability: Durability::new(),
         }
+    }
+
+    /// Creates a second cluster, with the same network and history.
+    pub(super) fn beside(&self, name: &'static str, shape: Shape) -> Self {
+        let (network, history) = (self.network.clone(), self.history.clone());
+        Self { name, network, history, ..Self::new(!self.seed, shape) }
+    }
+
+    /// Returns the host name of a node.
+    pub(super) fn host(&self, id: NodeId) -> String {
+        format!("{}-{id}", self.name)
     }
 
     /// Returns the disks of a node.
@@ -104,7 +118,7 @@ impl World {
 
     /// Like `cluster`, with a custom operation timeout. A broker with a slow disk takes a long time to stop.
     pub(super) fn cluster_for(&self, client: u32, patience: Duration) -> Cluster {
-        let brokers = self.shape.brokers().into_iter().map(|id| Address::new(host(id), PORT));
+        let brokers = self.shape.brokers().into_iter().map(|id| Address::new(self.host(id), PORT));
         let mut options = ClusterOptions::new(brokers.collect());
         options.operation_timeout = patience;
         options.connection.request_timeout = Duration::from_secs(10);
@@ -116,9 +130,4 @@ impl World {
         };
         Cluster::lazily(options)
     }
-}
-
-/// Returns the host name of a node.
-pub(super) fn host(id: NodeId) -> String {
-    format!("sapwood-{id}")
 }

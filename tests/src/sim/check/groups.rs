@@ -9,6 +9,8 @@ use protocol::ids::{Offset, TopicPartition};
 use super::{Evidence, Group, Violation};
 use crate::sim::history::Event;
 
+pub(in crate::sim) const ONE_OWNER: &str = "a partition has one owner";
+
 /// The longest time that an unanswered request may remain in flight.
 const IN_FLIGHT_MAX: Duration = Duration::from_secs(60);
 
@@ -122,7 +124,7 @@ fn two_owners(evidence: &Evidence<'_>, group: &Group) -> Vec<Violation> {
                 let found = format!(
                     "members {other} and {member} both own {partition} in generation {generation}"
                 );
-                violations.push(Violation { promise: "a partition has one owner", found });
+                violations.push(Violation { promise: ONE_OWNER, found });
             }
         }
     }
@@ -153,7 +155,7 @@ fn late_commits(evidence: &Evidence<'_>, group: &Group, commits: &[Commit<'_>]) 
                 commit.member,
                 commit.generation
             );
-            Violation { promise: "a partition has one owner", found }
+            Violation { promise: ONE_OWNER, found }
         })
     });
     late.collect()
@@ -185,7 +187,7 @@ fn commits_for_others(
                     commit.asked.as_secs_f64(),
                     commit.member
                 );
-                violations.push(Violation { promise: "a partition has one owner", found });
+                violations.push(Violation { promise: ONE_OWNER, found });
             }
         }
     }

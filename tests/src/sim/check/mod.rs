@@ -19,6 +19,7 @@ use super::history::{Event, Mark, Timed};
 use super::plan::{Promise, SETTINGS};
 
 pub(super) use copies::{Copied, Place};
+pub(super) use groups::ONE_OWNER;
 
 /// A promise that was broken.
 #[derive(Clone, Debug, PartialEq, Eq)]

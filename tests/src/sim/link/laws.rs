@@ -1,0 +1,132 @@
+//! The laws of a link, in addition to the [promises](crate::sim::check) that every cluster gives to its clients.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use client::admin::Admin;
+use client::consumer::Record;
+use client::offsets::Isolation;
+use protocol::ids::{Offset, TopicName, TopicPartition};
+use tokio::time::{Instant, sleep};
+
+use super::Pair;
+use super::migration::PATIENCE;
+use crate::sim::history::Event;
+use crate::sim::nemesis::FaultCounts;
+use crate::sim::plan::{EVENTS, JOURNAL, JOURNAL_PARTITIONS};
+use crate::sim::replicas::longest;
+use crate::sim::saved::{Fact, SavedLogs};
+use crate::sim::topics::{COORDINATORS, events, partitions_of};
+use crate::sim::workload::{Logs, read};
+use crate::sim::world::World;
+
+/// The interval at which the promises follow the origin of new records.
+const TICK: Duration = Duration::from_millis(20);
+const TICKS_PER_OFFSET_CHECK: u32 = 50;
+
+const INSPECTOR: u32 = 61;
+
+/// Checks two laws while the run lasts, and never returns:
+///
+/// - The cluster in which new records originate has every acknowledged record on its disks, whichever cluster has acknowledged it.
+/// - No committed offset is beyond the end of the log in the same cluster.
+pub(super) async fn watch(pair: &Pair) {
+    let mut sides = [&pair.source, &pair.here].map(|world| (world, Commits::default()));
+    for tick in 0_u32.. {
+        sleep(TICK).await;
+        let is_at_source = pair.state().is_none_or(|state| state.is_copy());
+        let origin = if is_at_source { &pair.source } else { &pair.here };
+        origin.durability.adopt(&pair.promised);
+        if tick.is_multiple_of(TICKS_PER_OFFSET_CHECK) {
+            sides.iter_mut().for_each(|(world, commits)| commits.check(world));
+        }
+    }
+}
+
+/// The committed offsets on the disks of one cluster.
+#[derive(Default)]
+struct Commits {
+    logs: BTreeMap<TopicPartition, SavedLogs>,
+    /// The highest end that each partition has had. A power cut may shorten a log after a valid commit.
+    ends: BTreeMap<TopicPartition, Offset>,
+    /// The number of losses of unsynced data at the previous check.
+    losses: usize,
+}
+
+impl Commits {
+    fn check(&mut self, world: &World) {
+        let losses = world.history.count(&Event::UnsyncedLost);
+        // The log may have grown and shrunk again since the previous check.
+        let is_excused = std::mem::replace(&mut self.losses, losses) < losses;
+        for of in events(EVENTS) {
+            let end = self.ends.entry(of.clone()).or_default();
+            *end = longest(world, &of).max(*end);
+        }
+        for log in partitions_of(TopicName::CONSUMER_OFFSETS, COORDINATORS) {
+            let saved = self.logs.entry(log.clone()).or_default();
+            for id in world.shape.brokers() {
+                saved.read(world, id, &log);
+            }
+            for (_, fact) in saved.ever() {
+                let Fact::Commit { group, of, offset } = fact else { continue };
+                let Some(end) = self.ends.get_mut(of).filter(|end| **end < *offset) else {
+                    continue;
+                };
+                if !is_excused {
+                    let side = world.name;
+                    world.broken(format!(
+                        "{side}: group {group} is at {of}@{offset}, but the log ends at {end}"
+                    ));
+                }
+                *end = *offset;
+            }
+        }
+    }
+}
+
+/// Waits until consumers find the same records at the same offsets in both clusters, and returns those of `events`. Reports a violation on
+/// timeout. The copy of the journal may have stopped instead, but only if the source has lost records.
+pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
+    let (Pair { source, here, .. }, limit) = (pair, Instant::now() + PATIENCE);
+    let journal = || partitions_of(JOURNAL, JOURNAL_PARTITIONS);
+    loop {
+        let stopped = pair.linked(JOURNAL).and_then(|topic| topic.stopped);
+        let has_lost = source.history.count(&Event::UnsyncedLost) > 0
+            || journal().any(|of| source.durability.has_restarted(&of));
+        if let Some(why) = stopped.as_ref().filter(|_| !has_lost) {
+            here.broken(format!("the copy of the journal has stopped without a cause: {why}"));
+        }
+        let all: Vec<_> = events(EVENTS).chain(journal().filter(|_| stopped.is_none())).collect();
+        let theirs = logs(source, all.clone()).await;
+        let mut ours = logs(here, all).await;
+        let differing =
+            ours.iter().find_map(|(of, ours)| Some((of, difference(ours, theirs.get(of)?)?)));
+        match differing {
+            Some((of, offset)) if Instant::now() >= limit => {
+                let links = Admin::new(here.cluster(INSPECTOR)).describe_links(None).await;
+                here.broken(format!("the clusters differ at {of}@{offset}: {links:?}"));
+                return Logs::new();
+            }
+            Some(_) => sleep(Duration::from_secs(5)).await,
+            None => {
+                counts.extend(stopped.map(|_| ("stopped copy", 1_u32)));
+                ours.retain(|of, _| &*of.topic == EVENTS);
+                return ours;
+            }
+        }
+    }
+}
+
+async fn logs(world: &World, partitions: Vec<TopicPartition>) -> Logs {
+    let admin = Admin::new(world.cluster(INSPECTOR));
+    Box::pin(read(world, &admin, partitions, Isolation::ReadUncommitted)).await.unwrap_or_default()
+}
+
+/// Returns the first offset at which two logs differ.
+fn difference(one: &[Record], other: &[Record]) -> Option<Offset> {
+    let content = |log: &[Record], at: usize| {
+        log.get(at).map(|it| (it.offset, it.timestamp, it.key.clone(), it.value.clone()))
+    };
+    let at = (0..one.len().max(other.len())).find(|at| content(one, *at) != content(other, *at))?;
+    one.get(at).or(other.get(at)).map(|record| record.offset)
+}

@@ -1,0 +1,127 @@
+//! A link under faults: one simulated cluster copies another, joins it, and switches back and forth, while both of them fail.
+//!
+//! The clients of `events` move from the source to the new cluster, which is called "here" ([`migration`]). The `journal` is only copied,
+//! so the source may lose its records. Delays and silence on the shared network make the source respond late. At the end, the source
+//! gains a writer. [`laws`] has the checks that only apply to links.
+
+mod laws;
+mod migration;
+
+use std::time::Duration;
+
+use broker::metadata::LinkedTopic;
+use futures::future::join;
+use protocol::link::LinkState;
+use tokio::sync::Notify;
+use tokio::time::Instant;
+
+use self::migration::Migration;
+use super::check::{Evidence, ONE_OWNER};
+use super::durability::Durability;
+use super::fleet::Fleet;
+use super::history::{Event, trace};
+use super::nemesis::{FaultCounts, inject_faults};
+use super::plan::{EVENTS, Plan};
+use super::run::Outcome;
+use super::workload::{Found, READER, READER_OF_COPIES, TIMEOUT};
+use super::world::World;
+
+/// The two clusters of a run.
+#[derive(Clone, Debug)]
+struct Pair {
+    source: World,
+    here: World,
+    /// The acknowledged records of the moving clients. The cluster in which new records originate must have all of them on its disks.
+    promised: Durability,
+}
+
+impl Pair {
+    /// Returns one cluster as the moving clients see it.
+    fn for_clients(&self, side: &World) -> World {
+        World { durability: self.promised.clone(), ..side.clone() }
+    }
+
+    /// Returns the link's state of a topic, or `None` if the topic has not been copied yet.
+    fn linked(&self, topic: &str) -> Option<LinkedTopic> {
+        let image = self.here.metadata.image();
+        image.links().topic(image.topic(topic)?.id).cloned()
+    }
+
+    fn state(&self) -> Option<LinkState> {
+        self.linked(EVENTS).map(|topic| topic.state)
+    }
+}
+
+/// Runs the simulation of a link for a seed.
+pub(super) async fn simulate(seed: u64) -> Outcome {
+    let plans = Plan::of_link(seed);
+    let here = World::new(seed, plans[1].shape.clone());
+    let source = here.beside("source", plans[0].shape.clone());
+    let pair = Pair { source, here, promised: Durability::new() };
+    for (world, plan) in [&pair.source, &pair.here].into_iter().zip(&plans) {
+        let settings = plan.settings.join(" ");
+        world.note(Event::Struck(format!("{} is {:?} with {settings}", world.name, plan.shape)));
+    }
+    let (mut fault_counts, mut found) = (FaultCounts::new(), Found::default());
+    tokio::select! {
+        biased;
+        () = pair.source.durability.watch(&pair.source) => {}
+        () = pair.here.durability.watch(&pair.here) => {}
+        () = laws::watch(&pair) => {}
+        () = Box::pin(run_to_the_end(&pair, &plans, &mut fault_counts, &mut found)) => {}
+    }
+
+    let events = pair.here.history.events();
+    let evidence = Evidence {
+        promises: migration::promises(),
+        events: &events,
+        logs: found.written(),
+        copies: found.copies(),
+        committed: found.committed(),
+        reader_of_copies: READER_OF_COPIES,
+        readers: vec![READER],
+        groups: migration::groups(&plans[1]),
+        takeover: Duration::ZERO,
+    };
+    let mut violations = evidence.violations();
+    // Owners are compared by generation, and the generations of a group start again whenever its coordinator changes clusters.
+    violations.retain(|violation| violation.promise != ONE_OWNER);
+    Outcome { seed, trace: trace(&events), events, fault_counts, violations }
+}
+
+async fn run_to_the_end(
+    pair: &Pair,
+    plans: &[Plan; 2],
+    fault_counts: &mut FaultCounts,
+    found: &mut Found,
+) {
+    let mut old = Fleet::new(&pair.source, &plans[0].settings);
+    let mut new = Fleet::new(&pair.here, &plans[1].settings);
+    if Box::pin(join(old.start(), new.start())).await == (true, true)
+        && let Some(migration) = Box::pin(Migration::begin(pair, &plans[1])).await
+    {
+        let calm = Notify::new();
+        let faults = async {
+            let at_source = Box::pin(inject_faults(&pair.source, &mut old, &plans[0]));
+            let at_here = Box::pin(inject_faults(&pair.here, &mut new, &plans[1]));
+            let (at_source, at_here) = join(at_source, at_here).await;
+            for (kind, count) in at_source.into_iter().chain(at_here) {
+                *fault_counts.entry(kind).or_default() += count;
+            }
+            calm.notify_one();
+            let until = Instant::now() + 10 * TIMEOUT;
+            Box::pin(join(old.supervise(until), new.supervise(until))).await;
+        };
+        let ended = tokio::select! {
+            biased;
+            ended = Box::pin(migration.run(&calm)) => ended,
+            () = faults => return pair.here.broken("the run does not end"),
+        };
+        *found = ended.0;
+        fault_counts.extend(ended.1);
+    }
+    for fleet in [&mut new, &mut old] {
+        fleet.stop().await;
+        fleet.reap().await;
+    }
+}
