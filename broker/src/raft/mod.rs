@@ -43,6 +43,8 @@ mod failure_detector;
 #[cfg(test)]
 mod fixtures;
 mod format;
+#[cfg(test)]
+mod founding_tests;
 mod host;
 mod inbox;
 mod journal;

@@ -20,7 +20,7 @@ use super::*;
 use crate::metadata::{Endpoint, KNOWN_FEATURES};
 use crate::platform::Random;
 
-const MEMBERS: [i32; 3] = [1, 2, 3];
+pub(super) const MEMBERS: [i32; 3] = [1, 2, 3];
 
 /// The simulated network between the controllers. Clones share their state.
 #[derive(Clone)]
@@ -78,14 +78,14 @@ impl Transport for SimulatedTransport {
 }
 
 /// Three controllers and their disks.
-struct Quorum {
+pub(super) struct Quorum {
     network: SimulatedNetwork,
-    disks: BTreeMap<i32, MemDisk>,
+    pub(super) disks: BTreeMap<i32, MemDisk>,
     starts: u64,
 }
 
 impl Quorum {
-    fn new(seed: u64) -> Self {
+    pub(super) fn new(seed: u64) -> Self {
         let state = State {
             random: SmallRng::seed_from_u64(seed),
             hosts: BTreeMap::new(),
@@ -118,7 +118,6 @@ impl Quorum {
 
     /// Opens the log of a controller with these initial voters (`founders`) and endpoints.
     async fn open_with(&mut self, id: i32, founders: &[i32], endpoints_here: Vec<Endpoint>) {
-        self.starts += 1;
         let member = |id: &i32| {
             let member = Member {
                 node_id: NodeId(*id),
@@ -134,13 +133,19 @@ impl Quorum {
             controllers: founders.iter().map(|id| endpoints(*id).into()).collect(),
             ..RaftOptions::alone("/log", directory(id as u128), NodeId(id))
         };
-        let mut deps = deps();
+        make_log_dir(self.disks.entry(id).or_default());
+        self.connect(options).await.expect("the log opens");
+    }
+
+    /// Opens a controller's log on its disk, and connects it to the network.
+    pub(super) async fn connect(&mut self, options: RaftOptions) -> Result<Arc<RaftHost>, StartError> {
+        self.starts += 1;
+        let (id, mut deps) = (options.node_id.get(), deps());
         deps.platform.random = Random::seeded(self.starts);
         deps.transport = Arc::new(SimulatedTransport(id, self.network.clone()));
-        let disk = self.disks.entry(id).or_default().clone();
-        make_log_dir(&disk);
-        let host = RaftHost::open(disk, options, deps).await.expect("the log opens");
-        self.network.0.lock().hosts.insert(id, host);
+        let host = RaftHost::open(self.disks[&id].clone(), options, deps).await?;
+        self.network.0.lock().hosts.insert(id, Arc::clone(&host));
+        Ok(host)
     }
 
     /// Adds a new node, which knows one address of the cluster.
@@ -170,12 +175,12 @@ impl Quorum {
         }
     }
 
-    fn hosts(&self) -> Vec<Arc<RaftHost>> {
+    pub(super) fn hosts(&self) -> Vec<Arc<RaftHost>> {
         self.network.0.lock().hosts.values().cloned().collect()
     }
 
     /// Kills a member. Its disk loses everything that was not synced.
-    async fn kill(&self, id: i32) {
+    pub(super) async fn kill(&self, id: i32) {
         let host = self.network.0.lock().hosts.remove(&id).expect("it is running");
         self.disks[&id].crash(self.starts);
         host.shutdown().await;
@@ -217,7 +222,7 @@ impl Quorum {
 }
 
 /// Returns the address of a controller.
-fn endpoints(id: i32) -> Vec<Endpoint> {
+pub(super) fn endpoints(id: i32) -> Vec<Endpoint> {
     vec![Endpoint {
         listener: "CONTROLLER".into(),
         host: "controller".into(),

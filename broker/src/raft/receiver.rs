@@ -172,9 +172,10 @@ impl<D: Disk> LocalMember for Receiver<D> {
 
     fn introduction(&self) -> BoxFuture<'_, Result<Introduction, String>> {
         async move {
-            let has_log = self.raft.is_initialized().await.map_err(error_text)?;
             // After startup, the image is empty until a leader reports the committed entries.
             let in_image = self.images.borrow().cluster_id().map(Arc::from);
+            // The image is read first. Otherwise, a founder could report neither a log nor its adopted one, and get a rival.
+            let has_log = self.raft.is_initialized().await.map_err(error_text)?;
             let adopted = self.adopted.as_ref().filter(|_| in_image.is_none());
             Ok(Introduction {
                 node_id: self.node_id,
