@@ -1,7 +1,11 @@
 //! The checks of the cluster as Kafka's metadata describes it: its quorum, this node's log dirs, and features that Sapwood lacks.
 
+use std::path::Path;
+
 use protocol::ids::NodeId;
+use serde_json::Value;
 use storage::dir::DirectoryId;
+use storage::disk::{OsDisk, read_file};
 
 use super::dirs::Dirs;
 use crate::config::{BrokerConfig, Problem, Severity};
@@ -9,12 +13,23 @@ use crate::kraft::KafkaMetadata;
 use crate::metadata::Image;
 use crate::server::quorum::named;
 
-/// Returns Kafka's voters: those in its log (KIP-853), or else those in the configuration.
-pub(super) fn voters(config: &BrokerConfig, kafka: &KafkaMetadata) -> Vec<NodeId> {
-    match kafka.voters.is_empty() {
-        true => config.cluster.voters.iter().map(|voter| voter.id).collect(),
-        false => kafka.voters.keys().copied().collect(),
+/// Returns Kafka's voters. `log` is the directory of its metadata log.
+///
+/// The log lists the voters of a dynamic quorum (KIP-853), and `quorum-state` those of a static one. The configuration comes last, because
+/// it may have been edited since Kafka ran.
+pub(super) fn voters(config: &BrokerConfig, kafka: &KafkaMetadata, log: &Path) -> Vec<NodeId> {
+    if !kafka.voters.is_empty() {
+        return kafka.voters.keys().copied().collect();
     }
+    let configured = || config.cluster.voters.iter().map(|voter| voter.id).collect();
+    static_voters(log).filter(|voters| !voters.is_empty()).unwrap_or_else(configured)
+}
+
+fn static_voters(log: &Path) -> Option<Vec<NodeId>> {
+    let state = read_file(&OsDisk, &log.join("quorum-state")).ok()?;
+    let state: Value = serde_json::from_slice(&state).ok()?;
+    let id = |voter: &Value| i32::try_from(voter.get("voterId")?.as_i64()?).ok().map(NodeId);
+    state.get("currentVoters")?.as_array()?.iter().map(id).collect()
 }
 
 /// Runs the checks.
@@ -41,7 +56,7 @@ pub(super) fn check(
                 voters.len()
             ),
             "the voters compare their metadata logs when they found the cluster",
-            "List all controllers in controller.quorum.bootstrap.servers, on every controller",
+            "List all controllers in controller.quorum.voters or controller.quorum.bootstrap.servers, on every controller",
         ));
     }
     if !kafka.image.tokens().is_empty() && config.delegation.delegation_token_secret_key.is_none() {

@@ -27,7 +27,7 @@ pub(super) struct Dirs {
     pub(super) logs: Vec<KafkaDir>,
     /// The dir with the metadata log, which may be one of `logs`.
     pub(super) metadata: KafkaDir,
-    /// True if another process holds a lock.
+    /// True if another process uses a dir.
     pub(super) is_in_use: bool,
     /// The locks of a real run.
     locks: Vec<OsFile>,
@@ -56,10 +56,18 @@ impl Dirs {
                 Ok(lock) => dirs.locks.extend(lock.filter(|_| !is_dry_run)),
                 Err(OpenError::Locked { .. }) => {
                     dirs.is_in_use = true;
-                    problems.push(in_use(path));
+                    let holder = holders(&path.join(LOCK_FILE_NAME)).first().copied();
+                    let holder = holder.map_or("another process".into(), |id| format!("process {id}"));
+                    problems.push(in_use(path, format!("{holder} holds its lock")));
                 }
                 Err(error) => problems.push(unusable(&error)),
             }
+        }
+        // In early releases of Kafka, a node that is only a controller takes no lock.
+        let log = dirs.metadata.path.join(METADATA_DIR);
+        if !dirs.is_in_use && let Some(id) = holders(&log).into_iter().find(|id| is_java(*id)) {
+            dirs.is_in_use = true;
+            problems.push(in_use(&log, format!("process {id} has opened a file in it")));
         }
         Ok(dirs)
     }
@@ -151,24 +159,25 @@ fn lock(path: &Path, may_create: bool) -> Result<Option<OsFile>, OpenError> {
     }
 }
 
-fn in_use(path: &Path) -> Problem {
-    let holder = holder(&path.join(LOCK_FILE_NAME));
-    let holder = holder.map_or("another process".into(), |id| format!("process {id}"));
-    Problem::error(
-        format!("{} is in use", path.display()),
-        format!("{holder} holds its lock"),
-        "Stop all nodes of the cluster",
-    )
+fn in_use(path: &Path, why: String) -> Problem {
+    Problem::error(format!("{} is in use", path.display()), why, "Stop all nodes of the cluster")
 }
 
-/// Returns the id of a process that has this file open, if this user can see one.
-fn holder(file: &Path) -> Option<u32> {
-    let file = file.canonicalize().ok()?;
-    fs::read_dir("/proc").ok()?.flatten().find_map(|process| {
+/// Returns the ids of the processes that have opened this file, or a file in this directory, as far as this user can see them.
+fn holders(path: &Path) -> Vec<u32> {
+    let (Ok(path), Ok(processes)) = (path.canonicalize(), fs::read_dir("/proc")) else {
+        return Vec::new();
+    };
+    let holder = |process: fs::DirEntry| -> Option<u32> {
         let id = process.file_name().to_str()?.parse().ok()?;
         let mut open = fs::read_dir(process.path().join("fd")).ok()?.flatten();
-        open.any(|fd| fs::read_link(fd.path()).is_ok_and(|target| target == file)).then_some(id)
-    })
+        open.any(|fd| fs::read_link(fd.path()).is_ok_and(|file| file.starts_with(&path))).then_some(id)
+    };
+    processes.flatten().filter_map(holder).collect()
+}
+
+fn is_java(process: u32) -> bool {
+    fs::read(format!("/proc/{process}/comm")).is_ok_and(|name| name == b"java\n")
 }
 
 fn check_owner(path: &Path) -> Option<Problem> {

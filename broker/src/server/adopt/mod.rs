@@ -103,7 +103,7 @@ impl Adopt {
                 "If Kafka starts with this directory, copy its topics with `sapwood link` instead",
             )
         })?;
-        let voters = cluster::voters(config, &kafka);
+        let voters = cluster::voters(config, &kafka, &log);
         problems.extend(cluster::check(config, &kafka, &voters, &dirs));
         let mut changes = settings::check_dynamic(&kafka.image, &self.local_only, problems);
         let replicas = Replicas::scan(&dirs, &kafka.image, config.cluster.node_id, problems)?;
