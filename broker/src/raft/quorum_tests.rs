@@ -138,7 +138,10 @@ impl Quorum {
     }
 
     /// Opens a controller's log on its disk, and connects it to the network.
-    pub(super) async fn connect(&mut self, options: RaftOptions) -> Result<Arc<RaftHost>, StartError> {
+    pub(super) async fn connect(
+        &mut self,
+        options: RaftOptions,
+    ) -> Result<Arc<RaftHost>, StartError> {
         self.starts += 1;
         let (id, mut deps) = (options.node_id.get(), deps());
         deps.platform.random = Random::seeded(self.starts);

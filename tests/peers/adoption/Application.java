@@ -31,7 +31,8 @@ import org.apache.kafka.common.serialization.StringSerializer;
  * An application that outlives its brokers. Each round uses the same password, group and transactional id, and fails if a record is
  * missing, repeated or from an aborted transaction.
  *
- * <p>Arguments: the number of the round from 0, the plaintext address, and the SASL address if the brokers support SCRAM.
+ * <p>Arguments: the number of the round from 0, the group protocols, the plaintext address, and the SASL addresses if the brokers support
+ * SCRAM.
  */
 public final class Application {
     private static final int NUMBERS_PER_ROUND = 30;
@@ -39,19 +40,21 @@ public final class Application {
 
     public static void main(String[] arguments) throws Exception {
         int round = Integer.parseInt(arguments[0]);
-        boolean hasScram = arguments.length > 2;
-        Map<String, Object> client = new HashMap<>(Map.of("bootstrap.servers", arguments[1]));
+        boolean hasScram = arguments.length > 3;
+        Map<String, Object> client = new HashMap<>(Map.of("bootstrap.servers", arguments[2]));
         if (round == 0) {
             setUp(client, hasScram);
         }
         if (hasScram) {
-            logIn(client, arguments[2]);
+            logIn(client, arguments[3]);
         }
         int first = round * NUMBERS_PER_ROUND;
         List<Integer> numbers = IntStream.range(first, first + NUMBERS_PER_ROUND).boxed().toList();
         KafkaProducer<String, String> producer = write(client, round, numbers);
-        readNumbers(client, numbers);
-        readRounds(client, round);
+        for (String protocol : arguments[1].split(",")) {
+            readNumbers(client, protocol, numbers);
+        }
+        awaitCompaction(client, producer, round);
         // The next round must abort this transaction.
         producer.beginTransaction();
         producer.send(new ProducerRecord<>("rounds", "last", "open")).get();
@@ -61,7 +64,8 @@ public final class Application {
     private static void setUp(Map<String, Object> client, boolean hasScram) throws Exception {
         try (Admin admin = Admin.create(client)) {
             NewTopic numbers = new NewTopic("numbers", Optional.of(3), Optional.empty()).configs(Map.of("retention.ms", "-1"));
-            NewTopic rounds = new NewTopic("rounds", Optional.of(1), Optional.empty()).configs(Map.of("cleanup.policy", "compact"));
+            var compacted = Map.of("cleanup.policy", "compact", "segment.ms", "100", "min.cleanable.dirty.ratio", "0");
+            NewTopic rounds = new NewTopic("rounds", Optional.of(1), Optional.empty()).configs(compacted);
             admin.createTopics(List.of(numbers, rounds)).all().get();
             var allow = new AccessControlEntry("User:ada", "*", AclOperation.ALL, AclPermissionType.ALLOW);
             var types = List.of(ResourceType.TOPIC, ResourceType.GROUP, ResourceType.TRANSACTIONAL_ID);
@@ -111,14 +115,17 @@ public final class Application {
         producer.abortTransaction();
         producer.beginTransaction();
         numbers.forEach(number -> producer.send(new ProducerRecord<>("numbers", number % 3, null, number.toString())));
+        producer.send(new ProducerRecord<>("rounds", "last", "-1"));
         producer.send(new ProducerRecord<>("rounds", "last", Integer.toString(round)));
         producer.commitTransaction();
         return producer;
     }
 
     /** Continues at the group's offsets, which must be followed by exactly the numbers of this round. */
-    private static void readNumbers(Map<String, Object> client, List<Integer> expected) {
-        try (KafkaConsumer<String, String> consumer = consumer(client, "readers")) {
+    private static void readNumbers(Map<String, Object> client, String protocol, List<Integer> expected) {
+        Map<String, Object> settings = new HashMap<>(client);
+        settings.put("group.protocol", protocol);
+        try (KafkaConsumer<String, String> consumer = consumer(settings, "readers-" + protocol)) {
             consumer.subscribe(List.of("numbers"));
             List<Integer> found = new ArrayList<>();
             while (found.size() < expected.size()) {
@@ -132,18 +139,35 @@ public final class Application {
         }
     }
 
-    /** Reads the compacted topic from its start up to the record of this round. */
-    private static void readRounds(Map<String, Object> client, int round) {
+    /** Waits until the record of this round is the only one with its key. */
+    private static void awaitCompaction(Map<String, Object> client, KafkaProducer<String, String> producer, int round) throws Exception {
         try (KafkaConsumer<String, String> consumer = consumer(client, "probe")) {
-            consumer.assign(List.of(new TopicPartition("rounds", 0)));
-            int last = -1;
-            while (last < round) {
-                for (var record : consumer.poll(POLL)) {
-                    // Fails on the record of an open transaction.
-                    last = Integer.parseInt(record.value());
+            while (!readRounds(consumer).equals(List.of(round))) {
+                // Rolls the active segment, which is never compacted.
+                producer.beginTransaction();
+                producer.send(new ProducerRecord<>("rounds", "filler", ""));
+                producer.commitTransaction();
+                Thread.sleep(POLL.toMillis());
+            }
+        }
+    }
+
+    private static List<Integer> readRounds(KafkaConsumer<String, String> consumer) {
+        TopicPartition partition = new TopicPartition("rounds", 0);
+        consumer.assign(List.of(partition));
+        consumer.seekToBeginning(List.of(partition));
+        long end = consumer.endOffsets(List.of(partition)).get(partition);
+        List<Integer> rounds = new ArrayList<>();
+        while (consumer.position(partition) < end) {
+            for (var record : consumer.poll(POLL)) {
+                if (record.key().equals("last")) {
+                    // Fails on the record of an aborted transaction.
+                    rounds.add(Integer.valueOf(record.value()));
                 }
             }
         }
+        System.out.println("rounds: " + rounds);
+        return rounds;
     }
 
     private static KafkaConsumer<String, String> consumer(Map<String, Object> client, String group) {

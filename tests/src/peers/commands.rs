@@ -103,7 +103,7 @@ pub(super) fn sources(name: &str) -> PathBuf {
 
 /// Compiles the Java program `class` under `tests/peers/<source>`, and the classes there that it uses, against the jars in `jars`. Returns
 /// the class path.
-pub(super) fn java_classes(name: &str, source: &str, class: &str, jars: &Path) -> Result<String> {
+pub fn java_classes(name: &str, source: &str, class: &str, jars: &Path) -> Result<String> {
     let source = sources(source);
     let files = java_files(&source).context("list the Java sources")?;
     let recipe: String = files.iter().filter_map(|file| fs::read_to_string(file).ok()).collect();

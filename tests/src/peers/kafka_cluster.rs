@@ -1,18 +1,14 @@
 //! A cluster of any release of Apache Kafka, as the source of a link.
 
-use super::commands;
-use crate::process::{Child, Properties, free_port, ran, run_sapwood, wait};
+use super::KafkaRelease;
+use crate::process::{Child, Properties, free_port, run_sapwood, wait};
 use anyhow::{Context, Result, bail};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::Duration;
 use tempfile::TempDir;
 
 const LIMIT: Duration = Duration::from_secs(180);
-const CLUSTER_ID: &str = "c2Fwd29vZC1saW5rLXRlcw";
 const CONTROLLER_ID: &str = "100";
-/// Kafka 4 uses log4j to manage its log levels, but does not declare the dependency.
-const LOG4J: &str = "org.apache.logging.log4j:log4j-core:2.25.4";
 
 /// Brokers with a separate process for their metadata: ZooKeeper before Kafka 3, otherwise a KRaft controller. Any broker can therefore be
 /// killed without the loss of a quorum.
@@ -23,7 +19,7 @@ pub struct KafkaCluster {
     metadata: Child,
     /// The settings of the KRaft controller.
     controller: Option<Properties>,
-    jars: PathBuf,
+    kafka: KafkaRelease,
     dir: TempDir,
 }
 
@@ -39,9 +35,7 @@ impl KafkaCluster {
         count: usize,
         change: impl Fn(&mut Properties),
     ) -> Result<Self> {
-        let broker = format!("org.apache.kafka:kafka_2.13:{release}");
-        let name = format!("kafka-broker-{release}");
-        let jars = commands::maven(&name, &[&broker, commands::JAVA_LOGGER, LOG4J])?;
+        let kafka = KafkaRelease::install(release)?;
         let dir = TempDir::new().context("a directory for Apache Kafka")?;
         let (port, is_kraft) = (free_port(), !release.starts_with("2."));
         let node = |id: &str| -> Result<Properties> {
@@ -52,22 +46,22 @@ impl KafkaCluster {
             }
             change(&mut properties);
             if is_kraft {
-                format_storage(&jars, &properties)?;
+                kafka.format(&properties, &[])?;
             }
             Ok(properties)
         };
         let controller = is_kraft.then(|| node(CONTROLLER_ID)).transpose()?;
         let metadata = match &controller {
-            Some(controller) => launch(&jars, controller)?,
-            None => launch_zookeeper(&jars, dir.path(), port)?,
+            Some(controller) => kafka.launch(controller)?,
+            None => launch_zookeeper(&kafka, dir.path(), port)?,
         };
         let mut brokers = Vec::new();
         for id in 1..=count {
             let properties = node(&id.to_string())?;
-            let child = launch(&jars, &properties)?;
+            let child = kafka.launch(&properties)?;
             brokers.push((properties, child));
         }
-        let mut cluster = Self { brokers, metadata, controller, jars, dir };
+        let mut cluster = Self { brokers, metadata, controller, kafka, dir };
         (1..=count).try_for_each(|id| cluster.await_serving(id))?;
         Ok(cluster)
     }
@@ -103,7 +97,7 @@ impl KafkaCluster {
     /// Starts a broker again after it was killed. Returns when it is serving.
     pub fn restart(&mut self, id: usize) -> Result<()> {
         let (properties, child) = &mut self.brokers[id - 1];
-        *child = launch(&self.jars, properties)?;
+        *child = self.kafka.launch(properties)?;
         self.await_serving(id)
     }
 
@@ -166,35 +160,14 @@ fn use_zookeeper(properties: &mut Properties, port: u16) {
         .remove("controller.listener.names");
 }
 
-fn java(jars: &Path) -> Command {
-    let mut java = Command::new("java");
-    // Several JVMs share the machine.
-    java.args(["-Xmx512M", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp"]);
-    java.arg(format!("{}/*", jars.display()));
-    java
-}
-
-fn format_storage(jars: &Path, properties: &Properties) -> Result<()> {
-    let file = properties.write().context("write server.properties")?;
-    let mut tool = java(jars);
-    tool.args(["kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c"]).arg(file);
-    ran("StorageTool", &mut tool, LIMIT).map(drop)
-}
-
-fn launch(jars: &Path, properties: &Properties) -> Result<Child> {
-    let file = properties.write().context("write server.properties")?;
-    let log = properties.dir().join("broker.log");
-    Child::start("Apache Kafka", java(jars).arg("kafka.Kafka").arg(file), &log)
-}
-
-fn launch_zookeeper(jars: &Path, dir: &Path, port: u16) -> Result<Child> {
+fn launch_zookeeper(kafka: &KafkaRelease, dir: &Path, port: u16) -> Result<Child> {
     let (file, data) = (dir.join("zoo.cfg"), dir.join("zookeeper"));
     let settings = format!(
         "clientPortAddress=127.0.0.1\nclientPort={port}\ndataDir={}\nadmin.enableServer=false\ntickTime=1000\n",
         data.display()
     );
     std::fs::write(&file, settings).context("write zoo.cfg")?;
-    let mut server = java(jars);
+    let mut server = kafka.java();
     server.arg("-Dzookeeper.jmx.log4j.disable=true");
     server.arg("org.apache.zookeeper.server.ZooKeeperServerMain").arg(file);
     Child::start("ZooKeeper", &mut server, &dir.join("zookeeper.log"))

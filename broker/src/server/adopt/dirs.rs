@@ -57,7 +57,8 @@ impl Dirs {
                 Err(OpenError::Locked { .. }) => {
                     dirs.is_in_use = true;
                     let holder = holders(&path.join(LOCK_FILE_NAME)).first().copied();
-                    let holder = holder.map_or("another process".into(), |id| format!("process {id}"));
+                    let holder =
+                        holder.map_or("another process".into(), |id| format!("process {id}"));
                     problems.push(in_use(path, format!("{holder} holds its lock")));
                 }
                 Err(error) => problems.push(unusable(&error)),
@@ -65,7 +66,9 @@ impl Dirs {
         }
         // In early releases of Kafka, a node that is only a controller takes no lock.
         let log = dirs.metadata.path.join(METADATA_DIR);
-        if !dirs.is_in_use && let Some(id) = holders(&log).into_iter().find(|id| is_java(*id)) {
+        if !dirs.is_in_use
+            && let Some(id) = holders(&log).into_iter().find(|id| is_java(*id))
+        {
             dirs.is_in_use = true;
             problems.push(in_use(&log, format!("process {id} has opened a file in it")));
         }
@@ -171,7 +174,8 @@ fn holders(path: &Path) -> Vec<u32> {
     let holder = |process: fs::DirEntry| -> Option<u32> {
         let id = process.file_name().to_str()?.parse().ok()?;
         let mut open = fs::read_dir(process.path().join("fd")).ok()?.flatten();
-        open.any(|fd| fs::read_link(fd.path()).is_ok_and(|file| file.starts_with(&path))).then_some(id)
+        open.any(|fd| fs::read_link(fd.path()).is_ok_and(|file| file.starts_with(&path)))
+            .then_some(id)
     };
     processes.flatten().filter_map(holder).collect()
 }

@@ -1,11 +1,21 @@
 //! The checks before the first change, and the dry run.
 
-use super::{CLUSTER_ID, adopt, contents, node_with, server, three_nodes};
+use super::records::{append, append_metadata, append_voters};
+use super::{CLUSTER_ID, METADATA, adopt, contents, copy, node_with, server, three_nodes};
+use protocol::kraft::{
+    DelegationTokenRecord, MetadataRecord, PartitionRecord, TopicRecord, ZkMigrationStateRecord,
+};
 use sapwood_tests::process::Properties;
 use serde_json::{Value, json};
-use std::fs;
+use std::fs::{self, File};
+use std::io::Read;
+use std::os::unix::fs::{chown, symlink};
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
 use storage::disk::OsDisk;
 use tempfile::TempDir;
+use uuid::Uuid;
 
 /// Does a dry run, checks that it changes nothing, and returns its report.
 fn dry_run(node: &Properties) -> Value {
@@ -106,4 +116,95 @@ fn a_directory_of_another_node_or_of_zookeeper_is_refused() {
 
     let unused = node_with("4.4.0-formatted", &dir.path().join("unused"));
     assert_finds(&dry_run(&unused), "refused", "Kafka has never run with this directory");
+}
+
+#[test]
+fn obstacles_in_the_metadata_and_unsupported_groups_are_found() {
+    let dir = TempDir::new().expect("a directory");
+    let [_, _, node] = three_nodes(&dir);
+    let topic_id = Uuid::from_u128(7 << 64);
+    let partition = |partition_id, replicas: &[i32], isr: &[i32]| {
+        let (replicas, isr) = (replicas.to_vec(), isr.to_vec());
+        MetadataRecord::Partition(PartitionRecord {
+            topic_id,
+            partition_id,
+            replicas,
+            isr,
+            ..PartitionRecord::default()
+        })
+    };
+    let token = DelegationTokenRecord {
+        owner: "User:ada".into(),
+        requester: "User:ada".into(),
+        token_id: "token".into(),
+        ..DelegationTokenRecord::default()
+    };
+    let records = [
+        MetadataRecord::Topic(TopicRecord { name: "absent".into(), topic_id }),
+        partition(0, &[3], &[3]),
+        partition(1, &[9], &[9]),
+        MetadataRecord::DelegationToken(token),
+        MetadataRecord::ZkMigrationState(ZkMigrationStateRecord { zk_migration_state: 1 }),
+    ];
+    append_metadata(&node, &records);
+    // The keys of a share group's and a streams group's metadata.
+    let groups: [(&[u8], &[u8]); 2] =
+        [(b"\0\x0b\0\x05share", b"\0"), (b"\0\x11\0\x07streams", b"\0")];
+    append(&node.log_dir().join("__consumer_offsets-0"), false, &groups);
+
+    let report = dry_run(&node);
+    assert_finds(&report, "refused", "the migration from ZooKeeper is not finished");
+    assert_finds(&report, "refused", "only in-sync replica is in no log dir: absent-0");
+    assert_finds(&report, "warning", "without an in-sync replica: absent-1");
+    assert_finds(&report, "warning", "delegation.token.secret.key is not set");
+    assert_finds(&report, "warning", "2 share or streams groups");
+    assert_eq!(report["kafka"]["local_groups"], 1);
+    assert_eq!(report["kafka"]["delegation_tokens"], 1);
+}
+
+#[test]
+fn obstacles_in_the_directories_are_found() {
+    let dir = TempDir::new().expect("a directory");
+    let [mut node, ..] = three_nodes(&dir);
+    let (data, second) = (node.log_dir(), dir.path().join("second"));
+    fs::create_dir(&second).expect("a directory");
+    copy(&data.join("numbers-2"), &second.join("numbers-2"));
+    let identity = format!("version=1\nnode.id=1\ncluster.id={CLUSTER_ID}\n");
+    fs::write(second.join("meta.properties"), identity).expect("the file");
+    // Only root can give a file away. For any other user, the root directory is foreign.
+    if chown(second.join("numbers-2"), Some(54_321), None).is_err() {
+        symlink("/", second.join("foreign")).expect("a link");
+    }
+    // A controller of Kafka 3.3 takes no lock.
+    let mut kafka = java_with(dir.path(), &data.join(METADATA).join("quorum-state"));
+    node.set("log.dirs", &format!("{},{}", data.display(), second.display()));
+
+    let output = server("adopt", &node, &["--dry-run", "-o", "json"]);
+    let report: Value = serde_json::from_str(&output.out).expect("JSON");
+    assert_finds(&report, "refused", "partitions in two log dirs: numbers-2");
+    assert_finds(&report, "refused", "belongs to user");
+    assert_finds(&report, "refused", &format!("process {} has opened a file in it", kafka.id()));
+    kafka.wait().expect("it ends with its input");
+}
+
+/// Starts a shell under the name `java`, which keeps a file open until its input is closed.
+fn java_with(dir: &Path, file: &Path) -> Child {
+    symlink("/bin/sh", dir.join("java")).expect("a link");
+    let mut java = Command::new(dir.join("java"));
+    java.arg0("sh").args(["-c", "echo; read line"]).stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut java = java.stderr(File::open(file).expect("the file")).spawn().expect("a shell");
+    java.stdout.as_mut().expect("a pipe").read_exact(&mut [0]).expect("it is running");
+    java
+}
+
+/// A controller that knew no other one would found a cluster of its own, with a copy of the log that may be outdated.
+#[test]
+fn a_controller_must_be_configured_with_all_voters() {
+    let dir = TempDir::new().expect("a directory");
+    let [mut node, ..] = three_nodes(&dir);
+    node.remove("controller.quorum.voters")
+        .set("controller.quorum.bootstrap.servers", "127.0.0.1:1");
+    assert_finds(&dry_run(&node), "refused", "has 3 voters, but the configuration has 1");
+    append_voters(&node, &[1, 2, 3, 4, 5]);
+    assert_finds(&dry_run(&node), "refused", "has 5 voters, but the configuration has 1");
 }

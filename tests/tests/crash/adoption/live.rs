@@ -1,96 +1,206 @@
-//! Adoption of clusters that real releases of Kafka have just run, with an application that continues where it left off.
+//! Clusters that real releases of Kafka have just run, with an application that continues where it left off.
 
-use super::{LIMIT, adopt, sasl_address, secure, server, start_all};
-use sapwood_tests::peers::KafkaCluster;
-use sapwood_tests::peers::apache::{self, ApacheKafka};
-use sapwood_tests::process::{
-    Child, Properties, Sapwood, binary, ran, wait_until_serving, workspace,
-};
+use super::{LIMIT, METADATA, adopt, server, start_all, use_bootstrap_servers};
+use sapwood_tests::peers::{KafkaRelease, apache, java_classes};
+use sapwood_tests::process::{Child, Properties, free_port, is_serving, ran, run_sapwood, wait};
+use std::fs;
+use std::path::{Path, PathBuf};
 use std::process::Command;
+use tempfile::TempDir;
 
-/// Runs a round of `Application.java`, which checks its own results.
-fn run_round(round: usize, brokers: &[Properties], has_scram: bool) {
-    let source = workspace().join("tests/peers/adoption/Application.java");
-    let mut java = apache::tool(&source.display().to_string()).expect("Kafka's jars");
-    java.arg(round.to_string()).arg(brokers[0].address().to_string());
-    if has_scram {
-        java.arg(brokers.iter().map(sasl_address).collect::<Vec<_>>().join(","));
-    }
-    ran("the application", &mut java, 3 * LIMIT).expect("the round succeeds");
+const COMBINED: &str = "broker,controller";
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Quorum {
+    Static,
+    Dynamic,
 }
 
-/// Adopts a controller and this many brokers, and restarts them once.
-fn adopt_release(release: &str, brokers: usize) {
-    // KRaft has supported SCRAM since Kafka 3.5.
-    let has_scram = release >= "3.5";
-    let mut kafka = KafkaCluster::start_with(release, brokers, secure).expect("Kafka starts");
-    let (controller, brokers) = kafka.nodes();
-    let controller = controller.expect("the release uses KRaft");
-    run_round(0, &brokers, has_scram);
-    let running = server("adopt", &brokers[0], &["--dry-run"]);
-    assert!(running.out.contains("holds its lock"), "{}", running.out);
-    assert!(running.out.contains("kept        4 topics"), "{}", running.out);
-    kafka.stop().expect("Kafka stops");
+/// Returns the settings of nodes with these roles and a static quorum.
+fn configure(dir: &Path, roles: &[&str]) -> Vec<Properties> {
+    let brokers = roles.iter().filter(|role| role.contains("broker")).count();
+    let (replicas, majority) = (brokers.to_string(), brokers.div_ceil(2).to_string());
+    let (mut nodes, mut voters) = (Vec::new(), Vec::new());
+    for (role, id) in roles.iter().zip(1..) {
+        let home = dir.join(format!("node-{id}"));
+        fs::create_dir(&home).expect("a directory");
+        let mut node = Properties::alone(&home);
+        let (first, second) = (node.address().to_string(), format!("127.0.0.1:{}", free_port()));
+        match *role {
+            "broker" => node.set("listeners", &format!("PLAINTEXT://{first}")),
+            "controller" => {
+                voters.push(format!("{id}@{first}"));
+                node.set("listeners", &format!("CONTROLLER://{first}"))
+                    .remove("advertised.listeners")
+            }
+            _ => {
+                voters.push(format!("{id}@{second}"));
+                node.set("listeners", &format!("PLAINTEXT://{first},CONTROLLER://{second}"))
+            }
+        };
+        node.set("node.id", &id.to_string())
+            .set("process.roles", role)
+            .set("default.replication.factor", &replicas)
+            .set("offsets.topic.replication.factor", &replicas)
+            .set("transaction.state.log.replication.factor", &replicas)
+            .set("min.insync.replicas", &majority)
+            .set("log.cleaner.backoff.ms", "300")
+            .set("log.cleaner.dedupe.buffer.size", "2097152")
+            .set("metadata.log.max.record.bytes.between.snapshots", "2048")
+            // The last of three controllers has no quorum, so Kafka would wait for five minutes.
+            .set("controlled.shutdown.enable", &(id < 3).to_string())
+            .remove("controller.quorum.bootstrap.servers")
+            .enable_scram_and_acls();
+        nodes.push(node);
+    }
+    for node in &mut nodes {
+        node.set("controller.quorum.voters", &voters.join(","));
+    }
+    nodes
+}
 
-    brokers.iter().chain([&controller]).for_each(|node| adopt(node, &[]));
-    for round in 1..=2 {
-        let sapwood = Command::new(binary().expect("the binary"));
-        let mut controller = Sapwood::launch(&controller, sapwood).expect("the controller starts");
-        let mut started = start_all(&brokers);
-        run_round(round, &brokers, has_scram);
-        for broker in &mut started {
-            broker.stop().expect("a clean shutdown");
+fn format_storage(kafka: &KafkaRelease, node: &mut Properties, quorum: Quorum) {
+    if quorum == Quorum::Static {
+        return kafka.format(node, &[]).expect("Kafka formats the node");
+    }
+    let voters = node.get("controller.quorum.voters").split(',').zip(["MQ", "Mg", "Mw"]);
+    let voters: Vec<String> =
+        voters.map(|(voter, id)| format!("{voter}:c2Fwd29vZC1kaXItMDAw{id}")).collect();
+    use_bootstrap_servers(node);
+    kafka
+        .format(node, &["--initial-controllers", &voters.join(",")])
+        .expect("Kafka formats the node");
+}
+
+fn brokers(nodes: &[Properties]) -> impl Iterator<Item = &Properties> {
+    nodes.iter().filter(|node| node.get("process.roles").contains("broker"))
+}
+
+/// Starts Kafka, and waits until it lists all brokers.
+fn start_kafka(kafka: &KafkaRelease, nodes: &[Properties]) -> Vec<Child> {
+    let mut children: Vec<Child> =
+        nodes.iter().map(|node| kafka.launch(node).expect("Java starts")).collect();
+    let lists_all = || {
+        let listed = run_sapwood(&nodes[0].address().to_string(), "cluster brokers -o name");
+        listed.is_ok_and(|listed| listed.lines().count() == brokers(nodes).count())
+    };
+    let served = wait::until_slowly("Kafka to serve", 3 * LIMIT, || {
+        assert!(children.iter_mut().all(|child| child.ended().is_none()), "Kafka has exited");
+        (brokers(nodes).all(|node| is_serving(node.address())) && lists_all()).then_some(())
+    });
+    served.expect("Kafka serves");
+    children
+}
+
+/// Runs a round of `Application.java`, which checks its own results. It uses the features of the cluster's first release.
+fn run_round(round: usize, nodes: &[Properties], release: &str) {
+    let jars = apache::jars().expect("Kafka's jars");
+    let classes = java_classes("adoption", "adoption", "Application", &jars).expect("it compiles");
+    let mut java = Command::new("java");
+    java.args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", &classes, "Application"]);
+    java.arg(round.to_string()).arg(if release >= "4.0" { "classic,consumer" } else { "classic" });
+    java.arg(nodes[0].address().to_string());
+    if release >= "3.5" {
+        java.arg(brokers(nodes).map(Properties::scram_address).collect::<Vec<_>>().join(","));
+    }
+    let output = ran("the application", &mut java, 2 * LIMIT);
+    output.unwrap_or_else(|error| panic!("round {round}: {error:#}"));
+}
+
+/// Follows the steps of `docs/going-back.md`.
+fn release_all(nodes: &[Properties], release: &str) {
+    let snapshot = |node: &Properties| {
+        let output = server("release", node, &["--kafka", &release[..3]]);
+        assert_eq!(output.code, Some(0), "{}{}", output.out, output.err);
+        let path = output.out.lines().find_map(|line| line.strip_prefix("snapshot"));
+        PathBuf::from(path.expect("the path of the snapshot").trim())
+    };
+    let snapshots: Vec<PathBuf> = nodes.iter().map(snapshot).collect();
+    let last = snapshots.iter().max_by_key(|path| path.file_name()).expect("a snapshot");
+    let name = last.file_name().expect("a file name");
+    for copy in nodes.iter().map(|node| node.log_dir().join(METADATA).join(name)) {
+        if !copy.exists() {
+            fs::copy(last, copy).expect("the snapshot is copied");
         }
-        controller.stop(LIMIT).expect("a clean shutdown");
     }
 }
 
-#[test]
-#[ignore = "slow: runs Kafka 3.3"]
-fn kafka_3_3_is_adopted() {
-    adopt_release("3.3.2", 1);
-}
+/// Moves a cluster from Kafka to Sapwood and back, twice. Kafka is shut down before the first adoption, and killed before the second.
+fn there_and_back_twice(release: &str, roles: &[&str], quorum: Quorum) {
+    let dir = TempDir::new().expect("a directory");
+    let mut nodes = configure(dir.path(), roles);
+    let kafka = KafkaRelease::install(release).expect("Kafka's jars");
+    nodes.iter_mut().for_each(|node| format_storage(&kafka, node, quorum));
+    let mut running = start_kafka(&kafka, &nodes);
+    run_round(0, &nodes, release);
+    for node in &nodes {
+        let report = server("adopt", node, &["--dry-run"]).out;
+        assert!(report.contains("is in use: process") && report.contains(" 4 topics"), "{report}");
+    }
+    for child in &mut running {
+        child.stop(LIMIT).expect("Kafka stops");
+    }
 
-#[test]
-#[ignore = "slow: runs four nodes of Kafka 3.9"]
-fn kafka_3_9_is_adopted() {
-    adopt_release("3.9.1", 3);
-}
-
-#[test]
-#[ignore = "slow: runs Kafka 4.0"]
-fn kafka_4_0_is_adopted() {
-    adopt_release("4.0.0", 1);
-}
-
-#[test]
-#[ignore = "slow: runs four nodes of Kafka 4.3"]
-fn kafka_4_3_is_adopted() {
-    adopt_release("4.3.1", 3);
+    // `sapwood server release` needs Kafka 3.9 or later.
+    let later = release.max("3.9.1");
+    let kafka = KafkaRelease::install(later).expect("Kafka's jars");
+    for (round, flags) in [(1, &[][..]), (3, &["--yes"][..])] {
+        nodes.iter().for_each(|node| adopt(node, flags));
+        let mut started = start_all(&nodes);
+        run_round(round, &nodes, release);
+        for node in &mut started {
+            node.stop().expect("a clean shutdown");
+        }
+        release_all(&nodes, later);
+        let _killed_when_dropped = start_kafka(&kafka, &nodes);
+        run_round(round + 1, &nodes, release);
+    }
 }
 
 #[test]
 #[ignore = "slow: starts Kafka three times"]
-fn a_killed_node_is_adopted_and_goes_back_to_kafka_twice() {
-    let mut kafka = ApacheKafka::start_with(secure).expect("Kafka starts");
-    let nodes = [kafka.properties().clone()];
-    let [node] = &nodes;
-    run_round(0, &nodes, true);
-    kafka.child().kill();
-    for round in [1, 3] {
-        adopt(node, &["--yes"]);
-        let mut started = start_all(&nodes);
-        run_round(round, &nodes, true);
-        started[0].stop().expect("a clean shutdown");
+fn one_node_of_kafka_3_3_moves_in_and_out_twice() {
+    there_and_back_twice("3.3.2", &[COMBINED], Quorum::Static);
+}
 
-        let released = server("release", node, &["--kafka", "4.4"]);
-        assert_eq!(released.code, Some(0), "{}{}", released.out, released.err);
-        let mut java = apache::tool("kafka.Kafka").expect("Kafka's jars");
-        java.arg(node.write().expect("server.properties"));
-        let log = node.dir().join("kafka.log");
-        let mut again = Child::start("Apache Kafka", &mut java, &log).expect("Kafka starts");
-        wait_until_serving(node.address(), LIMIT).expect("Kafka serves");
-        run_round(round + 1, &nodes, true);
-        again.stop(LIMIT).expect("Kafka stops");
-    }
+#[test]
+#[ignore = "slow: starts Kafka three times"]
+fn one_node_of_kafka_3_9_moves_in_and_out_twice() {
+    there_and_back_twice("3.9.1", &[COMBINED], Quorum::Dynamic);
+}
+
+#[test]
+#[ignore = "slow: starts Kafka three times"]
+fn one_node_of_kafka_4_0_moves_in_and_out_twice() {
+    there_and_back_twice("4.0.1", &[COMBINED], Quorum::Static);
+}
+
+#[test]
+#[ignore = "slow: starts Kafka three times"]
+fn one_node_of_kafka_4_3_moves_in_and_out_twice() {
+    there_and_back_twice("4.3.1", &[COMBINED], Quorum::Dynamic);
+}
+
+#[test]
+#[ignore = "slow: starts three nodes of Kafka three times"]
+fn three_nodes_of_kafka_3_3_move_in_and_out_twice() {
+    there_and_back_twice("3.3.2", &["broker", "broker", "controller"], Quorum::Static);
+}
+
+#[test]
+#[ignore = "slow: starts three nodes of Kafka three times"]
+fn three_nodes_of_kafka_3_9_move_in_and_out_twice() {
+    there_and_back_twice("3.9.1", &[COMBINED; 3], Quorum::Static);
+}
+
+#[test]
+#[ignore = "slow: starts three nodes of Kafka three times"]
+fn three_nodes_of_kafka_4_0_move_in_and_out_twice() {
+    there_and_back_twice("4.0.1", &["broker", "broker", "controller"], Quorum::Dynamic);
+}
+
+#[test]
+#[ignore = "slow: starts three nodes of Kafka three times"]
+fn three_nodes_of_kafka_4_3_move_in_and_out_twice() {
+    there_and_back_twice("4.3.1", &[COMBINED; 3], Quorum::Dynamic);
 }

@@ -1,7 +1,9 @@
 //! `sapwood server adopt`, on directories that Apache Kafka has written. The slow tests in [`live`] run Kafka itself.
 
 mod checks;
+mod kills;
 mod live;
+mod records;
 
 use super::apache_kafka::copy;
 use super::restart::{contents, refused};
@@ -11,7 +13,6 @@ use sapwood_tests::process::{
 };
 use serde_json::Value;
 use std::fs;
-use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tempfile::TempDir;
@@ -36,7 +37,7 @@ fn fixture_path(name: &str) -> PathBuf {
     workspace().join("storage/tests/fixtures/kafka-dirs").join(name)
 }
 
-/// Returns the nodes of a Kafka 4.4.0 cluster after the first round of `Application.java`. Node 1 was stopped before the others.
+/// Returns the nodes of a Kafka 4.4.0 cluster whose topic `numbers` has the numbers below 30. Node 1 was stopped before the others.
 fn three_nodes(dir: &TempDir) -> [Properties; 3] {
     let controllers = [1, 2, 3].map(|id| (id, free_port()));
     let voters = controllers.map(|(id, port)| format!("{id}@127.0.0.1:{port}")).join(",");
@@ -48,37 +49,17 @@ fn three_nodes(dir: &TempDir) -> [Properties; 3] {
             .set("listeners", &listeners)
             .set("controller.quorum.bootstrap.servers", "")
             .set("controller.quorum.voters", &voters);
-        secure(&mut node);
+        node.enable_scram_and_acls();
         node
     })
 }
 
-/// Enables ACLs, and gives a broker a listener for SCRAM. Clients of the plaintext listener are super users.
-fn secure(node: &mut Properties) {
-    node.set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
-        .set("super.users", "User:ANONYMOUS")
-        .set("http.listener", "");
-    if !node.get("process.roles").contains("broker") {
-        return;
-    }
-    let sasl = format!("SASL://{}", SocketAddr::from((Ipv4Addr::LOCALHOST, free_port())));
-    let listeners = format!("{},{sasl}", node.get("listeners"));
-    let advertised = format!("{},{sasl}", node.get("advertised.listeners"));
-    node.set("listeners", &listeners)
-        .set("advertised.listeners", &advertised)
-        .set(
-            "listener.security.protocol.map",
-            "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL:SASL_PLAINTEXT",
-        )
-        .set("sasl.enabled.mechanisms", "SCRAM-SHA-256")
-        .set(
-            "listener.name.sasl.scram-sha-256.sasl.jaas.config",
-            "org.apache.kafka.common.security.scram.ScramLoginModule required;",
-        );
-}
-
-fn sasl_address(node: &Properties) -> &str {
-    node.get("advertised.listeners").split_once("SASL://").expect("a secured broker").1
+/// Replaces `controller.quorum.voters` with `controller.quorum.bootstrap.servers`.
+fn use_bootstrap_servers(node: &mut Properties) {
+    let voters = node.get("controller.quorum.voters").split(',');
+    let servers: Vec<&str> = voters.filter_map(|voter| voter.split('@').nth(1)).collect();
+    let servers = servers.join(",");
+    node.remove("controller.quorum.voters").set("controller.quorum.bootstrap.servers", &servers);
 }
 
 /// Runs `sapwood server COMMAND` with the node's configuration.
@@ -106,7 +87,7 @@ fn start_all(nodes: &[Properties]) -> Vec<Sapwood> {
     });
     let brokers: Vec<Sapwood> = started.into_iter().map(|one| one.expect("it starts")).collect();
     let address = brokers[0].address().to_string();
-    wait::until("a healthy cluster", LIMIT, || run_sapwood(&address, "cluster health").ok())
+    wait::until_slowly("a healthy cluster", LIMIT, || run_sapwood(&address, "cluster health").ok())
         .expect("all replicas catch up");
     brokers
 }
@@ -127,6 +108,15 @@ fn three_adopted_nodes_keep_records_offsets_passwords_and_rights() {
     let nodes = three_nodes(&dir);
     nodes.iter().for_each(|node| adopt(node, &[]));
     let _brokers = start_all(&nodes);
+    assert_keeps_everything(&nodes);
+    for (node, id) in nodes.iter().zip(1..) {
+        let kafkas = fixture_path(&format!("4.4.0-cluster/node-{id}")).join(METADATA);
+        assert!(files(&node.log_dir().join(KEPT)) == files(&kafkas), "Kafka's log has changed");
+    }
+}
+
+/// Checks a running cluster that was adopted from [`three_nodes`].
+fn assert_keeps_everything(nodes: &[Properties]) {
     let address = nodes[0].address().to_string();
 
     // The topic also has a record of an aborted transaction.
@@ -142,18 +132,46 @@ fn three_adopted_nodes_keep_records_offsets_passwords_and_rights() {
     let as_ada = |password: &str, words: &str| {
         let login = "-X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=SCRAM-SHA-256 -X sasl.username=ada";
         run_sapwood(
-            sasl_address(&nodes[1]),
+            nodes[1].scram_address(),
             &format!("{words} {login} -X sasl.password={password}"),
         )
     };
     assert!(as_ada("hers", "topic list -o name").expect("she logs in").contains("numbers"));
     as_ada("his", "topic list").expect_err("the password is wrong");
     as_ada("hers", "acl list").expect_err("she has no rights on the cluster");
+}
 
-    for (node, id) in nodes.iter().zip(1..) {
-        let kafkas = fixture_path(&format!("4.4.0-cluster/node-{id}")).join(METADATA);
-        assert!(files(&node.log_dir().join(KEPT)) == files(&kafkas), "Kafka's log has changed");
-    }
+#[test]
+#[ignore = "slow: starts three nodes"]
+fn a_majority_founds_the_cluster_if_the_disk_with_the_longest_log_is_lost() {
+    let dir = TempDir::new().expect("a directory");
+    let mut nodes = three_nodes(&dir);
+    nodes.iter_mut().for_each(use_bootstrap_servers);
+    nodes[..2].iter().for_each(|node| adopt(node, &[]));
+    fs::remove_dir_all(nodes[2].log_dir()).expect("the disk is lost");
+    let _brokers = start_all(&nodes);
+    assert_keeps_everything(&nodes);
+}
+
+#[test]
+fn a_separate_metadata_dir_is_adopted() {
+    let dir = TempDir::new().expect("a directory");
+    let mut node = node_with("4.4.0-stopped", dir.path());
+    let (data, separate) = (node.log_dir(), dir.path().join("metadata"));
+    fs::create_dir(&separate).expect("a directory");
+    fs::rename(data.join(METADATA), separate.join(METADATA)).expect("a rename");
+    // Kafka before 3.7 writes no directory id.
+    let identity = fs::read_to_string(data.join("meta.properties")).expect("the file");
+    let lines = identity.split_inclusive('\n').filter(|line| !line.starts_with("directory.id"));
+    fs::write(separate.join("meta.properties"), lines.collect::<String>()).expect("the file");
+    assert!(server("adopt", &node, &[]).out.contains("has no metadata log"));
+
+    node.set("metadata.log.dir", &separate.display().to_string());
+    adopt(&node, &[]);
+    assert!(separate.join(KEPT).is_dir() && !data.join(METADATA).exists());
+    Sapwood::start_from(node.clone()).expect("it starts").stop().expect("a clean shutdown");
+    let output = refused(node.remove("metadata.log.dir"));
+    assert!(output.contains("the metadata log that was last in"), "{output}");
 }
 
 #[test]

@@ -1,0 +1,51 @@
+//! The broker of any release of Apache Kafka, from the published jars.
+
+use super::commands;
+use crate::process::{Child, Properties, ran};
+use anyhow::{Context, Result};
+use std::path::PathBuf;
+use std::process::Command;
+use std::time::Duration;
+
+const FORMAT_LIMIT: Duration = Duration::from_secs(180);
+const CLUSTER_ID: &str = "c2Fwd29vZC1saW5rLXRlcw";
+/// Kafka 4 uses log4j to manage its log levels, but does not declare the dependency.
+const LOG4J: &str = "org.apache.logging.log4j:log4j-core:2.25.4";
+
+/// An installed release.
+#[derive(Debug)]
+pub struct KafkaRelease {
+    jars: PathBuf,
+}
+
+impl KafkaRelease {
+    /// Installs a release, such as `3.9.1`, unless it is installed already.
+    pub fn install(release: &str) -> Result<Self> {
+        let broker = format!("org.apache.kafka:kafka_2.13:{release}");
+        let name = format!("kafka-broker-{release}");
+        Ok(Self { jars: commands::maven(&name, &[&broker, commands::JAVA_LOGGER, LOG4J])? })
+    }
+
+    /// Formats the directories of a node, with these additional flags of `kafka-storage.sh format`.
+    pub fn format(&self, properties: &Properties, flags: &[&str]) -> Result<()> {
+        let file = properties.write().context("write server.properties")?;
+        let mut tool = self.java();
+        tool.args(["kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c"]).arg(file);
+        ran("StorageTool", tool.args(flags), FORMAT_LIMIT).map(drop)
+    }
+
+    /// Starts a node without waiting until it is serving.
+    pub fn launch(&self, properties: &Properties) -> Result<Child> {
+        let file = properties.write().context("write server.properties")?;
+        let log = properties.dir().join("broker.log");
+        Child::start("Apache Kafka", self.java().arg("kafka.Kafka").arg(file), &log)
+    }
+
+    pub(super) fn java(&self) -> Command {
+        let mut java = Command::new("java");
+        // Several JVMs share the machine.
+        java.args(["-Xmx512M", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp"]);
+        java.arg(format!("{}/*", self.jars.display()));
+        java
+    }
+}
