@@ -1,7 +1,7 @@
 //! Converts an image to the records of a snapshot that Apache Kafka can start from.
 //!
-//! The result depends only on the image, so the snapshot of one node is valid on every node. It has no brokers and no leaders: all nodes
-//! register again, and Kafka elects the leaders from the ISR.
+//! The result has nothing that is specific to a node, because Kafka sends the snapshot of its leader to the others. It has no brokers and
+//! no leaders: all nodes register again, and Kafka elects the leaders from the ISR.
 //!
 //! Eligible leader replicas stay disabled. With them, Kafka would take each broker that it does not know yet for one that has crashed, and
 //! remove it from every ISR.
@@ -19,12 +19,18 @@ use super::releases::{FEATURES, Release};
 use super::topics::UNASSIGNED;
 use crate::config::catalogue;
 use crate::metadata::{
-    AclRecord, ConfigRecord, DelegationToken, EntityName, Image, METADATA_VERSION, PartitionRecord,
+    AclRecord, ConfigRecord, DelegationToken, Endpoint, EntityName, Image, METADATA_VERSION, PartitionRecord,
     Quota, QuotaEntity, QuotaKey, Record, ResourceKind, ScramCredentialRecord,
 };
 
-/// The first level of `metadata.version` that a snapshot can be written for: 3.9-IV0.
-const OLDEST_LEVEL: i16 = 21;
+/// The oldest release that a snapshot can be written for. It is the first that has both users and delegation tokens.
+pub const OLDEST_TARGET: &str = "3.6";
+/// The level of `metadata.version` of that release: 3.6-IV2.
+const OLDEST_LEVEL: i16 = 14;
+/// The first level whose release has client metrics subscriptions (KIP-714): 3.7-IV0.
+const CLIENT_METRICS_LEVEL: i16 = 15;
+/// The first level whose release has dynamic quorums (KIP-853): 3.9-IV0.
+const DYNAMIC_QUORUM_LEVEL: i16 = 21;
 /// The first level whose release has group configurations: 4.0-IV0.
 const GROUP_CONFIG_LEVEL: i16 = 22;
 /// The first level whose release knows the operation `TWO_PHASE_COMMIT`: 4.1-IV0.
@@ -32,24 +38,50 @@ const TWO_PHASE_COMMIT_LEVEL: i16 = 26;
 /// The first level with address ranges in ACLs (KIP-1276): 4.4-IV1.
 const ADDRESS_RANGE_LEVEL: i16 = 32;
 
+/// The topic keys that are newer than [`OLDEST_TARGET`], each with the first level whose release has it. Kafka rejects every change to the
+/// configuration of a topic that has an unknown key.
+const NEWER_TOPIC_KEYS: [(&str, i16); 4] = [
+    ("compression.gzip.level", 20),
+    ("compression.lz4.level", 20),
+    ("compression.zstd.level", 20),
+    ("max.decompressed.message.bytes", 31),
+];
+
 /// An image in Kafka's records.
 #[derive(Debug)]
 pub struct Export {
     /// The records, starting with `metadata.version`.
     pub(super) records: Vec<MetadataRecord>,
+    /// The voters of a dynamic quorum. Empty for a static one.
+    pub voters: Vec<Voter>,
     /// A description of each setting that Kafka does not have, and that is therefore left out.
     pub omitted: Vec<String>,
-    level: i16,
+    /// The level of `metadata.version`.
+    pub(super) level: i16,
     /// The configuration keys that only Sapwood has.
     own_keys: BTreeSet<&'static str>,
+}
+
+/// A voter of a dynamic quorum.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Voter {
+    /// `node.id`.
+    pub id: NodeId,
+    /// The id of its metadata dir.
+    pub directory: Uuid,
+    /// The addresses of its controller listeners.
+    pub endpoints: Vec<Endpoint>,
 }
 
 /// The reason why an image cannot be exported.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ExportError {
     /// The release is older than all that can be written for.
-    #[error("Kafka {0} is too old; supported: 3.9 and later")]
+    #[error("Kafka {0} is too old; supported: {OLDEST_TARGET} and later")]
     TooOld(&'static str),
+    /// The release cannot take its voters from a snapshot.
+    #[error("Kafka {0} has only static quorums. List the voters in controller.quorum.voters, or use Kafka 3.9 or later")]
+    DynamicQuorum(&'static str),
     /// The cluster has links.
     #[error("the cluster has links. Start it, and end them with `sapwood link finish`")]
     Links,
@@ -67,10 +99,13 @@ pub enum ExportError {
 
 impl Export {
     /// Converts an image for a release of Kafka.
-    pub fn new(image: &Image, release: Release) -> Result<Self, ExportError> {
+    pub fn new(image: &Image, voters: Vec<Voter>, release: Release) -> Result<Self, ExportError> {
         let (name, level, highest) = release;
         if level < OLDEST_LEVEL {
             return Err(ExportError::TooOld(name));
+        }
+        if !voters.is_empty() && level < DYNAMIC_QUORUM_LEVEL {
+            return Err(ExportError::DynamicQuorum(name));
         }
         if !image.links().is_empty() {
             return Err(ExportError::Links);
@@ -87,7 +122,7 @@ impl Export {
         });
         let own = catalogue::pages().filter(|page| page.row.is_sapwood_specific());
         let own_keys = own.map(|page| page.row.key).collect();
-        let mut export = Self { records: records.collect(), omitted: Vec::new(), level, own_keys };
+        let mut export = Self { records: records.collect(), voters, omitted: Vec::new(), level, own_keys };
         for record in image.to_records() {
             let converted = export.convert(record)?;
             export.records.extend(converted);
@@ -126,8 +161,14 @@ impl Export {
 
     fn config(&mut self, record: &ConfigRecord) -> Option<MetadataRecord> {
         let ConfigRecord { resource, key, value } = record;
-        let is_too_new = resource.kind == ResourceKind::Group && self.level < GROUP_CONFIG_LEVEL;
-        if is_too_new || self.own_keys.contains(&**key) {
+        let newer = NEWER_TOPIC_KEYS.into_iter().find(|(newer, _)| *newer == &**key);
+        let since = match resource.kind {
+            ResourceKind::Topic => newer.map_or(OLDEST_LEVEL, |(_, level)| level),
+            ResourceKind::Broker => OLDEST_LEVEL,
+            ResourceKind::Group => GROUP_CONFIG_LEVEL,
+            ResourceKind::ClientMetrics => CLIENT_METRICS_LEVEL,
+        };
+        if self.level < since || self.own_keys.contains(&**key) {
             let owner = match (resource.kind, &*resource.name) {
                 (ResourceKind::Topic, name) => format!("topic {name}"),
                 (ResourceKind::Broker, "") => "all brokers".into(),

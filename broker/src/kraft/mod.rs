@@ -25,8 +25,8 @@ mod topics;
 mod writer;
 
 pub use error::{Problem, ReadError};
-pub use export::{Export, ExportError};
+pub use export::{Export, ExportError, OLDEST_TARGET, Voter};
 pub use metadata::KafkaMetadata;
 pub use position::Position;
 pub use reader::{read_dir, read_snapshot};
-pub use writer::{Voter, write_snapshot};
+pub use writer::write_snapshot;

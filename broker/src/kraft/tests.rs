@@ -8,7 +8,7 @@ use protocol::fields::text;
 use protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionIndex, ProducerId};
 use protocol::kraft::{self as kafka, MetadataRecord, NoFields, RecordError};
 use protocol::sasl::scram::ScramHash;
-use storage::disk::{Disk, MemDisk, OsDisk, write_file};
+use storage::disk::{Disk, MemDisk, OsDisk, read_file, write_file};
 use uuid::Uuid;
 
 use super::writer::BatchFile;
@@ -26,6 +26,7 @@ const INITIAL_BYTES: &[u8] =
     include_bytes!("testdata/kafka-4.4/00000000000000000000-0000000000.checkpoint");
 const SNAPSHOT_BYTES: &[u8] =
     include_bytes!("testdata/kafka-4.4/00000000000000000041-0000000001.checkpoint");
+const EARLIER: [&str; 11] = ["3.3", "3.4", "3.5", "3.6", "3.7", "3.8", "3.9", "4.0", "4.1", "4.2", "4.3"];
 const TOPIC_ID: Uuid = Uuid::from_u128(500);
 
 fn read(files: &[(&str, &[u8])]) -> Result<KafkaMetadata, Problem> {
@@ -73,12 +74,16 @@ fn change(edit: impl FnOnce(&mut kafka::PartitionChangeRecord)) -> MetadataRecor
 
 fn replay(records: &[MetadataRecord]) -> Result<KafkaMetadata, Problem> {
     let mut log = BatchFile::new(Offset::ZERO, 1);
-    log.data(records);
+    log.data(records, 21);
     read(&[(LOG, log.bytes.as_slice())])
 }
 
 fn export(image: &Image, release: &str) -> Result<Export, ExportError> {
-    Export::new(image, releases::named(releases::stable(), release).expect("a known release"))
+    Export::new(image, Vec::new(), named(release))
+}
+
+fn named(release: &str) -> releases::Release {
+    releases::named(releases::stable(), release).expect("a known release")
 }
 
 #[test]
@@ -105,13 +110,35 @@ fn the_directory_of_a_real_kafka_is_read() {
     assert_eq!(image.features().level(LINK_VERSION), 0);
 }
 
+/// Returns the name and content of each file that this release of Kafka has written. `testdata/README.md` lists the operations.
+fn files_of(release: &str) -> Vec<(String, Vec<u8>)> {
+    let dir = format!("{}/src/kraft/testdata/kafka-{release}", env!("CARGO_MANIFEST_DIR"));
+    let entries = OsDisk.list(Path::new(&dir)).expect("a directory");
+    let load = |name: &str| read_file(&OsDisk, &Path::new(&dir).join(name)).expect("a file");
+    entries.iter().map(|entry| (entry.name.clone(), load(&entry.name))).collect()
+}
+
 #[test]
-fn the_log_of_kafka_3_9_is_read() {
-    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("../storage/tests/fixtures");
-    let dir = fixtures.join("kafka-dirs/3.9.1-stopped/__cluster_metadata-0");
-    let kafka = read_dir(&OsDisk, &dir).expect("valid");
-    assert_eq!((kafka.release_name(), kafka.end.offset), ("3.9-IV0", Offset(19)));
-    assert_eq!((kafka.voters.len(), kafka.image.brokers().len()), (1, 1));
+fn the_snapshot_and_the_log_of_every_earlier_release_are_read() {
+    for release in EARLIER {
+        let files = files_of(release);
+        let files: Vec<(&str, &[u8])> = files.iter().map(|(name, it)| (&**name, &**it)).collect();
+        let kafka = read(&files).expect(release);
+        assert!(kafka.release_name().starts_with(release) && kafka.snapshot.is_some(), "{kafka:?}");
+        let image = &kafka.image;
+        assert_eq!((image.topics().len(), image.topics().partition_count()), (1, 3), "{release}");
+        let config = image.configs().of_topic(&image.topic("orders").expect(release).name);
+        assert!(config.expect(release).keys().map(|key| &**key).eq(["retention.ms"]), "{release}");
+        let acls = image.acls().iter().flat_map(|(_, entries)| entries.iter());
+        assert!(acls.map(|entry| &*entry.principal).eq(["User:ada"]), "{release}");
+        assert_eq!(image.users().iter().count(), usize::from(release >= "3.5"), "{release}");
+        assert_eq!(image.quotas().iter().count(), 1, "{release}");
+        assert_eq!(image.producer_ids().next, ProducerId(1000), "{release}");
+        assert_eq!(kafka.directories.len(), if release >= "3.7" { 3 } else { 0 }, "{release}");
+
+        let log: Vec<_> = files.into_iter().filter(|(name, _)| *name == LOG).collect();
+        assert_eq!(read(&log).expect(release), KafkaMetadata { snapshot: None, ..kafka });
+    }
 }
 
 #[test]
@@ -123,8 +150,9 @@ fn replaying_kafkas_log_gives_the_same_as_its_snapshot() {
 
 #[test]
 fn every_record_of_kafka_is_encoded_to_the_same_bytes() {
-    for file in [LOG_BYTES, SNAPSHOT_BYTES] {
-        let all = batches(Bytes::from_static(file)).map(|batch| batch.expect("a batch"));
+    let earlier = EARLIER.into_iter().flat_map(files_of).map(|(_, bytes)| bytes);
+    for file in earlier.chain([LOG_BYTES.to_vec(), SNAPSHOT_BYTES.to_vec()]) {
+        let all = batches(Bytes::from(file)).map(|batch| batch.expect("a batch"));
         for batch in all.filter(|batch| !batch.header().is_control()) {
             for record in batch.records().expect("records") {
                 let value = record.expect("a record").value.expect("a value");
@@ -147,7 +175,7 @@ fn a_torn_end_is_dropped_but_damage_before_an_intact_batch_is_an_error() {
 #[test]
 fn missing_records_are_an_error() {
     let mut later = BatchFile::new(Offset(50), 1);
-    later.data(&[MetadataRecord::NoOp(NoFields)]);
+    later.data(&[MetadataRecord::NoOp(NoFields)], 21);
     let gap =
         read(&[(SNAPSHOT, SNAPSHOT_BYTES), ("00000000000000000050.log", later.bytes.as_slice())]);
     assert!(matches!(gap, Err(Problem::Gap { from: Offset(41), to: Offset(50) })));
@@ -242,7 +270,9 @@ fn a_written_snapshot_has_the_image_and_the_voters() {
     let token = DelegationTokenRecord { id: "id".into(), token: Some(token) };
     let image = golden().image.apply(&[token.into()]);
     let voter = Voter { id: NodeId(7), directory: TOPIC_ID, endpoints: Vec::new() };
-    let bytes = write_snapshot(&export(&image, "4.3").expect("possible"), &[voter], 3);
+    let dynamic = |release| Export::new(&image, vec![voter.clone()], named(release));
+    assert!(matches!(dynamic("3.8"), Err(ExportError::DynamicQuorum(_))));
+    let bytes = write_snapshot(&dynamic("4.3").expect("possible"), 3);
     let back = read_snapshot(bytes.into()).expect("valid");
     assert_eq!((back.release_name(), back.voters.get(&NodeId(7))), ("4.3-IV0", Some(&TOPIC_ID)));
     assert!(back.features.keys().eq(["group.version", METADATA_VERSION, "transaction.version"]));
@@ -282,5 +312,28 @@ fn an_acl_that_an_older_kafka_would_ignore_is_refused() {
         image.apply(&[AclRecord { pattern: pattern.clone(), entry, is_present: true }.into()]);
     assert!(matches!(export(&ranged, "4.3"), Err(ExportError::AddressRange { .. })));
     assert!(export(&ranged, "4.4").is_ok());
-    assert!(matches!(export(&ranged, "3.8"), Err(ExportError::TooOld("3.8-IV0"))));
+}
+
+#[test]
+fn a_topic_key_is_omitted_for_releases_that_do_not_know_it() {
+    let image = golden().image;
+    let resource = ConfigResource::topic(&image.topic("orders").expect("the topic").name);
+    let key = "compression.zstd.level".into();
+    let image = image.apply(&[ConfigRecord { resource, key, value: Some("9".into()) }.into()]);
+    let omitted = |release| export(&image, release).expect("possible").omitted;
+    assert_eq!(omitted("3.7"), ["compression.zstd.level of topic orders"]);
+    assert!(omitted("3.8").is_empty());
+}
+
+#[test]
+fn released_voters_share_an_epoch_above_their_terms_and_rank_as_in_an_election() {
+    for first in [1, 1_000_001] {
+        let ends = [(first, 40), (first, 45), (first + 1, 42), (first + 900, 43)];
+        let positions = ends.map(|(term, index)| Position::of_voter(term, index).expect("small"));
+        let [lowest, ..] = positions;
+        assert!(positions.is_sorted_by(|one, next| one < next && one.epoch == next.epoch));
+        assert!(u64::from(lowest.epoch.unsigned_abs()) > first + 900);
+        assert!(positions.iter().all(|position| position.of_observer() < lowest));
+    }
+    assert_eq!(Position::of_voter(1 << 31, 0), None);
 }

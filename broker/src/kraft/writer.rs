@@ -2,11 +2,10 @@
 
 use protocol::batch::{BatchBuilder, BatchOptions};
 use protocol::fields::text;
-use protocol::ids::{LeaderEpoch, NodeId, Offset, TimestampMs};
+use protocol::ids::{LeaderEpoch, Offset, TimestampMs};
 use protocol::kraft::{self as kafka, ControlRecord, MetadataRecord};
-use uuid::Uuid;
 
-use super::export::Export;
+use super::export::{Export, Voter};
 use crate::metadata::Endpoint;
 
 /// The size at which a batch is closed. Kafka reads batches of up to 8 MiB.
@@ -15,22 +14,15 @@ const BATCH_BYTES: usize = 1 << 20;
 /// The level of `kraft.version` at which the log names the voters (KIP-853).
 const DYNAMIC_QUORUM: i16 = 1;
 
+/// The first level of `metadata.version` at which partitions name their log dirs (KIP-858): 3.7-IV2.
+const DIRECTORIES_LEVEL: i16 = 17;
+
 /// The time of all records. It is fixed, so that nodes with the same metadata write the same file.
 const TIMESTAMP: TimestampMs = TimestampMs(0);
 
-/// A voter of a dynamic quorum.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Voter {
-    /// `node.id`.
-    pub id: NodeId,
-    /// The id of its metadata dir.
-    pub directory: Uuid,
-    /// The addresses of its controller listeners.
-    pub endpoints: Vec<Endpoint>,
-}
-
-/// Returns the content of a snapshot file. `voters` is empty for a static quorum.
-pub fn write_snapshot(export: &Export, voters: &[Voter], epoch: i32) -> Vec<u8> {
+/// Returns the content of a snapshot file.
+pub fn write_snapshot(export: &Export, epoch: i32) -> Vec<u8> {
+    let voters = &export.voters;
     let mut head = vec![ControlRecord::SnapshotHeader(kafka::SnapshotHeaderRecord::default())];
     if !voters.is_empty() {
         let level = kafka::KraftVersionRecord { version: 0, k_raft_version: DYNAMIC_QUORUM };
@@ -39,7 +31,7 @@ pub fn write_snapshot(export: &Export, voters: &[Voter], epoch: i32) -> Vec<u8> 
     }
     let mut file = BatchFile::new(Offset::ZERO, epoch);
     file.control(&head);
-    file.data(&export.records);
+    file.data(&export.records, export.level);
     file.control(&[ControlRecord::SnapshotFooter(kafka::SnapshotFooterRecord::default())]);
     file.bytes
 }
@@ -73,11 +65,12 @@ impl BatchFile {
         Self { bytes: Vec::new(), next: base, epoch: LeaderEpoch(epoch) }
     }
 
-    /// Appends metadata records, in as many batches as they need.
-    pub(super) fn data(&mut self, records: &[MetadataRecord]) {
+    /// Appends metadata records for this level of `metadata.version`, in as many batches as they need.
+    pub(super) fn data(&mut self, records: &[MetadataRecord], level: i16) {
         let mut batch = self.builder(false);
         for record in records {
-            batch.append(TIMESTAMP, None, Some(&record.encode(version(record))), &[]);
+            let has_dirs = matches!(record, MetadataRecord::Partition(_)) && level >= DIRECTORIES_LEVEL;
+            batch.append(TIMESTAMP, None, Some(&record.encode(has_dirs.into())), &[]);
             if batch.size_in_bytes() >= BATCH_BYTES {
                 let full = std::mem::replace(&mut batch, self.builder(false));
                 self.close(full);
@@ -110,9 +103,4 @@ impl BatchFile {
             self.bytes.extend_from_slice(batch.bytes());
         }
     }
-}
-
-/// Returns the version to write. Partitions need version 1 for their log dirs, which Kafka reads since 3.7.
-fn version(record: &MetadataRecord) -> u8 {
-    u8::from(matches!(record, MetadataRecord::Partition(_)))
 }

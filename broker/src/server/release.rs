@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use cli::Failure;
-use protocol::ids::{NodeId, Offset};
+use protocol::ids::NodeId;
 use storage::dir::{
     self, ClusterId, DirectoryId, Folder, KEPT_METADATA_DIR, KafkaDir, METADATA_DIR, Owner, Stage,
 };
@@ -16,16 +16,17 @@ use super::metadata_dir;
 use super::start::StartArguments;
 use crate::config::BrokerConfig;
 use crate::kraft::releases::{self, LATEST};
-use crate::kraft::{self, Export, Position, Voter};
+use crate::kraft::{self, Export, OLDEST_TARGET, Position, Voter};
 use crate::metadata::Image;
 use crate::raft::{self, Adopted, StoppedLog};
 
-/// The number of offsets that each Raft term adds to the position of a snapshot. It exceeds the length of any uncommitted tail, so the
-/// snapshot of the most up-to-date node has the highest offset, and Kafka prefers it.
-const OFFSETS_PER_TERM: u64 = 1_000_000;
-
 /// The directories that Kafka accepts in a log dir besides partitions, or that the release moves away.
 const OTHER_DIRS: [&str; 3] = [METADATA_DIR, KEPT_METADATA_DIR, "remote-log-index-cache"];
+
+/// The advice for a cluster. With this order, no controller is ahead of the one that Kafka elects.
+const START_ORDER: &str = "\
+In a cluster, release all nodes before you start Kafka. Then start a bare majority of the controllers,
+including the one whose snapshot name sorts last. Start the others once these have elected a leader.";
 
 /// Give the data of a stopped node to Apache Kafka
 ///
@@ -55,7 +56,7 @@ impl Release {
     fn release(&self, config: &BrokerConfig, out: &mut dyn Write) -> Result<(), Failure> {
         let target = releases::named(releases::stable(), &self.kafka).ok_or_else(|| {
             Failure::usage(format!("unknown release of Kafka: {:?}", self.kafka))
-                .advise(format!("name a release from 3.9 to {LATEST}, such as --kafka 4.3"))
+                .advise(format!("name a release from {OLDEST_TARGET} to {LATEST}, such as --kafka 4.3"))
         })?;
         let node = StoppedNode::open(config)?;
         if let Some(name) = dir::pending_release(&OsDisk, node.home()).map_err(unreadable)? {
@@ -85,9 +86,9 @@ impl Release {
     ) -> Result<(), Failure> {
         node.paths.iter().try_for_each(|path| check_folders(path))?;
         let image = log.replay().map_err(unreadable)?;
-        let export = Export::new(&image, target)
+        let export = Export::new(&image, voters(config, log)?, target)
             .map_err(|error| Failure::other("convert the metadata", &error))?;
-        let (voters, position) = (voters(config, log)?, position(log)?);
+        let position = position(node.home.identity.node_id, log)?;
         let name = position.snapshot_name();
         writeln!(out, "metadata.version  {}", target.0)?;
         writeln!(
@@ -99,14 +100,14 @@ impl Release {
         for setting in &export.omitted {
             writeln!(out, "omitted           {setting}")?;
         }
-        if voters.is_empty() && config.cluster.voters.is_empty() {
+        if export.voters.is_empty() && config.cluster.voters.is_empty() {
             writeln!(
                 out,
                 "Kafka also needs a controller listener, and this node in controller.quorum.voters."
             )?;
         }
         self.conclude(node, log.members().count() > 1, out, || {
-            let snapshot = kraft::write_snapshot(&export, &voters, position.epoch);
+            let snapshot = kraft::write_snapshot(&export, position.epoch);
             dir::begin_release(&OsDisk, node.home(), &name, position.offset, &snapshot)?;
             node.finish(&name)
         })
@@ -133,11 +134,7 @@ impl Release {
             node.home.identity.node_id
         )?;
         if may_have_peers {
-            writeln!(
-                out,
-                "Release all other nodes before you start Kafka. If the command prints different snapshot names on them,\n\
-                 copy the snapshot whose name sorts last into {METADATA_DIR} on every node."
-            )?;
+            writeln!(out, "{START_ORDER}")?;
         }
         Ok(())
     }
@@ -174,6 +171,13 @@ impl StoppedNode {
         let locks = locks.map_err(|error| {
             Failure::other("lock the data", &error).advise("stop all nodes first")
         })?;
+        let all = log_dirs.iter().chain([&home]);
+        if let Some(path) = dir::missing_sibling(&OsDisk, all).map_err(unreadable)? {
+            return Err(Failure::failed(format!(
+                "the log dir that was last at {path} is not in log.dirs, and Kafka would start its partitions empty"
+            ))
+            .advise("add it to log.dirs. If it is lost for good, start the node once with log.dirs.lost"));
+        }
         Ok(Self { home, log_dirs, paths: paths.into_iter().collect(), _locks: locks })
     }
 
@@ -268,14 +272,13 @@ fn voters(config: &BrokerConfig, log: &StoppedLog<OsDisk>) -> Result<Vec<Voter>,
     Ok(Vec::new())
 }
 
-/// Returns the position of the snapshot. Nodes get the same one exactly if their logs end with the same entry.
-fn position(log: &StoppedLog<OsDisk>) -> Result<Position, Failure> {
+/// Returns the position of the snapshot. Voters get the same one exactly if their logs end with the same entry.
+fn position(node: NodeId, log: &StoppedLog<OsDisk>) -> Result<Position, Failure> {
     let (term, index) = log.end();
-    let offset = term.saturating_mul(OFFSETS_PER_TERM).saturating_add(index).saturating_add(1);
-    match (i32::try_from(term), i64::try_from(offset)) {
-        (Ok(epoch), Ok(offset)) => Ok(Position { epoch, offset: Offset(offset) }),
-        _ => Err(Failure::failed(format!("Raft term {term} exceeds Kafka's highest epoch"))),
-    }
+    let position = Position::of_voter(term, index)
+        .ok_or_else(|| Failure::failed(format!("Raft term {term} exceeds Kafka's highest epoch")))?;
+    let is_voter = log.voters().into_values().any(|voter| voter == node);
+    Ok(if is_voter { position } else { position.of_observer() })
 }
 
 fn summary(image: &Image) -> String {

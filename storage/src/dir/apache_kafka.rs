@@ -21,7 +21,7 @@ pub const KEPT_METADATA_DIR: &str = "__cluster_metadata-0.kafka";
 pub(super) const RELEASE_SUFFIX: &str = ".release";
 
 /// The file to which `kafka-storage.sh format` writes the initial feature levels.
-const BOOTSTRAP_FILE: &str = "bootstrap.checkpoint";
+pub(super) const BOOTSTRAP_FILE: &str = "bootstrap.checkpoint";
 
 /// The suffix of Sapwood's own files in the directory of the metadata log.
 const OUR_JOURNAL_SUFFIX: &str = ".journal";

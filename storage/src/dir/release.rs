@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 
 use protocol::ids::Offset;
 
-use super::apache_kafka::{KEPT_METADATA_DIR, METADATA_DIR, RELEASE_SUFFIX, names_in};
+use super::apache_kafka::{BOOTSTRAP_FILE, KEPT_METADATA_DIR, METADATA_DIR, RELEASE_SUFFIX, names_in};
 use super::last_process::LAST_PROCESS_FILE_NAME;
 use super::{SIBLINGS_FILE_NAME, generations};
 use crate::checkpoint::replace;
@@ -78,6 +78,8 @@ pub fn finish_release<D: Disk>(
         }
     }
     if_exists(disk.rename(&home.join(KEPT_METADATA_DIR), &dir.join(EARLIER_LOG)))?;
+    // Kafka reads this file at each start, and fails if a later release has written it.
+    if_exists(disk.rename(&home.join(BOOTSTRAP_FILE), &ours.join(BOOTSTRAP_FILE)))?;
     disk.sync_dir(&ours)?;
     disk.sync_dir(&dir)?;
     remove_own_files(disk, dirs)?;
@@ -136,7 +138,7 @@ mod tests {
             replace(&disk, &home().join(dir), file, b"records").expect("room");
         }
         disk.sync_dir(Path::new("/")).expect("no fault");
-        for file in ["meta.properties", SIBLINGS_FILE_NAME] {
+        for file in ["meta.properties", SIBLINGS_FILE_NAME, BOOTSTRAP_FILE] {
             replace(&disk, home(), file, b"").expect("room");
         }
         disk
@@ -188,7 +190,8 @@ mod tests {
     fn undoing_an_adoption_puts_kafkas_log_back() {
         let disk = our_disk();
         undo_adoption(&disk, home(), &[home().into()]).expect("no fault");
-        assert_eq!(names_in(&disk, home()).expect("readable"), [METADATA_DIR, "meta.properties"]);
+        let names = names_in(&disk, home()).expect("readable");
+        assert_eq!(names, [METADATA_DIR, BOOTSTRAP_FILE, "meta.properties"]);
         assert!(has(&disk, "0.log") && !has(&disk, "0.journal"));
         undo_adoption(&disk, home(), &[home().into()]).expect_err("there is nothing to put back");
         assert!(has(&disk, "0.log"));

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::{DirectoryId, LogDir};
+use super::{DirectoryId, KafkaDir, LogDir};
 use crate::checkpoint::{read_if_exists, replace};
 use crate::disk::{Disk, if_exists};
 
@@ -160,9 +160,7 @@ fn missing<D: Disk>(
             });
         }
         let mut metadata = value(METADATA).filter(|_| !has_metadata);
-        for (what, path) in lines() {
-            // Ignore an invalid line: the file is replaced as a whole, and a manual edit must not keep the broker from starting.
-            let Ok(id) = what.parse::<DirectoryId>() else { continue };
+        for (id, path) in listed(&text) {
             if !present.contains_key(&id) {
                 let had_metadata = metadata.take_if(|last| *last == path).is_some();
                 missing.push(SiblingsError::Missing { id, last_path: path.into(), had_metadata });
@@ -174,6 +172,32 @@ fn missing<D: Disk>(
         );
     }
     Ok(missing)
+}
+
+/// Returns the last path of a log dir that these dirs of a stopped node list, but that is not among them.
+///
+/// # Errors
+/// An I/O error.
+pub fn missing_sibling<'a, D: Disk>(
+    disk: &D,
+    dirs: impl Iterator<Item = &'a KafkaDir> + Clone,
+) -> io::Result<Option<String>> {
+    let present: BTreeSet<_> = dirs.clone().filter_map(|dir| dir.identity.directory_id).collect();
+    for dir in dirs {
+        let bytes = read_if_exists(disk, &dir.path.join(SIBLINGS_FILE_NAME))?.unwrap_or_default();
+        let text = String::from_utf8_lossy(&bytes);
+        if let Some((_, path)) = listed(&text).find(|(id, _)| !present.contains(id)) {
+            return Ok(Some(path.into()));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the log dirs in the file's text. Invalid lines are ignored: the file is replaced as a whole, and a manual edit must not keep the
+/// broker from starting.
+fn listed(text: &str) -> impl Iterator<Item = (DirectoryId, &str)> {
+    let lines = text.lines().filter_map(|line| line.split_once(' '));
+    lines.filter_map(|(id, path)| Some((id.parse().ok()?, path)))
 }
 
 /// Writes the list of siblings into each dir. Call this once the metadata log exists. `metadata_id` is the id of its dir, unless

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use cli::coordinator_topics::{CoordinatorTopic, Undecodable};
-use cli::kafka_scripts::{Parsed, Thrown};
+use cli::kafka_scripts::{Parsed, Thrown, double};
 use protocol::batch::Record;
 use protocol::kraft::MetadataRecord;
 use serde_json::json;
@@ -100,7 +100,14 @@ impl Data {
 
 fn cluster_metadata(record: &Record) -> String {
     match MetadataRecord::decode(&record.value.clone().unwrap_or_default()) {
-        Ok((decoded, version)) => decoded.to_json(version).to_string(),
+        Ok((decoded, version)) => {
+            let json = decoded.to_json(version).to_string();
+            let MetadataRecord::ClientQuota(quota) = decoded else { return json };
+            // Java prints large numbers with an exponent. The quotes keep the pattern from matching inside a name.
+            let field = |number: String| format!(r#""value":{number},"#);
+            let value = quota.value.get();
+            json.replace(&field(json!(value).to_string()), &field(double(value)))
+        }
         Err(error) => format!("Error at {}, skipping. {error}", record.offset),
     }
 }

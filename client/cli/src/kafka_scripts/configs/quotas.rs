@@ -5,7 +5,7 @@ use protocol::ErrorCode;
 
 use super::entity::Entities;
 use crate::kafka_scripts::link::Link;
-use crate::kafka_scripts::{Screen, Thrown};
+use crate::kafka_scripts::{Screen, Thrown, double};
 
 /// Returns the entity type in the protocol, and its name in the output.
 fn kind(of_type: &str) -> (&'static str, &'static str) {
@@ -104,29 +104,4 @@ pub(super) async fn alter(
         (kind(of_type).0.to_owned(), (!name.is_empty()).then(|| name.clone()))
     });
     link.admin.alter_quotas(&entity.collect(), &changes).await.map_err(Thrown::wrapped)
-}
-
-/// Formats a number like Java.
-fn double(value: f64) -> String {
-    match value.abs() {
-        0.0 | 1e-3..1e7 => format!("{value:?}"),
-        _ => {
-            let text = format!("{value:E}");
-            match text.split_once('E') {
-                Some((digits, power)) if !digits.contains('.') => format!("{digits}.0E{power}"),
-                _ => text,
-            }
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn numbers_look_as_in_java() {
-        let numbers = [1000.0, 0.5, 1e7, 1_048_576.0, 10_485_760.0, 1e-4].map(double);
-        assert_eq!(numbers, ["1000.0", "0.5", "1.0E7", "1048576.0", "1.048576E7", "1.0E-4"]);
-    }
 }
