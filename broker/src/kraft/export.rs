@@ -19,8 +19,8 @@ use super::releases::{FEATURES, Release};
 use super::topics::UNASSIGNED;
 use crate::config::catalogue;
 use crate::metadata::{
-    AclRecord, ConfigRecord, DelegationToken, Endpoint, EntityName, Image, METADATA_VERSION, PartitionRecord,
-    Quota, QuotaEntity, QuotaKey, Record, ResourceKind, ScramCredentialRecord,
+    AclRecord, ConfigRecord, DelegationToken, Endpoint, EntityName, Image, METADATA_VERSION,
+    PartitionRecord, Quota, QuotaEntity, QuotaKey, Record, ResourceKind, ScramCredentialRecord,
 };
 
 /// The oldest release that a snapshot can be written for. It is the first that has both users and delegation tokens.
@@ -80,7 +80,9 @@ pub enum ExportError {
     #[error("Kafka {0} is too old; supported: {OLDEST_TARGET} and later")]
     TooOld(&'static str),
     /// The release cannot take its voters from a snapshot.
-    #[error("Kafka {0} has only static quorums. List the voters in controller.quorum.voters, or use Kafka 3.9 or later")]
+    #[error(
+        "Kafka {0} has only static quorums. List the voters in controller.quorum.voters, or use Kafka 3.9 or later"
+    )]
     DynamicQuorum(&'static str),
     /// The cluster has links.
     #[error("the cluster has links. Start it, and end them with `sapwood link finish`")]
@@ -122,7 +124,8 @@ impl Export {
         });
         let own = catalogue::pages().filter(|page| page.row.is_sapwood_specific());
         let own_keys = own.map(|page| page.row.key).collect();
-        let mut export = Self { records: records.collect(), voters, omitted: Vec::new(), level, own_keys };
+        let mut export =
+            Self { records: records.collect(), voters, omitted: Vec::new(), level, own_keys };
         for record in image.to_records() {
             let converted = export.convert(record)?;
             export.records.extend(converted);

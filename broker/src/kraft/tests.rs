@@ -26,7 +26,8 @@ const INITIAL_BYTES: &[u8] =
     include_bytes!("testdata/kafka-4.4/00000000000000000000-0000000000.checkpoint");
 const SNAPSHOT_BYTES: &[u8] =
     include_bytes!("testdata/kafka-4.4/00000000000000000041-0000000001.checkpoint");
-const EARLIER: [&str; 11] = ["3.3", "3.4", "3.5", "3.6", "3.7", "3.8", "3.9", "4.0", "4.1", "4.2", "4.3"];
+const EARLIER: [&str; 11] =
+    ["3.3", "3.4", "3.5", "3.6", "3.7", "3.8", "3.9", "4.0", "4.1", "4.2", "4.3"];
 const TOPIC_ID: Uuid = Uuid::from_u128(500);
 
 fn read(files: &[(&str, &[u8])]) -> Result<KafkaMetadata, Problem> {

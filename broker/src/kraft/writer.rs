@@ -69,7 +69,8 @@ impl BatchFile {
     pub(super) fn data(&mut self, records: &[MetadataRecord], level: i16) {
         let mut batch = self.builder(false);
         for record in records {
-            let has_dirs = matches!(record, MetadataRecord::Partition(_)) && level >= DIRECTORIES_LEVEL;
+            let has_dirs =
+                matches!(record, MetadataRecord::Partition(_)) && level >= DIRECTORIES_LEVEL;
             batch.append(TIMESTAMP, None, Some(&record.encode(has_dirs.into())), &[]);
             if batch.size_in_bytes() >= BATCH_BYTES {
                 let full = std::mem::replace(&mut batch, self.builder(false));

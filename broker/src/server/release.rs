@@ -55,8 +55,9 @@ impl Release {
 
     fn release(&self, config: &BrokerConfig, out: &mut dyn Write) -> Result<(), Failure> {
         let target = releases::named(releases::stable(), &self.kafka).ok_or_else(|| {
-            Failure::usage(format!("unknown release of Kafka: {:?}", self.kafka))
-                .advise(format!("name a release from {OLDEST_TARGET} to {LATEST}, such as --kafka 4.3"))
+            Failure::usage(format!("unknown release of Kafka: {:?}", self.kafka)).advise(format!(
+                "name a release from {OLDEST_TARGET} to {LATEST}, such as --kafka 4.3"
+            ))
         })?;
         let node = StoppedNode::open(config)?;
         if let Some(name) = dir::pending_release(&OsDisk, node.home()).map_err(unreadable)? {
@@ -275,8 +276,9 @@ fn voters(config: &BrokerConfig, log: &StoppedLog<OsDisk>) -> Result<Vec<Voter>,
 /// Returns the position of the snapshot. Voters get the same one exactly if their logs end with the same entry.
 fn position(node: NodeId, log: &StoppedLog<OsDisk>) -> Result<Position, Failure> {
     let (term, index) = log.end();
-    let position = Position::of_voter(term, index)
-        .ok_or_else(|| Failure::failed(format!("Raft term {term} exceeds Kafka's highest epoch")))?;
+    let position = Position::of_voter(term, index).ok_or_else(|| {
+        Failure::failed(format!("Raft term {term} exceeds Kafka's highest epoch"))
+    })?;
     let is_voter = log.voters().into_values().any(|voter| voter == node);
     Ok(if is_voter { position } else { position.of_observer() })
 }

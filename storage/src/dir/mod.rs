@@ -55,7 +55,9 @@ pub use self::identity::{ClusterId, DirectoryId, Identity, IdentityError};
 pub use self::last_process::{Freshness, Process};
 pub use self::moves::{Move, recover_moves};
 pub use self::release::{begin_release, finish_release, pending_release, undo_adoption};
-pub use self::siblings::{SIBLINGS_FILE_NAME, SiblingsError, check_siblings, missing_sibling, note_siblings};
+pub use self::siblings::{
+    SIBLINGS_FILE_NAME, SiblingsError, check_siblings, missing_sibling, note_siblings,
+};
 use crate::checkpoint::{Checkpoint, Malformed, Offsets, ReadError, lines, replace};
 use crate::disk::{Disk, DiskFile, OpenMode};
 

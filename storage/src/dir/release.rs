@@ -15,7 +15,9 @@ use std::path::{Path, PathBuf};
 
 use protocol::ids::Offset;
 
-use super::apache_kafka::{BOOTSTRAP_FILE, KEPT_METADATA_DIR, METADATA_DIR, RELEASE_SUFFIX, names_in};
+use super::apache_kafka::{
+    BOOTSTRAP_FILE, KEPT_METADATA_DIR, METADATA_DIR, RELEASE_SUFFIX, names_in,
+};
 use super::last_process::LAST_PROCESS_FILE_NAME;
 use super::{SIBLINGS_FILE_NAME, generations};
 use crate::checkpoint::replace;

@@ -110,7 +110,10 @@ fn a_node_is_not_released_without_one_of_its_log_dirs() {
 
 /// Creates a topic while the first broker is down, so that its metadata is outdated. Then stops and releases all nodes. Returns the topic,
 /// and the nodes with their snapshots, sorted by the names of the snapshots.
-async fn release_cluster(cluster: &mut Cluster, kafka: &str) -> (TopicName, Vec<(Properties, PathBuf)>) {
+async fn release_cluster(
+    cluster: &mut Cluster,
+    kafka: &str,
+) -> (TopicName, Vec<(Properties, PathBuf)>) {
     let client = TestClient::to(cluster.brokers[1].address());
     cluster.brokers[0].stop().expect("a clean shutdown");
     let topic = create(&client, PARTITIONS as usize, &[1, 2, 3], 2).await;
@@ -151,7 +154,9 @@ async fn kafka_brings_the_outdated_nodes_of_a_released_cluster_up_to_date() {
     let votes = || (quorum(&cluster) == (3, 1)).then_some(());
     wait::until_slowly("three controllers to vote", LIMIT, votes).expect("a dynamic quorum");
     let (topic, nodes) = release_cluster(&mut cluster, "4.3").await;
-    let [(observer, _), (outdated, _), (middle, _), (latest, _)] = &nodes[..] else { panic!("four nodes") };
+    let [(observer, _), (outdated, _), (middle, _), (latest, _)] = &nodes[..] else {
+        panic!("four nodes")
+    };
     assert_eq!([observer, outdated].map(|node| node.get("node.id")), ["4", "1"]);
 
     let mut running = Vec::new();
@@ -169,7 +174,9 @@ async fn a_controller_that_is_ahead_of_kafkas_leader_exits_until_its_snapshot_is
     let kafka = KafkaRelease::install("3.9.1").expect("Kafka's jars");
     let mut cluster = Cluster::start(3).expect("three brokers");
     let (topic, nodes) = release_cluster(&mut cluster, "3.9").await;
-    let [(outdated, _), (middle, _), (latest, snapshot)] = &nodes[..] else { panic!("three nodes") };
+    let [(outdated, _), (middle, _), (latest, snapshot)] = &nodes[..] else {
+        panic!("three nodes")
+    };
     // A higher offset stands for an uncommitted entry.
     let name = snapshot.file_name().and_then(|name| name.to_str()).expect("a file name");
     let (offset, epoch) = name.split_once('-').expect("an offset and an epoch");

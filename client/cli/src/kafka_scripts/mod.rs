@@ -57,7 +57,9 @@ mod zookeeper;
 
 use std::process::ExitCode;
 
-pub use java::{Thrown, double, duplicates, hash_map_order, hash_order, partition_hash, uuid_error};
+pub use java::{
+    Thrown, double, duplicates, hash_map_order, hash_order, partition_hash, uuid_error,
+};
 pub use jopt::{Kind, Opt, Parsed, Parser};
 pub use link::{Link, check_servers, command_config};
 pub use screen::Screen;

@@ -1,10 +1,10 @@
 //! Clusters that real releases of Kafka have just run, with an application that continues where it left off.
 
-use super::{LIMIT, METADATA, adopt, server, start_all, use_bootstrap_servers};
+use super::{LIMIT, adopt, server, start_all, use_bootstrap_servers};
 use sapwood_tests::peers::{KafkaRelease, apache, java_classes};
 use sapwood_tests::process::{Child, Properties, free_port, is_serving, ran, run_sapwood, wait};
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use tempfile::TempDir;
 
@@ -76,24 +76,24 @@ fn brokers(nodes: &[Properties]) -> impl Iterator<Item = &Properties> {
     nodes.iter().filter(|node| node.get("process.roles").contains("broker"))
 }
 
-/// Starts Kafka, and waits until it lists all brokers.
+/// Starts Kafka, and waits until each broker lists itself.
 fn start_kafka(kafka: &KafkaRelease, nodes: &[Properties]) -> Vec<Child> {
     let mut children: Vec<Child> =
         nodes.iter().map(|node| kafka.launch(node).expect("Java starts")).collect();
-    let lists_all = || {
-        let listed = run_sapwood(&nodes[0].address().to_string(), "cluster brokers -o name");
-        listed.is_ok_and(|listed| listed.lines().count() == brokers(nodes).count())
+    let is_listed = |node: &Properties| {
+        let listed = run_sapwood(&node.address().to_string(), "cluster brokers -o name");
+        listed.is_ok_and(|listed| listed.lines().any(|id| id == node.get("node.id")))
     };
     let served = wait::until_slowly("Kafka to serve", 3 * LIMIT, || {
         assert!(children.iter_mut().all(|child| child.ended().is_none()), "Kafka has exited");
-        (brokers(nodes).all(|node| is_serving(node.address())) && lists_all()).then_some(())
+        brokers(nodes).all(|node| is_serving(node.address()) && is_listed(node)).then_some(())
     });
     served.expect("Kafka serves");
     children
 }
 
 /// Runs a round of `Application.java`, which checks its own results. It uses the features of the cluster's first release.
-fn run_round(round: usize, nodes: &[Properties], release: &str) {
+pub(super) fn run_round(round: usize, nodes: &[Properties], release: &str) {
     let jars = apache::jars().expect("Kafka's jars");
     let classes = java_classes("adoption", "adoption", "Application", &jars).expect("it compiles");
     let mut java = Command::new("java");
@@ -107,22 +107,18 @@ fn run_round(round: usize, nodes: &[Properties], release: &str) {
     output.unwrap_or_else(|error| panic!("round {round}: {error:#}"));
 }
 
-/// Follows the steps of `docs/going-back.md`.
-fn release_all(nodes: &[Properties], release: &str) {
-    let snapshot = |node: &Properties| {
-        let output = server("release", node, &["--kafka", &release[..3]]);
+/// Follows the steps of `docs/going-back.md`, and returns the processes of Kafka.
+pub(super) fn go_back(kafka: &KafkaRelease, nodes: &[Properties], release: &str) -> Vec<Child> {
+    let snapshot_name = |node: &Properties| {
+        let output = server("release", node, &["--kafka", release]);
         assert_eq!(output.code, Some(0), "{}{}", output.out, output.err);
-        let path = output.out.lines().find_map(|line| line.strip_prefix("snapshot"));
-        PathBuf::from(path.expect("the path of the snapshot").trim())
+        let mut words = output.out.split(['/', ' ', '\n']);
+        words.find(|word| word.contains(".checkpoint")).expect("a snapshot").to_owned()
     };
-    let snapshots: Vec<PathBuf> = nodes.iter().map(snapshot).collect();
-    let last = snapshots.iter().max_by_key(|path| path.file_name()).expect("a snapshot");
-    let name = last.file_name().expect("a file name");
-    for copy in nodes.iter().map(|node| node.log_dir().join(METADATA).join(name)) {
-        if !copy.exists() {
-            fs::copy(last, copy).expect("the snapshot is copied");
-        }
-    }
+    let mut released: Vec<_> = nodes.iter().map(|it| (snapshot_name(it), it.clone())).collect();
+    released.sort_by(|(one, _), (other, _)| other.cmp(one));
+    let latest_first: Vec<Properties> = released.into_iter().map(|(_, node)| node).collect();
+    latest_first.chunks(2).flat_map(|majority| start_kafka(kafka, majority)).collect()
 }
 
 /// Moves a cluster from Kafka to Sapwood and back, twice. Kafka is shut down before the first adoption, and killed before the second.
@@ -141,8 +137,8 @@ fn there_and_back_twice(release: &str, roles: &[&str], quorum: Quorum) {
         child.stop(LIMIT).expect("Kafka stops");
     }
 
-    // `sapwood server release` needs Kafka 3.9 or later.
-    let later = release.max("3.9.1");
+    // `sapwood server release` needs Kafka 3.6 or later.
+    let later = release.max("3.6.2");
     let kafka = KafkaRelease::install(later).expect("Kafka's jars");
     for (round, flags) in [(1, &[][..]), (3, &["--yes"][..])] {
         nodes.iter().for_each(|node| adopt(node, flags));
@@ -151,8 +147,7 @@ fn there_and_back_twice(release: &str, roles: &[&str], quorum: Quorum) {
         for node in &mut started {
             node.stop().expect("a clean shutdown");
         }
-        release_all(&nodes, later);
-        let _killed_when_dropped = start_kafka(&kafka, &nodes);
+        let _killed_when_dropped = go_back(&kafka, &nodes, later);
         run_round(round + 1, &nodes, release);
     }
 }

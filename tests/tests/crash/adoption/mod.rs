@@ -1,6 +1,7 @@
 //! `sapwood server adopt`, on directories that Apache Kafka has written. The slow tests in [`live`] run Kafka itself.
 
 mod checks;
+mod going_back;
 mod kills;
 mod live;
 mod records;
