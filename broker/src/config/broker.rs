@@ -13,7 +13,7 @@ use super::listeners::ListenerName;
 use super::problem::{ConfigError, Problem, Severity};
 use super::reader::Reader;
 use super::rows::{
-    Audit, Authorization, Controller, Delegation, Groups, Log, Network, Node, Replication,
+    Audit, Authorization, Controller, Delegation, Groups, Links, Log, Network, Node, Replication,
     Telemetry, Tls, Topics, Transactions, Zookeeper,
 };
 
@@ -55,6 +55,8 @@ pub struct BrokerConfig {
     pub telemetry: Telemetry,
     /// The certificates of the HTTP listener, if it uses TLS.
     pub http_tls: Option<Tls>,
+    /// Links to other clusters.
+    pub links: Links,
     /// The ZooKeeper service.
     pub zookeeper: Zookeeper,
 }
@@ -89,6 +91,7 @@ impl BrokerConfig {
             .http_listener
             .is_secure
             .then(|| reader.for_listener(&ListenerName::new(HTTP), Tls::read));
+        let links = Links::read(&mut reader);
         let zookeeper = Zookeeper::read(&mut reader);
         let cluster = Cluster::resolve(&mut reader, &node, &network, &log, &controller);
         let config = Self {
@@ -106,6 +109,7 @@ impl BrokerConfig {
             audit,
             telemetry,
             http_tls,
+            links,
             zookeeper,
         };
         config.check_together(&mut reader);

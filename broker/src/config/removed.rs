@@ -82,7 +82,6 @@ pub const REMOVED: &[RemovedKey] = &[
     accepted("password.encoder.cipher.algorithm", NO_ZOOKEEPER),
     accepted("password.encoder.keyfactory.algorithm", NO_ZOOKEEPER),
     accepted("password.encoder.old.secret", NO_ZOOKEEPER),
-    accepted("password.encoder.secret", NO_ZOOKEEPER),
     refused(
         "log.message.timestamp.difference.max.ms",
         "Kafka removed it in 4.0, and other limits would apply without it",

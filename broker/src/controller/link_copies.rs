@@ -9,7 +9,7 @@ use protocol::ids::{TopicId, TopicName};
 use protocol::link::LinkState;
 
 use super::draft::Draft;
-use super::links::{find_link, stop_topic};
+use super::links::{NOT_SELECTED, find_link, stop_topic};
 use super::request::reviewed;
 use super::{
     ConfigChange, Controller, MorePartitions, NewTopic, QuotaChange, Refusal, StopLinkedTopic,
@@ -158,7 +158,8 @@ impl Controller {
         Ok(())
     }
 
-    /// Adds the partitions that an existing topic lacks. Returns whether the topic is still being copied.
+    /// Adds the partitions that an existing topic lacks, and resumes a topic that is selected again.
+    /// Returns whether the topic is still being copied.
     fn follow_topic(
         &self,
         link: &str,
@@ -173,8 +174,13 @@ impl Controller {
                 "a topic of that name exists here; delete it, or exclude it from the link";
             return Err(Refusal::new(ErrorCode::TopicAlreadyExists, message));
         };
-        if !linked.state.is_copy() || linked.stopped.is_some() {
+        let linked = linked.clone();
+        if !linked.state.is_copy() || linked.stopped.as_deref().is_some_and(|why| why != NOT_SELECTED) {
             return Ok(false);
+        }
+        if linked.stopped.is_some() {
+            let resumed = LinkedTopic { stopped: None, ..linked.clone() };
+            draft.add(LinkedTopicRecord { topic_id: topic.id, topic: resumed });
         }
         if linked.is_recreated_as(source.source_id) {
             let reason =

@@ -12,7 +12,7 @@ use super::{Refusal, topics};
 use crate::machine::Now;
 use crate::metadata::codec::structs;
 use crate::metadata::{
-    FeatureRecord, Image, LINK_VERSION, LeaderChange, Link, LinkRecord, LinkedTopic,
+    Image, LINK_VERSION, LeaderChange, Link, LinkRecord, LinkedTopic,
     LinkedTopicRecord, PartitionChangeRecord, ProducerIdsRecord, Topic, TopicRef,
 };
 
@@ -21,6 +21,9 @@ const LINKS_MAX: usize = 16;
 
 /// The highest epoch that a source may impose. The rest of the range is left for later changes of the leader.
 const EPOCH_MAX: LeaderEpoch = LeaderEpoch(1 << 30);
+
+/// The only reason for a stop that an operator can undo, by selecting the topic again.
+pub const NOT_SELECTED: &str = "the link no longer selects the topic";
 
 /// The lowest producer id that a cluster assigns once it has a link. A copied log knows the source's producers, and would take a local
 /// producer with the same id for one of them. A switch raises the limit further, but a link may also end without one.
@@ -86,27 +89,11 @@ structs! {
 }
 
 pub(super) fn put(request: PutLink, draft: &mut Draft) -> Result<(), Refusal> {
-    store(request, draft).inspect_err(|_| disable_if_unused(draft))
-}
-
-/// Disables the feature unless a link needs it, so that the cluster can be rolled back to a release without links.
-fn disable_if_unused(draft: &mut Draft) {
-    if draft.image().links().is_empty() && draft.image().features().level(LINK_VERSION) > 0 {
-        draft.add(FeatureRecord { name: LINK_VERSION.into(), level: 0 });
-    }
-}
-
-fn store(request: PutLink, draft: &mut Draft) -> Result<(), Refusal> {
     let PutLink { spec, source_cluster_id, is_new } = request;
     let (image, name) = (draft.image(), Arc::<str>::from(spec.name.as_str()));
     check_level(draft, "links")?;
     if image.features().level(LINK_VERSION) == 0 {
-        return Err(invalid(format!("feature {LINK_VERSION} is disabled; try again")));
-    }
-    if image.cluster_id() == Some(&*source_cluster_id) {
-        return Err(invalid(format!(
-            "the source has this cluster's own id {source_cluster_id}; give the address of the other cluster"
-        )));
+        return Err(invalid(format!("feature {LINK_VERSION} is disabled")));
     }
     let producer_ids_from = if is_new {
         check_new(&name, image)?;
@@ -226,7 +213,6 @@ pub(super) fn finish(request: &FinishLink, draft: &mut Draft) -> Result<(), Refu
     }
     draft.attempt(request.validate_only, |draft| {
         draft.add(LinkRecord { name: request.link.clone(), link: None });
-        disable_if_unused(draft);
         unswitched.iter().for_each(|topic| renew_leaders(topic, draft));
         Ok(())
     })

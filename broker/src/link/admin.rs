@@ -13,7 +13,7 @@ use crate::controller::{
     AlterCredentials, FeatureUpdate, PutLink, Refusal, UpdateFeatures, UserChange,
 };
 use crate::metadata::{LINK_VERSION, ScramCredential};
-use crate::node::Broker;
+use crate::node::{Broker, link_settings};
 use crate::node::links::LinkSource;
 
 /// The first version of Fetch that carries the leader epoch (KIP-320). Kafka 2.1 introduced it.
@@ -39,22 +39,31 @@ pub(crate) async fn handle(
 }
 
 /// Stores the definition of a link, once this broker has reached the source with it.
-async fn put(broker: &Broker, spec: LinkSpec, is_new: bool) -> Result<(), Refusal> {
-    check_limits(&spec).map_err(|message| Refusal::new(ErrorCode::InvalidConfig, message))?;
-    let source = broker.sources.prepare(spec, &broker.platform)?;
-    let cluster_id = probe(&source).await.map_err(|why| {
-        let message = format!("broker {} cannot use the source: {why}", broker.node_id);
-        Refusal::new(ErrorCode::InvalidConfig, message)
+async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Result<(), Refusal> {
+    let invalid = |message: String| Refusal::new(ErrorCode::InvalidConfig, message);
+    check_limits(&spec).map_err(invalid)?;
+    let (config, platform) = (broker.config(), &broker.platform);
+    spec.settings = link_settings::seal(&spec.settings, &config, &platform.random).map_err(invalid)?;
+    let source = broker.sources.prepare(spec, &config, platform)?;
+    let cluster_id = probe(broker, &source).await.map_err(|why| {
+        invalid(format!("broker {} cannot use the source: {why}", broker.node_id))
     })?;
-    // This fails if a node runs a release without links, which could not read their records.
-    let update = FeatureUpdate { name: LINK_VERSION.into(), level: 1, allow_downgrade: false };
-    let enable = UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() };
-    broker.controller.submit(enable).await??;
+    enable_links(broker).await?;
     let (link, spec) = (source.spec.name.as_str(), source.spec.clone());
     let put = PutLink { spec, source_cluster_id: cluster_id.as_str().into(), is_new };
     broker.controller.submit(put).await??;
     info!(link, source = cluster_id.as_str(), is_new, "stored the definition of a link");
     Ok(())
+}
+
+/// Enables the feature of links. This fails while a node runs a release that could not read their records.
+async fn enable_links(broker: &Broker) -> Result<(), Refusal> {
+    let update = FeatureUpdate { name: LINK_VERSION.into(), level: 1, allow_downgrade: false };
+    let enable = UpdateFeatures { updates: vec![update], validate_only: false, known: Vec::new() };
+    broker.controller.submit(enable).await?.map_err(|refusal| {
+        let message = format!("upgrade all nodes before you create a link: {}", refusal.message);
+        Refusal::new(refusal.code, message)
+    })
 }
 
 fn check_limits(spec: &LinkSpec) -> Result<(), String> {
@@ -78,14 +87,18 @@ fn check_limits(spec: &LinkSpec) -> Result<(), String> {
     Ok(())
 }
 
-/// Checks that the source is reachable and recent enough, and returns its cluster id.
-async fn probe(source: &LinkSource) -> Result<String, String> {
+/// Checks that the source is reachable, recent enough and another cluster. Returns its cluster id.
+async fn probe(broker: &Broker, source: &LinkSource) -> Result<String, String> {
     let connection = source.cluster.any().await.map_err(|error| error.to_string())?;
     let fetch = connection.versions().of(ApiKey::Fetch as i16);
     if fetch.is_none_or(|versions| *versions.end() < FETCH_VERSION_MIN) {
         return Err("a link requires brokers of Apache Kafka 2.1 or later".into());
     }
-    source.cluster_id().await.map_err(|error| error.to_string())
+    let id = source.cluster_id().await.map_err(|error| error.to_string())?;
+    if id == *broker.cluster_id {
+        return Err(format!("it has this cluster's own id {id}; give the address of the other cluster"));
+    }
+    Ok(id)
 }
 
 async fn import_users(broker: &Broker, users: &[LinkUser]) -> Result<(), Refusal> {

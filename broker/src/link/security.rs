@@ -50,6 +50,11 @@ impl SecurityCopier {
             return Vec::new();
         }
         let mut found = read(source).await;
+        let has_acls = found.items.keys().any(|item| matches!(item, LinkedItem::Acl(_)));
+        if has_acls && broker.access.authorizer.is_none() {
+            let problem = "the source has ACLs, but this cluster does not enforce them; set authorizer.class.name on all nodes";
+            found.problems.push(problem.into());
+        }
         let image = broker.image();
         // A switch may have begun, or even begun and failed, while the source was read.
         if before.links().topics_of(link).ne(image.links().topics_of(link)) {

@@ -9,7 +9,7 @@ use protocol::ErrorCode;
 use protocol::ids::{TopicId, TopicName};
 
 use super::stop_topic;
-use crate::controller::{CopyTopics, Refusal, SourceTopic};
+use crate::controller::{CopyTopics, NOT_SELECTED, Refusal, SourceTopic};
 use crate::node::Broker;
 use crate::node::links::LinkSource;
 
@@ -88,7 +88,7 @@ impl TopicCopier {
         let missing = std::mem::take(&mut self.missing);
         for (id, name) in running_copies(broker, source) {
             if !source.topics.has(&name) {
-                stop_topic(broker, source, id, "the link no longer selects the topic").await;
+                stop_topic(broker, source, id, NOT_SELECTED).await;
             } else if !view.topics.contains_key(&name) {
                 // A topic that the link's user may not describe is missing from the list too, but gets another error here.
                 let found = source.cluster.require(std::slice::from_ref(&name)).await;

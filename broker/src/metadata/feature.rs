@@ -22,8 +22,8 @@ const TRANSACTION_VERSION: &str = "transaction.version";
 /// Determines whether groups may use the consumer protocol (KIP-848).
 const GROUP_VERSION: &str = "group.version";
 
-/// Determines whether the metadata may contain links. It is enabled with the first link and disabled with the last, so a cluster
-/// without links can still be rolled back to a release that lacks them. Clients do not see it.
+/// Determines whether the metadata may contain links. The first link enables it, so a cluster that has never had one can still be
+/// rolled back to a release without links. Clients do not see it.
 pub const LINK_VERSION: &str = "sapwood.link.version";
 
 /// A feature that a release supports.

@@ -7,7 +7,6 @@ use std::time::Duration;
 use client::admin::Committed;
 use client::cluster::{ClusterView, Wanted};
 use client::platform::{Clock, Connector};
-use client::settings::Settings;
 use client::{Address, Cluster, ClusterOptions, pattern};
 use parking_lot::Mutex;
 use protocol::ids::Offset;
@@ -16,13 +15,14 @@ use protocol::{ErrorCode, StrBytes};
 use regex::Regex;
 use tracing::{info, warn};
 
-use super::Broker;
+use super::{Broker, link_settings};
 use super::following::Key;
 use super::throttle::Throttle;
+use crate::config::BrokerConfig;
 use crate::controller::{Refusal, find_link};
 use crate::metadata::Links;
 use crate::platform::Platform;
-use crate::telemetry::LinkMetrics;
+use crate::telemetry::{Gauge, LinkMetrics};
 
 /// The time limit for an operation at the source, including retries.
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
@@ -39,11 +39,14 @@ pub(crate) struct Sources {
     /// The platform's own connector, without the TLS that this cluster's brokers use among themselves.
     connector: Arc<dyn Connector>,
     open: Mutex<BTreeMap<String, Arc<LinkSource>>>,
+    /// The number of running copiers of all links. Each has at most one fetch in flight.
+    pub(crate) copiers: Gauge,
 }
 
 /// The source of a link, according to one version of the link's definition.
 #[derive(Debug)]
 pub(crate) struct LinkSource {
+    /// The definition as it is stored, with its secrets encrypted.
     pub(crate) spec: LinkSpec,
     /// The connections, which are opened when they are first needed.
     pub(crate) cluster: Cluster,
@@ -98,7 +101,7 @@ impl Broker {
         if let Some(source) = open.get(name).filter(|source| source.spec == link.spec) {
             return Ok(Arc::clone(source));
         }
-        let source = Arc::new(self.sources.prepare(link.spec.clone(), &self.platform)?);
+        let source = Arc::new(self.sources.prepare(link.spec.clone(), &self.config(), &self.platform)?);
         open.insert(name.to_owned(), Arc::clone(&source));
         Ok(source)
     }
@@ -124,17 +127,18 @@ impl Broker {
 
 impl Sources {
     pub(crate) fn new(connector: Arc<dyn Connector>) -> Self {
-        Self { connector, open: Mutex::default() }
+        Self { connector, open: Mutex::default(), copiers: Gauge::default() }
     }
 
     /// Validates a definition, and returns its source without connecting to it.
     pub(crate) fn prepare(
         &self,
         spec: LinkSpec,
+        config: &BrokerConfig,
         platform: &Platform,
     ) -> Result<LinkSource, Refusal> {
         let invalid = |message| Refusal::new(ErrorCode::InvalidConfig, message);
-        let options = self.options(&spec, platform).map_err(invalid)?;
+        let options = self.options(&spec, config, platform).map_err(invalid)?;
         Ok(LinkSource {
             cluster: Cluster::lazily(options),
             topics: Selection::new(&spec.topics, &spec.exclude_topics).map_err(invalid)?,
@@ -155,7 +159,7 @@ impl Sources {
         self.open.lock().retain(|name, _| links.get(name).is_some());
     }
 
-    fn options(&self, spec: &LinkSpec, platform: &Platform) -> Result<ClusterOptions, String> {
+    fn options(&self, spec: &LinkSpec, config: &BrokerConfig, platform: &Platform) -> Result<ClusterOptions, String> {
         let bootstrap = Address::parse_list(&spec.bootstrap).map_err(|error| error.to_string())?;
         let mut options = ClusterOptions::new(bootstrap);
         let clock = platform.clock;
@@ -166,16 +170,7 @@ impl Sources {
         };
         options.operation_timeout = OPERATION_TIMEOUT;
         options.connection.client_id = StrBytes::from_string(format!("sapwood-link-{}", spec.name));
-        let mut settings = Settings::default();
-        for setting in &spec.settings {
-            // The broker would send the content of any of its files to a server that the request names (CVE-2025-27817).
-            let is_http =
-                ["http://", "https://"].iter().any(|scheme| setting.value.starts_with(scheme));
-            if setting.key.ends_with(".url") && !is_http {
-                return Err(format!("{} of a link must be an http or https URL", setting.key));
-            }
-            settings.set(&setting.key, &setting.value).map_err(|error| error.to_string())?;
-        }
+        let settings = link_settings::open(&spec.settings, config)?;
         settings.apply_to_cluster(&mut options).map_err(|error| error.to_string())?;
         Ok(options)
     }

@@ -24,6 +24,7 @@ mod growth;
 pub(crate) mod hosted;
 pub(crate) mod isolation;
 pub(crate) mod leaderless;
+pub(crate) mod link_settings;
 pub(crate) mod links;
 mod log_limit;
 pub(crate) mod logs;

@@ -9,6 +9,10 @@ use tokio::sync::Mutex;
 use crate::controller::{AllocateProducerIds, ProducerIdBlock};
 use crate::raft::RaftHost;
 
+/// The maximum distance of a block from the cluster's next id. Only a link moves that id so far, in order to skip the ids of its source.
+/// An older block may contain those ids, so it is discarded, even if the link has ended since.
+const LAG_MAX: i64 = 1 << 38;
+
 /// This broker's current block of producer ids.
 #[derive(Debug)]
 pub(crate) struct ProducerIds {
@@ -25,9 +29,8 @@ impl ProducerIds {
     /// Returns an id that was never assigned before. Waits for the controller when the block is used up.
     pub(crate) async fn next(&self, broker_epoch: i64) -> Result<ProducerId, ErrorCode> {
         let mut left = self.left.lock().await;
-        // A block from before a link was joined may contain ids that its source assigns too.
-        let floor = self.controller.image().links().iter().map(|link| link.producer_ids_from).max();
-        let is_usable = |block: &ProducerIdBlock| block.count > 0 && Some(block.first) >= floor;
+        let floor = self.controller.image().producer_ids().next.get().saturating_sub(LAG_MAX);
+        let is_usable = |block: &ProducerIdBlock| block.count > 0 && block.first.get() >= floor;
         let block = match left.take().filter(is_usable) {
             Some(block) => block,
             None => self.allocate(broker_epoch).await?,

@@ -14,7 +14,7 @@ use crate::metadata::Endpoint;
 impl Api for DescribeClusterRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=2;
     const ON_CONTROLLERS: bool = true;
-    const NEEDS: &str = "Alter on Cluster, to describe the controllers";
+    const NEEDS: &str = "Alter on Cluster, to describe the controllers; DescribeConfigs on Cluster, to describe links; Alter and AlterConfigs on Cluster, to change a link or to import users";
 
     shape!(error_code, error_message);
 

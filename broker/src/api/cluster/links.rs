@@ -14,10 +14,7 @@ use crate::node::rights::Rights;
 
 /// Handles the content of the tagged field.
 pub(super) fn handle(call: &Call<'_>, field: Bytes) -> Stage<DescribeClusterResponse> {
-    let request = decode(field).and_then(|request| {
-        let denied = |denial: Denial| Refusal::new(denial.code(), denial.to_string());
-        authorize(&request, &call.rights).map(|()| request).map_err(denied)
-    });
+    let request = authorized(field, &call.rights);
     let broker = Arc::clone(call.broker);
     match request {
         Ok(request) => {
@@ -32,7 +29,7 @@ pub(super) fn handle_peer(call: &Call<'_>, field: Bytes) -> Stage<DescribeCluste
     let allowed =
         call.rights.require(Operation::ClusterAction, ResourceType::Cluster, CLUSTER_NAME);
     if let Err(denial) = allowed {
-        return Stage::Ready(respond(Err(Refusal::new(denial.code(), denial.to_string()))));
+        return Stage::Ready(respond(Err(denied(denial))));
     }
     let broker = Arc::clone(call.broker);
     Stage::running(async move { link::peer::handle(&broker, field).await })
@@ -50,15 +47,21 @@ fn decode(field: Bytes) -> Result<LinkRequest, Refusal> {
         .map_err(|error| invalid(format!("invalid link request: {error}")))
 }
 
-/// A link creates topics and ACLs, changes quotas, and reads the broker's certificates, so changing one takes both permissions.
-fn authorize(request: &LinkRequest, rights: &Rights) -> Result<(), Denial> {
-    let cluster = ResourceType::Cluster;
-    if matches!(request, LinkRequest::Describe(_)) {
-        let (of_users, of_brokers) = (Operation::DescribeConfigs, Operation::ClusterAction);
-        return rights.require_or_cluster(of_users, cluster, CLUSTER_NAME, of_brokers);
+/// Decodes a request if the client may make it. AlterConfigs implies DescribeConfigs, so every request needs the latter.
+fn authorized(field: Bytes, rights: &Rights) -> Result<LinkRequest, Refusal> {
+    let (cluster, of_brokers) = (ResourceType::Cluster, Operation::ClusterAction);
+    rights.require_or_cluster(Operation::DescribeConfigs, cluster, CLUSTER_NAME, of_brokers).map_err(denied)?;
+    let request = decode(field)?;
+    // A link creates topics and ACLs, changes quotas, and reads the broker's certificates, so a change takes both permissions.
+    if !matches!(request, LinkRequest::Describe(_)) {
+        rights.require(Operation::Alter, cluster, CLUSTER_NAME).map_err(denied)?;
+        rights.require(Operation::AlterConfigs, cluster, CLUSTER_NAME).map_err(denied)?;
     }
-    rights.require(Operation::Alter, cluster, CLUSTER_NAME)?;
-    rights.require(Operation::AlterConfigs, cluster, CLUSTER_NAME)
+    Ok(request)
+}
+
+fn denied(denial: Denial) -> Refusal {
+    Refusal::new(denial.code(), denial.to_string())
 }
 
 fn respond(outcome: Result<LinkResponse, Refusal>) -> DescribeClusterResponse {

@@ -8,6 +8,7 @@ mod authorization;
 mod controller;
 mod delegation;
 mod group;
+mod links;
 mod log;
 mod network;
 mod node;
@@ -35,6 +36,7 @@ pub use authorization::Authorization;
 pub use controller::Controller;
 pub use delegation::Delegation;
 pub use group::Groups;
+pub use links::Links;
 pub use log::Log;
 pub use network::Network;
 pub use node::Node;
@@ -68,6 +70,7 @@ pub const SECTIONS: &[Section] = &[
     security::SECTION,
     quotas::SECTION,
     Telemetry::SECTION,
+    Links::SECTION,
     Zookeeper::SECTION,
     tiers::SECTION,
     share::SECTION,

@@ -71,12 +71,11 @@ fn a_link_stays_with_its_source_and_keeps_its_feature_enabled() {
     let mut harness = with_link();
     assert_eq!(code(harness.ask(put("theirs", true))), ErrorCode::DuplicateResource);
     assert_eq!(code(harness.ask(put("others", false))), ErrorCode::InvalidRequest);
-    assert_eq!(code(harness.ask(put("ours", false))), ErrorCode::InvalidRequest);
     assert_eq!(code(set_level(&mut harness, 0)), ErrorCode::InvalidUpdateVersion);
     harness
         .ask(FinishLink { link: "old".into(), force: false, validate_only: false })
         .expect("finished");
-    assert_eq!(harness.controller.image().features().level(LINK_VERSION), 0);
+    set_level(&mut harness, 0).expect("disabled");
     assert_eq!(code(harness.ask(put("theirs", true))), ErrorCode::InvalidRequest);
 }
 

@@ -22,6 +22,9 @@ use crate::partition::{AppendError, CopyError, SourceRecords};
 /// The limit on the size of a response, unless the link sets its own.
 const FETCH_BYTES_DEFAULT: i32 = 8 << 20;
 
+/// The memory for a fetch while clients use the whole budget. Copying must not stop, because their requests may be waiting for it.
+const SHARE_BYTES_MIN: i64 = 64 << 10;
+
 /// The limit on the bytes of one partition in a response. Its lock is held while they are appended.
 const PARTITION_BYTES_MAX: i32 = 2 << 20;
 
@@ -77,11 +80,17 @@ impl Copier {
         client::Error::check(response.error_code, None, doing).map(|()| response)
     }
 
+    /// Returns the limit on the size of the next response. The source exceeds it if the first batch is larger.
+    fn bytes_max(&self) -> i32 {
+        let (spec, broker) = (&self.source.spec, &self.broker);
+        let budget = i64::try_from(broker.config().network.queued_max_request_bytes).unwrap_or(i64::MAX);
+        let share = memory_share(budget, broker.metrics.totals.queued_request_bytes.get(), broker.sources.copiers.get());
+        let limit = share.min(spec.bytes_per_second_max.unwrap_or(i64::MAX));
+        spec.fetch_bytes_max.unwrap_or(FETCH_BYTES_DEFAULT).min(i32::try_from(limit).unwrap_or(i32::MAX))
+    }
+
     fn request(&self, partitions: &[Work], wait: Duration) -> FetchRequest {
-        let spec = &self.source.spec;
-        let per_second = spec.bytes_per_second_max.and_then(|rate| i32::try_from(rate).ok());
-        let bytes_max =
-            spec.fetch_bytes_max.unwrap_or(FETCH_BYTES_DEFAULT).min(per_second.unwrap_or(i32::MAX));
+        let bytes_max = self.bytes_max();
         let partition = |(assigned, at): &Work| {
             FetchPartition::default()
                 .with_partition(assigned.hosted.id.partition.get())
@@ -185,6 +194,11 @@ impl Copier {
     }
 }
 
+/// Returns the memory for one fetch. Clients have priority: the copiers of all links share half of the budget that requests leave unused.
+fn memory_share(budget: i64, used: i64, copiers: i64) -> i64 {
+    (budget.saturating_sub(used) / 2 / copiers.max(1)).max(SHARE_BYTES_MIN)
+}
+
 fn explain(error: &AppendError, offset: Offset) -> String {
     match error {
         AppendError::Log(LogError::Corrupt(BatchError::Magic(format))) => format!(
@@ -192,5 +206,16 @@ fn explain(error: &AppendError, offset: Offset) -> String {
              once the source has deleted them"
         ),
         other => format!("cannot append the source's records at offset {offset}: {other}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn fetches_shrink_while_clients_use_the_memory_budget() {
+        let share = |used: i64| memory_share(128 << 20, used << 20, 4);
+        assert_eq!([0, 120, 200].map(share), [16 << 20, 1 << 20, SHARE_BYTES_MIN]);
     }
 }

@@ -113,6 +113,8 @@ impl Copier {
 
     /// Copies until the sender of the assignment is dropped.
     pub(super) async fn run(mut self, assignment: watch::Receiver<Assignment>) {
+        let broker = Arc::clone(&self.broker);
+        let _running = broker.sources.copiers.hold();
         while assignment.has_changed().is_ok() {
             let partitions = Arc::clone(&assignment.borrow());
             let Round { to_raise, to_align, to_fetch } = self.plan(&partitions);
