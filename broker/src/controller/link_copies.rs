@@ -175,7 +175,9 @@ impl Controller {
             return Err(Refusal::new(ErrorCode::TopicAlreadyExists, message));
         };
         let linked = linked.clone();
-        if !linked.state.is_copy() || linked.stopped.as_deref().is_some_and(|why| why != NOT_SELECTED) {
+        if !linked.state.is_copy()
+            || linked.stopped.as_deref().is_some_and(|why| why != NOT_SELECTED)
+        {
             return Ok(false);
         }
         if linked.stopped.is_some() {

@@ -12,8 +12,8 @@ use super::{Refusal, topics};
 use crate::machine::Now;
 use crate::metadata::codec::structs;
 use crate::metadata::{
-    Image, LINK_VERSION, LeaderChange, Link, LinkRecord, LinkedTopic,
-    LinkedTopicRecord, PartitionChangeRecord, ProducerIdsRecord, Topic, TopicRef,
+    Image, LINK_VERSION, LeaderChange, Link, LinkRecord, LinkedTopic, LinkedTopicRecord,
+    PartitionChangeRecord, ProducerIdsRecord, Topic, TopicRef,
 };
 
 /// The maximum number of links. Each has its own tasks and connections on every broker.

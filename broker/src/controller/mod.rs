@@ -75,8 +75,8 @@ pub use failures::{ReplicasFailed, ReplicasLost};
 pub use features::{Bootstrap, BootstrapWithUsers, FeatureUpdate, UpdateFeatures};
 pub use link_copies::{CopiedTopics, CopyItems, CopyTopics, ItemChange, SourceTopic};
 pub use links::{
-    ChangeLinkState, FinishLink, NOT_SELECTED, PutLink, RaiseLeaderEpochs, StopLinkedTopic, check_unlinked,
-    find_link,
+    ChangeLinkState, FinishLink, NOT_SELECTED, PutLink, RaiseLeaderEpochs, StopLinkedTopic,
+    check_unlinked, find_link,
 };
 pub use partitions::{AlterPartition, CreatePartitions, IsrChange, MorePartitions, PartitionState};
 pub use producer_ids::{AllocateProducerIds, PRODUCER_IDS_BLOCK, ProducerIdBlock};

@@ -13,8 +13,8 @@ use crate::controller::{
     AlterCredentials, FeatureUpdate, PutLink, Refusal, UpdateFeatures, UserChange,
 };
 use crate::metadata::{LINK_VERSION, ScramCredential};
-use crate::node::{Broker, link_settings};
 use crate::node::links::LinkSource;
+use crate::node::{Broker, link_settings};
 
 /// The first version of Fetch that carries the leader epoch (KIP-320). Kafka 2.1 introduced it.
 const FETCH_VERSION_MIN: i16 = 9;
@@ -43,7 +43,8 @@ async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Result<(), Re
     let invalid = |message: String| Refusal::new(ErrorCode::InvalidConfig, message);
     check_limits(&spec).map_err(invalid)?;
     let (config, platform) = (broker.config(), &broker.platform);
-    spec.settings = link_settings::seal(&spec.settings, &config, &platform.random).map_err(invalid)?;
+    spec.settings =
+        link_settings::seal(&spec.settings, &config, &platform.random).map_err(invalid)?;
     let source = broker.sources.prepare(spec, &config, platform)?;
     let cluster_id = probe(broker, &source).await.map_err(|why| {
         invalid(format!("broker {} cannot use the source: {why}", broker.node_id))
@@ -96,7 +97,9 @@ async fn probe(broker: &Broker, source: &LinkSource) -> Result<String, String> {
     }
     let id = source.cluster_id().await.map_err(|error| error.to_string())?;
     if id == *broker.cluster_id {
-        return Err(format!("it has this cluster's own id {id}; give the address of the other cluster"));
+        return Err(format!(
+            "it has this cluster's own id {id}; give the address of the other cluster"
+        ));
     }
     Ok(id)
 }

@@ -15,9 +15,9 @@ use protocol::{ErrorCode, StrBytes};
 use regex::Regex;
 use tracing::{info, warn};
 
-use super::{Broker, link_settings};
 use super::following::Key;
 use super::throttle::Throttle;
+use super::{Broker, link_settings};
 use crate::config::BrokerConfig;
 use crate::controller::{Refusal, find_link};
 use crate::metadata::Links;
@@ -101,7 +101,8 @@ impl Broker {
         if let Some(source) = open.get(name).filter(|source| source.spec == link.spec) {
             return Ok(Arc::clone(source));
         }
-        let source = Arc::new(self.sources.prepare(link.spec.clone(), &self.config(), &self.platform)?);
+        let source =
+            Arc::new(self.sources.prepare(link.spec.clone(), &self.config(), &self.platform)?);
         open.insert(name.to_owned(), Arc::clone(&source));
         Ok(source)
     }
@@ -159,7 +160,12 @@ impl Sources {
         self.open.lock().retain(|name, _| links.get(name).is_some());
     }
 
-    fn options(&self, spec: &LinkSpec, config: &BrokerConfig, platform: &Platform) -> Result<ClusterOptions, String> {
+    fn options(
+        &self,
+        spec: &LinkSpec,
+        config: &BrokerConfig,
+        platform: &Platform,
+    ) -> Result<ClusterOptions, String> {
         let bootstrap = Address::parse_list(&spec.bootstrap).map_err(|error| error.to_string())?;
         let mut options = ClusterOptions::new(bootstrap);
         let clock = platform.clock;

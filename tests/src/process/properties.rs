@@ -77,7 +77,8 @@ impl Properties {
             "authorizer.class.name",
             "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         )
-        .set("super.users", "User:ANONYMOUS");
+        .set("super.users", "User:ANONYMOUS")
+        .set("password.encoder.secret", "the key for the passwords of links");
         if !self.get("process.roles").contains("broker") {
             return;
         }

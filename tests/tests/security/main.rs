@@ -7,6 +7,7 @@ mod cluster_file;
 mod controllers;
 mod doctor;
 mod limits;
+mod links;
 mod partial;
 mod quotas;
 mod rights;

@@ -50,7 +50,9 @@ fn decode(field: Bytes) -> Result<LinkRequest, Refusal> {
 /// Decodes a request if the client may make it. AlterConfigs implies DescribeConfigs, so every request needs the latter.
 fn authorized(field: Bytes, rights: &Rights) -> Result<LinkRequest, Refusal> {
     let (cluster, of_brokers) = (ResourceType::Cluster, Operation::ClusterAction);
-    rights.require_or_cluster(Operation::DescribeConfigs, cluster, CLUSTER_NAME, of_brokers).map_err(denied)?;
+    rights
+        .require_or_cluster(Operation::DescribeConfigs, cluster, CLUSTER_NAME, of_brokers)
+        .map_err(denied)?;
     let request = decode(field)?;
     // A link creates topics and ACLs, changes quotas, and reads the broker's certificates, so a change takes both permissions.
     if !matches!(request, LinkRequest::Describe(_)) {

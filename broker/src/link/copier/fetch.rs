@@ -83,10 +83,17 @@ impl Copier {
     /// Returns the limit on the size of the next response. The source exceeds it if the first batch is larger.
     fn bytes_max(&self) -> i32 {
         let (spec, broker) = (&self.source.spec, &self.broker);
-        let budget = i64::try_from(broker.config().network.queued_max_request_bytes).unwrap_or(i64::MAX);
-        let share = memory_share(budget, broker.metrics.totals.queued_request_bytes.get(), broker.sources.copiers.get());
+        let budget =
+            i64::try_from(broker.config().network.queued_max_request_bytes).unwrap_or(i64::MAX);
+        let share = memory_share(
+            budget,
+            broker.metrics.totals.queued_request_bytes.get(),
+            broker.sources.copiers.get(),
+        );
         let limit = share.min(spec.bytes_per_second_max.unwrap_or(i64::MAX));
-        spec.fetch_bytes_max.unwrap_or(FETCH_BYTES_DEFAULT).min(i32::try_from(limit).unwrap_or(i32::MAX))
+        spec.fetch_bytes_max
+            .unwrap_or(FETCH_BYTES_DEFAULT)
+            .min(i32::try_from(limit).unwrap_or(i32::MAX))
     }
 
     fn request(&self, partitions: &[Work], wait: Duration) -> FetchRequest {

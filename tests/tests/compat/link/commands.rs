@@ -6,7 +6,12 @@ use super::migration::{await_output, json, output};
 
 /// Starts a source with two topics, and a broker with the link `kafka`, which has copied one of them.
 fn linked() -> ([Sapwood; 2], String) {
-    let brokers = [(); 2].map(|()| Sapwood::start().expect("a broker"));
+    let brokers = [(); 2].map(|()| {
+        let started = Sapwood::start_with(|properties| {
+            properties.set("password.encoder.secret", "a key");
+        });
+        started.expect("a broker")
+    });
     let [source, target] = [0, 1].map(|at| brokers[at].address().to_string());
     run_sapwood(&source, "topic create orders scratch").expect("topics");
     write_numbers(&source, "orders", 0..30).expect("records");
