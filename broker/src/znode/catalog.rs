@@ -148,7 +148,9 @@ fn topic_view(topic: &Topic, below: &[&str]) -> Option<View> {
             for (index, partition) in topic.numbered() {
                 partitions.insert(index.get().to_string(), json!(ids(&partition.replicas)));
             }
-            let assignment = View::leaf(&json!({"version": 1, "partitions": partitions}));
+            let id = topic.id.to_string();
+            let assignment =
+                View::leaf(&json!({"version": 1, "topic_id": id, "partitions": partitions}));
             Some(View { data: assignment.data, ..View::parent(["partitions"]) })
         }
         ["partitions"] => Some(View::parent(0..topic.partitions.len())),

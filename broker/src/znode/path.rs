@@ -11,6 +11,15 @@ const BYTES_MAX: usize = 1024;
 pub(super) const METADATA: [&str; 6] =
     ["admin", "brokers", "cluster", "config", "controller", "controller_epoch"];
 
+/// The top-level nodes in which Kafka kept its ACLs and tokens. They cannot be created: a tool would report a change that has no effect.
+const SECURITY: [&str; 5] = [
+    "delegation_token",
+    "kafka-acl",
+    "kafka-acl-changes",
+    "kafka-acl-extended",
+    "kafka-acl-extended-changes",
+];
+
 /// The place where a node is kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Area {
@@ -27,7 +36,7 @@ impl Area {
     pub(crate) fn of(names: &[&str]) -> Self {
         match names {
             ["consumers", _, "offsets", ..] => Self::Offsets,
-            [top, ..] if METADATA.contains(top) => Self::Metadata,
+            [top, ..] if METADATA.contains(top) || SECURITY.contains(top) => Self::Metadata,
             _ => Self::Stored,
         }
     }

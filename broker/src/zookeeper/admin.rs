@@ -13,6 +13,9 @@ use super::service::{all, failure};
 use crate::znode::Failure;
 use crate::znode::catalog::LOG_TOPIC;
 
+/// The maximum size of the settings of a new topic, which a connection keeps in memory.
+const CONFIG_BYTES_MAX: usize = 16 << 10;
+
 /// The settings of a topic that does not exist yet. Tools write them first, and the topic's partitions next.
 #[derive(Debug)]
 pub(super) struct NewTopicConfig {
@@ -54,6 +57,10 @@ pub(super) async fn create(
     new_topic: &mut Option<NewTopicConfig>,
 ) -> Result<(), Failure> {
     let done = match *names {
+        ["config", "topics", _] if data.len() > CONFIG_BYTES_MAX => {
+            let why = format!("the settings of a topic may have at most {CONFIG_BYTES_MAX} bytes");
+            return Err(Failure::invalid(why));
+        }
         ["config", "topics", topic] => {
             let ConfigDocument { config } = parse(data)?;
             *new_topic = Some(NewTopicConfig { topic: topic.to_owned(), config });

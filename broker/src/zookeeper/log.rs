@@ -1,4 +1,4 @@
-//! The tasks that work on the log: they apply it, end silent sessions, and shorten it with snapshots.
+//! The tasks that work on the log: they apply it, protect it, end silent sessions, and shorten it with snapshots.
 //!
 //! A snapshot of the records before offset N is itself a record, somewhere after N. The log is only ever cut at the N of a committed
 //! snapshot. A broker that finds the log beginning at N therefore reads on to a snapshot, restores it, and continues from its N.
@@ -15,7 +15,7 @@ use tracing::warn;
 
 use super::service::{REQUEST_TIME, Service, all, encode};
 use crate::znode::catalog::LOG_TOPIC;
-use crate::znode::{Command, Expiry, LogRecord, Store};
+use crate::znode::{Command, Expiry, Failure, LogRecord, Store};
 
 /// The interval at which sessions and the size of the log are checked.
 const TICK: Duration = Duration::from_millis(250);
@@ -111,6 +111,19 @@ fn decode(service: &Service, record: &Record) -> Option<LogRecord> {
 
 fn topic_id(service: &Service) -> Option<TopicId> {
     service.broker.image().topic(LOG_TOPIC).map(|topic| topic.id)
+}
+
+/// Creates the ACL of the log when the service starts, and whenever it has been deleted.
+pub(super) async fn protect(service: &Service) {
+    let mut images = service.broker.controller.subscribe();
+    loop {
+        if let Err(Failure::Unavailable(why)) = service.protect_log().await {
+            warn!(why, "the ZooKeeper service accepts no clients, and will try again");
+            sleep(REQUEST_TIME).await;
+        } else if images.changed().await.is_err() {
+            return;
+        }
+    }
 }
 
 /// Ends the sessions whose clients are silent, whichever broker they were connected to.

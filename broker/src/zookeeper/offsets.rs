@@ -3,18 +3,22 @@
 //! The nodes above an offset exist while it does. Creating or deleting them succeeds without effect.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use client::admin::{Committed, CommittedOffset};
+use protocol::acl::{Operation, ResourceType};
 use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
 use protocol::zookeeper::Code;
 
 use super::peer::Peer;
-use super::service::{all, failure};
+use super::service::{Service, all, failure};
 use crate::znode::catalog::number;
 use crate::znode::{Failure, View};
 
 /// The bytes that a peer is charged for each offset that is fetched for it.
 const OFFSET_BYTES: usize = 4;
+/// The time for which an offset is kept. Old consumers only commit an offset when it changes, because ZooKeeper kept it forever.
+const RETENTION: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 
 /// Returns the part of a node that the group coordinators know, if there is any.
 pub(super) async fn view(peer: &Peer, names: &[&str]) -> Result<Option<View>, Failure> {
@@ -48,22 +52,29 @@ pub(super) async fn view(peer: &Peer, names: &[&str]) -> Result<Option<View>, Fa
 }
 
 /// Commits the first offset of a partition. Some clients create an empty node first, which has no effect.
-pub(super) async fn create(peer: &Peer, names: &[&str], data: &[u8]) -> Result<(), Failure> {
+pub(super) async fn create(service: &Service, peer: &Peer, names: &[&str], data: &[u8]) -> Result<(), Failure> {
     match view(peer, names).await? {
         Some(_) => Err(Code::NodeExists.into()),
         None if data.is_empty() => Ok(()),
-        None => commit(peer, names, data).await,
+        None => commit(service, peer, names, data).await,
     }
 }
 
 /// Commits an offset, which is a decimal number. It need not exist yet.
-pub(super) async fn commit(peer: &Peer, names: &[&str], data: &[u8]) -> Result<(), Failure> {
+pub(super) async fn commit(service: &Service, peer: &Peer, names: &[&str], data: &[u8]) -> Result<(), Failure> {
     let (group, of) = partition(names)?;
     let Some(offset) = str::from_utf8(data).ok().and_then(|text| text.trim().parse().ok()) else {
         return Err(Failure::invalid(format!("the offset of {of} must be a decimal number")));
     };
+    // A consumer still commits after its topic was deleted, and an error would make its next rebalance fail.
+    if service.broker.image().partition(&of.topic, of.partition).is_none() {
+        let rights = peer.rights(&service.broker);
+        rights.require(Operation::Read, ResourceType::Topic, &of.topic).map_err(|_| Code::NoAuth)?;
+        service.report(peer.address, &format!("{of} does not exist, so its offset is discarded"));
+        return Ok(());
+    }
     let offsets = Committed::from([(of, CommittedOffset::at(Offset(offset)))]);
-    peer.admin.commit_offsets(group, &offsets).await.map_err(failure)
+    peer.admin.commit_offsets_for(group, &offsets, Some(RETENTION)).await.map_err(failure)
 }
 
 /// Deletes an offset.

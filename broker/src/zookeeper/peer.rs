@@ -29,6 +29,9 @@ pub(super) struct Peer {
     pub(super) address: IpAddr,
     /// A client whose requests are authorized, metered and audited as the peer's own.
     pub(super) admin: Admin,
+    /// Like `admin`, for changes of the metadata. It only connects to this broker, which responds once it has applied a change, so
+    /// that a client reads its own writes.
+    pub(super) local_admin: Admin,
     /// The time at which all charges are paid.
     paid_at: Mutex<Instant>,
 }
@@ -38,8 +41,8 @@ impl Peer {
         let mut options = client_options(broker);
         options.connection.impersonation =
             Some(Impersonation { principal: ANONYMOUS.to_owned(), address });
-        let admin = Admin::new(Cluster::lazily(options));
-        Self { address, admin, paid_at: Mutex::new(Instant::now()) }
+        let admin = || Admin::new(Cluster::lazily(options.clone()));
+        Self { address, admin: admin(), local_admin: admin(), paid_at: Mutex::new(Instant::now()) }
     }
 
     /// Returns the peer's current permissions.

@@ -48,6 +48,7 @@ impl Port {
             tokio::select! {
                 () = accept(&self.0, &service) => {}
                 () = Box::pin(log::follow(&service)) => {}
+                () = Box::pin(log::protect(&service)) => {}
                 () = Box::pin(log::expire_sessions(&service)) => {}
                 () = Box::pin(log::shorten(&service)) => {}
                 () = follow_metadata(&service) => {}

@@ -4,11 +4,12 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::admin::{Admin, NewTopic};
+use client::admin::{Acl, Admin, NewTopic};
 use client::error::Kind;
 use client::producer::{Producer, ProducerOptions, Record};
 use client::{Cluster, ClusterOptions, Error};
 use parking_lot::{Mutex, MutexGuard};
+use protocol::acl::{ANY, ANY_USER, Operation, PatternType, Permission, ResourceType};
 use protocol::ids::{PartitionIndex, TopicName, TopicPartition};
 use protocol::zookeeper::Code;
 use tokio::sync::oneshot;
@@ -16,6 +17,7 @@ use tokio::time::{Instant, timeout};
 use tracing::warn;
 
 use super::state::State;
+use crate::metadata::AclEntry;
 use crate::node::Broker;
 use crate::znode::catalog::LOG_TOPIC;
 use crate::znode::{Command, Entry, Failure, LogRecord, Outcome};
@@ -100,8 +102,31 @@ impl Service {
         Box::pin(self.producer.write(record)).await.map(drop)
     }
 
+    /// Denies all access to the log's topic, unless that ACL exists. Only super users, such as the brokers, can then read or forge
+    /// records, whatever other ACLs allow. Brokers without the service enforce it too.
+    pub(super) async fn protect_log(&self) -> Result<(), Failure> {
+        let (resource, operation, permission) =
+            (ResourceType::Topic, Operation::All, Permission::Deny);
+        let entry = AclEntry { principal: ANY_USER.into(), host: ANY.into(), operation, permission };
+        let image = self.broker.image();
+        let exists = image.acls().applicable_to(resource, LOG_TOPIC).any(|other| *other == entry);
+        if exists || self.broker.access.authorizer.is_none() {
+            return Ok(());
+        }
+        let (name, principal, host) = (LOG_TOPIC.into(), ANY_USER.into(), ANY.into());
+        let pattern = PatternType::Literal;
+        let acls = [Acl { resource, name, pattern, principal, host, operation, permission }];
+        let created = Box::pin(self.admin.create_acls(&acls)).await;
+        created.and_then(|each| each.into_iter().collect::<Result<(), Error>>()).map_err(|error| {
+            Failure::Unavailable(format!(
+                "cannot create the ACL that protects {LOG_TOPIC}: {error}. The brokers' user must be in super.users"
+            ))
+        })
+    }
+
     /// Creates the log's topic, unless it exists. It is replicated like the offsets of groups, and only snapshots shorten it.
     pub(super) async fn create_log(&self) -> Result<(), Failure> {
+        self.protect_log().await?;
         let image = self.broker.image();
         if image.topic(LOG_TOPIC).is_some() {
             return Ok(());

@@ -1,7 +1,9 @@
 //! Offsets of partitions, and committed offsets of groups.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use protocol::ApiKey;
 use protocol::ids::{Offset, PartitionIndex, TopicName, TopicPartition};
 use protocol::messages::offset_delete_request::{
     OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
@@ -13,6 +15,9 @@ use crate::cluster::CoordinatorType;
 use crate::error::Error;
 use crate::offsets::{self, Committed, GroupOffsets, Isolation, ListedOffset, OffsetAt};
 use crate::wire::by_topic;
+
+/// The last version of OffsetCommit that has a retention time (KIP-211).
+const RETENTION_UNTIL: i16 = 4;
 
 /// The range of offsets in a partition. A field is `None` if the leader does not answer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -69,14 +74,28 @@ impl Admin {
 
     /// Commits offsets for a group, and creates the group if necessary. Fails with UNKNOWN_MEMBER_ID if the group has members.
     pub async fn commit_offsets(&self, group: &str, offsets: &Committed) -> Result<(), Error> {
+        self.commit_offsets_for(group, offsets, None).await
+    }
+
+    /// Like [`Admin::commit_offsets`], but `retention` can replace the broker's `offsets.retention.minutes` for these offsets.
+    pub async fn commit_offsets_for(
+        &self,
+        group: &str,
+        offsets: &Committed,
+        retention: Option<Duration>,
+    ) -> Result<(), Error> {
+        let retention_ms = retention.and_then(|time| i64::try_from(time.as_millis()).ok());
+        let limit = if retention.is_some() { RETENTION_UNTIL } else { i16::MAX };
         let request = &OffsetCommitRequest::default()
             .with_group_id(text(group).into())
             .with_generation_id_or_member_epoch(-1)
-            .with_retention_time_ms(-1)
+            .with_retention_time_ms(retention_ms.unwrap_or(-1))
             .with_topics(offsets::to_commit(offsets));
         self.cluster
             .on_coordinator(CoordinatorType::Group, group, |_, connection| async move {
-                let response = connection.call(request).await?;
+                let (versions, address) = (connection.versions(), connection.address());
+                let version = versions.pick_up_to(ApiKey::OffsetCommit, limit, address)?;
+                let response = connection.send(request, version, Duration::ZERO).await?.await?;
                 for topic in &response.topics {
                     for partition in &topic.partitions {
                         Error::check(partition.error_code, None, || {

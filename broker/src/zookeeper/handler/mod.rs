@@ -196,9 +196,14 @@ impl<'a> Handler<'a> {
     fn resolve<'p>(&self, spelled: &'p str, is_change: bool) -> Result<&'p str, Failure> {
         path::check(spelled)?;
         let path = path::without_chroot(spelled, &self.chroot);
-        if let Some((operation, resource, name)) = path::permission(&path::names(path), is_change) {
+        let names = path::names(path);
+        if let Some((operation, resource, name)) = path::permission(&names, is_change) {
             let rights = self.peer.rights(&self.service.broker);
             rights.require(operation, resource, &name).map_err(|_| Code::NoAuth)?;
+        }
+        if matches!(*names, ["admin"] | ["admin", "reassign_partitions"]) {
+            // The search for reassignments visits every partition, even if it finds none.
+            self.peer.charge(self.service.broker.image().topics().partition_count());
         }
         Ok(path)
     }

@@ -9,7 +9,7 @@ use crate::znode::{Area, Failure, View, Watch, WatchKind, path};
 use crate::zookeeper::offsets;
 use crate::zookeeper::state::State;
 
-/// The bytes that a peer is charged for each child of a node that it reads.
+/// The bytes that a peer is charged for each child of a node that it reads, besides the name.
 const CHILD_BYTES: usize = 16;
 
 impl Handler<'_> {
@@ -39,11 +39,8 @@ impl Handler<'_> {
             }
             view.ok_or(Code::NoNode)?
         };
-        self.peer.charge(view.stat().data_length + CHILD_BYTES * view.children.len());
-        if matches!(*names, ["admin"] | ["admin", "reassign_partitions"]) {
-            // Finding the reassignments takes a look at every partition.
-            self.peer.charge(service.broker.image().topics().partition_count());
-        }
+        let listed: usize = view.children.iter().map(|name| CHILD_BYTES + name.len()).sum();
+        self.peer.charge(view.stat().data_length + listed);
         self.hide_children(&names, &mut view);
         Ok(view)
     }

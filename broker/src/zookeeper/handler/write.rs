@@ -39,12 +39,12 @@ impl Handler<'_> {
                 return Ok((format!("{spelled}{number}"), stat));
             }
             _ if mode.is_ephemeral => return Err(admin::read_only(&names)),
-            Area::Offsets => Box::pin(offsets::create(self.peer, &names, bytes)).await?,
+            Area::Offsets => Box::pin(offsets::create(self.service, self.peer, &names, bytes)).await?,
             Area::Metadata => {
                 if self.service.state().catalog().contains(&names) {
                     return Err(Code::NodeExists.into());
                 }
-                Box::pin(admin::create(&self.peer.admin, &names, bytes, &mut self.new_topic))
+                Box::pin(admin::create(&self.peer.local_admin, &names, bytes, &mut self.new_topic))
                     .await?;
             }
         }
@@ -65,12 +65,12 @@ impl Handler<'_> {
                 return Ok(self.change_node(set).await?.1);
             }
             _ if !is_computed_version(version) => return Err(Code::BadVersion.into()),
-            Area::Offsets => Box::pin(offsets::commit(self.peer, &names, bytes)).await?,
+            Area::Offsets => Box::pin(offsets::commit(self.service, self.peer, &names, bytes)).await?,
             Area::Metadata => {
                 let current = self.service.state().catalog().view(&names).ok_or(Code::NoNode)?;
                 let current = current.data.unwrap_or_default();
                 self.peer.charge(current.len());
-                Box::pin(admin::update(&self.peer.admin, &names, &current, bytes)).await?;
+                Box::pin(admin::update(&self.peer.local_admin, &names, &current, bytes)).await?;
             }
         }
         Ok(Stat::default())
@@ -81,6 +81,11 @@ impl Handler<'_> {
         let names = path::names(path);
         match Area::of(&names) {
             Area::Stored => {
+                if matches!(*names, ["consumers", _])
+                    && Box::pin(offsets::view(self.peer, &names)).await?.is_some()
+                {
+                    return Err(Code::NotEmpty.into());
+                }
                 let delete = Change::Delete { path: path.to_owned(), version };
                 self.change_node(delete).await.map(drop)
             }
