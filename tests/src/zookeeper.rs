@@ -79,10 +79,15 @@ impl ZkClient {
     /// Sends a request, and returns the body of its response.
     pub fn call(&mut self, op: i32, body: impl FnOnce(Writer) -> Writer) -> Answer<Vec<u8>> {
         let request = body(Writer::default().int(1).int(op)).into_frame();
-        self.stream.write_all(&request).expect("send a request");
+        self.exchange(&request).expect("a response")
+    }
+
+    /// Sends a frame, and returns the body of its response, or the error of the connection.
+    pub fn exchange(&mut self, frame: &[u8]) -> io::Result<Answer<Vec<u8>>> {
+        self.stream.write_all(frame)?;
         loop {
-            if let Some(answer) = self.receive() {
-                return answer;
+            if let Some(answer) = self.receive()? {
+                return Ok(answer);
             }
         }
     }
@@ -135,24 +140,24 @@ impl ZkClient {
     /// Waits for the next event.
     pub fn event(&mut self) -> (i32, String) {
         while self.events.is_empty() {
-            assert_eq!(self.receive(), None, "no request is waiting");
+            assert_eq!(self.receive().expect("a frame"), None, "no request is waiting");
         }
         self.events.pop_front().expect("an event")
     }
 
     /// Reads a frame. Returns `None` if it is an event.
-    fn receive(&mut self) -> Option<Answer<Vec<u8>>> {
-        let frame = read_frame(&mut self.stream).expect("a frame");
+    fn receive(&mut self) -> io::Result<Option<Answer<Vec<u8>>>> {
+        let frame = read_frame(&mut self.stream)?;
         let mut reader = Reader(&frame);
         let (xid, zxid) = (reader.int().expect("an xid"), reader.long().expect("a zxid"));
         let code = reader.int().expect("an error code");
         if xid == -1 {
             let (kind, _state) = (reader.int().expect("a type"), reader.int().expect("a state"));
             self.events.push_back((kind, reader.string().expect("a path").to_owned()));
-            return None;
+            return Ok(None);
         }
         self.session.zxid = zxid;
-        Some(if code == 0 { Ok(reader.0.to_vec()) } else { Err(code) })
+        Ok(Some(if code == 0 { Ok(reader.0.to_vec()) } else { Err(code) }))
     }
 }
 

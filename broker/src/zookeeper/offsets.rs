@@ -52,7 +52,12 @@ pub(super) async fn view(peer: &Peer, names: &[&str]) -> Result<Option<View>, Fa
 }
 
 /// Commits the first offset of a partition. Some clients create an empty node first, which has no effect.
-pub(super) async fn create(service: &Service, peer: &Peer, names: &[&str], data: &[u8]) -> Result<(), Failure> {
+pub(super) async fn create(
+    service: &Service,
+    peer: &Peer,
+    names: &[&str],
+    data: &[u8],
+) -> Result<(), Failure> {
     match view(peer, names).await? {
         Some(_) => Err(Code::NodeExists.into()),
         None if data.is_empty() => Ok(()),
@@ -61,7 +66,12 @@ pub(super) async fn create(service: &Service, peer: &Peer, names: &[&str], data:
 }
 
 /// Commits an offset, which is a decimal number. It need not exist yet.
-pub(super) async fn commit(service: &Service, peer: &Peer, names: &[&str], data: &[u8]) -> Result<(), Failure> {
+pub(super) async fn commit(
+    service: &Service,
+    peer: &Peer,
+    names: &[&str],
+    data: &[u8],
+) -> Result<(), Failure> {
     let (group, of) = partition(names)?;
     let Some(offset) = str::from_utf8(data).ok().and_then(|text| text.trim().parse().ok()) else {
         return Err(Failure::invalid(format!("the offset of {of} must be a decimal number")));
@@ -69,7 +79,9 @@ pub(super) async fn commit(service: &Service, peer: &Peer, names: &[&str], data:
     // A consumer still commits after its topic was deleted, and an error would make its next rebalance fail.
     if service.broker.image().partition(&of.topic, of.partition).is_none() {
         let rights = peer.rights(&service.broker);
-        rights.require(Operation::Read, ResourceType::Topic, &of.topic).map_err(|_| Code::NoAuth)?;
+        rights
+            .require(Operation::Read, ResourceType::Topic, &of.topic)
+            .map_err(|_| Code::NoAuth)?;
         service.report(peer.address, &format!("{of} does not exist, so its offset is discarded"));
         return Ok(());
     }

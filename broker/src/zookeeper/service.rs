@@ -107,7 +107,8 @@ impl Service {
     pub(super) async fn protect_log(&self) -> Result<(), Failure> {
         let (resource, operation, permission) =
             (ResourceType::Topic, Operation::All, Permission::Deny);
-        let entry = AclEntry { principal: ANY_USER.into(), host: ANY.into(), operation, permission };
+        let entry =
+            AclEntry { principal: ANY_USER.into(), host: ANY.into(), operation, permission };
         let image = self.broker.image();
         let exists = image.acls().applicable_to(resource, LOG_TOPIC).any(|other| *other == entry);
         if exists || self.broker.access.authorizer.is_none() {

@@ -1,18 +1,22 @@
 //! The ZooKeeper service gives its clients the permissions of `User:ANONYMOUS`, and no more.
 
-use sapwood_tests::process::{CmdOutput, Properties, Sapwood, free_port, run_sapwood};
-use sapwood_tests::zookeeper::{ZkClient, enable};
+use client::admin::AclFilter;
+use client::producer::Record;
+use protocol::ErrorCode;
+use protocol::ids::TopicName;
+use sapwood_tests::process::{CmdOutput, Properties, Sapwood, free_port, run_sapwood, wait};
+use sapwood_tests::test_client::TestClient;
+use sapwood_tests::zookeeper::{LIMIT, ZkClient, enable};
 use tempfile::TempDir;
 
 use super::{MODULE, add};
 
 const NO_AUTH: i32 = -102;
 
-#[test]
-fn acls_apply_to_zookeeper_clients() {
+/// Starts a broker on which anonymous clients may use every resource that has no ACL.
+fn broker() -> Sapwood {
     let jaas = format!("{MODULE} username=\"node\" password=\"its\" user_node=\"its\";");
-    // Anonymous clients may use every resource that has no ACL.
-    let broker = Sapwood::start_with(|properties| {
+    Sapwood::start_with(|properties| {
         add(properties, "SASL_PLAINTEXT");
         properties
             .set("inter.broker.listener.name", "SASL_PLAINTEXT")
@@ -23,9 +27,14 @@ fn acls_apply_to_zookeeper_clients() {
             .set("super.users", "User:node");
         enable(properties.set("allow.everyone.if.no.acl.found", "true"));
     })
-    .expect("a broker");
+    .expect("a broker")
+}
+
+#[tokio::test]
+async fn acls_apply_to_zookeeper_clients_and_protect_the_log() {
+    let broker = broker();
     for words in [
-        "topic create open",
+        "topic create open --partitions 1",
         "topic create secret",
         "acl create --allow ada --operation all --topic secret",
         "acl create --allow ada --operation all --group private",
@@ -39,6 +48,13 @@ fn acls_apply_to_zookeeper_clients() {
     assert_eq!(client.get("/brokers/topics/secret", false), Err(NO_AUTH));
     assert_eq!(client.get("/config/topics/open", false), Err(NO_AUTH));
     assert_eq!(client.create("/admin/delete_topics/open", "", 0), Err(NO_AUTH));
+    assert_eq!(
+        client.set("/config/topics/open", r#"{"config":{"flush.ms":"1"}}"#, -1),
+        Err(NO_AUTH)
+    );
+    let grown = r#"{"partitions":{"0":[1],"1":[1]}}"#;
+    assert_eq!(client.set("/brokers/topics/open", grown, -1), Err(NO_AUTH));
+    assert_eq!(client.set("/consumers/public/offsets/secret/9", "1", -1), Err(NO_AUTH));
     assert_eq!(client.set("/consumers/public/offsets/open/0", "1", -1), Err(NO_AUTH));
     assert_eq!(client.create("/consumers/private", "", 0), Err(NO_AUTH));
     assert_eq!(client.create("/storm", "", 0), Err(NO_AUTH));
@@ -48,6 +64,19 @@ fn acls_apply_to_zookeeper_clients() {
     client.create("/config/topics/new", r#"{"config":{}}"#, 0).expect("the settings");
     client.create("/brokers/topics/new", r#"{"partitions":{"0":[1]}}"#, 0).expect("a topic");
     assert_eq!(client.set("/consumers/public/offsets/new/0", "1", -1), Ok(()));
+
+    // The service denies access to its log, and does so again if that ACL is deleted.
+    let anonymous = TestClient::to(broker.address());
+    let (admin, log) = (anonymous.admin(), TopicName::new("__zookeeper").expect("a name"));
+    let on_log = [AclFilter { name: Some(log.to_string()), ..AclFilter::default() }];
+    assert_eq!(admin.delete_acls(&on_log).await.expect("the cluster has no ACLs").len(), 1);
+    let is_back = async || admin.describe_acls(&on_log[0]).await.is_ok_and(|acls| acls.len() == 1);
+    wait::until_async("the ACL", LIMIT, is_back).await.expect("the service restores it");
+    let forged = anonymous.write([Record::new(log.clone(), "{}")]).await;
+    let error = format!("{:#}", forged.expect_err("the record is refused"));
+    assert!(error.contains("TOPIC_AUTHORIZATION_FAILED"), "{error}");
+    let (_, deleted) = admin.delete_topics(&[log]).await.expect("a response").remove(0);
+    assert_eq!(deleted.expect_err("refused").code(), Some(ErrorCode::TopicAuthorizationFailed));
 }
 
 #[test]

@@ -39,7 +39,9 @@ impl Handler<'_> {
                 return Ok((format!("{spelled}{number}"), stat));
             }
             _ if mode.is_ephemeral => return Err(admin::read_only(&names)),
-            Area::Offsets => Box::pin(offsets::create(self.service, self.peer, &names, bytes)).await?,
+            Area::Offsets => {
+                Box::pin(offsets::create(self.service, self.peer, &names, bytes)).await?
+            }
             Area::Metadata => {
                 if self.service.state().catalog().contains(&names) {
                     return Err(Code::NodeExists.into());
@@ -65,7 +67,9 @@ impl Handler<'_> {
                 return Ok(self.change_node(set).await?.1);
             }
             _ if !is_computed_version(version) => return Err(Code::BadVersion.into()),
-            Area::Offsets => Box::pin(offsets::commit(self.service, self.peer, &names, bytes)).await?,
+            Area::Offsets => {
+                Box::pin(offsets::commit(self.service, self.peer, &names, bytes)).await?
+            }
             Area::Metadata => {
                 let current = self.service.state().catalog().view(&names).ok_or(Code::NoNode)?;
                 let current = current.data.unwrap_or_default();

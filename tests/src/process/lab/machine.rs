@@ -56,6 +56,11 @@ impl Bare {
 }
 
 impl Machine {
+    /// Runs a function on this machine, as [`Place::run`] does.
+    pub fn run<T: Send>(&self, act: impl FnOnce() -> T + Send) -> T {
+        self.place.run(act)
+    }
+
     /// Kills the broker with SIGKILL. Unfreezes its disk first, because a frozen disk would block the kill.
     pub fn kill(&mut self) -> Result<()> {
         self.disk.go_on()?;

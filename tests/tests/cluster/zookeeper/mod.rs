@@ -1,17 +1,19 @@
 //! The ZooKeeper service, on the wire. The numbers are those of ZooKeeper's protocol.
 
-use std::io::{ErrorKind, Read, Write};
-use std::net::TcpStream;
+mod hostile;
+
 use std::process::Command;
 
-use protocol::zookeeper::Writer;
+use client::admin::{CommittedOffset, NewTopic};
+use protocol::ids::{Offset, TopicName};
+use sapwood_tests::peers::FakeClock;
+use sapwood_tests::process::lab::Lab;
 use sapwood_tests::process::{Cluster, CmdOutput, Sapwood, run_sapwood, wait};
 use sapwood_tests::test_client::{TestClient, partition};
 use sapwood_tests::zookeeper::{EPHEMERAL, LIMIT, SEQUENTIAL, Session, ZkClient, address, enable};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-const UNIMPLEMENTED: i32 = -6;
 const BAD_ARGUMENTS: i32 = -8;
 const NO_NODE: i32 = -101;
 const NO_AUTH: i32 = -102;
@@ -89,7 +91,7 @@ async fn topics_and_offsets_are_those_of_the_cluster() {
     assert_eq!(client.get(path, false), Err(NO_NODE));
     assert_eq!(client.set(path, "many", -1), Err(BAD_ARGUMENTS));
     client.set(path, "42", -1).expect("a commit");
-    let of = partition(&protocol::ids::TopicName::new("t").expect("a name"), 1);
+    let of = partition(&TopicName::new("t").expect("a name"), 1);
     let mut offsets = admin.committed_offsets("g").await.expect("offsets");
     let mut committed = offsets.remove(&of).flatten().expect("an offset");
     assert_eq!(committed.offset.get(), 42);
@@ -99,10 +101,15 @@ async fn topics_and_offsets_are_those_of_the_cluster() {
     client.create("/consumers/g/ids", "", 0).expect("a node beside the offsets");
     assert_eq!(client.children("/consumers/g", false), Ok("ids offsets".into()));
 
+    client.delete("/consumers/g/ids").expect("the node");
+    assert_eq!(client.delete("/consumers/g"), Err(NOT_EMPTY));
+
+    assert_eq!(client.create("/kafka-acl", "", 0), Err(NO_AUTH), "Kafka's ACLs are not stored");
     assert_eq!(client.delete("/brokers/topics/t"), Err(NO_AUTH));
     client.exists("/brokers/topics/t", true).expect("the topic");
     client.create("/admin/delete_topics/t", "", 0).expect("a deletion");
     assert_eq!(client.event(), (DELETED, "/brokers/topics/t".into()));
+    assert_eq!(client.set(path, "44", -1), Ok(()), "a consumer outlives its topic");
 }
 
 #[test]
@@ -121,36 +128,50 @@ fn the_tutorials_command_creates_a_topic() {
 }
 
 #[test]
-fn hostile_input_only_costs_its_sender() {
-    let broker = broker();
-    let mut client = ZkClient::to(&broker);
-    let handshake = || Writer::default().int(0).long(0).int(4000).long(0);
-    let after_handshake =
-        |bytes: &[u8]| [&handshake().buffer(None).into_frame()[..], bytes].concat();
-    let attacks = [
-        b"GET / HTTP/1.1\r\n\r\n".to_vec(),
-        vec![0xff; 4],
-        handshake().int(i32::MAX).into_frame(),
-        after_handshake(&i32::MAX.to_be_bytes()),
-        after_handshake(&Writer::default().int(1).int(101).long(0).int(i32::MAX).into_frame()),
-    ];
-    for attack in attacks {
-        let mut stream = TcpStream::connect(address(&broker)).expect("a connection");
-        stream.set_read_timeout(Some(LIMIT)).expect("a socket");
-        stream.write_all(&attack).expect("send the bytes");
-        let end = stream.read_to_end(&mut Vec::new()).map_err(|error| error.kind());
-        assert!(matches!(end, Ok(_) | Err(ErrorKind::ConnectionReset)), "{attack:?}: {end:?}");
-    }
+#[ignore = "slow: needs a network namespace for the default ports"]
+fn the_tutorials_command_works_as_typed_with_and_without_the_service() {
+    let lab = Lab::start_or_skip(1, "the tutorial's command", |host, properties| {
+        let everywhere = properties.get("listeners").replace(&host.ip().to_string(), "0.0.0.0");
+        properties.set("listeners", &everywhere).set("zookeeper.listener", "0.0.0.0:2181");
+    });
+    let Some(mut lab) = lab else { return };
+    let (machine, dir) = (&mut lab.machines[0], TempDir::new().expect("a directory"));
+    CmdOutput::by_sapwood(&["install-shims", &dir.path().display().to_string()]).expect("shims");
+    let mut script = Command::new(dir.path().join("kafka-topics.sh"));
+    let line =
+        "--create --zookeeper localhost:2181 --replication-factor 1 --partitions 8 --topic user1";
+    script.args(line.split(' '));
+    let printed = machine.run(|| CmdOutput::by(&mut script)).expect("the script runs");
+    assert_eq!((printed.out.as_str(), printed.err.as_str()), ("Created topic user1.\n", ""));
 
-    for path in ["", "a", "/a/", "/a//b", "/a/..", "/a\0", "/a".repeat(600).as_str()] {
-        assert_eq!(client.create(path, "", 0), Err(BAD_ARGUMENTS), "{path:?}");
-    }
-    assert_eq!(client.create("/large", &"x".repeat(70_000), 0), Err(BAD_ARGUMENTS));
-    assert_eq!(client.create("/admin/delete_topics/__zookeeper", "", 0), Err(BAD_ARGUMENTS));
-    assert_eq!(client.call(14, |to| to), Err(UNIMPLEMENTED));
-    let mut watch = |index: i32| client.exists(&format!("/{index:01000}"), true);
-    assert!((0..1000).any(|index| watch(index) == Err(BAD_ARGUMENTS)), "watches are limited");
-    assert_eq!(ZkClient::to(&broker).create("/served", "", 0), Ok("/served".into()));
+    machine.kill().expect("the broker ends");
+    machine.broker.configure(|properties| _ = properties.remove("zookeeper.listener"));
+    machine.restart().expect("the broker returns");
+    let printed = machine.run(|| CmdOutput::by(&mut script)).expect("the script runs");
+    assert!(printed.err.contains("using --bootstrap-server localhost:9092"), "{}", printed.err);
+    assert!(printed.out.contains("Topic 'user1' already exists."), "{}", printed.out);
+}
+
+#[tokio::test]
+#[ignore = "slow: waits for offsets to expire"]
+async fn offsets_from_zookeeper_clients_do_not_expire() {
+    let clock = FakeClock::new().expect("a clock");
+    let broker = Sapwood::start_in(clock.environment(), |properties| {
+        properties.set("offsets.retention.minutes", "1");
+        enable(properties.set("offsets.retention.check.interval.ms", "1000"));
+    });
+    let broker = broker.expect("a broker");
+    let kafka = TestClient::to(broker.address());
+    let topic = kafka.create(NewTopic::new("t").partitions(2)).await.expect("a topic");
+    ZkClient::to(&broker).set("/consumers/g/offsets/t/0", "7", -1).expect("a commit");
+    let ordinary = [(partition(&topic, 1), CommittedOffset::at(Offset(8)))].into();
+    kafka.admin().commit_offsets("g", &ordinary).await.expect("a commit");
+
+    clock.set(120).expect("the clock moves");
+    let mut client = ZkClient::to(&broker);
+    let is_gone = || (client.get("/consumers/g/offsets/t/1", false) == Err(NO_NODE)).then_some(());
+    wait::until("the ordinary offset to expire", LIMIT, is_gone).expect("an expiry");
+    assert_eq!(client.get("/consumers/g/offsets/t/0", false), Ok("7".into()));
 }
 
 #[test]
@@ -196,7 +217,7 @@ async fn the_log_is_shortened_and_a_restart_restores_the_tree_from_its_snapshot(
     for _ in 0..30 {
         client.set("/busy", &"x".repeat(60_000), -1).expect("a change");
     }
-    let log = partition(&protocol::ids::TopicName::new("__zookeeper").expect("a name"), 0);
+    let log = partition(&TopicName::new("__zookeeper").expect("a name"), 0);
     let kafka = TestClient::to(broker.address());
     let is_short = async || kafka.extent(&log).await.is_ok_and(|(start, _)| start > 0);
     wait::until_async("a snapshot", LIMIT, is_short).await.expect("the log is shortened");
