@@ -9,6 +9,7 @@ mod consumer_group_heartbeat;
 mod delete_groups;
 mod describe_groups;
 mod find_coordinator;
+mod forward;
 mod heartbeat;
 mod join_group;
 mod leave_group;

@@ -11,7 +11,7 @@ use protocol::messages::offset_commit_response::{
 };
 use protocol::messages::{OffsetCommitRequest, OffsetCommitResponse, TopicName};
 
-use super::{ask, copied, find};
+use super::{ask, copied, find, forward};
 use crate::api::prelude::*;
 use crate::group::{
     self, CommitPartition, CommitTopic, CommittedTopic, Generation, OffsetCommitReply,
@@ -36,6 +36,9 @@ impl Api for OffsetCommitRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<OffsetCommitResponse> {
         let version = call.version();
+        if version == 0 {
+            return forward::to_coordinator(&call, copied(&request.group_id), request);
+        }
         let (commit, refused) = commit(version, &request, &call.broker.image());
         ask(&call, commit, move |reply| response(version, reply, refused))
     }

@@ -10,7 +10,7 @@ use protocol::messages::offset_fetch_response::{
 use protocol::messages::{self, GroupId, OffsetFetchRequest, OffsetFetchResponse};
 use uuid::Uuid;
 
-use super::{ask_each, copied, find};
+use super::{ask_each, copied, find, forward};
 use crate::api::prelude::*;
 use crate::api::shape::{keep_first, push};
 use crate::group::{self, FetchTopic, FetchedPartition, FetchedTopic, OffsetFetchReply};
@@ -89,6 +89,10 @@ impl Api for OffsetFetchRequest {
 
     fn handle(call: Call<'_>, request: Self) -> Stage<OffsetFetchResponse> {
         let (version, image) = (call.version(), call.broker.image());
+        if version == 0 {
+            let group = copied(&request.group_id);
+            return forward::to_coordinator(&call, group, request).map(report_missing);
+        }
         // The field exists since version 7.
         let require_stable = request.require_stable && version >= 7;
         let fetches = fetches(version, &request, &image);
@@ -99,6 +103,15 @@ impl Api for OffsetFetchRequest {
             response(version, replies.into_iter().zip(refused), &image)
         })
     }
+}
+
+/// Gives an error to each partition without a committed offset, as clients of version 0 expect.
+fn report_missing(mut response: OffsetFetchResponse) -> OffsetFetchResponse {
+    let partitions = response.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
+    for missing in partitions.filter(|one| one.committed_offset == -1 && one.error_code == 0) {
+        missing.error_code = ErrorCode::UnknownTopicOrPartition.code();
+    }
+    response
 }
 
 /// Returns whether a topic stays in the response, and the error that replaces its offsets. A topic that the client may not describe
@@ -270,7 +283,7 @@ fn group_result(
     group.with_topics(results.into_iter().map(topic).collect())
 }
 
-/// Version 1 has no field for the group's error, so every partition gets it.
+/// Versions 0 and 1 have no field for the group's error, so every partition gets it.
 fn single_group_response(
     version: i16,
     error: ErrorCode,

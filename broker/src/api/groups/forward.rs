@@ -1,0 +1,66 @@
+//! Forwards version 0 of OffsetCommit and OffsetFetch to the group's coordinator.
+//!
+//! Kafka kept these offsets in ZooKeeper, so clients send the requests to any broker, and never look for a coordinator. The request is
+//! authorized here, and forwarded with this broker's credentials.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use protocol::header::RequestHead;
+use protocol::ids::TopicName;
+use protocol::versions::oldest_current;
+use tokio::time::{Instant, sleep};
+
+use crate::api::prelude::*;
+use crate::reconcile::CoordinatorKind;
+
+/// The maximum time to wait for a coordinator that is being created, elected or loaded. These clients do not retry.
+const COORDINATOR_WAIT: Duration = Duration::from_secs(20);
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Has the coordinator of `group` handle the request, in the next version that has the same meaning.
+pub(super) fn to_coordinator<A: Api + client::connection::Call>(
+    call: &Call<'_>,
+    group: String,
+    request: A,
+) -> Stage<A::Response> {
+    let (broker, identity) = (Arc::clone(call.broker), call.peer.identity());
+    let head = RequestHead { version: oldest_current(A::KEY), ..call.head.clone() };
+    let rights = call.rights.clone();
+    Stage::Running(Box::pin(async move {
+        if broker.image().topic(TopicName::CONSUMER_OFFSETS).is_none() {
+            broker.auto_create(vec![CoordinatorKind::Group.topic()]).await;
+        }
+        let deadline = Instant::now() + COORDINATOR_WAIT;
+        while Instant::now() < deadline {
+            if broker.coordinators.groups.is_available(&group) {
+                let mut peer = identity.to_peer();
+                let call = Call { broker: &broker, peer: &mut peer, head: &head, rights };
+                return A::handle(call, request);
+            }
+            let place = broker.image().coordinator(TopicName::CONSUMER_OFFSETS, &group);
+            let other = place.and_then(|(_, leader)| leader).filter(|id| *id != broker.node_id);
+            if let Some(other) = other
+                && let Ok(response) =
+                    broker.peers.ask_for("offsets", other, &request, head.version).await
+                && !lacks_coordinator::<A>(&response)
+            {
+                return Stage::Ready(response);
+            }
+            sleep(RETRY_INTERVAL).await;
+        }
+        let why = "The group has no coordinator.";
+        request.refuse(&Rejection::new(head.version, ErrorCode::CoordinatorNotAvailable, &why))
+    }))
+}
+
+fn lacks_coordinator<A: Api>(response: &A::Response) -> bool {
+    let codes = [
+        ErrorCode::NotCoordinator.code(),
+        ErrorCode::CoordinatorNotAvailable.code(),
+        ErrorCode::CoordinatorLoadInProgress.code(),
+    ];
+    let mut found = false;
+    A::each_error(response, &mut |code| found |= codes.contains(&code));
+    found
+}
