@@ -57,7 +57,6 @@ pub const REMOVED: &[RemovedKey] = &[
     accepted("reserved.broker.max.id", NO_ZOOKEEPER),
     accepted("inter.broker.protocol.version", ONE_PROTOCOL),
     accepted("log.message.format.version", ONE_FORMAT),
-    accepted("log.message.downconversion.enable", ONE_FORMAT),
     accepted("group.coordinator.new.enable", "there is only one group coordinator"),
     accepted("eligible.leader.replicas.enable", "it is a feature level of the cluster"),
     accepted("offsets.commit.required.acks", "offset commits always use acks=all"),
@@ -116,7 +115,6 @@ pub const REMOVED: &[RemovedKey] = &[
 /// Removed topic keys. They are accepted with a warning but not stored, because tools that create topics still send them.
 pub(super) const REMOVED_TOPIC_KEYS: &[&str] = &[
     "message.format.version",
-    "message.downconversion.enable",
     "message.timestamp.difference.max.ms",
 ];
 

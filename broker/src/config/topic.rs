@@ -141,6 +141,9 @@ topic_keys! {
     /// The maximum size of a single record in a compressed batch after decompression, in bytes. Records in uncompressed batches are only
     /// limited by the size of the batch.
     max_decompressed_message_bytes: Count<i32> = "max.decompressed.message.bytes", between(1, 2_147_483_639), from("max.decompressed.message.bytes", |broker| broker.log.max_decompressed_message_bytes);
+    /// If false, consumers from before Kafka 0.11 get the error `UNSUPPORTED_VERSION` instead of converted records. Kafka removed this
+    /// key in 4.0, so it is Sapwood-specific.
+    message_downconversion_enable: bool = "message.downconversion.enable", Check::Any, from("log.message.downconversion.enable", |broker| broker.log.message_downconversion_enable);
     /// The source of record timestamps: the producer's clock (`CreateTime`), or the broker's clock at the time of the append
     /// (`LogAppendTime`).
     message_timestamp_type: MessageTimestampType = "message.timestamp.type", Check::OneOf(MessageTimestampType::TEXTS), from("log.message.timestamp.type", |broker| broker.log.message_timestamp_type);

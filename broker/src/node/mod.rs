@@ -48,6 +48,7 @@ mod traffic;
 mod transaction_verification;
 pub(crate) mod transactions;
 pub(crate) mod wake_queue;
+mod work_queue;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};

@@ -9,7 +9,6 @@ use parking_lot::Mutex;
 use protocol::ErrorCode;
 use protocol::ids::TopicPartition;
 use storage::log::Lost;
-use tokio::sync::Semaphore;
 
 use super::disk_space::{DiskSpace, WriteMode};
 use super::fetch_sessions::Sessions;
@@ -19,6 +18,7 @@ use super::logs::Logs;
 use super::moves::Moves;
 use super::removals::Removals;
 use super::wake_queue::WakeQueue;
+use super::work_queue::WorkQueue;
 use crate::config::Settings;
 use crate::partition::AppendError;
 use crate::platform::{Clock, Platform, watch};
@@ -43,8 +43,10 @@ pub(crate) struct Partitions {
     pub(crate) removals: Removals,
     pub(crate) moves: Moves,
     pub(crate) fetch_sessions: Sessions,
-    /// A request whose records are slow to decompress holds a permit. The limit keeps half of the processors free for other requests.
-    pub(crate) decompressions: Semaphore,
+    /// The requests whose records are slow to decompress.
+    pub(crate) decompressions: WorkQueue,
+    /// The requests of clients before Kafka 0.11. Each job is short, because large records go to the other queue.
+    pub(crate) conversions: WorkQueue,
     clock: Clock,
     settings: Arc<ArcSwap<Settings>>,
     metrics: Arc<Metrics>,
@@ -62,7 +64,6 @@ impl Partitions {
         let config = Arc::clone(settings.load().broker());
         let (log_dirs, slots) =
             (&config.cluster.log_dirs, config.network.max_incremental_fetch_session_cache_slots);
-        let processors = std::thread::available_parallelism().map_or(1, usize::from);
         Self {
             registry: Registry::default(),
             registry_changed: watch::Sender::new(0),
@@ -73,7 +74,8 @@ impl Partitions {
             removals: Removals::default(),
             moves: Moves::default(),
             fetch_sessions: Sessions::new(slots, platform.random.fork()),
-            decompressions: Semaphore::new(processors.div_ceil(2)),
+            decompressions: WorkQueue::new(&platform.workers),
+            conversions: WorkQueue::new(&platform.workers),
             clock: platform.clock,
             settings: Arc::clone(settings),
             metrics: Arc::clone(metrics),

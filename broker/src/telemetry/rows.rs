@@ -33,6 +33,10 @@ counted! {
     failed_produce_requests: Counter = "sapwood_topic_failed_produce_requests_total", jmx("kafka_server_brokertopicmetrics_failedproducerequests_total");
     /// Fetch requests from consumers that failed, counted once per partition.
     failed_fetch_requests: Counter = "sapwood_topic_failed_fetch_requests_total", jmx("kafka_server_brokertopicmetrics_failedfetchrequests_total");
+    /// Records from producers before Kafka 0.11, which were converted to record batches.
+    produce_conversions: Counter = "sapwood_topic_produce_conversions_total", jmx("kafka_server_brokertopicmetrics_producemessageconversions_total");
+    /// Records that were converted for consumers before Kafka 0.11.
+    fetch_conversions: Counter = "sapwood_topic_fetch_conversions_total", jmx("kafka_server_brokertopicmetrics_fetchmessageconversions_total");
 }
 
 counted! {

@@ -74,7 +74,7 @@ pub struct Rules {
 pub struct Valid {
     /// The batch, without its final offsets and leader epoch. It has the original bytes, unless something was corrected.
     pub batch: RecordBatch,
-    /// The number of bytes that were decompressed for the validation.
+    /// The number of bytes that were decompressed or converted for the validation.
     pub unpacked_len: usize,
 }
 
@@ -132,16 +132,17 @@ pub(super) fn invalid(message: impl Into<String>) -> Rejected {
 
 /// Validates the records of a partition in a Produce request. They must be exactly one batch or, before version 3, a message set.
 pub fn produced(records: Bytes, rules: &Rules) -> Result<Valid, Rejected> {
-    let records = match rules.produce_version < message_set::PRODUCE_BATCHES_SINCE {
+    let (records, converted_len) = match rules.produce_version < message_set::PRODUCE_BATCHES_SINCE {
         true => message_set::to_batch(records, rules)?,
-        false => records,
+        false => (records, 0),
     };
     let batch = one_batch(records, rules)?;
     check_size(batch.size_in_bytes(), rules)?;
     batch.verify_crc().map_err(|error| rejected(ErrorCode::CorruptMessage, error.to_string()))?;
     check_header(batch.header())?;
     let seen = inspect(&batch, rules)?;
-    Ok(Valid { unpacked_len: seen.unpacked_len, batch: correct(batch, &seen, rules)? })
+    let unpacked_len = seen.unpacked_len.max(converted_len);
+    Ok(Valid { unpacked_len, batch: correct(batch, &seen, rules)? })
 }
 
 /// Parses a record set, which must be exactly one batch.

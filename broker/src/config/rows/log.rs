@@ -62,6 +62,9 @@ section! {
     /// The maximum size of a single record in a compressed batch after decompression, in bytes. Records in uncompressed batches are only
     /// limited by the size of the batch.
     max_decompressed_message_bytes: Count<i32> = "max.decompressed.message.bytes", "2147483639", between(1, 2_147_483_639), CLUSTER_WIDE;
+    /// If false, consumers from before Kafka 0.11 get the error `UNSUPPORTED_VERSION` instead of converted records. Kafka removed this
+    /// key in 4.0, so it is Sapwood-specific.
+    message_downconversion_enable: bool = "log.message.downconversion.enable", "true", Check::Any, CLUSTER_WIDE;
     /// The source of record timestamps: the producer's clock (`CreateTime`), or the broker's clock at the time of the append
     /// (`LogAppendTime`).
     message_timestamp_type: MessageTimestampType = "log.message.timestamp.type", "CreateTime", Check::OneOf(MessageTimestampType::TEXTS), CLUSTER_WIDE;

@@ -4,33 +4,65 @@
 
 use bytes::Bytes;
 
-use super::UNPACKED_LEN_MAX;
+use super::PACKED_COST_MIN;
 use super::message::{Format, Message};
-use crate::batch::{BatchError, Compression, Record, RecordBatch, batches};
+use crate::batch::{BatchError, Compression, Record, RecordBatch, Records, batches};
 use crate::ids::{Offset, TimestampMs};
+
+/// Limits the work of converting the partitions of one fetch.
+#[derive(Debug)]
+pub struct Budget {
+    /// The maximum uncompressed size of a compressed batch.
+    batch_len_max: usize,
+    /// The number of uncompressed bytes that may still be decompressed or written.
+    left: usize,
+}
+
+impl Budget {
+    /// Returns a budget that suffices to decompress a batch of this size, and to write as many bytes again.
+    pub const fn for_batches_up_to(batch_len_max: usize) -> Self {
+        Self { batch_len_max, left: 2 * batch_len_max }
+    }
+
+    const fn spend(&mut self, len: usize) {
+        self.left = self.left.saturating_sub(len);
+    }
+
+    /// Returns the records of a batch, and pays for their decompression.
+    fn open(&mut self, batch: &RecordBatch) -> Result<Records, BatchError> {
+        let records = batch.records_within(self.batch_len_max);
+        if batch.header().compression() != Compression::None {
+            let len = records.as_ref().map_or(self.batch_len_max, Records::size_in_bytes);
+            self.spend(len.max(PACKED_COST_MIN));
+        }
+        records
+    }
+}
 
 /// The result of a conversion.
 #[derive(Debug)]
 pub struct Converted {
     /// The message set. It is empty if the batches have no record for this consumer, for example only transaction markers.
     pub messages: Vec<u8>,
+    /// The number of records in the message set.
+    pub count: u64,
     /// The offset after the last batch that was read to its end.
     pub next: Offset,
 }
 
 /// Converts the records from offset `from` on. Stops when the message set has reached `bytes_max`, or when `budget` is spent, but
-/// converts at least one record unless the budget is zero from the start. Uncompressed bytes that are read or written reduce the budget.
+/// converts at least one record unless the budget is zero from the start.
 ///
 /// A damaged batch is an error only if no record precedes it. Otherwise, the consumer's next fetch reports it.
 pub fn from_batches(
     stored: Bytes,
     (format, from, bytes_max): (Format, Offset, usize),
-    budget: &mut usize,
+    budget: &mut Budget,
 ) -> Result<Converted, BatchError> {
-    let mut set = Conversion { format, from, bytes_max, budget, out: Vec::new() };
+    let mut set = Conversion { format, from, bytes_max, budget, out: Vec::new(), count: 0 };
     let mut next = from;
     for batch in batches(stored) {
-        if *set.budget == 0 || (!set.out.is_empty() && set.out.len() >= bytes_max) {
+        if set.budget.left == 0 || (!set.out.is_empty() && set.out.len() >= bytes_max) {
             break;
         }
         match batch.and_then(|batch| set.append(&batch)) {
@@ -39,15 +71,16 @@ pub fn from_batches(
             Ok(None) | Err(_) => break,
         }
     }
-    Ok(Converted { messages: set.out, next })
+    Ok(Converted { messages: set.out, count: set.count, next })
 }
 
 struct Conversion<'a> {
     format: Format,
     from: Offset,
     bytes_max: usize,
-    budget: &'a mut usize,
+    budget: &'a mut Budget,
     out: Vec<u8>,
+    count: u64,
 }
 
 impl Conversion<'_> {
@@ -56,12 +89,10 @@ impl Conversion<'_> {
         // The messages get new checksums, so the consumer could not detect damage.
         batch.verify_crc()?;
         let header = batch.header();
-        if header.is_control() {
+        if header.is_control() || header.record_count == 0 {
             return Ok(Some(header.next_offset()));
         }
-        // A failed decompression may have taken as long as the whole budget allows.
-        let records = batch.records_within(UNPACKED_LEN_MAX).inspect_err(|_| *self.budget = 0)?;
-        *self.budget = self.budget.saturating_sub(records.size_in_bytes());
+        let records = self.budget.open(batch)?;
         let is_wrapped = header.compression() != Compression::None;
         let mut inner = Vec::new();
         let (mut first, mut last) = (None, None::<Message<'static>>);
@@ -86,13 +117,14 @@ impl Conversion<'_> {
             let (key, value) = (key.as_deref(), value.as_deref());
             let message = Message { offset, timestamp, key, value, ..outer };
             let size = message.size_in_bytes();
-            let fits = *self.budget > 0 && (is_wrapped || self.out.len() + size <= self.bytes_max);
+            let fits = self.budget.left > 0 && (is_wrapped || self.out.len() + size <= self.bytes_max);
             if !fits && (last.is_some() || !self.out.is_empty()) {
                 is_complete = false;
                 break;
             }
             message.write(if is_wrapped { &mut inner } else { &mut self.out });
-            *self.budget = self.budget.saturating_sub(size);
+            self.budget.spend(size);
+            self.count += 1;
             last = Some(outer);
         }
         if let Some(last) = last.filter(|_| is_wrapped) {

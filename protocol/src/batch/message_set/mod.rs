@@ -20,7 +20,7 @@ mod down;
 mod message;
 mod up;
 
-pub use down::{Converted, from_batches};
+pub use down::{Budget, Converted, from_batches};
 pub use message::Format;
 pub(super) use up::to_batch;
 
@@ -29,6 +29,12 @@ pub const PRODUCE_BATCHES_SINCE: i16 = 3;
 
 /// The maximum uncompressed size of the records that are converted at once. A conversion holds them in memory.
 pub const UNPACKED_LEN_MAX: usize = 64 << 20;
+
+/// The uncompressed size up to which a conversion is ordinary. A broker keeps larger ones from delaying these.
+pub const SMALL_LEN_MAX: usize = 8 << 20;
+
+/// The minimum number of bytes that a compressed batch or message counts as. Setting up a codec takes time, however little data follows.
+const PACKED_COST_MIN: usize = 16 << 10;
 
 #[cfg(test)]
 mod tests;

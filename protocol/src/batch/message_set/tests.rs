@@ -30,7 +30,8 @@ fn packed(compression: Compression) -> Bytes {
 }
 
 fn down(stored: Bytes, format: Format, from: i64) -> Converted {
-    from_batches(stored, (format, Offset(from), 1 << 20), &mut (1 << 20)).expect("valid batches")
+    let mut budget = Budget::for_batches_up_to(1 << 20);
+    from_batches(stored, (format, Offset(from), 1 << 20), &mut budget).expect("valid batches")
 }
 
 fn offsets(mut set: &[u8]) -> Vec<i64> {
@@ -85,9 +86,10 @@ fn control_records_are_skipped() {
 
 #[test]
 fn a_conversion_stops_at_its_limits_but_always_makes_progress() {
-    for (bytes_max, mut budget, expected) in
+    for (bytes_max, budget, expected) in
         [(1, 1000, &[10][..]), (60, 1000, &[10, 11]), (1000, 1, &[10]), (1000, 0, &[])]
     {
+        let mut budget = Budget::for_batches_up_to(budget);
         let wanted = (Format::V0, Offset(0), bytes_max);
         let set = from_batches(packed(Compression::None), wanted, &mut budget).expect("valid");
         assert_eq!((offsets(&set.messages).as_slice(), set.next), (expected, Offset(0)));
@@ -98,7 +100,8 @@ fn a_conversion_stops_at_its_limits_but_always_makes_progress() {
 fn a_damaged_batch_does_not_get_a_valid_checksum() {
     let mut damaged = packed(Compression::None).to_vec();
     *damaged.iter_mut().nth_back(2).expect("a value") ^= 1;
-    let converted = from_batches(damaged.into(), (Format::V1, Offset(0), 1000), &mut 1000);
+    let mut budget = Budget::for_batches_up_to(1000);
+    let converted = from_batches(damaged.into(), (Format::V1, Offset(0), 1000), &mut budget);
     assert!(matches!(converted, Err(BatchError::Crc { .. })), "{converted:?}");
 }
 
@@ -122,13 +125,15 @@ fn invalid_message_sets_are_rejected() {
     let good = wrapper(Compression::None, b"value");
     let append_time =
         BatchOptions { timestamp_type: TimestampType::LogAppendTime, ..Default::default() };
-    let rules = Rules { unpacked_len_max: 1000, ..rules() };
+    let rules = Rules { unpacked_len_max: 100_000, ..rules() };
     for (set, code) in [
         (good.slice(..good.len() - 1), ErrorCode::CorruptMessage),
         ([&good[..good.len() - 1], b"x"].concat().into(), ErrorCode::CorruptMessage),
         (gzip(b""), ErrorCode::CorruptMessage),
         (gzip(&gzip(&good)), ErrorCode::InvalidRecord),
-        (gzip(&good.repeat(20)).repeat(2).into(), ErrorCode::MessageTooLarge),
+        (gzip(&good.repeat(2000)).repeat(2).into(), ErrorCode::MessageTooLarge),
+        (gzip(&good).repeat(10).into(), ErrorCode::MessageTooLarge),
+        (good.repeat(3000).into(), ErrorCode::MessageTooLarge),
         (wrapper(Compression::Zstd, b""), ErrorCode::UnsupportedCompressionType),
         (down(batch(append_time), Format::V1, 0).messages.into(), ErrorCode::InvalidTimestamp),
     ] {

@@ -2,18 +2,18 @@
 
 use bytes::Bytes;
 
-use super::UNPACKED_LEN_MAX;
 use super::message::{Format, Message};
+use super::{PACKED_COST_MIN, UNPACKED_LEN_MAX};
 use crate::ErrorCode;
-use crate::batch::validate::{Rejected, Rules, invalid, rejected, unpacks_to_more};
+use crate::batch::validate::{Rejected, Rules, check_size, invalid, rejected, unpacks_to_more};
 use crate::batch::{BatchBuilder, BatchOptions, Compression, CompressionError, TimestampType};
 use crate::ids::Offset;
 
 /// Converts a message set to one batch, which the caller validates like any other. Other data is returned unchanged. As in Kafka, the
-/// producer's offsets are ignored.
-pub(in crate::batch) fn to_batch(records: Bytes, rules: &Rules) -> Result<Bytes, Rejected> {
+/// producer's offsets are ignored. Also returns the part of [`Rules::unpacked_len_max`] that the conversion has used.
+pub(in crate::batch) fn to_batch(records: Bytes, rules: &Rules) -> Result<(Bytes, usize), Rejected> {
     if Format::of_first(&records).is_none() {
-        return Ok(records);
+        return Ok((records, 0));
     }
     let limit = rules.unpacked_len_max.min(UNPACKED_LEN_MAX);
     let options = BatchOptions::default();
@@ -21,25 +21,28 @@ pub(in crate::batch) fn to_batch(records: Bytes, rules: &Rules) -> Result<Bytes,
     let mut rest: &[u8] = &records;
     while !rest.is_empty() {
         let message = batch.take(&mut rest)?;
-        match message.compression {
-            Compression::None => batch.append(&message),
-            _ => batch.append_inner(&message)?,
+        if message.compression == Compression::None {
+            batch.spend(message.size_in_bytes())?;
+            batch.append(&message);
+        } else {
+            check_size(message.size_in_bytes(), rules)?;
+            batch.append_inner(&message)?;
         }
     }
-    let Conversion { mut builder, mut options, .. } = batch;
+    let Conversion { mut builder, mut options, left, .. } = batch;
     // Validation rejects zstd in old requests, but applies it afterwards if it is the topic's codec.
     if let Some(of_topic) = rules.compression.filter(|(codec, _)| *codec != Compression::Zstd) {
         (options.compression, options.compression_level) = of_topic;
     }
     builder.set_options(options);
     let built = builder.build(Offset::ZERO).map_err(|error| invalid(error.to_string()))?;
-    Ok(built.into_bytes())
+    Ok((built.into_bytes(), limit - left))
 }
 
 struct Conversion {
     builder: BatchBuilder,
     options: BatchOptions,
-    /// The number of bytes that may be decompressed in total.
+    /// The maximum uncompressed size of all messages together.
     limit: usize,
     /// The rest of that limit.
     left: usize,
@@ -57,6 +60,11 @@ impl Conversion {
         Ok(message)
     }
 
+    fn spend(&mut self, len: usize) -> Result<(), Rejected> {
+        self.left = self.left.checked_sub(len).ok_or_else(|| unpacks_to_more(self.limit))?;
+        Ok(())
+    }
+
     fn append(&mut self, message: &Message<'_>) {
         self.builder.append(message.timestamp, message.key, message.value, &[]);
     }
@@ -72,7 +80,7 @@ impl Conversion {
             CompressionError::TooLarge { .. } => unpacks_to_more(self.limit),
             error => rejected(ErrorCode::CorruptMessage, error.to_string()),
         })?;
-        self.left -= inner.len();
+        self.spend(inner.len().max(PACKED_COST_MIN))?;
         self.options.compression = compression;
         let mut rest: &[u8] = &inner;
         loop {

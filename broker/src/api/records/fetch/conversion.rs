@@ -1,71 +1,99 @@
 //! Fetches of consumers from before Kafka 0.11, which get message sets instead of batches.
 //!
-//! The conversion runs on the blocking pool, and only a few at a time (`Partitions::decompressions`).
+//! Each fetch converts a limited amount in the queue `Partitions::conversions`, so consumers take turns. A batch that is too large for
+//! that goes to `Partitions::decompressions`, where it does not delay them.
 //!
 //! A message set cannot represent a transaction marker or a batch that compaction has emptied, so the consumer cannot advance past them.
 //! If a read yields nothing else, the broker therefore reads on. Otherwise, the consumer would repeat the same fetch forever.
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use protocol::ErrorCode;
-use protocol::batch::message_set::{Format, UNPACKED_LEN_MAX, from_batches};
+use protocol::batch::message_set::{Budget, Format, SMALL_LEN_MAX, UNPACKED_LEN_MAX, from_batches};
 use protocol::batch::{BatchError, CompressionError};
 use protocol::ids::Offset;
 use protocol::messages::FetchResponse;
+use storage::disk::AnyDisk;
 
-use super::results::PartitionResult;
-use super::{Attempt, FetchContext, response};
-use crate::partition::PartitionRequest;
+use super::{Attempt, FetchContext};
+use crate::node::hosted::{Hosted, Partition, Topics};
+use crate::partition::{Fetch, Fetched, PartitionRequest};
+
+/// The first version whose consumers rotate their partitions, so that each one gets to be first in a response (KIP-74).
+const ROTATES_SINCE: i16 = 3;
 
 /// The maximum number of times that one fetch reads on.
 const SKIPS_MAX: usize = 1_000;
 
-/// The number of skips that a round counts as if it has converted records, because the next round converts them again.
+/// The number of skips that a round counts as if other partitions have results, because the next round converts them again.
 const SKIPS_PER_CONVERSION: usize = SKIPS_MAX / 8;
-
-/// A read that yielded no message.
-struct Skip {
-    /// The position of the partition in the request.
-    place: usize,
-    /// The offset after the batches that were read.
-    to: Offset,
-    /// True if the partition has no further records yet.
-    is_at_end: bool,
-}
 
 impl FetchContext {
     /// Runs the fetch, and converts its records.
     pub(super) async fn converted(mut self, format: Format) -> FetchResponse {
-        let broker = Arc::clone(&self.broker);
-        let _waiting = broker.metrics.totals.waiting_fetches.hold();
+        let metrics = Arc::clone(&self.broker.metrics);
+        let _waiting = metrics.totals.waiting_fetches.hold();
+        // The response stays in memory until the consumer has read it.
+        self.limits.bytes_max = self.limits.bytes_max.min(SMALL_LEN_MAX);
+        self.limits.bytes_min = self.limits.bytes_min.min(SMALL_LEN_MAX);
+        // Older consumers always list their partitions in the same order, so the limit would starve the last ones.
+        let wanted = self.responder.wanted_mut();
+        let first = match self.version < ROTATES_SINCE && wanted.len() > 1 {
+            true => self.broker.platform.random.seed() as usize % wanted.len(),
+            false => 0,
+        };
+        wanted.rotate_left(first);
+        let mut attempt = self.read_messages(format).await;
+        attempt.results.rotate_right(first);
+        self.respond(attempt)
+    }
+
+    /// Plans the read of one partition.
+    pub(super) fn fetch_to_convert(
+        &self,
+        topics: &Topics,
+        hosted: &Hosted,
+        partition: &Partition,
+        fetch: &Fetch,
+    ) -> Result<Fetched<AnyDisk>, ErrorCode> {
+        let topic = topics.by_id(hosted.topic_id);
+        if topic.is_some_and(|topic| !topic.config.message_downconversion_enable) {
+            return Err(ErrorCode::UnsupportedVersion);
+        }
+        // Older consumers take an empty result for the end of the partition, even if the next batch is only too large for them.
+        let is_forced = self.version < ROTATES_SINCE && fetch.wanted.bytes_max > 0;
+        partition.fetch(&Fetch { at_least_one: fetch.at_least_one || is_forced, ..*fetch })
+    }
+
+    /// Reads and converts until there is something to report, or the time is up.
+    async fn read_messages(&mut self, format: Format) -> Attempt {
         let deadline = tokio::time::Instant::now() + self.wait;
         let mut skips_left = SKIPS_MAX;
         loop {
             let first = self.attempt();
-            let mut attempt = self.complete(first, deadline).await;
+            let attempt = self.complete(first, deadline).await;
             if !attempt.has_records() {
-                return self.respond(attempt);
+                return attempt;
             }
-            let (wanted, bytes_max) = (self.responder.wanted().0, self.limits.bytes_max);
-            let permit = broker.partitions.decompressions.acquire().await;
-            let work = broker.blocking(move |_| {
-                let wanted = wanted.iter().map(|(_, wanted)| wanted);
-                let (partitions, mut budget) =
-                    (attempt.results.iter_mut().zip(wanted), UNPACKED_LEN_MAX);
-                let skips = convert(format, partitions, bytes_max, &mut budget);
-                (attempt, skips, budget < UNPACKED_LEN_MAX)
-            });
-            let Ok((attempt, skips, has_converted)) = work.await else {
-                return response::failed(ErrorCode::UnknownServerError);
-            };
-            drop(permit);
-            let has_records = attempt.has_records();
-            if skips_left == 0 || skips.iter().all(|skip| skip.is_at_end && has_records) {
-                return self.respond(attempt);
+            let wanted = self.responder.wanted_mut().iter().map(|(_, wanted)| *wanted).collect();
+            let left = self.limits.bytes_max;
+            let round = Round { format, attempt, wanted, left, skips: Vec::new(), large: None };
+            let partitions = &self.broker.partitions;
+            let mut round = partitions.conversions.run(move || round.convert_small()).await;
+            if round.large.is_some() {
+                round = partitions.decompressions.run(move || round.convert_large()).await;
             }
-            skips_left =
-                skips_left.saturating_sub(if has_converted { SKIPS_PER_CONVERSION } else { 1 });
-            skips.iter().for_each(|skip| self.responder.skip_to(skip.place, skip.to));
+            let Round { attempt, skips, .. } = round;
+            let has_news =
+                attempt.has_records() || attempt.results.iter().any(|one| one.outcome.is_err());
+            if skips_left == 0 || skips.iter().all(|skip| skip.is_at_end && has_news) {
+                return attempt;
+            }
+            skips_left = skips_left.saturating_sub(if has_news { SKIPS_PER_CONVERSION } else { 1 });
+            for Skip { place, to, .. } in skips {
+                self.responder.wanted_mut()[place].1.from = to;
+            }
         }
     }
 }
@@ -77,38 +105,70 @@ impl Attempt {
     }
 }
 
-/// Replaces the batches of each partition with a message set. `left` limits the size of all message sets together.
-fn convert<'a>(
+/// The conversion of one attempt.
+struct Round {
     format: Format,
-    partitions: impl Iterator<Item = (&'a mut PartitionResult, &'a PartitionRequest)>,
-    mut left: usize,
-    budget: &mut usize,
-) -> Vec<Skip> {
-    let mut skips = Vec::new();
-    // A failed decompression spends the whole budget. This is forgiven once, so that one such partition does not starve the others.
-    let mut spare = UNPACKED_LEN_MAX / 2;
-    for (place, (result, wanted)) in partitions.enumerate() {
-        let Ok(records) = &mut result.outcome else { continue };
-        let stored = std::mem::take(&mut records.bytes);
-        let converted =
-            from_batches(stored, (format, wanted.from, wanted.bytes_max.min(left)), budget);
-        if converted.is_err() && *budget == 0 {
-            *budget = std::mem::take(&mut spare);
+    attempt: Attempt,
+    /// The requests, in the order of the attempt's results.
+    wanted: Vec<PartitionRequest>,
+    /// The number of bytes that the response may still grow by.
+    left: usize,
+    skips: Vec<Skip>,
+    /// The position and the batches of the first partition that begins with a large batch. Other such partitions wait for a later fetch.
+    large: Option<(usize, Bytes)>,
+}
+
+/// A read that yielded no message.
+struct Skip {
+    /// The position of the partition in the attempt.
+    place: usize,
+    /// The offset after the batches that were read.
+    to: Offset,
+    /// True if the partition has no further records yet.
+    is_at_end: bool,
+}
+
+impl Round {
+    /// Replaces the batches of each partition with a message set.
+    fn convert_small(mut self) -> Self {
+        let mut budget = Budget::for_batches_up_to(SMALL_LEN_MAX);
+        for place in 0..self.wanted.len() {
+            let Ok(records) = &mut self.attempt.results[place].outcome else { continue };
+            let stored = std::mem::take(&mut records.bytes);
+            if !self.convert(place, stored.clone(), &mut budget) {
+                self.large.get_or_insert((place, stored));
+            }
         }
-        match converted {
-            Ok(set) if set.messages.is_empty() && set.next > wanted.from => {
+        self
+    }
+
+    fn convert_large(mut self) -> Self {
+        if let Some((place, stored)) = self.large.take()
+            && !self.convert(place, stored, &mut Budget::for_batches_up_to(UNPACKED_LEN_MAX))
+        {
+            self.attempt.results[place].outcome = Err(ErrorCode::UnsupportedForMessageFormat);
+        }
+        self
+    }
+
+    /// Converts the batches of one partition. Returns `false` if the first one is too large for the budget.
+    fn convert(&mut self, place: usize, stored: Bytes, budget: &mut Budget) -> bool {
+        let PartitionRequest { from, bytes_max, .. } = self.wanted[place];
+        let outcome = &mut self.attempt.results[place].outcome;
+        let Ok(records) = outcome else { return true };
+        match from_batches(stored, (self.format, from, bytes_max.min(self.left)), budget) {
+            Ok(set) if set.count == 0 && set.next > from => {
                 let is_at_end = set.next >= records.offsets.high_watermark;
-                skips.push(Skip { place, to: set.next, is_at_end });
+                self.skips.push(Skip { place, to: set.next, is_at_end });
             }
             Ok(set) => {
-                left = left.saturating_sub(set.messages.len());
+                self.left = self.left.saturating_sub(set.messages.len());
+                records.hosted.metrics.fetch_conversions.add(set.count);
                 records.bytes = set.messages.into();
             }
-            Err(BatchError::Compression(CompressionError::TooLarge { .. })) => {
-                result.outcome = Err(ErrorCode::UnsupportedForMessageFormat);
-            }
-            Err(_) => result.outcome = Err(ErrorCode::CorruptMessage),
+            Err(BatchError::Compression(CompressionError::TooLarge { .. })) => return false,
+            Err(_) => *outcome = Err(ErrorCode::CorruptMessage),
         }
+        true
     }
-    skips
 }

@@ -221,9 +221,8 @@ impl FetchContext {
                 Some(follower) if !partition.has_in_sync(follower) => {
                     self.fetch_throttled(&partition, fetch)
                 }
-                // These consumers never reorder their partitions, so a large batch must not have to wait for the first place.
-                _ if self.version < 3 && fetch.wanted.bytes_max > 0 => {
-                    partition.fetch(&partition::Fetch { at_least_one: true, ..*fetch })
+                _ if Format::of_fetch(self.version).is_some() => {
+                    self.fetch_to_convert(topics, hosted?, &partition, fetch)
                 }
                 _ => partition.fetch(fetch),
             }

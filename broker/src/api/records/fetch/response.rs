@@ -5,7 +5,6 @@ use std::task::Waker;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use protocol::ids::Offset;
 use protocol::messages::fetch_response::{
     AbortedTransaction, EpochEndOffset, FetchableTopicResponse, PartitionData,
 };
@@ -50,10 +49,11 @@ impl Responder {
         }
     }
 
-    /// Makes the next reads of a fetch without a session begin at another offset. `place` is an index into [`Self::wanted`].
-    pub(super) fn skip_to(&mut self, place: usize, from: Offset) {
-        if let Opened::Sessionless(wanted) = &mut self.opened {
-            wanted[place].1.from = from;
+    /// Returns the partitions of a fetch without a session, to change its next reads.
+    pub(super) fn wanted_mut(&mut self) -> &mut [(Key, PartitionRequest)] {
+        match &mut self.opened {
+            Opened::Sessionless(wanted) => wanted,
+            Opened::Created(..) | Opened::Continued(..) => &mut [],
         }
     }
 

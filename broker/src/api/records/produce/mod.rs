@@ -3,19 +3,21 @@
 //! The handler first validates the records of all partitions without holding a lock ([`records`]). It then locks each partition in turn
 //! and appends its records. With `acks=all` the response waits until all partitions have acknowledged them ([`pending_acks`]).
 //!
-//! Incoming records are copied only once, into the log's memory map.
+//! Incoming records are copied only once, into the log's memory map. Only producers from before Kafka 0.11 need a conversion, which
+//! runs on the blocking pool.
 
 pub(in crate::api) mod pending_acks;
 mod records;
 mod response;
+mod transaction;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use protocol::Acks;
-use protocol::ids::{PartitionIndex, ProducerId, TopicId, TopicName};
+use protocol::batch::message_set::{PRODUCE_BATCHES_SINCE, SMALL_LEN_MAX};
+use protocol::ids::{PartitionIndex, TopicId, TopicName};
 use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use protocol::messages::{ProduceRequest, ProduceResponse, TopicName as WireTopicName};
@@ -33,16 +35,11 @@ use crate::api::prelude::*;
 use crate::machine::MarkerCursor;
 use crate::metadata::{QuotaKey, TopicRef};
 use crate::node::Broker;
-use crate::node::hosted::{Hosted, HostedTopic, Partition};
+use crate::node::hosted::{Hosted, HostedTopic};
 use crate::node::rights::Rights;
 use crate::node::topic::produce_rules;
 use crate::partition::{AllReplicas, ProduceError, Produced, Silence};
-use crate::txn::{TransactionalId, VerifyPartitions};
-
-/// The first version whose clients understand TRANSACTION_ABORTABLE (KIP-890).
-const ABORTABLE_SINCE: i16 = 11;
-/// The first version whose producers add partitions to a transaction implicitly (KIP-890).
-const TXN_V2_SINCE: i16 = 12;
+use crate::txn::TransactionalId;
 
 impl Api for ProduceRequest {
     const VERSIONS: RangeInclusive<i16> = 0..=13;
@@ -109,8 +106,21 @@ fn produce(
         timeout: duration(request.timeout_ms),
         transaction: request.transactional_id.as_ref().map(|id| TransactionalId::new(id)),
     };
-    let mut unpacked_left = INLINE_UNPACKED_MAX;
-    let topics = request.topic_data.into_iter();
+    if context.version >= PRODUCE_BATCHES_SINCE {
+        return validate_and_append(context, request.topic_data, INLINE_UNPACKED_MAX);
+    }
+    let (broker, topics) = (Arc::clone(call.broker), request.topic_data);
+    let convert = move || validate_and_append(context, topics, SMALL_LEN_MAX);
+    Stage::Running(Box::pin(async move { broker.partitions.conversions.run(convert).await }))
+}
+
+/// Decompresses at most `unpacked_left` bytes on the current thread, and defers the rest.
+fn validate_and_append(
+    context: ProduceContext,
+    topics: Vec<TopicProduceData>,
+    mut unpacked_left: usize,
+) -> Stage<ProduceResponse> {
+    let topics = topics.into_iter();
     let mut topics: Vec<_> =
         topics.map(|topic| context.accept_topic(topic, &mut unpacked_left)).collect();
     let unverified = context.unverified(&mut topics);
@@ -119,26 +129,13 @@ fn produce(
     }
     Stage::Running(Box::pin(async move {
         let broker = Arc::clone(&context.broker);
-        if let Some(asked) = unverified
-            && let Err(code) =
-                broker.add_or_verify_transaction(asked, context.version >= TXN_V2_SINCE).await
-        {
-            // TRANSACTION_ABORTABLE lets the client abort and continue. Older clients get INVALID_TXN_STATE, which is fatal.
-            let code = match code {
-                ErrorCode::InvalidTxnState if context.version >= ABORTABLE_SINCE => {
-                    ErrorCode::TransactionAbortable
-                }
-                other => other,
-            };
-            topics.iter_mut().for_each(|topic| topic.refuse_unverified(code));
+        if let Some(asked) = unverified {
+            context.verify(asked, &mut topics).await;
         }
         if topics.iter().all(AcceptedTopic::is_validated) {
             return context.append(topics);
         }
-        let permit = broker.partitions.decompressions.acquire().await;
-        let _permit = permit.expect("the semaphore is never closed");
-        let appended = broker.blocking(move |_| context.append(topics)).await;
-        appended.expect("an append does not panic")
+        broker.partitions.decompressions.run(move || context.append(topics)).await
     }))
 }
 
@@ -181,15 +178,6 @@ impl AcceptedTopic {
         let mut accepted =
             self.partitions.iter().filter_map(|(_, accepted)| accepted.as_ref().ok());
         accepted.all(|accepted| accepted.records.is_validated())
-    }
-
-    /// Refuses the partitions that the transaction has not written to yet.
-    fn refuse_unverified(&mut self, code: ErrorCode) {
-        let accepted =
-            self.partitions.iter_mut().filter_map(|(_, accepted)| accepted.as_mut().ok());
-        for verified_at in accepted.filter_map(|accepted| accepted.verified_at.as_mut()) {
-            *verified_at = verified_at.and(Err(code));
-        }
     }
 }
 
@@ -239,28 +227,6 @@ impl ProduceContext {
             return Err(ErrorCode::TransactionalIdAuthorizationFailed.into());
         }
         Ok(Accepted { hosted, records, verified_at: None })
-    }
-
-    /// Returns the producer, and the partitions that its transaction has not written to yet. The coordinator must know about these
-    /// partitions. Otherwise, it would write no marker to them, and their consumers would wait forever (KIP-890).
-    fn unverified(&self, topics: &mut [AcceptedTopic]) -> Option<VerifyPartitions> {
-        let id = self.transaction.clone()?;
-        let (mut partitions, mut producer) = (BTreeSet::new(), None);
-        for (_, accepted) in topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
-            let Ok(accepted) = accepted else { continue };
-            let Some(writer) = accepted.records.transaction() else { continue };
-            let Ok(partition) = accepted.hosted.lock() else { continue };
-            if partition.has_open(writer) {
-                continue;
-            }
-            let cursor = partition.marker_cursor();
-            if cursor.is_ok() {
-                partitions.insert(accepted.hosted.id.clone());
-                producer = Some(writer);
-            }
-            accepted.verified_at = Some(cursor);
-        }
-        Some(VerifyPartitions { id, producer: producer?, partitions })
     }
 
     fn why_missing(&self, topic: TopicRef<&str>, index: PartitionIndex) -> ErrorCode {
@@ -371,6 +337,9 @@ impl ProduceContext {
         hosted.metrics.bytes_in.add(bytes);
         hosted.traffic.bytes_in.add(bytes);
         hosted.metrics.records_in.add(records);
+        if self.version < PRODUCE_BATCHES_SINCE {
+            hosted.metrics.produce_conversions.add(records);
+        }
         match awaited {
             Some(awaited) => {
                 broker.partitions.flush_queue.ask(&hosted);
@@ -380,21 +349,5 @@ impl ProduceContext {
             None => {}
         }
         Ok(appended)
-    }
-
-    /// Checks that the transaction has not ended since the broker asked the coordinator to verify it.
-    fn check_open(
-        &self,
-        partition: &Partition,
-        since: MarkerCursor,
-        producer: ProducerId,
-    ) -> Result<(), ErrorCode> {
-        // Producers that add partitions implicitly have a new epoch for each transaction, which fences late records.
-        let is_checked = self.version < TXN_V2_SINCE;
-        match is_checked && partition.may_have_ended_since(since, producer) {
-            // The client retries, and the coordinator is asked again.
-            true => Err(ErrorCode::NotEnoughReplicas),
-            false => Ok(()),
-        }
     }
 }

@@ -1,11 +1,10 @@
 //! Turns the bytes that a request carries for one partition into a batch that can be appended.
 //!
 //! Every record is checked, and a kilobyte can decompress to gigabytes. Work that would delay the other connections of a thread
-//! is therefore moved to the blocking pool. A semaphore (`Partitions::decompressions`) admits only a few such requests at a time.
+//! is therefore moved to the blocking pool. A queue (`Partitions::decompressions`) admits only a few such requests at a time.
 
 use bytes::Bytes;
 use protocol::ErrorCode;
-use protocol::batch::message_set::PRODUCE_BATCHES_SINCE;
 use protocol::batch::validate::{RecordError, Rejected, Rules, Valid, produced};
 use protocol::batch::{RecordBatch, batches};
 
@@ -21,7 +20,7 @@ pub(super) const INLINE_UNPACKED_MAX: usize = 16 << 20;
 pub(super) enum Records {
     /// Valid records, which can be appended.
     Valid(RecordBatch),
-    /// Records that are too large to decompress on the connection's own thread, or that need a conversion.
+    /// Records that are too large to decompress on the connection's own thread.
     Deferred(Bytes, Rules),
 }
 
@@ -72,9 +71,6 @@ impl Records {
         rules: Rules,
         left: &mut usize,
     ) -> Result<Self, Refused> {
-        if rules.produce_version < PRODUCE_BATCHES_SINCE && !bytes.is_empty() {
-            return Ok(Self::Deferred(bytes, rules));
-        }
         let here = Rules { unpacked_len_max: rules.unpacked_len_max.min(*left), ..rules };
         match produced(bytes.clone(), &here) {
             Ok(Valid { batch, unpacked_len }) => {
@@ -86,7 +82,11 @@ impl Records {
                 *left = 0;
                 Ok(Self::Deferred(bytes, rules))
             }
-            Err(rejected) => Err(rejected.into()),
+            Err(rejected) => {
+                // The fault may have been in the last byte that the budget allowed.
+                *left = 0;
+                Err(rejected.into())
+            }
         }
     }
 
@@ -139,6 +139,16 @@ mod tests {
         assert!(!second.is_validated(), "together they are more than a megabyte");
         assert!(!read(1000).is_validated());
         assert!(second.into_batch().is_ok());
+    }
+
+    /// Regression: a request could repeat a bomb with an invalid record, and each was decompressed on the connection's thread.
+    #[test]
+    fn invalid_records_use_up_the_budget() {
+        let rules = Rules { compacted: true, ..Rules::at(TimestampMs(0)) };
+        let mut left = 1 << 20;
+        assert!(Records::validate_inline(packed(700_000), rules, &mut left).is_err());
+        let second = Records::validate_inline(packed(700_000), rules, &mut left);
+        assert!(second.is_ok_and(|records| !records.is_validated()));
     }
 
     #[test]
