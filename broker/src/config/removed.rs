@@ -113,10 +113,8 @@ pub const REMOVED: &[RemovedKey] = &[
 ];
 
 /// Removed topic keys. They are accepted with a warning but not stored, because tools that create topics still send them.
-pub(super) const REMOVED_TOPIC_KEYS: &[&str] = &[
-    "message.format.version",
-    "message.timestamp.difference.max.ms",
-];
+pub(super) const REMOVED_TOPIC_KEYS: &[&str] =
+    &["message.format.version", "message.timestamp.difference.max.ms"];
 
 /// Returns the entry of a removed broker key.
 pub(super) fn removed(key: &str) -> Option<&'static RemovedKey> {

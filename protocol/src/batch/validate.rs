@@ -132,7 +132,8 @@ pub(super) fn invalid(message: impl Into<String>) -> Rejected {
 
 /// Validates the records of a partition in a Produce request. They must be exactly one batch or, before version 3, a message set.
 pub fn produced(records: Bytes, rules: &Rules) -> Result<Valid, Rejected> {
-    let (records, converted_len) = match rules.produce_version < message_set::PRODUCE_BATCHES_SINCE {
+    let (records, converted_len) = match rules.produce_version < message_set::PRODUCE_BATCHES_SINCE
+    {
         true => message_set::to_batch(records, rules)?,
         false => (records, 0),
     };

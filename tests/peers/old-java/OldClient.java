@@ -77,7 +77,7 @@ abstract class OldClient {
         List<Entry> entries = new ArrayList<>();
         for (String row : Files.readAllLines(lines)) {
             String[] fields = row.split("\t", 3);
-            int n = entries.size();
+            int n = Integer.parseInt(fields[0]);
             String key = n % 10 == 3 ? null : fields[1];
             String value = n % 100 == 7 ? null : fields[2];
             entries.add(new Entry(n % partitions, n / partitions, modified - n % 7, key, value));

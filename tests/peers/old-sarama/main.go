@@ -8,6 +8,7 @@ import (
 	"os"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -110,8 +111,12 @@ func (t *topic) load(path string) error {
 		return err
 	}
 	t.entries = make([][]entry, len(partitions))
-	for n, row := range strings.Split(strings.TrimSuffix(string(text), "\n"), "\n") {
+	for _, row := range strings.Split(strings.TrimSuffix(string(text), "\n"), "\n") {
 		fields := strings.SplitN(row, "\t", 3)
+		n, err := strconv.Atoi(fields[0])
+		if err != nil {
+			return err
+		}
 		e := entry{int64(n / len(partitions)), file.ModTime().Unix()*1000 - int64(n%7), []byte(fields[1]), []byte(fields[2])}
 		if n%10 == 3 {
 			e.key = nil

@@ -9,6 +9,9 @@ and a value, separated by tabs. The topic and the group are both named PREFIX + 
     commit      commits offset 10 for partition 0, 11 for partition 1, and so on
     resume      reads from the group's offsets, and compares the records with the remaining lines
 
+The codec `sparse` is zstd with transactions, on a compacted topic with one partition. Only the current client can write it. The numbers of
+LINES then have gaps, which become transaction markers and compacted records.
+
 Every peer derives the same records from LINES, so one client can check the work of another. Lines go to the partitions in turn. Some keys
 and values are null, and timestamps lie just before the file's modification time, out of order. Fetches are smaller than a partition.
 """
@@ -50,7 +53,8 @@ def collect(count, fetch):
 
 def entries_of(lines, partitions):
     modified = int(os.path.getmtime(sys.argv[2])) * 1000
-    for n, line in enumerate(lines):
+    for line in lines:
+        n = line.seq
         key = None if n % 10 == 3 else line.key.encode()
         value = None if n % 100 == 7 else line.text.encode()
         yield Entry(n % partitions, n // partitions, modified - n % 7, key, value)

@@ -13,6 +13,8 @@ class Client:
         self.partitions = until("the topic", lambda: len(producer.list_topics(topic, 30).topics[topic].partitions))
 
     def write(self, codec, entries):
+        if codec == "sparse":
+            return self.write_sparse(entries)
         settings = {"compression.type": codec, "batch.size": BATCH_BYTES, "linger.ms": 100, "enable.idempotence": True}
         producer, errors = Producer({**self.settings, **settings}), []
         for entry in entries:
@@ -20,6 +22,22 @@ class Client:
             producer.produce(self.topic, entry.value, entry.key, on_delivery=lambda error, _: error and errors.append(error), **fields)
         until("the records to be sent", lambda: producer.flush(0.2) == 0)
         expect(not errors, f"records were rejected: {errors[:3]}")
+
+    def write_sparse(self, entries):
+        """Puts a marker at each offset that ends in 3. Other gaps get a record that the next entry supersedes."""
+        producer = Producer({**self.settings, "compression.type": "zstd", "linger.ms": 100, "transactional.id": self.topic})
+        producer.init_transactions(60)
+        producer.begin_transaction()
+        end = 0
+        for entry in entries:
+            for offset in range(end, entry.offset + 1):
+                if offset % 10 == 3:
+                    producer.commit_transaction(60)
+                    producer.begin_transaction()
+                else:
+                    producer.produce(self.topic, entry.value, entry.key, partition=0, timestamp=entry.timestamp)
+            end = entry.offset + 1
+        producer.commit_transaction(60)
 
     def read(self, count):
         return self.fetch(OFFSET_BEGINNING, count)

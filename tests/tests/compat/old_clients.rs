@@ -2,14 +2,19 @@
 //!
 //! Apache Kafka 4 cannot be the reference here. To compare with Kafka 3, start one and give its address in `SAPWOOD_TEST_BROKER`.
 
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
 use sapwood_tests::peers::{Broker, Peer, stored_codecs};
-use sapwood_tests::process::AccessLog;
+use sapwood_tests::process::{AccessLog, run_sapwood, wait};
 
 /// The codecs of message formats 0 and 1, in the order of their numbers.
 const CODECS: &[&str] = &["none", "gzip", "snappy", "lz4"];
 const WITHOUT_LZ4: &[&str] = &["none", "gzip", "snappy"];
 /// Enough records for several batches and several fetches in each partition.
 const LINES: usize = 600;
+const LIMIT: Duration = Duration::from_secs(300);
 
 /// The message format that a client writes and reads. Format 1 adds timestamps.
 #[derive(Debug, Clone, Copy)]
@@ -22,7 +27,10 @@ enum Format {
 /// then read the same records, from the start and from the committed offsets.
 fn exchange(old: &Peer, format: Format, codecs: &[&str]) {
     let current = Peer::current_client().expect("the current client");
-    let mut broker = Broker::start().expect("a broker");
+    let broker = Broker::start_with(|properties| {
+        properties.set("log.cleaner.backoff.ms", "100");
+    });
+    let mut broker = broker.expect("a broker");
     let dir = tempfile::tempdir().expect("a directory");
     let lines = dir.path().join("access.tsv");
     AccessLog::of(LINES, 7).write_to(&lines).expect("write the lines");
@@ -50,6 +58,25 @@ fn exchange(old: &Peer, format: Format, codecs: &[&str]) {
             assert_eq!(Vec::from_iter(stored), [number], "the codec of {prefix}{codec}");
         }
     }
+    let (prefix, read) = (format!("gaps{unique}-"), scenarios(&[read], &["sparse"]));
+    write_sparse(&current, &broker.bootstrap(), &lines, &prefix);
+    if let Err(error) = old.run_on(&broker.bootstrap(), &lines, &prefix, &read) {
+        panic!("the compacted topic: {error:#}\n{}", broker.output_tail());
+    }
+}
+
+/// Writes a topic with zstd and transactions, and waits for its compaction, which leaves gaps in batches and removes whole ones.
+fn write_sparse(current: &Peer, bootstrap: &str, lines: &Path, prefix: &str) {
+    let kept = (0..200_u32).filter(|&n| !matches!(n % 10, 3 | 6) && !(20..45).contains(&(n % 100)));
+    let rows = kept.map(|n| format!("{n}\tkey {n}\t{}\n", "a line of a log ".repeat(20)));
+    fs::write(lines, rows.collect::<String>()).expect("write the lines");
+    let settings = "-c cleanup.policy=compact -c max.compaction.lag.ms=1000";
+    let create = format!("topic create {prefix}sparse -p 1 {settings}");
+    run_sapwood(bootstrap, &create).expect("the topic");
+    let run = |action| current.run_on(bootstrap, lines, prefix, &scenarios(&[action], &["sparse"]));
+    run("write").expect("the records");
+    wait::until("the compaction", LIMIT, || run("timestamps").ok())
+        .expect("only the lines are left");
 }
 
 fn scenarios(actions: &[&str], codecs: &[&str]) -> Vec<String> {

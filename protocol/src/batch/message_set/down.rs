@@ -117,7 +117,8 @@ impl Conversion<'_> {
             let (key, value) = (key.as_deref(), value.as_deref());
             let message = Message { offset, timestamp, key, value, ..outer };
             let size = message.size_in_bytes();
-            let fits = self.budget.left > 0 && (is_wrapped || self.out.len() + size <= self.bytes_max);
+            let fits =
+                self.budget.left > 0 && (is_wrapped || self.out.len() + size <= self.bytes_max);
             if !fits && (last.is_some() || !self.out.is_empty()) {
                 is_complete = false;
                 break;

@@ -11,7 +11,10 @@ use crate::ids::Offset;
 
 /// Converts a message set to one batch, which the caller validates like any other. Other data is returned unchanged. As in Kafka, the
 /// producer's offsets are ignored. Also returns the part of [`Rules::unpacked_len_max`] that the conversion has used.
-pub(in crate::batch) fn to_batch(records: Bytes, rules: &Rules) -> Result<(Bytes, usize), Rejected> {
+pub(in crate::batch) fn to_batch(
+    records: Bytes,
+    rules: &Rules,
+) -> Result<(Bytes, usize), Rejected> {
     if Format::of_first(&records).is_none() {
         return Ok((records, 0));
     }
