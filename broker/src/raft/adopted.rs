@@ -77,17 +77,14 @@ impl Field for AdoptedEnd {
 }
 
 impl Adopted {
-    /// Stores the metadata durably in a metadata dir.
+    /// Stores the metadata durably in a metadata dir, which must have the directory of the log.
     pub fn write<D: Disk>(&self, disk: &D, log_dir: &Path) -> io::Result<()> {
         let mut content = vec![VERSION];
         self.end.put(&mut content);
         self.voters.put(&mut content);
         let level = self.image.features().metadata_version();
         framing::encode(&self.image.to_records(), level, &mut content);
-        let dir = log_dir.join(METADATA_DIR);
-        disk.create_dir(&dir)?;
-        disk.sync_dir(log_dir)?;
-        replace(disk, &dir, FILE_NAME, &seal(MAGIC, &content))
+        replace(disk, &log_dir.join(METADATA_DIR), FILE_NAME, &seal(MAGIC, &content))
     }
 
     /// Reads the metadata that a metadata dir has adopted. Returns `None` if there is none.
@@ -184,6 +181,8 @@ mod tests {
     fn the_file_round_trips_until_it_is_removed() {
         let (disk, dir) = (MemDisk::new(), Path::new("/log"));
         make_log_dir(&disk);
+        disk.create_dir(&dir.join(METADATA_DIR)).expect("room");
+        disk.sync_dir(dir).expect("no fault");
         adopted(&[1, 2, 3]).write(&disk, dir).expect("room");
         disk.crash(1);
         assert_eq!(Adopted::read(&disk, dir).expect("readable"), Some(adopted(&[1, 2, 3])));

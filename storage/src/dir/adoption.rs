@@ -4,7 +4,7 @@
 //! |---|---|
 //! | 1. write `sapwood-last-process` in each log dir | the dirs are still Kafka's |
 //! | 2. rename Kafka's metadata log to [`KEPT_METADATA_DIR`] | a start is refused; the next adoption reads the renamed log |
-//! | 3. write the adopted metadata | the same |
+//! | 3. write the file that stops Kafka, and the adopted metadata | the same |
 //! | 4. give each dir an ID, if Kafka before 3.7 has not | the same |
 //! | 5. write `sapwood-log-dirs` in each dir, the metadata dir last | the same, until the last one is durable |
 
@@ -20,6 +20,10 @@ use super::{
 };
 use crate::checkpoint::replace;
 use crate::disk::{Disk, if_exists};
+
+/// A file in the directory of the metadata log. Kafka cannot parse the name as an offset, and exits with an error that quotes it. Otherwise,
+/// a Kafka that was started by mistake would begin an empty metadata log, and could delete the partitions.
+const GUARD_FILE_NAME: &str = "owned-by-sapwood.index";
 
 /// A log dir or the metadata dir of a Kafka node.
 #[derive(Clone, Debug)]
@@ -110,11 +114,15 @@ pub fn adopt<D: Disk>(
 ) -> io::Result<()> {
     // The first start then reports every in-sync replica that it cannot find, instead of serving it empty.
     log_dirs.iter().try_for_each(|dir| last_process::mark_blank(disk, &dir.path))?;
+    let log = metadata.path.join(METADATA_DIR);
     if Stage::of(disk, log_dirs, metadata)? == Stage::NotBegun {
-        disk.rename(&metadata.path.join(METADATA_DIR), &metadata.path.join(KEPT_METADATA_DIR))?;
+        disk.rename(&log, &metadata.path.join(KEPT_METADATA_DIR))?;
     }
     // An earlier attempt may have been killed between the rename and this sync.
     disk.sync_dir(&metadata.path)?;
+    disk.create_dir(&log)?;
+    disk.sync_dir(&metadata.path)?;
+    replace(disk, &log, GUARD_FILE_NAME, b"")?;
     write_metadata()?;
     let others = || log_dirs.iter().filter(|dir| dir.path != metadata.path);
     for dir in others().chain([metadata]).filter(|dir| dir.has_new_id) {

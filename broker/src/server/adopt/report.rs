@@ -79,7 +79,7 @@ impl Report<'_> {
         }
         let conclusion = match (self.adopted, self.ok) {
             (true, _) => {
-                "This node is adopted. Do not start Kafka on it. When all nodes are adopted, run `sapwood server start`."
+                "This node is adopted. When all nodes are adopted, run `sapwood server start`."
             }
             (false, true) => {
                 "A real run renames 1 directory and writes a few small files. Nothing is copied."

@@ -137,11 +137,16 @@ fn there_and_back_twice(release: &str, roles: &[&str], quorum: Quorum) {
         child.stop(LIMIT).expect("Kafka stops");
     }
 
+    nodes.iter().for_each(|node| adopt(node, &[]));
+    let mut by_mistake = kafka.launch(&nodes[0]).expect("Java starts");
+    by_mistake.wait(LIMIT).expect("Kafka exits");
+    assert!(by_mistake.output().contains("owned-by-sapwood"), "{}", by_mistake.output_tail());
+
     // `sapwood server release` needs Kafka 3.6 or later.
     let later = release.max("3.6.2");
     let kafka = KafkaRelease::install(later).expect("Kafka's jars");
-    for (round, flags) in [(1, &[][..]), (3, &["--yes"][..])] {
-        nodes.iter().for_each(|node| adopt(node, flags));
+    for round in [1, 3] {
+        nodes.iter().for_each(|node| adopt(node, &["--yes"]));
         let mut started = start_all(&nodes);
         run_round(round, &nodes, release);
         for node in &mut started {
