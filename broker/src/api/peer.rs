@@ -88,6 +88,8 @@ pub(crate) struct Peer {
     impersonated: Option<Arc<str>>,
     /// Its connections to the source of a link, once a request has been forwarded.
     pub(super) upstream: Option<Upstream>,
+    /// True if ApiVersions has told it to use the older transaction protocol of a link's source.
+    pub(super) has_narrowed_transactions: bool,
 }
 
 /// The part of a peer that a request keeps while a link delays it.
@@ -126,6 +128,7 @@ impl Peer {
             user: PrincipalCell::default(),
             impersonated: None,
             upstream: None,
+            has_narrowed_transactions: false,
         }
     }
 

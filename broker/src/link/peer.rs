@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::future::join_all;
 use protocol::control::Outcome;
 use protocol::fields::Tags;
 use protocol::ids::{NodeId, ProducerEpoch, ProducerId, TimestampMs, TopicId};
@@ -17,7 +16,7 @@ use crate::metadata::codec::{Field, Reader, enums, structs};
 use crate::node::Broker;
 use crate::node::groups::in_turn;
 use crate::node::hosted::Hosted;
-use crate::switch::Progress;
+use crate::switch::{MovingGroup, Progress};
 use crate::txn::{ImportProducer, TransactionalId};
 
 /// The tag of the field in the request and in the response.
@@ -38,6 +37,8 @@ pub(super) enum PeerRequest {
     Import(Vec<ImportedProducer>),
     /// Waits until the broker has finished its current round of copying this link's group offsets.
     AwaitOffsets(String),
+    /// Announces the groups that move if the switch succeeds, with true if they move to the source.
+    Announce((Vec<MovingGroup>, bool)),
 }
 
 #[derive(Debug)]
@@ -71,18 +72,8 @@ enums! {
         0 => Report(it),
         1 => Import(it),
         2 => AwaitOffsets(it),
+        3 => Announce(it),
     }
-}
-
-/// Sends a request to every active broker, and returns their replies.
-pub(super) async fn ask_all(
-    broker: &Broker,
-    request: &PeerRequest,
-) -> Result<Vec<(NodeId, Vec<Progress>)>, String> {
-    let brokers: Vec<NodeId> = broker.image().brokers().active().map(|it| it.id).collect();
-    let asking: Vec<_> = brokers.iter().map(|id| ask(broker, *id, request)).collect();
-    let replies = join_all(asking).await;
-    brokers.into_iter().zip(replies).map(|(id, reply)| Ok((id, reply?))).collect()
 }
 
 /// Sends a request to a broker, which may be this one.
@@ -111,6 +102,11 @@ pub(crate) async fn handle(broker: &Arc<Broker>, field: Bytes) -> DescribeCluste
             PeerRequest::AwaitOffsets(link) => {
                 let source = broker.link_source(&link).map_err(|refusal| refusal.message)?;
                 drop(source.offsets.lock().await);
+                Ok(Vec::new())
+            }
+            PeerRequest::Announce((groups, to_source)) => {
+                let now = broker.platform.clock.instant();
+                broker.switching.arrivals.lock().announce(groups, to_source, now);
                 Ok(Vec::new())
             }
         }
@@ -155,15 +151,23 @@ async fn report(broker: &Arc<Broker>, asked: Report) -> Reply {
 /// Returns the progress of a partition, if this broker leads it.
 fn progress(
     broker: &Broker,
-    hosted: &Hosted,
+    hosted: &Arc<Hosted>,
     replicas_min: i32,
     is_drained: bool,
 ) -> Option<Progress> {
     let partition = broker.partitions.observe(hosted).filter(|it| it.leader().is_ok())?;
     let (offsets, producers) = (partition.offsets(), partition.log().producers());
     let coordinator_epoch = producers.iter().map(|(_, state)| state.coordinator_epoch).max();
+    let durable = offsets.acknowledged(partition.log().config().write_caching).max(offsets.start);
     drop(partition);
-    let known = broker.image().partition(&hosted.id.topic, hosted.id.partition).cloned()?;
+    if is_drained && durable < offsets.end {
+        broker.partitions.flush_queue.ask(hosted);
+    }
+    let image = broker.image();
+    let linked = image.links().topic(hosted.topic_id)?;
+    let copied_back =
+        broker.link_source(&linked.link).ok()?.copied_back.lock().get(&hosted.key()).copied();
+    let known = image.partition(&hosted.id.topic, hosted.id.partition)?;
     let replicas_min = usize::try_from(replicas_min).unwrap_or(1).min(known.replicas.len());
     let (key, now) = (hosted.key(), broker.platform.clock.instant());
     let copy_back_error = broker.switching.copy_back_errors.lock().get(&key).cloned();
@@ -176,8 +180,12 @@ fn progress(
         topic: hosted.id.topic.clone(),
         index: hosted.id.partition,
         high_watermark: offsets.high_watermark,
+        durable,
         end: offsets.end,
-        awaits_copy: ledger.awaits_copy(offsets.end, now),
+        awaits_copy: match linked.state.is_copy() {
+            true => ledger.awaits_copy(offsets.end, now),
+            false => copied_back != Some(offsets.end),
+        },
         direct_writers: ledger.direct_writers(now),
         has_replicas: known.isr.len() >= replicas_min,
         has_space: broker.partitions.disk_space.has_space(hosted.log_dir()),

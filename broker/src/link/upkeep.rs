@@ -1,15 +1,16 @@
 //! The background work of joined and switched links. It only runs while a link exists.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use client::admin::Admin;
-use protocol::ids::{TimestampMs, TopicId};
+use protocol::ids::{TimestampMs, TopicId, TopicName};
 use protocol::link::LinkState;
 use tokio::time::{Instant, sleep};
 
-use super::change::handover::{copy_offsets, has_members};
+use super::change::fence;
+use super::change::handover::{Rewind, copy_offsets, has_members};
 use super::change::scope::{linked_partitions, own_client};
 use super::copy_back;
 use crate::controller::ChangeLinkState;
@@ -47,10 +48,18 @@ async fn expire_holds(broker: &Broker) {
         sleep(INTERVAL).await;
         for request in expired_holds(broker, &mut first_seen) {
             let (link, state) = (Arc::clone(&request.link), request.to);
+            let image = broker.image();
+            let topics = request.topics.iter().filter_map(|(id, _)| image.topics().by_id(*id));
+            let names: BTreeSet<TopicName> = topics.map(|topic| topic.name.clone()).collect();
             if matches!(broker.controller.submit(request).await, Ok(Ok(())))
                 && let Ok(source) = broker.link_source(&link)
             {
                 source.report(format!("a switch was abandoned; its topics are {state} again"));
+                if state == LinkState::Joined
+                    && let Err(problem) = Box::pin(fence::remove(&source, &names)).await
+                {
+                    source.report(problem);
+                }
             }
         }
     }
@@ -108,6 +117,8 @@ async fn copy_offsets_back(broker: &Broker) {
         let links: Vec<String> = image.links().iter().map(|it| it.spec.name.clone()).collect();
         for link in links {
             let Ok(source) = broker.link_source(&link) else { continue };
+            // A switch back waits for this lock, so that this round cannot overwrite the offsets that it hands over.
+            let _round = source.offsets.lock().await;
             let is_here = linked_partitions(broker, &link, |state| {
                 !matches!(state, LinkState::Copying | LinkState::Switched)
             })
@@ -117,7 +128,8 @@ async fn copy_offsets_back(broker: &Broker) {
             if is_first && is_here && !partitions.is_empty() {
                 let here: &Admin = here.get_or_insert_with(|| own_client(broker));
                 let there = Admin::new(source.cluster.clone());
-                failures = Box::pin(copy_offsets(here, &there, &source, &partitions)).await;
+                failures =
+                    Box::pin(copy_offsets(here, &there, &source, &partitions, Rewind::No)).await;
             }
             // The members from before the switch stay in the source's groups until their sessions expire.
             failures.retain(|error| !has_members(error));

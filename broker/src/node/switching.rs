@@ -12,7 +12,7 @@ use tokio::sync::{RwLock, Semaphore};
 use super::following::Key;
 use crate::machine::Instant;
 use crate::metadata::Image;
-use crate::switch::{Coordination, Ledger};
+use crate::switch::{Arrivals, Coordination, Ledger};
 
 /// The prefix of the client id under which a client's requests reach the source. It tells these clients from direct ones.
 pub(crate) const RELAY_PREFIX: &str = "sapwood-relay:";
@@ -31,6 +31,8 @@ pub(crate) struct Switching {
     pub(crate) ledgers: Mutex<BTreeMap<Key, Ledger>>,
     /// The partitions that are no longer copied back, each with the reason.
     pub(crate) copy_back_errors: Mutex<BTreeMap<Key, String>>,
+    /// The groups whose coordinator moves in the most recent switch.
+    pub(crate) arrivals: Mutex<Arrivals>,
     /// The API versions of the source, from the most recent connection to it.
     pub(crate) source_versions: Mutex<Option<Versions>>,
     /// One permit for each connection to the source.
@@ -45,6 +47,7 @@ impl Default for Switching {
             gate: Arc::default(),
             ledgers: Mutex::default(),
             copy_back_errors: Mutex::default(),
+            arrivals: Mutex::default(),
             source_versions: Mutex::default(),
             upstream_permits: Arc::new(Semaphore::new(UPSTREAM_CONNECTIONS_MAX)),
             coordination: Mutex::default(),
@@ -60,6 +63,11 @@ impl Switching {
         for batch in batches(records).flatten().filter(|batch| !batch.header().is_control()) {
             ledger.copied(batch.header().base_offset, batch.header().producer_id, now);
         }
+    }
+
+    /// Returns whether the source of a link coordinates groups and transactions.
+    pub(crate) fn is_at_source(&self, image: &Arc<Image>) -> bool {
+        self.coordination(image).is_some_and(|it| it.place.is_at_source())
     }
 
     /// Returns the coordination in an image.

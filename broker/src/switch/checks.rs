@@ -43,7 +43,9 @@ impl Check {
                 Self::Transactions,
                 Self::Replicas,
             ],
-            Direction::Back => &[Self::Clusters, Self::CopyBack, Self::Lag, Self::Members],
+            Direction::Back => {
+                &[Self::Clusters, Self::CopyBack, Self::Lag, Self::Members, Self::Transactions]
+            }
         }
     }
 
@@ -79,7 +81,9 @@ pub(super) fn before_hold(
 ) -> Vec<Obstacle> {
     let lag = lag(plan.direction, earlier, now, elapsed);
     let checks = match plan.direction {
-        Direction::Back => vec![copy_back(now), lag, occupied_groups(now)],
+        Direction::Back => {
+            vec![copy_back(now), lag, occupied_groups(now), transactions(now, TRANSACTION_AGE_MAX)]
+        }
         Direction::Forward => vec![
             lag,
             producers(now).filter(|_| !plan.is_fenced),
@@ -107,9 +111,9 @@ pub(super) fn during_hold(plan: Plan, now: &Observation) -> Vec<Obstacle> {
 pub(super) fn unsettled(earlier: Option<&Observation>, now: &Observation) -> Vec<Obstacle> {
     let differing = each(now, |here, source| {
         let (end, last_stable) = (source.high_watermark, source.last_stable);
-        let is_equal = [here.end, here.high_watermark, last_stable] == [end; 3];
+        let is_equal = [here.end, here.durable, last_stable] == [end; 3];
         (!is_equal || here.awaits_copy).then(|| {
-            let ours = here.high_watermark;
+            let ours = here.durable;
             format!(" (offset {ours} here, {end} at the source, last stable offset {last_stable})")
         })
     });
@@ -131,7 +135,7 @@ fn lag(
 ) -> Option<Obstacle> {
     let sides = |(here, source): &(Progress, SourceEnd)| -> (Offset, Offset) {
         match direction {
-            Direction::Back => (here.high_watermark, source.high_watermark),
+            Direction::Back => (here.durable, source.high_watermark),
             Direction::Forward => (source.high_watermark, here.high_watermark),
         }
     };
@@ -169,8 +173,7 @@ fn members(now: &Observation) -> Option<Obstacle> {
 
 fn occupied_groups(now: &Observation) -> Option<Obstacle> {
     let groups = now.occupied_groups.iter().map(|group| format!("\"{group}\""));
-    let remedy =
-        "Stop these members. Those from before an earlier switch expire with their session.";
+    let remedy = "Stop these members, or wait until their sessions expire.";
     obstacle(Check::Members, "groups have members in the cluster that takes over", groups, remedy)
 }
 
@@ -178,7 +181,7 @@ fn transactions(now: &Observation, age_min: Duration) -> Option<Obstacle> {
     let open = now.open_transactions.iter().filter(|(_, age)| *age >= age_min);
     let open = open.map(|(id, age)| format!("\"{id}\" (for {} s)", age.as_secs()));
     let remedy = "Wait until they end or time out.";
-    obstacle(Check::Transactions, "transactions are open at the source", open, remedy)
+    obstacle(Check::Transactions, "transactions are open", open, remedy)
 }
 
 fn transactional_topics(now: &Observation) -> Option<Obstacle> {

@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use protocol::ids::TimestampMs;
 use protocol::link::LinkState;
 
 use crate::metadata::{Image, LinkedTopic};
@@ -22,8 +21,8 @@ pub struct Coordination {
 /// The place of a link's coordinators. If topics are in different states, the greatest place applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Place {
-    /// Here, since this time.
-    Here(TimestampMs),
+    /// Here.
+    Here,
     /// Here, but about to move to the source. Changes to offsets and transactions wait.
     MovingBack,
     /// At the source, but about to move here. Changes to offsets and new transactions wait.
@@ -52,7 +51,7 @@ impl Place {
             LinkState::Copying => None,
             LinkState::Joined => Some(Self::Source),
             LinkState::Switching => Some(Self::MovingHere),
-            LinkState::Switched => Some(Self::Here(topic.since)),
+            LinkState::Switched => Some(Self::Here),
             LinkState::SwitchingBack => Some(Self::MovingBack),
         }
     }
@@ -70,7 +69,7 @@ impl Place {
 
 #[cfg(test)]
 mod tests {
-    use protocol::ids::TopicId;
+    use protocol::ids::{TimestampMs, TopicId};
     use protocol::link::LinkState::{Copying, Joined, Switched, Switching, SwitchingBack};
 
     use super::*;
@@ -94,7 +93,7 @@ mod tests {
         assert_eq!(place(&[Joined, Copying]), Some(Place::Source));
         assert_eq!(place(&[Joined, Switching]), Some(Place::Source));
         assert_eq!(place(&[Switching, Switched]), Some(Place::MovingHere));
-        assert_eq!(place(&[Switched, Copying]), Some(Place::Here(TimestampMs(7))));
+        assert_eq!(place(&[Switched, Copying]), Some(Place::Here));
         assert_eq!(place(&[Switched, SwitchingBack]), Some(Place::MovingBack));
         assert_eq!(place(&[Switched, Joined]), Some(Place::Source));
     }

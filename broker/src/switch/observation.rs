@@ -15,7 +15,7 @@ pub struct Observation {
     pub direct_members: Vec<DirectMember>,
     /// The groups that have members on the side that takes over, which prevents their offsets from being handed over.
     pub occupied_groups: Vec<String>,
-    /// The transactions that are open at the source, each with its age.
+    /// The transactions that are open on the side that hands over, each with its age.
     pub open_transactions: Vec<(String, Duration)>,
 }
 
@@ -28,9 +28,12 @@ pub struct Progress {
     pub index: PartitionIndex,
     /// The high watermark.
     pub high_watermark: Offset,
+    /// The offset up to which the records survive a power failure, as those acknowledged for `acks=all` do.
+    pub durable: Offset,
     /// The log end offset.
     pub end: Offset,
-    /// True if the source has acknowledged a forwarded batch that has not been copied yet.
+    /// True if the source has acknowledged a forwarded batch that has not been copied yet, or if the end of the source's log is not
+    /// known to be a copy of the end here.
     pub awaits_copy: bool,
     /// The producers that have recently written to the source directly.
     pub direct_writers: Vec<ProducerId>,
@@ -46,7 +49,8 @@ pub struct Progress {
 
 structs! {
     Progress {
-        topic, index, high_watermark, end, awaits_copy, direct_writers, has_replicas, has_space, coordinator_epoch, copy_back_error
+        topic, index, high_watermark, durable, end, awaits_copy, direct_writers, has_replicas, has_space, coordinator_epoch,
+        copy_back_error
     }
 }
 

@@ -16,6 +16,7 @@ fn ends(here: i64, source: i64) -> Observation {
         topic: TopicName::new("logs").expect("a valid name"),
         index: PartitionIndex(0),
         high_watermark: Offset(here),
+        durable: Offset(here),
         end: Offset(here),
         awaits_copy: false,
         direct_writers: Vec::new(),
@@ -121,7 +122,7 @@ fn all_obstacles_are_reported_before_any_request_is_held() {
              Move these producers to this cluster, or stop them.",
             "group members are connected to the source: client \"c\" at /10.0.0.1 in group \"g\". \
              Move these consumers to this cluster, or stop them.",
-            "transactions are open at the source: \"old\" (for 60 s). Wait until they end or time out.",
+            "transactions are open: \"old\" (for 60 s). Wait until they end or time out.",
             "partitions cannot accept records: logs-0 (the leader's disk is full). Run `sapwood doctor` for details.",
         ]
     );

@@ -60,7 +60,7 @@ impl Api for ApiVersionsRequest {
         if call.version() >= 3 {
             response = with_features(response, &call.broker.controller);
         }
-        narrow_versions(call.broker, &mut response);
+        narrow_versions(call.broker, call.peer, &mut response);
         Stage::Ready(response)
     }
 }

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use client::cluster::CoordinatorType;
-use protocol::consumer::Subscription;
 use protocol::messages::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, ConsumerGroupDescribeRequest,
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, DeleteGroupsRequest,
@@ -12,17 +11,20 @@ use protocol::messages::{
     OffsetFetchRequest, OffsetFetchResponse, SyncGroupRequest, TxnOffsetCommitRequest,
 };
 
+use super::arrival::{self, Arrival};
 use crate::api::prelude::*;
-use crate::node::switching::RELAY_PREFIX;
+use crate::switch::ArrivingGroup;
 
 /// The maximum time for which a forwarded request waits for the other members of its group.
 const REBALANCE_WAIT_MAX: Duration = Duration::from_secs(30 * 60);
 
 /// A request to the coordinator of a group or of a transactional id.
-pub(in crate::api) trait Coordinated: Api + client::connection::Call {
+pub(in crate::api) trait Coordinated:
+    Api + Clone + client::connection::Call
+{
     /// The kind of coordinator.
     const COORDINATOR: CoordinatorType = CoordinatorType::Group;
-    /// True if the request changes offsets or transactions, so that it must wait while a switch hands them over.
+    /// True if the request changes offsets, transactions or the owners of partitions, which a switch hands over.
     const IS_HELD: bool = false;
 
     /// Returns the groups or the transactional id that select the coordinators.
@@ -59,29 +61,10 @@ pub(in crate::api) trait Coordinated: Api + client::connection::Call {
     /// Adapts a response of the source to a client of this cluster.
     fn adapt_response(_: &mut Self::Response) {}
 
-    /// Decides on a request that arrives shortly after a switch.
-    fn arrive(&mut self) -> Arrival {
+    /// Decides on a request for a group whose coordinator has just moved.
+    fn arrive(&mut self, _: &mut ArrivingGroup, _version: i16) -> Arrival<Self::Response> {
         Arrival::Proceed
     }
-}
-
-/// The treatment of a request shortly after a switch.
-///
-/// The coordinator here does not know the members that joined at the source. A member that learned this would give up its partitions
-/// without committing, and their records would be processed twice. It is told to rebalance instead, its commit is accepted as one from
-/// outside the group, and its JoinGroup waits until the other members have committed too.
-pub(in crate::api) enum Arrival {
-    /// The coordinator handles the request.
-    Proceed,
-    /// The request waits until all members have had time to commit.
-    Wait,
-    /// The member is told that its group is rebalancing.
-    Rebalance,
-}
-
-/// Returns whether the source has assigned this member id. It begins with the client id, unless the member is static.
-fn joined_at_source(member_id: &str) -> bool {
-    member_id.starts_with(RELAY_PREFIX)
 }
 
 /// Implements `ids` for a request with one id.
@@ -118,11 +101,12 @@ macro_rules! groups {
 }
 
 impl Coordinated for JoinGroupRequest {
+    const IS_HELD: bool = true;
+
     id!(group_id);
 
     fn topics(&self) -> Vec<String> {
-        let first = self.protocols.first().filter(|_| self.protocol_type.as_str() == "consumer");
-        let subscription = first.and_then(|protocol| Subscription::decode(&protocol.metadata).ok());
+        let subscription = arrival::subscription(self);
         subscription.iter().flat_map(|it| &it.topics).map(ToString::to_string).collect()
     }
 
@@ -130,8 +114,8 @@ impl Coordinated for JoinGroupRequest {
         duration(self.rebalance_timeout_ms.max(self.session_timeout_ms)).min(REBALANCE_WAIT_MAX)
     }
 
-    fn arrive(&mut self) -> Arrival {
-        if joined_at_source(&self.member_id) { Arrival::Wait } else { Arrival::Proceed }
+    fn arrive(&mut self, group: &mut ArrivingGroup, version: i16) -> Arrival<Self::Response> {
+        arrival::join(self, group, version)
     }
 }
 
@@ -141,21 +125,33 @@ impl Coordinated for SyncGroupRequest {
     fn wait(&self) -> Duration {
         REBALANCE_WAIT_MAX
     }
+
+    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16) -> Arrival<Self::Response> {
+        arrival::sync(self, group)
+    }
 }
 
 impl Coordinated for HeartbeatRequest {
     id!(group_id);
 
-    fn arrive(&mut self) -> Arrival {
-        if joined_at_source(&self.member_id) { Arrival::Rebalance } else { Arrival::Proceed }
+    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16) -> Arrival<Self::Response> {
+        arrival::rebalance(&self.member_id, group)
     }
 }
 
 impl Coordinated for LeaveGroupRequest {
     id!(group_id);
+
+    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16) -> Arrival<Self::Response> {
+        group.release(&self.member_id);
+        self.members.iter().for_each(|member| group.release(&member.member_id));
+        Arrival::Proceed
+    }
 }
 
 impl Coordinated for ConsumerGroupHeartbeatRequest {
+    const IS_HELD: bool = true;
+
     id!(group_id);
 
     fn topics(&self) -> Vec<String> {
@@ -167,6 +163,10 @@ impl Coordinated for ConsumerGroupHeartbeatRequest {
         if response.error_code == ErrorCode::GroupIdNotFound.code() {
             response.error_code = ErrorCode::UnknownMemberId.code();
         }
+    }
+
+    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16) -> Arrival<Self::Response> {
+        arrival::consumer_heartbeat(self, group)
     }
 }
 
@@ -185,9 +185,10 @@ impl Coordinated for OffsetCommitRequest {
         }
     }
 
-    fn arrive(&mut self) -> Arrival {
-        if joined_at_source(&self.member_id) {
-            (self.generation_id_or_member_epoch, self.member_id) = (-1, StrBytes::default());
+    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16) -> Arrival<Self::Response> {
+        if group.has(&self.member_id) {
+            (self.member_id, self.group_instance_id) = (StrBytes::default(), None);
+            self.generation_id_or_member_epoch = -1;
         }
         Arrival::Proceed
     }
@@ -224,6 +225,15 @@ impl Coordinated for OffsetFetchRequest {
         for partition in topics.flat_map(|topic| &mut topic.partitions) {
             partition.committed_leader_epoch = -1;
         }
+    }
+
+    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16) -> Arrival<Self::Response> {
+        for asked in &mut self.groups {
+            if asked.member_id.take_if(|member| group.has(member)).is_some() {
+                asked.member_epoch = -1;
+            }
+        }
+        Arrival::Proceed
     }
 }
 
@@ -300,5 +310,13 @@ impl Coordinated for TxnOffsetCommitRequest {
         for partition in self.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
             partition.committed_leader_epoch = -1;
         }
+    }
+
+    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16) -> Arrival<Self::Response> {
+        if group.has(&self.member_id) {
+            (self.member_id, self.group_instance_id) = (StrBytes::default(), None);
+            self.generation_id = -1;
+        }
+        Arrival::Proceed
     }
 }

@@ -8,43 +8,44 @@ use std::time::Duration;
 
 use client::cluster::CoordinatorType;
 use protocol::acl::CLUSTER_NAME;
-use protocol::ids::TimestampMs;
+use protocol::ids::TopicName;
 use protocol::link::LinkState;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use tracing::{debug, warn};
 
-use super::coordinated::{Arrival, Coordinated};
+use super::arrival::Arrival;
+use super::coordinated::Coordinated;
 use super::upstream::Failure;
-use super::{Relay, Relayed, response_of};
+use super::{Relay, Relayed, response_of, versions};
 use crate::api::prelude::*;
 use crate::metadata::Image;
 use crate::node::Broker;
 use crate::node::links::LinkSource;
 use crate::node::switching::SWITCH_CLIENT_ID;
-use crate::switch::{Coordination, Place};
+use crate::switch::Coordination;
 
-/// The time after a switch in which members commit their offsets before they rejoin. Classic members send a heartbeat every 3 seconds.
-const ARRIVAL_TIME: Duration = Duration::from_secs(5);
+/// The interval at which a joining member checks whether the others have released their partitions.
+const ARRIVAL_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 impl<A: Coordinated> Relayed for A {
     fn relay(call: Call<'_>, request: Self) -> Stage<Self::Response> {
-        let Some(coordination) = call.broker.switching.coordination(&call.broker.image()) else {
-            return A::handle(call, request);
-        };
-        let is_settled = match coordination.place {
-            Place::Here(since) => arrival_time_left(call.broker, since).is_zero(),
-            _ => false,
-        };
-        if is_settled || !belongs_to_link(call.broker, &coordination, &request) || is_own(&call) {
+        if versions::is_outdated(&call) && request.transactional_id().is_some() {
+            return Stage::Close(Failure::RENEGOTIATE.into());
+        }
+        let is_linked = coordination(call.broker, &call.broker.image(), &request).is_some();
+        // A link may be finished while its groups are still arriving.
+        let may_arrive = A::COORDINATOR == CoordinatorType::Group
+            && !call.broker.switching.arrivals.lock().is_empty();
+        if !(is_linked || may_arrive) || is_own(&call) {
             return A::handle(call, request);
         }
         let relay = Relay::new(call);
         Stage::Running(Box::pin(async move {
             let mut merged = A::Response::default();
             for part in request.split() {
-                match response_of(relay.coordinate(part).await).await {
-                    Ok(response) => A::merge(&mut merged, response),
-                    Err(unanswered) => return unanswered,
+                match Box::pin(relay.coordinate(part)).await {
+                    Stage::Ready(response) => A::merge(&mut merged, response),
+                    unanswered => return unanswered,
                 }
             }
             Stage::Ready(merged)
@@ -53,33 +54,78 @@ impl<A: Coordinated> Relayed for A {
 }
 
 impl Relay {
-    /// Handles a request for one group or transactional id, wherever its coordinator is.
-    async fn coordinate<A: Coordinated>(&self, request: A) -> Stage<A::Response> {
-        let coordination = |image: &Arc<Image>| {
-            let coordination = self.broker.switching.coordination(image);
-            coordination.filter(|it| belongs_to_link(&self.broker, it, &request))
-        };
-        let is_held = |image: &Arc<Image>| {
-            A::IS_HELD && coordination(image).is_some_and(|it| it.place.is_moving())
-        };
-        let Some((pass, image)) = self.admit(request.transactional_id(), is_held).await else {
-            return self.refuse(
-                request,
-                ErrorCode::CoordinatorNotAvailable,
-                "A link is being switched.",
-            );
-        };
-        // A switch does not wait for requests that change nothing that it hands over. JoinGroup may take minutes.
-        let _pass = A::IS_HELD.then_some(pass);
-        let coordination = coordination(&image);
-        match coordination {
-            Some(Coordination { link, place }) if place.is_at_source() => {
-                self.ask_source(&link, request, &image).await
+    /// Handles a request for one group or transactional id, wherever its coordinator is. Returns the final stage.
+    async fn coordinate<A: Coordinated>(&self, mut request: A) -> Stage<A::Response> {
+        let deadline = Instant::now() + request.wait();
+        loop {
+            let is_held = |image: &Arc<Image>| {
+                let coordination = coordination(&self.broker, image, &request);
+                A::IS_HELD && coordination.is_some_and(|it| it.place.is_moving())
+            };
+            let Some((pass, image)) = self.admit(request.transactional_id(), is_held).await else {
+                let why = "A link is being switched.";
+                return self.refuse(request, ErrorCode::CoordinatorNotAvailable, why);
+            };
+            let link = coordinating_link(&self.broker, &image, &request);
+            let why = "The group has moved to another cluster.";
+            match self.arrive(&mut request, link.is_some(), &image) {
+                Arrival::Respond(response) => return Stage::Ready(response),
+                Arrival::Refuse(code) => return self.refuse(request, code, why),
+                Arrival::Wait if Instant::now() >= deadline => {
+                    return self.refuse(request, ErrorCode::CoordinatorLoadInProgress, why);
+                }
+                Arrival::Wait => {
+                    drop(pass);
+                    sleep(ARRIVAL_POLL_INTERVAL).await;
+                }
+                Arrival::Proceed if request.wait().is_zero() => {
+                    return self.ask(link.as_deref(), request, &image).await;
+                }
+                // A rebalance may take minutes, so a switch does not wait for it. The request is repeated if the group moves meanwhile.
+                Arrival::Proceed => {
+                    drop(pass);
+                    let stage = self.ask(link.as_deref(), request.clone(), &image).await;
+                    if coordinating_link(&self.broker, &self.broker.image(), &request) == link {
+                        return stage;
+                    }
+                }
             }
-            Some(Coordination { place: Place::Here(since), .. }) => {
-                self.arrive(request, since).await
-            }
-            _ => self.here(request),
+        }
+    }
+
+    /// Decides on the request if its group is arriving.
+    fn arrive<A: Coordinated>(
+        &self,
+        request: &mut A,
+        is_at_source: bool,
+        image: &Image,
+    ) -> Arrival<A::Response> {
+        if A::COORDINATOR != CoordinatorType::Group {
+            return Arrival::Proceed;
+        }
+        let id = request.ids().first().copied().unwrap_or_default();
+        let mut arrivals = self.broker.switching.arrivals.lock();
+        let Some(group) = arrivals.get(id, is_at_source, self.broker.platform.clock.instant())
+        else {
+            return Arrival::Proceed;
+        };
+        // One broker must see all members.
+        match image.coordinator(TopicName::CONSUMER_OFFSETS, id).and_then(|it| it.1) {
+            Some(id) if id == self.broker.node_id => request.arrive(group, self.head.version),
+            _ => Arrival::Refuse(ErrorCode::NotCoordinator),
+        }
+    }
+
+    /// Asks the coordinator at the source of `link`, or else the one here.
+    async fn ask<A: Coordinated>(
+        &self,
+        link: Option<&str>,
+        request: A,
+        image: &Image,
+    ) -> Stage<A::Response> {
+        match link {
+            Some(link) => self.ask_source(link, request, image).await,
+            None => response_of(self.here(request)).await.map_or_else(|stage| stage, Stage::Ready),
         }
     }
 
@@ -141,36 +187,27 @@ impl Relay {
         sent
     }
 
-    /// Handles a request shortly after its coordinator has moved here.
-    async fn arrive<A: Coordinated>(
-        &self,
-        mut request: A,
-        since: TimestampMs,
-    ) -> Stage<A::Response> {
-        let left = arrival_time_left(&self.broker, since);
-        if !left.is_zero() {
-            match request.arrive() {
-                Arrival::Proceed => {}
-                Arrival::Wait => sleep(left).await,
-                Arrival::Rebalance => {
-                    return self.refuse(
-                        request,
-                        ErrorCode::RebalanceInProgress,
-                        "The group has moved.",
-                    );
-                }
-            }
-        }
-        self.here(request)
-    }
-
     fn refuse<A: Api>(&self, request: A, code: ErrorCode, message: &str) -> Stage<A::Response> {
         request.refuse(&Rejection::new(self.head.version, code, &message))
     }
 }
 
-fn arrival_time_left(broker: &Broker, since: TimestampMs) -> Duration {
-    ARRIVAL_TIME.saturating_sub(Duration::from_millis(broker.date().get().abs_diff(since.get())))
+/// Returns the coordination that applies to a request.
+fn coordination<A: Coordinated>(
+    broker: &Broker,
+    image: &Arc<Image>,
+    request: &A,
+) -> Option<Coordination> {
+    broker.switching.coordination(image).filter(|it| belongs_to_link(broker, it, request))
+}
+
+/// Returns the link whose source coordinates a request.
+fn coordinating_link<A: Coordinated>(
+    broker: &Broker,
+    image: &Arc<Image>,
+    request: &A,
+) -> Option<Arc<str>> {
+    coordination(broker, image, request).filter(|it| it.place.is_at_source()).map(|it| it.link)
 }
 
 /// Returns whether the request names a transactional id, or one of the link's groups.

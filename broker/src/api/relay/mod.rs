@@ -4,19 +4,23 @@
 //! it only checks that there is none. A connection has one forwarded request in progress at a time, as in Kafka. That preserves the order
 //! of its requests, and limits their memory.
 
+mod arrival;
 mod coordinated;
 mod coordinators;
 mod list_offsets;
+mod message_sets;
 mod produce;
+mod topic_data;
 mod upstream;
 mod versions;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use client::admin::Admin;
 use protocol::header::RequestHead;
 use tokio::sync::OwnedRwLockReadGuard;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 
 pub(super) use self::upstream::Upstream;
 pub(super) use self::versions::narrow_versions;
@@ -25,7 +29,11 @@ use super::peer::Identity;
 use crate::metadata::Image;
 use crate::node::Broker;
 use crate::node::rights::Rights;
-use crate::switch::{HOLD_MAX, Place};
+use crate::switch::HOLD_MAX;
+
+/// The interval at which a held request of a transactional producer asks again whether its transaction is open. The request that opens
+/// the transaction may still have been on its way to the source.
+const OPEN_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// An API whose requests a link may forward.
 pub(super) trait Relayed: Api {
@@ -67,7 +75,7 @@ impl Relay {
         self.with_call(|call| A::handle(call, request))
     }
 
-    /// Waits until `is_held` is false. Returns `None` if that takes too long, or if this broker's metadata may be out of date.
+    /// Waits until `is_held` is false. Returns `None` if that takes too long.
     ///
     /// A request of a transaction that is open at the source is admitted at once, because the switch waits for that transaction to end.
     async fn admit(
@@ -75,24 +83,25 @@ impl Relay {
         transactional_id: Option<&str>,
         is_held: impl Fn(&Arc<Image>) -> bool,
     ) -> Option<Admission> {
-        let (deadline, mut images) =
-            (Instant::now() + HOLD_MAX, self.broker.controller.subscribe());
-        let (mut unchecked, mut is_open) = (transactional_id, false);
-        loop {
+        let mut images = self.broker.controller.subscribe();
+        let (deadline, mut is_open) = (Instant::now() + HOLD_MAX, false);
+        while Instant::now() < deadline {
             let gate = Arc::clone(&self.broker.switching.gate);
             let pass = timeout_at(deadline, gate.read_owned()).await.ok()?;
             let image = Arc::clone(&images.borrow_and_update());
-            let place = self.broker.switching.coordination(&image).map(|it| it.place);
-            if !is_held(&image) || (is_open && place.is_some_and(Place::is_at_source)) {
-                // A switch does not wait for a fenced broker, which must therefore stop forwarding by itself.
-                return (!self.broker.peers.is_unanswered()).then_some((pass, image));
+            if !is_held(&image) || (is_open && self.broker.switching.is_at_source(&image)) {
+                return Some((pass, image));
             }
             drop(pass);
-            match unchecked.take() {
-                Some(id) => is_open = timeout_at(deadline, self.is_open(id, &image)).await.ok()?,
-                None => timeout_at(deadline, images.changed()).await.ok()?.ok()?,
+            is_open = match transactional_id {
+                Some(id) => timeout_at(deadline, self.is_open(id, &image)).await.ok()?,
+                None => false,
+            };
+            if !is_open && let Ok(changed) = timeout(OPEN_CHECK_INTERVAL, images.changed()).await {
+                changed.ok()?;
             }
         }
+        None
     }
 
     /// Returns whether the source coordinates an open transaction of this id. A source before Kafka 3.0 cannot tell.
@@ -104,6 +113,16 @@ impl Relay {
         };
         let admin = Admin::new(source.cluster.clone());
         Box::pin(admin.describe_transaction(id)).await.is_ok_and(|it| it.state == "Ongoing")
+    }
+}
+
+/// Keeps `pass` until the ordered part of a request is done. The rest is only polled once the client has read its earlier responses.
+fn while_running<R: Send + 'static>(stage: Stage<R>, pass: OwnedRwLockReadGuard<()>) -> Stage<R> {
+    match stage {
+        Stage::Running(work) => {
+            Stage::Running(Box::pin(async move { while_running(work.await, pass) }))
+        }
+        done => done,
     }
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use client::cluster::Wanted;
 use futures::future::join_all;
+use protocol::batch::message_set::PRODUCE_BATCHES_SINCE;
 use protocol::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicName};
 use protocol::link::LinkState;
 use protocol::messages::produce_request::TopicProduceData;
@@ -15,22 +16,24 @@ use protocol::messages::{ProduceRequest, ProduceResponse};
 use tokio::time::{Instant, sleep};
 use tracing::debug;
 
+use super::topic_data::{add, failed, find, lookup, merged};
 use super::upstream::Failure;
-use super::{Relay, Relayed};
+use super::{Relay, Relayed, message_sets, versions, while_running};
 use crate::api::meter::Meter;
 use crate::api::prelude::*;
-use crate::metadata::{Image, QuotaKey, Topic, TopicRef};
+use crate::metadata::{Image, QuotaKey};
 use crate::node::Broker;
 use crate::node::links::LinkSource;
 
-/// The first version with record batches. Older formats are not forwarded.
-const BATCHES_SINCE: i16 = 3;
 /// The maximum time to wait for a partition to take the role that the metadata gives it. That normally takes milliseconds.
 const ROLE_WAIT: Duration = Duration::from_secs(2);
 const ROLE_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 impl Relayed for ProduceRequest {
     fn relay(call: Call<'_>, request: Self) -> Stage<ProduceResponse> {
+        if request.transactional_id.is_some() && versions::is_outdated(&call) {
+            return Stage::Close(Failure::RENEGOTIATE.into());
+        }
         let (broker, image) = (call.broker, call.broker.image());
         let is_unaffected = |image: &Arc<Image>| {
             !has_state(&request, image, |state| state != LinkState::Copying)
@@ -42,10 +45,7 @@ impl Relayed for ProduceRequest {
         if let Ok(pass) = Arc::clone(&broker.switching.gate).try_read_owned()
             && is_local(broker, &request, &broker.image())
         {
-            return Self::handle(call, request).map(move |response| {
-                drop(pass);
-                response
-            });
+            return while_running(Self::handle(call, request), pass);
         }
         let relay = Relay::new(call);
         Stage::Running(Box::pin(async move { relay.produce(request).await }))
@@ -69,9 +69,14 @@ impl Relay {
         };
         let topics: Vec<_> = request.topic_data.extract_if(.., is_forwarded).collect();
         self.charge(&topics);
-        let Some(mut results) = self.forward(&request, topics, &image).await else {
+        let (topics, mut results) = match self.head.version {
+            PRODUCE_BATCHES_SINCE.. => (topics, Vec::new()),
+            old => message_sets::convert(&self.broker, topics, old, Arc::clone(&image)).await,
+        };
+        let Some(forwarded) = self.forward(&request, topics, &image).await else {
             return Stage::Close(Failure::RENEGOTIATE.into());
         };
+        results.extend(forwarded);
         if is_source_transaction(&self.broker, &request, &image) {
             results.extend(request.topic_data.drain(..).map(|data| outside_link(&data, &image)));
         }
@@ -85,9 +90,8 @@ impl Relay {
         while !has_roles(&self.broker, &request, &image) && Instant::now() < deadline {
             sleep(ROLE_POLL_INTERVAL).await;
         }
-        self.here(request).map(move |mut response| {
-            drop(pass);
-            response.responses.extend(results);
+        while_running(self.here(request), pass).map(move |mut response| {
+            response.responses.extend(merged(results));
             response
         })
     }
@@ -138,12 +142,13 @@ impl Relay {
                 Some(lookup(&topic.name, TopicId(topic.topic_id), image)?.name.clone())
             })
             .collect();
+        stale.sort();
         stale.dedup();
         if !stale.is_empty() {
             // The client retries. If this fails, so does the retry, which then asks again.
             let _ = Box::pin(source.cluster.refresh(Wanted::Topics(stale))).await;
         }
-        Some(merged(results))
+        Some(results)
     }
 
     /// Divides the partitions among their leaders at the source. Also returns the results of those that cannot be forwarded.
@@ -161,7 +166,6 @@ impl Relay {
                 let index = PartitionIndex(partition.index);
                 let there = view.topics.get(&topic.name).and_then(|it| it.partition(index)?.leader);
                 let leader = match topic.partition(index) {
-                    _ if self.head.version < BATCHES_SINCE => Err(ErrorCode::UnsupportedVersion),
                     None => Err(ErrorCode::UnknownTopicOrPartition),
                     // The leader keeps the partition's ledger.
                     Some(here) if here.leader != Some(self.broker.node_id) => {
@@ -219,15 +223,6 @@ impl Relay {
     }
 }
 
-/// Finds a topic by its name or, since version 13, by its id.
-fn lookup<'a>(name: &str, id: TopicId, image: &'a Image) -> Option<&'a Arc<Topic>> {
-    image.topics().get(&if name.is_empty() { TopicRef::Id(id) } else { TopicRef::Name(name) })
-}
-
-fn find<'a>(data: &TopicProduceData, image: &'a Image) -> Option<&'a Arc<Topic>> {
-    lookup(&data.name, TopicId(data.topic_id), image)
-}
-
 fn state_of(data: &TopicProduceData, image: &Image) -> Option<LinkState> {
     Some(image.links().topic(find(data, image)?.id)?.state)
 }
@@ -238,8 +233,7 @@ fn has_state(request: &ProduceRequest, image: &Image, test: impl Fn(LinkState) -
 
 /// Returns whether the records belong to a transaction that the source coordinates.
 fn is_source_transaction(broker: &Broker, request: &ProduceRequest, image: &Arc<Image>) -> bool {
-    request.transactional_id.is_some()
-        && broker.switching.coordination(image).is_some_and(|it| it.place.is_at_source())
+    request.transactional_id.is_some() && broker.switching.is_at_source(image)
 }
 
 /// Returns whether the whole request can be handled here, and at once.
@@ -272,42 +266,4 @@ fn outside_link(data: &TopicProduceData, image: &Image) -> TopicProduceResponse 
         topic.name
     );
     failed(data, ErrorCode::PolicyViolation, Some(&message))
-}
-
-/// Adds the data of one partition to a request's topics.
-fn add(topics: &mut Vec<TopicProduceData>, one: TopicProduceData) {
-    match topics.last_mut() {
-        Some(last) if last.name == one.name && last.topic_id == one.topic_id => {
-            last.partition_data.extend(one.partition_data);
-        }
-        _ => topics.push(one),
-    }
-}
-
-/// Returns the results with one entry for each topic.
-fn merged(mut results: Vec<TopicProduceResponse>) -> Vec<TopicProduceResponse> {
-    results.sort_by(|a, b| (a.name.as_str(), a.topic_id).cmp(&(b.name.as_str(), b.topic_id)));
-    results.dedup_by(|next, kept| {
-        let is_same = next.name == kept.name && next.topic_id == kept.topic_id;
-        if is_same {
-            kept.partition_responses.append(&mut next.partition_responses);
-        }
-        is_same
-    });
-    results
-}
-
-fn failed(data: &TopicProduceData, code: ErrorCode, why: Option<&str>) -> TopicProduceResponse {
-    let message = why.map(wire);
-    let partitions = data.partition_data.iter().map(|partition| {
-        PartitionProduceResponse::default()
-            .with_index(partition.index)
-            .with_error_code(code.code())
-            .with_base_offset(-1)
-            .with_error_message(message.clone())
-    });
-    TopicProduceResponse::default()
-        .with_name(wire(&data.name).into())
-        .with_topic_id(data.topic_id)
-        .with_partition_responses(partitions.collect())
 }

@@ -11,6 +11,7 @@ use client::connection::{Call, Connection, ConnectionOptions};
 use parking_lot::Mutex;
 use protocol::StrBytes;
 use protocol::ids::NodeId;
+use protocol::versions::oldest_current;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::Relay;
@@ -43,9 +44,8 @@ pub(super) enum Failure {
 }
 
 impl Failure {
-    /// The reason for closing a connection after [`Self::VersionTooNew`].
-    pub(super) const RENEGOTIATE: &str =
-        "the source of a link needs an older version of the request";
+    /// The reason for closing a connection whose client must negotiate its versions again.
+    pub(super) const RENEGOTIATE: &str = "a link has changed the supported API versions";
 }
 
 impl From<client::Error> for Failure {
@@ -55,7 +55,8 @@ impl From<client::Error> for Failure {
 }
 
 impl Relay {
-    /// Sends a request to a broker of the source, in the client's version. The broker may take `wait` longer than usual to respond.
+    /// Sends a request to a broker of the source, in the client's version unless Kafka 4 has dropped that.
+    /// The broker may take `wait` longer than usual to respond.
     pub(super) async fn send<R: Call>(
         &self,
         source: &LinkSource,
@@ -88,13 +89,23 @@ impl Relay {
                 connection
             }
         };
-        let version = self.head.version;
+        let version = self.head.version.max(oldest_current(R::KEY));
         match connection.versions().of(R::KEY as i16) {
             Some(versions) if versions.contains(&version) => {
-                Ok(connection.send(request, version, wait).await?.await?)
+                self.check_contact()?;
+                let response = connection.send(request, version, wait).await?.await?;
+                self.check_contact().map(|()| response)
             }
             Some(versions) if version > *versions.end() => Err(Failure::VersionTooNew),
             _ => Err(Failure::Unsupported),
+        }
+    }
+
+    /// Fails if the controllers may have fenced this broker. A switch does not wait for it then, and would miss what it acknowledges.
+    fn check_contact(&self) -> Result<(), Failure> {
+        match self.broker.peers.is_unanswered() {
+            true => Err(Failure::Unavailable("this broker cannot reach a controller".into())),
+            false => Ok(()),
         }
     }
 

@@ -2,7 +2,8 @@
 
 use protocol::messages::ApiVersionsResponse;
 
-use crate::api::peer::EndpointType;
+use crate::api::call::Call;
+use crate::api::peer::{EndpointType, Peer};
 use crate::api::served;
 use crate::node::Broker;
 
@@ -10,9 +11,12 @@ use crate::node::Broker;
 const TRANSACTION_VERSION: &str = "transaction.version";
 
 /// Lowers the newest versions of the forwarded APIs, and the transaction protocol, while coordinators are at the source.
-pub(in crate::api) fn narrow_versions(broker: &Broker, response: &mut ApiVersionsResponse) {
-    let coordination = broker.switching.coordination(&broker.image());
-    if !coordination.is_some_and(|it| it.place.is_at_source()) {
+pub(in crate::api) fn narrow_versions(
+    broker: &Broker,
+    peer: &mut Peer,
+    response: &mut ApiVersionsResponse,
+) {
+    if !broker.switching.is_at_source(&broker.image()) {
         return;
     }
     let Some(source) = broker.switching.source_versions.lock().clone() else { return };
@@ -29,7 +33,14 @@ pub(in crate::api) fn narrow_versions(broker: &Broker, response: &mut ApiVersion
             return true;
         }
         let level = feature.max_version_level.min(source.level(TRANSACTION_VERSION));
+        peer.has_narrowed_transactions = level < feature.max_version_level;
         (feature.min_version_level, feature.max_version_level) = (level, level);
         level > 0
     });
+}
+
+/// Returns whether a transactional producer must negotiate again. Its newer connections announce this cluster's transaction protocol,
+/// which it would then use with the narrowed versions of this one.
+pub(super) fn is_outdated(call: &Call<'_>) -> bool {
+    call.peer.has_narrowed_transactions && !call.broker.switching.is_at_source(&call.broker.image())
 }

@@ -41,7 +41,7 @@ pub(super) async fn add(source: &LinkSource, topics: &BTreeSet<TopicName>) -> Re
 }
 
 /// Removes the fence from these topics, if they have one.
-pub(super) async fn remove(
+pub(in crate::link) async fn remove(
     source: &LinkSource,
     topics: &BTreeSet<TopicName>,
 ) -> Result<(), String> {

@@ -21,6 +21,15 @@ use crate::switch::Direction;
 /// The maximum number of transactional ids in one request to another broker.
 const IMPORTS_MAX: usize = 1_000;
 
+/// Says whether a copied offset may replace a higher one.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::link) enum Rewind {
+    /// The receiving cluster takes the group over.
+    Yes,
+    /// A consumer may still be using the receiving cluster.
+    No,
+}
+
 impl Scope {
     /// Hands over everything but the records. `coordinator_epoch` is the highest one among the copied transaction markers.
     pub(super) async fn hand_over(
@@ -31,21 +40,19 @@ impl Scope {
         if self.others_are_joined {
             return Ok(());
         }
-        let (from, to) = match direction {
-            Direction::Forward => (&self.there, &self.here),
-            Direction::Back => (&self.here, &self.there),
-        };
+        let (from, to) = self.sides(direction);
         // A periodic round that began before the logs were equal could overwrite the final offsets with older ones.
-        peer::ask_all(&self.broker, &PeerRequest::AwaitOffsets(self.change.link.clone())).await?;
+        self.ask_all(&PeerRequest::AwaitOffsets(self.change.link.clone())).await?;
         let moves = self.moves_coordinators();
         let partitions = match moves {
-            true => {
-                linked_partitions(&self.broker, &self.change.link, |it| it != LinkState::Copying)
-            }
+            true => linked_partitions(&self.broker, &self.change.link, |state| {
+                direction == Direction::Forward || state != LinkState::Copying
+            }),
             false => Vec::new(),
         };
         let partitions = [partitions, self.partitions()].concat();
-        let failures = Box::pin(copy_offsets(from, to, &self.source, &partitions)).await;
+        let failures =
+            Box::pin(copy_offsets(from, to, &self.source, &partitions, Rewind::Yes)).await;
         // Unless the groups move now, one that has members there has moved already.
         if let Some(error) = failures.iter().find(|error| moves || !has_members(error)) {
             return Err(format!("cannot hand over the group offsets: {error}"));
@@ -105,6 +112,7 @@ pub(in crate::link) async fn copy_offsets(
     to: &Admin,
     source: &LinkSource,
     partitions: &[TopicPartition],
+    rewind: Rewind,
 ) -> Vec<Error> {
     let ends = Box::pin(ends(to, partitions, Isolation::ReadUncommitted)).await;
     let (ends, mut groups) = match (ends, from.list_groups().await) {
@@ -115,7 +123,7 @@ pub(in crate::link) async fn copy_offsets(
     let mut failures = Vec::new();
     for groups in groups.chunks(CONCURRENT_MAX) {
         let copying: Vec<_> =
-            groups.iter().map(|it| copy_group(from, to, &it.group, &ends)).collect();
+            groups.iter().map(|it| copy_group(from, to, &it.group, &ends, rewind)).collect();
         failures.extend(join_all(copying).await.into_iter().filter_map(Result::err));
     }
     failures
@@ -126,6 +134,7 @@ async fn copy_group(
     to: &Admin,
     group: &str,
     ends: &BTreeMap<TopicPartition, Offset>,
+    rewind: Rewind,
 ) -> Result<(), Error> {
     let mut offsets = Committed::new();
     for (of, committed) in from.committed_offsets(group).await? {
@@ -141,7 +150,10 @@ async fn copy_group(
     let held = to.committed_offsets(group).await?;
     offsets.retain(|of, new| {
         let old = held.get(of).and_then(Option::as_ref);
-        old.is_none_or(|old| old.offset != new.offset || old.metadata != new.metadata)
+        old.is_none_or(|old| {
+            let differs = old.offset != new.offset || old.metadata != new.metadata;
+            differs && (rewind == Rewind::Yes || old.offset <= new.offset)
+        })
     });
     if offsets.is_empty() { Ok(()) } else { to.commit_offsets(group, &offsets).await }
 }

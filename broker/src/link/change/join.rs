@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use client::Error;
 use client::admin::ListedTransaction;
 use protocol::ErrorCode;
+use protocol::ids::TopicPartition;
 use protocol::link::{LinkCheck, LinkState};
 use tracing::info;
 
@@ -52,8 +53,8 @@ async fn local_clients(scope: &Scope) -> Result<Vec<LinkCheck>, Error> {
     Ok(vec![check("none of the link's groups has members here", groups), ids])
 }
 
-/// Checks that a switch back takes no transactional id away from topics that stay here.
-pub(super) async fn check_switch_back(scope: &Scope) -> Result<LinkCheck, Refusal> {
+/// Checks that a switch back takes no group or transactional id away from topics that stay here.
+pub(super) async fn check_switch_back(scope: &Scope) -> Result<Vec<LinkCheck>, Refusal> {
     let switched =
         linked_partitions(&scope.broker, &scope.change.link, |it| it == LinkState::Switched);
     let known = match switched.len() > scope.partitions().len() {
@@ -61,7 +62,20 @@ pub(super) async fn check_switch_back(scope: &Scope) -> Result<LinkCheck, Refusa
         true => Vec::new(),
         false => list_transactions(&scope.there, &[]).await.map_err(unavailable)?,
     };
-    local_transactions(scope, known).await.map_err(unavailable)
+    let ids = local_transactions(scope, known).await.map_err(unavailable)?;
+    let groups = active_groups(&scope.here, &scope.source).await.map_err(unavailable)?;
+    let image = scope.broker.image();
+    let is_outside = |of: &TopicPartition| {
+        let linked = image.topic(&of.topic).and_then(|topic| image.links().topic(topic.id));
+        linked.is_none_or(|linked| *linked.link != *scope.change.link)
+    };
+    let groups = groups.iter().filter(|group| {
+        group.members.iter().any(|member| member.assignment.iter().any(is_outside))
+    });
+    let groups = list(groups.map(|it| format!("\"{}\"", it.group))).map(|groups| {
+        format!("the source would coordinate these groups: {groups}. Stop their members, or exclude them from the link.")
+    });
+    Ok(vec![check("none of the link's groups reads a topic outside the link", groups), ids])
 }
 
 /// Checks that this cluster has no transactional ids but the `known` ones.

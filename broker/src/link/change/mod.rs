@@ -4,6 +4,7 @@ pub(super) mod fence;
 mod groups;
 pub(super) mod handover;
 mod join;
+mod members;
 mod observe;
 pub(super) mod scope;
 mod switch;
@@ -35,9 +36,9 @@ pub(super) async fn run(
     };
     let scope = Scope::new(broker, change)?;
     if direction == Direction::Back && scope.moves_coordinators() {
-        let transactions = Box::pin(join::check_switch_back(&scope)).await?;
-        if !transactions.passed {
-            return Ok(vec![transactions]);
+        let checks = Box::pin(join::check_switch_back(&scope)).await?;
+        if checks.iter().any(|check| !check.passed) {
+            return Ok(checks);
         }
     }
     // The switch has its own task, so that it ends its hold even if the operator disconnects.

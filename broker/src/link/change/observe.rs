@@ -12,7 +12,7 @@ use protocol::ids::{Offset, TopicPartition};
 
 use super::groups::{active_groups, transactions};
 use super::scope::Scope;
-use crate::link::peer::{self, PeerRequest, Report};
+use crate::link::peer::{PeerRequest, Report};
 use crate::node::switching::RELAY_PREFIX;
 use crate::switch::{DirectMember, Direction, Observation, Progress, SourceEnd};
 
@@ -44,10 +44,13 @@ impl Scope {
     }
 
     /// Asks every broker for the partitions that it leads. Any of them may have forwarded a request.
-    async fn progress(&self, drains: bool) -> Result<BTreeMap<TopicPartition, Progress>, String> {
+    pub(super) async fn progress(
+        &self,
+        drains: bool,
+    ) -> Result<BTreeMap<TopicPartition, Progress>, String> {
         let image = self.broker.image();
         let request = PeerRequest::Report(Report { topics: self.versions(|_| true), drains });
-        let replies = peer::ask_all(&self.broker, &request).await?;
+        let replies = self.ask_all(&request).await?;
         let mut all = BTreeMap::new();
         for (id, reported) in replies {
             for progress in reported {
@@ -88,16 +91,17 @@ impl Scope {
 
     async fn clients(&self, direction: Direction) -> Result<Observation, Error> {
         let mut seen = Observation::default();
+        let (handing_over, taking_over) = self.sides(direction);
         if self.moves_coordinators() {
-            let taking_over = if direction == Direction::Back { &self.there } else { &self.here };
             let mut groups = active_groups(taking_over, &self.source).await?;
             groups.retain(|group| self.is_affected(group));
             seen.occupied_groups = groups.into_iter().map(|it| it.group).collect();
         }
-        if direction == Direction::Back {
-            return Ok(seen);
-        }
-        for group in active_groups(&self.there, &self.source).await? {
+        let at_source = match direction {
+            Direction::Forward => active_groups(&self.there, &self.source).await?,
+            Direction::Back => Vec::new(),
+        };
+        for group in at_source {
             if self.is_affected(&group) {
                 let direct = group.members.into_iter().filter(|member| !is_relayed(member));
                 seen.direct_members.extend(direct.map(
@@ -110,7 +114,7 @@ impl Scope {
             }
         }
         let (names, now) = (self.names(), self.broker.date());
-        for (id, open) in transactions(&self.there, OPEN).await? {
+        for (id, open) in transactions(handing_over, OPEN).await? {
             // A transaction that has only offsets so far may be about to write to any topic.
             let mut topics = open.partitions.iter().map(|of| &of.topic);
             if topics.clone().all(|it| it.is_internal()) || topics.any(|it| names.contains(it)) {
@@ -132,7 +136,7 @@ impl Scope {
     }
 }
 
-fn is_relayed(member: &GroupMember) -> bool {
+pub(super) fn is_relayed(member: &GroupMember) -> bool {
     member.client_id.starts_with(RELAY_PREFIX)
 }
 

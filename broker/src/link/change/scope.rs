@@ -7,18 +7,20 @@ use std::time::Duration;
 use client::admin::Admin;
 use client::platform::Clock;
 use client::{Address, Cluster, ClusterOptions};
+use futures::future::join_all;
 use protocol::StrBytes;
-use protocol::ids::{ProducerId, TimestampMs, TopicId, TopicName, TopicPartition};
+use protocol::ids::{NodeId, ProducerId, TimestampMs, TopicId, TopicName, TopicPartition};
 use protocol::link::{LinkAction, LinkChange, LinkState};
 use protocol::messages::InitProducerIdRequest;
 
 use super::invalid;
 use crate::controller::{ChangeLinkState, Refusal};
+use crate::link::peer::{self, PeerRequest};
 use crate::metadata::{Image, LinkedTopic, Topic};
 use crate::node::Broker;
 use crate::node::links::LinkSource;
 use crate::node::switching::SWITCH_CLIENT_ID;
-use crate::switch::Place;
+use crate::switch::{Direction, Place, Progress};
 
 /// The time limit for an operation in this cluster, including retries.
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(10);
@@ -36,6 +38,8 @@ pub(super) struct Scope {
     pub(super) topics: Vec<(Arc<Topic>, LinkedTopic)>,
     /// True if other topics of the link stay joined, so that its coordinators stay at the source.
     pub(super) others_are_joined: bool,
+    /// The brokers that were active when the change began.
+    brokers: BTreeSet<NodeId>,
 }
 
 impl Scope {
@@ -59,7 +63,7 @@ impl Scope {
         }
         let other_link =
             broker.switching.coordination(&image).filter(|it| *it.link != *change.link);
-        if let Some(other) = other_link.filter(|it| !matches!(it.place, Place::Here(_)))
+        if let Some(other) = other_link.filter(|it| it.place != Place::Here)
             && matches!(change.action, LinkAction::Join | LinkAction::SwitchBack)
         {
             let message =
@@ -68,7 +72,29 @@ impl Scope {
         }
         let (here, there) = (own_client(broker), Admin::new(source.cluster.clone()));
         let broker = Arc::clone(broker);
-        Ok(Self { broker, change, source, here, there, topics, others_are_joined })
+        let brokers = image.brokers().active().map(|it| it.id).collect();
+        Ok(Self { broker, change, source, here, there, topics, others_are_joined, brokers })
+    }
+
+    /// Returns the cluster that hands over, and the one that takes over.
+    pub(super) fn sides(&self, direction: Direction) -> (&Admin, &Admin) {
+        match direction {
+            Direction::Forward => (&self.there, &self.here),
+            Direction::Back => (&self.here, &self.there),
+        }
+    }
+
+    /// Sends a request to the active brokers, and to those that were fenced during the change, which may not know it yet.
+    pub(super) async fn ask_all(
+        &self,
+        request: &PeerRequest,
+    ) -> Result<Vec<(NodeId, Vec<Progress>)>, String> {
+        let mut brokers = self.brokers.clone();
+        brokers.extend(self.broker.image().brokers().active().map(|it| it.id));
+        let asking: Vec<_> =
+            brokers.iter().map(|id| peer::ask(&self.broker, *id, request)).collect();
+        let replies = join_all(asking).await;
+        brokers.into_iter().zip(replies).map(|(id, reply)| Ok((id, reply?))).collect()
     }
 
     /// Returns whether the change moves the link's groups and transactional ids to the other cluster.

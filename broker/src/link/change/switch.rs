@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use client::admin::GroupDescription;
 use protocol::ids::ProducerId;
 use protocol::link::{LinkCheck, LinkState};
 use tokio::time::{sleep, timeout};
@@ -15,6 +16,8 @@ use crate::switch::{Check, Direction, Event, Observation, Outcome, Plan, Step, S
 
 /// The time that the brokers of the source get to apply new ACLs.
 const FENCE_DELAY: Duration = Duration::from_secs(1);
+/// The time limit for removing the members from their old coordinators.
+const CLEAN_UP_MAX: Duration = Duration::from_secs(10);
 
 struct Driver {
     scope: Scope,
@@ -23,6 +26,8 @@ struct Driver {
     states: [LinkState; 3],
     latest: Observation,
     producer_ids_from: Option<ProducerId>,
+    /// The groups whose members were handed over.
+    groups: Vec<GroupDescription>,
     has_fenced: bool,
     /// True while a commit has been sent, and its outcome is unknown.
     is_committing: bool,
@@ -34,12 +39,20 @@ pub(super) async fn run(scope: Scope, direction: Direction) -> Vec<LinkCheck> {
         (scope.broker.platform.clock, scope.change.dry_run, scope.change.fence);
     let plan = Plan { direction, is_dry_run, is_fenced, is_partial: scope.others_are_joined };
     let mut driver = Driver::new(scope, direction);
+    let image = driver.scope.broker.image();
+    if !is_dry_run && image.brokers().active().count() < image.brokers().len() {
+        // A broker that has just been fenced notices it a heartbeat later, and only then stops forwarding.
+        sleep(2 * driver.scope.broker.config().node.broker_heartbeat_interval).await;
+    }
     let (mut switch, mut step) = Switch::start(plan, clock.instant());
     loop {
         if let Step::Finish(outcome) = &step {
             let (link, topics) = (driver.scope.change.link.as_str(), driver.scope.topics.len());
             if !is_dry_run {
                 info!(link, topics, ?direction, ?outcome, "a switch has ended");
+            }
+            if *outcome == Outcome::Switched {
+                Box::pin(driver.clean_up()).await;
             }
             return driver.checks(outcome);
         }
@@ -64,6 +77,7 @@ impl Driver {
             states,
             latest: Observation::default(),
             producer_ids_from: None,
+            groups: Vec::new(),
             has_fenced: false,
             is_committing: false,
         }
@@ -80,6 +94,7 @@ impl Driver {
             Step::HandOver => {
                 let epoch = self.latest.partitions.iter().map(|it| it.0.coordinator_epoch).max();
                 Box::pin(self.scope.hand_over(self.direction, epoch.unwrap_or(-1))).await?;
+                self.groups = Box::pin(self.scope.announce_members(self.direction)).await?;
             }
             Step::Commit => self.commit().await?,
             Step::Release => return Box::pin(self.release()).await,
@@ -98,9 +113,6 @@ impl Driver {
             fence::add(&self.scope.source, &self.scope.names()).await?;
             sleep(FENCE_DELAY).await;
         }
-        if self.direction == Direction::Back {
-            fence::remove(&self.scope.source, &self.scope.names()).await?;
-        }
         let topics = self.scope.versions(|state| state == before);
         self.submit(self.scope.request(topics, held)).await??;
         let image = self.scope.broker.image();
@@ -118,6 +130,27 @@ impl Driver {
         let decided = self.submit(request).await?;
         self.is_committing = false;
         decided
+    }
+
+    /// Removes what the switch has left behind. The topics have moved, so a failure is only reported.
+    async fn clean_up(&mut self) {
+        let image = self.scope.broker.image();
+        for (topic, linked) in &mut self.scope.topics {
+            if let Some(now) = image.links().topic(topic.id) {
+                linked.clone_from(now);
+            }
+        }
+        let removing = Box::pin(self.scope.remove_members(self.direction, &self.groups));
+        let removed = timeout(CLEAN_UP_MAX, removing).await;
+        if let Err(why) = removed.unwrap_or_else(|_| Err("it took too long".into())) {
+            let problem = "the old coordinators keep their members until the sessions expire";
+            self.scope.source.report(format!("{problem}: {why}"));
+        }
+        if self.direction == Direction::Back
+            && let Err(problem) = fence::remove(&self.scope.source, &self.scope.names()).await
+        {
+            self.scope.source.report(problem);
+        }
     }
 
     /// Ends the hold. The request fails if the commit has taken effect, and once it has succeeded, the commit cannot.

@@ -1,0 +1,143 @@
+//! Arrivals: the groups whose coordinator has just moved, while their members still own partitions from the old one.
+//!
+//! Membership does not move. A member that learned this from the new coordinator would give up its partitions without committing, and
+//! their records would be processed twice. So the group stays empty at first: its members are asked to release their partitions, their
+//! commits are accepted as commits from outside the group, and nobody joins until the last member has released.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::machine::Instant;
+use crate::metadata::codec::structs;
+
+/// The maximum time for which a group waits for its members. It is twice the longest heartbeat interval that Kafka allows by default.
+const WAIT_MAX: Duration = Duration::from_secs(30);
+
+/// The groups that are arriving, or will arrive if the switch in progress succeeds.
+#[derive(Debug, Default)]
+pub struct Arrivals(BTreeMap<String, ArrivingGroup>);
+
+/// A group as its old coordinator knew it.
+#[derive(Clone, Debug)]
+pub struct MovingGroup {
+    /// The group id.
+    pub id: String,
+    /// The member ids, each with true if the member may own partitions.
+    pub members: Vec<(String, bool)>,
+}
+
+structs! {
+    MovingGroup { id, members }
+}
+
+/// A group that waits for its members to release their partitions.
+#[derive(Debug)]
+pub struct ArrivingGroup {
+    /// True if it moves to the source, false if it moves here, and `None` once it has left its old coordinator for good.
+    to_source: Option<bool>,
+    deadline: Instant,
+    /// The member ids, each with true until the member has released its partitions.
+    members: BTreeMap<String, bool>,
+}
+
+impl Arrivals {
+    /// Replaces the groups of an earlier switch. Those that are still arriving continue, on whichever side they end up.
+    pub fn announce(&mut self, groups: Vec<MovingGroup>, to_source: bool, now: Instant) {
+        self.0.retain(|_, group| group.is_arriving(!to_source, now));
+        self.0.values_mut().for_each(|group| group.to_source = None);
+        for MovingGroup { id, members } in groups {
+            let (deadline, members) = (now.after(WAIT_MAX), members.into_iter().collect());
+            self.0.insert(id, ArrivingGroup { to_source: Some(to_source), deadline, members });
+        }
+    }
+
+    /// Returns whether no group is expected.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Returns a group if it is arriving at the side that coordinates it now.
+    pub fn get(
+        &mut self,
+        id: &str,
+        is_at_source: bool,
+        now: Instant,
+    ) -> Option<&mut ArrivingGroup> {
+        // The deadlines are at most one switch apart.
+        if self.0.values().all(|group| now >= group.deadline) {
+            self.0.clear();
+        }
+        self.0.get_mut(id).filter(|group| group.is_arriving(is_at_source, now))
+    }
+}
+
+impl ArrivingGroup {
+    /// Returns whether the old coordinator knew this member.
+    pub fn has(&self, member: &str) -> bool {
+        self.members.contains_key(member)
+    }
+
+    /// Records that a member owns no partitions any more.
+    pub fn release(&mut self, member: &str) {
+        if let Some(owns) = self.members.get_mut(member) {
+            *owns = false;
+        }
+    }
+
+    /// Returns whether all members have released their partitions.
+    pub fn is_released(&self) -> bool {
+        !self.members.values().any(|owns| *owns)
+    }
+
+    fn is_arriving(&self, is_at_source: bool, now: Instant) -> bool {
+        self.to_source.is_none_or(|to_source| to_source == is_at_source)
+            && now < self.deadline
+            && !self.is_released()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const START: Instant = Instant(Duration::ZERO);
+
+    fn moving_here() -> Arrivals {
+        let members = vec![("a".into(), true), ("b".into(), true), ("idle".into(), false)];
+        let mut arrivals = Arrivals::default();
+        arrivals.announce(vec![MovingGroup { id: "g".into(), members }], false, START);
+        arrivals
+    }
+
+    #[test]
+    fn a_group_arrives_from_the_switch_until_its_last_owner_has_released() {
+        let mut arrivals = moving_here();
+        assert!(arrivals.get("g", true, START).is_none(), "the switch has not been committed");
+        for member in ["a", "b"] {
+            arrivals.get("g", false, START).expect("a member owns partitions").release(member);
+        }
+        assert!(arrivals.get("g", false, START).is_none());
+    }
+
+    #[test]
+    fn a_silent_member_delays_its_group_for_a_limited_time() {
+        let mut arrivals = moving_here();
+        assert!(arrivals.get("g", false, START.after(WAIT_MAX)).is_none());
+        assert!(arrivals.is_empty());
+    }
+
+    #[test]
+    fn a_group_continues_to_arrive_if_the_switch_is_reversed_at_once() {
+        let mut arrivals = moving_here();
+        arrivals.announce(Vec::new(), true, START);
+        assert!(arrivals.get("g", false, START).is_some());
+        assert!(arrivals.get("g", true, START).is_some());
+    }
+
+    #[test]
+    fn the_groups_of_a_failed_switch_are_forgotten_by_the_next() {
+        let mut arrivals = moving_here();
+        arrivals.announce(Vec::new(), false, START);
+        assert!(arrivals.is_empty());
+    }
+}
