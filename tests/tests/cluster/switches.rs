@@ -1,5 +1,9 @@
 //! Joins and switches links whose source is another Sapwood cluster. The tests with Apache Kafka as the source are in `compat`.
 
+mod failures;
+mod members;
+mod rights;
+
 use std::cell::Cell;
 use std::time::Duration;
 
@@ -14,23 +18,29 @@ use sapwood_tests::test_client::{TestClient, partition};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// Two brokers, and a joined topic with one partition.
+/// Two brokers, and a joined topic.
 struct Joined {
     source: TestClient,
     here: TestClient,
     topic: TopicName,
-    _brokers: [Sapwood; 2],
+    /// The source, and the broker with the link.
+    brokers: [Sapwood; 2],
 }
 
 impl Joined {
     async fn start() -> Self {
+        Self::with_partitions(1).await
+    }
+
+    async fn with_partitions(count: i32) -> Self {
         let (old, new) = (Sapwood::start().expect("a source"), Sapwood::start().expect("a broker"));
         let (source, here) = (TestClient::to(old.address()), TestClient::to(new.address()));
-        let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
+        let topic =
+            source.create(NewTopic::new("orders").partitions(count)).await.expect("a topic");
         let bootstrap = old.address().to_string();
         let spec = LinkSpec { name: "old".into(), bootstrap, ..LinkSpec::default() };
         here.admin().create_link(spec).await.expect("the link is created");
-        let joined = Self { source, here, topic, _brokers: [old, new] };
+        let joined = Self { source, here, topic, brokers: [old, new] };
         joined.await_ends(0).await;
         joined.change(LinkAction::Join).await;
         joined
@@ -43,8 +53,15 @@ impl Joined {
         checks.into_iter().filter(|check| !check.passed).collect()
     }
 
+    /// Makes a change. Like `--wait`, it tries again, because a switch gives up if a busy machine cannot finish it within the hold.
     async fn change(&self, action: LinkAction) {
-        assert_eq!(self.try_change(action, false).await, [], "{action}");
+        let mut failed = Vec::new();
+        let has_changed = async || {
+            failed = self.try_change(action, false).await;
+            failed.is_empty()
+        };
+        let changed = wait::until_async("the change", LIMIT, has_changed).await;
+        assert!(changed.is_ok(), "{action}: {failed:?}");
     }
 
     fn record(&self, number: i64) -> Record {

@@ -1,0 +1,104 @@
+//! Switches that are abandoned, and copying back after the source has been down or written to.
+
+use std::time::Duration;
+
+use client::admin::{LinkAction, LinkDescription, LinkState};
+use client::producer::ProducerOptions;
+use protocol::ids::PartitionIndex;
+use sapwood_tests::process::wait;
+use sapwood_tests::test_client::{TestClient, partition};
+
+use super::{Joined, LIMIT};
+
+impl Joined {
+    async fn describe(&self) -> LinkDescription {
+        self.here.admin().describe_links(Some("old")).await.expect("the link").remove(0)
+    }
+
+    /// Starts a switch, which an open transaction delays, and kills the broker during the hold. Returns false if the switch ended first.
+    async fn kill_during_hold(&mut self) -> bool {
+        let producer = self.here.leave_open("t", self.record(-1)).await.expect("a transaction");
+        let holding = async {
+            // The switch occupies the ordinary connection.
+            let watcher = TestClient::to(self.brokers[1].address());
+            loop {
+                let links = watcher.admin().describe_links(Some("old")).await.expect("the link");
+                if links[0].topics[0].state == LinkState::Switching {
+                    break;
+                }
+                tokio::time::sleep(Duration::from_millis(20)).await;
+            }
+        };
+        let is_held = tokio::select! {
+            _ = self.try_change(LinkAction::Switch, false) => false,
+            () = holding => true,
+        };
+        if is_held {
+            self.brokers[1].kill();
+            self.brokers[1].restart().expect("a restart");
+        }
+        producer.abort_transaction().await.expect("the transaction ends");
+        is_held
+    }
+}
+
+#[tokio::test]
+#[ignore = "slow: waits until a hold expires"]
+async fn the_hold_of_an_abandoned_switch_expires_and_loses_nothing() {
+    let mut link = Joined::start().await;
+    link.here.write([link.record(0)]).await.expect("a record");
+    wait::until_async("a hold", LIMIT, async || link.kill_during_hold().await)
+        .await
+        .expect("in time");
+    link.here.write([link.record(1)]).await.expect("the write waits for the end of the hold");
+    assert_eq!(link.describe().await.topics[0].state, LinkState::Joined);
+    assert_eq!(link.values(&link.source).await, [0, 1]);
+    link.change(LinkAction::Switch).await;
+    assert_eq!(link.values(&link.here).await, [0, 1]);
+}
+
+#[tokio::test]
+#[ignore = "slow: restarts the source"]
+async fn copying_back_catches_up_with_many_small_batches_after_the_source_was_down() {
+    let mut link = Joined::with_partitions(3).await;
+    link.change(LinkAction::Switch).await;
+    link.brokers[0].kill();
+    let options = ProducerOptions { batch_bytes: 1, ..ProducerOptions::default() };
+    let producer = link.here.producer(options).expect("a producer");
+    let mut deliveries = Vec::new();
+    for number in 0..600_i32 {
+        let record = link.record(number.into()).partition(PartitionIndex(number % 3));
+        deliveries.push(producer.send(record).await.expect("room for the record"));
+    }
+    for delivery in deliveries {
+        delivery.await.expect("the source is not needed");
+    }
+    link.brokers[0].restart().expect("a restart");
+    link.change(LinkAction::SwitchBack).await;
+    producer.write(link.record(600).partition(PartitionIndex(0))).await.expect("its next sequence");
+    let copied = link.source.read_all(&link.topic, 3).await.expect("records");
+    for index in 0..3 {
+        let values = copied[&partition(&link.topic, index)].iter();
+        let values: Vec<_> = values.map(|it| it.value.clone().expect("a value")).collect();
+        let expected: Vec<_> = (index..=600).step_by(3).map(|it| it.to_string()).collect();
+        assert_eq!(values, expected);
+    }
+}
+
+#[tokio::test]
+#[ignore = "slow: waits for the periodic check of the source"]
+async fn a_write_to_the_source_after_the_switch_is_reported_and_rules_out_switching_back() {
+    let link = Joined::start().await;
+    link.change(LinkAction::Switch).await;
+    link.here.write([link.record(0)]).await.expect("a record");
+    link.await_ends(1).await;
+    link.source.write([link.record(-1)]).await.expect("a stray record");
+    let is_reported =
+        async || link.describe().await.problems.iter().any(|it| it.contains("another producer"));
+    wait::until_async("a report", LIMIT, is_reported).await.expect("in time");
+    // Both logs now have the same length, but not the same records.
+    link.here.write([link.record(1)]).await.expect("this cluster continues");
+    let failed = link.try_change(LinkAction::SwitchBack, false).await;
+    assert!(failed.iter().any(|check| check.text.contains("another producer")), "{failed:?}");
+    assert_eq!(link.values(&link.here).await, [0, 1]);
+}

@@ -1,0 +1,83 @@
+//! The ACLs of this cluster apply to forwarded requests, and a fence locks producers out of the source.
+
+use sapwood_tests::process::{CmdOutput, Properties, Sapwood, run_sapwood, wait};
+
+use super::LIMIT;
+
+/// The exit code of a command that is not authorized.
+const DENIED: Option<i32> = Some(4);
+
+/// Runs a command as a super user.
+fn administer(broker: &Sapwood, words: &str) -> String {
+    run_sapwood(&broker.address().to_string(), words).unwrap_or_else(|error| panic!("{error:#}"))
+}
+
+/// Returns the client settings of a user, each after `flag`.
+fn login(flag: &str, user: &str) -> String {
+    let settings = [
+        "security.protocol=SASL_PLAINTEXT",
+        "sasl.mechanism=SCRAM-SHA-256",
+        &format!("sasl.username={user}"),
+        "sasl.password=a-long-secret",
+    ];
+    settings.map(|setting| format!("{flag} {setting}")).join(" ")
+}
+
+/// Runs a command as alice, and returns its exit code.
+fn as_alice(broker: &Sapwood, words: &str) -> Option<i32> {
+    let address = broker.properties().scram_address();
+    let words = format!("{words} -b {address} {}", login("-X", "alice"));
+    CmdOutput::by_sapwood(&words.split(' ').collect::<Vec<_>>()).expect("sapwood runs").code
+}
+
+/// Returns a source at which alice may write, and a cluster that has joined it and gives her no permission.
+fn start() -> (Sapwood, Sapwood) {
+    let start = || Sapwood::start_with(Properties::enable_scram_and_acls).expect("a broker");
+    let (old, new) = (start(), start());
+    administer(&new, "user create alice --password a-long-secret");
+    for words in [
+        "topic create orders -p 1",
+        "user create link --password a-long-secret",
+        "user create alice --password a-long-secret",
+        "acl create --allow link --topic * --operation read,write,describe-configs",
+        "acl create --allow link --group * --operation read",
+        "acl create --allow link --cluster --operation describe,describe-configs,alter",
+        "acl create --allow alice --topic orders --producer",
+    ] {
+        administer(&old, words);
+    }
+    let (source, settings) = (old.properties().scram_address(), login("--source-setting", "link"));
+    administer(&new, &format!("link create old --source {source} --skip-acls {settings}"));
+    let is_copied = || administer(&new, "topic list").contains("orders").then_some(());
+    wait::until_slowly("the topic", LIMIT, is_copied).expect("in time");
+    administer(&new, "link join old");
+    (old, new)
+}
+
+#[test]
+#[ignore = "slow: switches twice"]
+fn forwarded_requests_need_permissions_here_and_a_fence_lasts_until_the_switch_back() {
+    let (old, new) = start();
+    let record = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(&record, "hello\n").expect("a record");
+    let write = format!("topic produce orders --file {}", record.path().display());
+    let count = |broker| administer(broker, "topic consume orders -o start -e -q").lines().count();
+
+    // She may look up the leader and get a producer id, so that the produce request itself is refused.
+    administer(&new, "acl create --allow alice --topic orders --operation describe");
+    administer(&new, "acl create --allow alice --topic other --operation write");
+    assert_eq!(as_alice(&new, &write), DENIED);
+    assert_eq!(count(&old), 0);
+    administer(&new, "acl create --allow alice --topic orders --operation write");
+    assert_eq!(as_alice(&new, &write), Some(0));
+    assert_eq!(as_alice(&old, &write), Some(0));
+
+    let acls = administer(&old, "acl list");
+    administer(&new, "link switch old --fence --wait 1m");
+    assert_eq!(as_alice(&old, &write), DENIED);
+    assert_eq!(as_alice(&new, &write), Some(0));
+    administer(&new, "link switch-back old --wait 1m");
+    assert_eq!(administer(&old, "acl list"), acls);
+    assert_eq!(as_alice(&old, &write), Some(0));
+    assert_eq!(count(&old), 4);
+}
