@@ -9,6 +9,7 @@ use clap::{Args, Subcommand};
 use cli::{BrokerArgs, Failure};
 use client::admin::{Admin, LinkUser};
 use protocol::sasl::scram::ScramHash;
+use storage::dir::METADATA_DIR;
 use storage::disk::OsDisk;
 
 use crate::kraft::{self, KafkaMetadata};
@@ -57,8 +58,12 @@ impl ImportUsers {
     async fn run(&self, out: &mut (dyn Write + Send)) -> Result<(), Failure> {
         let image = read(&self.from)?.image;
         if image.users().is_empty() {
-            return Err(Failure::missing(format!("{} has no users", self.from.display()))
-                .advise("use the whole directory: a snapshot lacks the most recent changes"));
+            let advice = match self.from.is_dir() {
+                true => "if Kafka has no SCRAM users, skip this step",
+                false => "use the whole directory: a snapshot lacks the most recent changes",
+            };
+            let what = format!("{} has no SCRAM users", self.from.display());
+            return Err(Failure::missing(what).advise(advice));
         }
         let admin = Admin::new(self.brokers.cluster()?);
         cli::commands::require_link(&admin, &self.name).await?;
@@ -82,8 +87,10 @@ impl ImportUsers {
     }
 }
 
-/// Reads a metadata directory or a single snapshot.
+/// Reads a metadata directory, the log directory that contains it, or a single snapshot.
 fn read(path: &Path) -> Result<KafkaMetadata, Failure> {
+    let inner = path.join(METADATA_DIR);
+    let path = if inner.is_dir() { inner.as_path() } else { path };
     let doing = format!("read Kafka's metadata from {}", path.display());
     if path.is_dir() {
         return kraft::read_dir(&OsDisk, path).map_err(|error| Failure::other(&doing, &error));

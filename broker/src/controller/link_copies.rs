@@ -170,8 +170,13 @@ impl Controller {
     ) -> Result<bool, Refusal> {
         let Some(linked) = draft.image().links().topic(topic.id).filter(|one| *one.link == *link)
         else {
-            let message =
-                "a topic of that name exists here; delete it, or exclude it from the link";
+            let message = match draft.image().links().topic(topic.id) {
+                Some(other) => {
+                    format!("it belongs to link {:?}; exclude it from this link", other.link)
+                }
+                None => "a topic of that name exists here; delete it, or exclude it from the link"
+                    .into(),
+            };
             return Err(Refusal::new(ErrorCode::TopicAlreadyExists, message));
         };
         let linked = linked.clone();

@@ -205,7 +205,7 @@ pub(super) fn finish(request: &FinishLink, draft: &mut Draft) -> Result<(), Refu
     let unswitched: Vec<_> = unswitched.filter_map(|(id, _)| image.topics().by_id(id)).collect();
     if let Some(first) = unswitched.first().filter(|_| !request.force) {
         return Err(invalid(format!(
-            "{} of the link's topics are not switched, such as {}; switch them first, or force the end of the link and give up \
+            "{} of the link's topics are not switched, such as {}; switch them first, or use --force to give up \
              the records that have not been copied",
             unswitched.len(),
             first.name
@@ -277,12 +277,18 @@ pub fn find_link<'a>(name: &str, image: &'a Image) -> Result<&'a Arc<Link>, Refu
     })
 }
 
-/// Rejects a local change to a topic that a link manages. `what` names the change, as in "add partitions".
-pub fn check_unlinked(topic: &Topic, what: &str, image: &Image) -> Result<(), Refusal> {
+/// Rejects a local change to a topic that a link manages. `what` names the change, as in "add partitions", and `remedy` names
+/// the command that allows it.
+pub fn check_unlinked(
+    topic: &Topic,
+    what: &str,
+    remedy: &str,
+    image: &Image,
+) -> Result<(), Refusal> {
     let Some(linked) = image.links().topic(topic.id) else { return Ok(()) };
     let source = image.links().get(&linked.link).map_or("", |link| link.spec.bootstrap.as_str());
     let advice = match linked.state.is_copy() {
-        true => format!("{what} at its source ({source}), or switch the link first"),
+        true => format!("{what} at its source ({source}), or {remedy} the link first"),
         false => format!("finish the link before you {what}"),
     };
     Err(refuse_local_change(topic, &advice, image))

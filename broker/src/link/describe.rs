@@ -87,7 +87,9 @@ fn topic(
     let registry = broker.partitions.registry.topics();
     let hosted =
         registry.by_id(topic.id).into_iter().flat_map(|topic| topic.partitions.iter().flatten());
-    let partitions = hosted.filter_map(|hosted| partition(broker, source, hosted)).collect();
+    let is_copy = linked.state.is_copy();
+    let partitions =
+        hosted.filter_map(|hosted| partition(broker, source, hosted, is_copy)).collect();
     LinkedTopicDescription {
         name: topic.name.to_string(),
         state: linked.state,
@@ -103,15 +105,20 @@ fn partition(
     broker: &Broker,
     source: Option<&LinkSource>,
     hosted: &Arc<Hosted>,
+    is_copy: bool,
 ) -> Option<LinkedPartitionDescription> {
     let led = broker.partitions.observe(hosted).filter(|partition| partition.leader().is_ok());
     let high_watermark = led?.offsets().high_watermark.get();
     let progress = source.and_then(|source| source.progress.lock().get(&hosted.key()).cloned());
     let progress = progress.unwrap_or_default();
+    let source_end = match is_copy {
+        true => progress.source_high_watermark,
+        false => source.and_then(|source| source.copied_back.lock().get(&hosted.key()).copied()),
+    };
     Some(LinkedPartitionDescription {
         index: hosted.id.partition.get(),
         high_watermark,
-        source_high_watermark: progress.source_high_watermark.map(|offset| offset.get()),
+        source_high_watermark: source_end.map(|offset| offset.get()),
         problem: progress.problem,
     })
 }

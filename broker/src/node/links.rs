@@ -248,7 +248,12 @@ fn compile(patterns: &[String]) -> Result<Vec<Regex>, String> {
         return Err(format!("a list has {count} patterns; the maximum is {PATTERNS_MAX}"));
     }
     let one = |text: &String| {
-        pattern::whole(text).map_err(|error| format!("invalid pattern {text:?}: {error}"))
+        pattern::whole(text).map_err(|error| {
+            // The earlier lines only repeat the pattern.
+            let error = error.to_string();
+            let why = error.lines().last().unwrap_or_default().trim_start_matches("error: ");
+            format!("invalid regular expression {text:?}: {why}; `.*` matches any text")
+        })
     };
     patterns.iter().map(one).collect()
 }

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use protocol::ApiKey;
 use protocol::ids::NodeId;
 use protocol::link::{
     LinkChange, LinkCheck, LinkDescription, LinkMessage, LinkRequest, LinkResponse, LinkSpec,
     LinkUser, TAG,
 };
 use protocol::messages::DescribeClusterRequest;
+use protocol::{ApiKey, ErrorCode};
 
 use super::Admin;
 use crate::cluster::{Lane, Wanted};
@@ -101,8 +101,8 @@ async fn ask(
     let mut response = connection.send(&request, version, wait).await?.await?;
     Error::check(response.error_code, response.error_message.as_deref(), || doing.to_owned())?;
     let Some(field) = response.unknown_tagged_fields.remove(&TAG) else {
-        let what = "it has no links; connect to the Sapwood cluster, not to the source".into();
-        return Err(Error::Unsupported { address, what });
+        let why = format!("{address} has no links; connect to the Sapwood cluster, not to Kafka");
+        return Err(Error::refused(doing, ErrorCode::UnsupportedVersion, Some(&why)));
     };
     LinkResponse::from_field(field)
         .map_err(|error| Error::Malformed { address, cause: error.to_string() })

@@ -1,6 +1,6 @@
 //! Findings: the obstacles to a migration, and the differences after it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use cli::output::{counted, shortened};
 use client::error::Kind;
@@ -8,7 +8,7 @@ use protocol::ApiKey;
 
 use super::method::Method;
 use super::source::Source;
-use crate::config::{self, Class, Severity, Target, TopicConfig, alter};
+use crate::config::{self, Class, Layers, Severity, Target, TopicConfig, alter, describe};
 use crate::kraft::releases;
 
 /// The consequence of a finding, most serious first.
@@ -62,6 +62,7 @@ pub(super) fn of(source: &Source, method: Method) -> Vec<Finding> {
         Method::Adopt => adoption(source),
         Method::Link => [link(source), switch_back(source), inherited_settings(source)].concat(),
     };
+    findings.extend(changed_defaults(source));
     findings.extend(old_formats(source));
     findings.extend(broker_settings(source));
     findings.extend(kerberos(source));
@@ -154,12 +155,31 @@ fn switch_back(source: &Source) -> Vec<Finding> {
 /// Returns the broker settings that topics rely on. A link does not copy the settings of brokers, so the new cluster has other defaults.
 fn inherited_settings(source: &Source) -> Vec<Finding> {
     let findings = source.inherited.iter().filter_map(|((key, value), names)| {
-        let row = TopicConfig::row(key).filter(|topic| topic.row.class == Class::Supported)?;
-        let advice = format!("Set {}={value} on the new cluster", row.broker_key?);
+        let (broker_key, _) = differing_default(key, value)?;
+        let advice = format!("Set {broker_key}={value} on the new cluster");
         let detail = format!("a default of the brokers, used by {}", topics(names));
         Some(Finding::new(Impact::Action, format!("{key}={value}"), detail).advise(advice))
     });
     findings.collect()
+}
+
+/// Returns the defaults of topics that have changed since the source's release.
+fn changed_defaults(source: &Source) -> Vec<Finding> {
+    let findings = source.defaults.iter().filter_map(|(key, value)| {
+        let (broker_key, ours) = differing_default(key, value)?;
+        let detail = format!("this is the default of your Kafka; Sapwood's is {ours}");
+        let advice = format!("To keep it, set {broker_key}={value} on Sapwood's brokers");
+        Some(Finding::new(Impact::Note, format!("{key}={value}"), detail).advise(advice))
+    });
+    findings.collect()
+}
+
+/// Returns the broker key that provides the default of a topic key, and Sapwood's own default, unless that is `value`.
+fn differing_default(key: &str, value: &str) -> Option<(&'static str, String)> {
+    let row = TopicConfig::row(key).filter(|topic| topic.row.class == Class::Supported)?;
+    let defaults = describe::topic(&Layers::default(), &BTreeMap::<String, String>::new());
+    let ours = defaults.into_iter().find(|default| default.name == key)?.value?;
+    row.broker_key.filter(|_| ours != value).map(|broker_key| (broker_key, ours))
 }
 
 fn old_formats(source: &Source) -> Option<Finding> {
@@ -290,6 +310,17 @@ mod tests {
         let subject = "remote.storage.enable=true of 1 topic (clicks)".to_owned();
         assert!(subjects(&source, Method::Adopt, Impact::Obstacle).contains(&subject));
         assert!(subjects(&source, Method::Link, Impact::Action).contains(&subject));
+    }
+
+    #[test]
+    fn only_the_defaults_that_differ_are_reported() {
+        let mut source = kafka_2_8();
+        let setting = |key: &str, value: &str| (key.to_owned(), value.to_owned());
+        source.inherited.insert(setting("segment.bytes", "1073741824"), vec!["clicks".to_owned()]);
+        source.defaults.insert(setting("retention.ms", "604800000"));
+        source.defaults.insert(setting("max.message.bytes", "1000012"));
+        assert_eq!(inherited_settings(&source), []);
+        assert_eq!(subjects(&source, Method::Link, Impact::Note), ["max.message.bytes=1000012"]);
     }
 
     #[test]

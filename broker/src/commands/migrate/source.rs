@@ -52,6 +52,8 @@ pub(super) struct Source {
     pub(super) overridden: BTreeMap<Setting, Vec<String>>,
     /// The settings that topics inherit from a broker setting that is not a default, each with those topics.
     pub(super) inherited: BTreeMap<Setting, Vec<String>>,
+    /// The defaults of this release of Kafka that topics use.
+    pub(super) defaults: BTreeSet<Setting>,
     /// The size of one replica of each partition.
     pub(super) size_bytes: Option<i64>,
     pub(super) groups: Option<Vec<ListedGroup>>,
@@ -156,7 +158,10 @@ impl Source {
             let settings = match entry.source {
                 ConfigSource::Topic => &mut self.overridden,
                 _ if is_set_on_broker(&entry) => &mut self.inherited,
-                _ => continue,
+                _ => {
+                    self.defaults.extend(entry.value.map(|value| (entry.name, value)));
+                    continue;
+                }
             };
             if let Some(value) = entry.value {
                 settings.entry((entry.name, value)).or_default().push(topic.to_owned());

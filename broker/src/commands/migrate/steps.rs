@@ -49,7 +49,7 @@ fn adoption(endpoints: &Endpoints) -> Vec<Step> {
     let login = if endpoints.is_secured { " --command-config admin.properties" } else { "" };
     vec![
         Step::run(
-            "On each node, check the configuration and the disks while Kafka is still running.",
+            "On each node, check the configuration and the disks. The only obstacle should be that Kafka is still running.",
             "sapwood server adopt --config server.properties --dry-run",
         ),
         Step::manual("Stop all of Kafka's brokers, and then its controllers."),
@@ -73,13 +73,17 @@ fn link(source: &Source, endpoints: &Endpoints) -> Vec<Step> {
     let command =
         |verb: &str, flags: &str| format!("sapwood link {verb} {LINK}{flags} -b {target}");
     let login = if endpoints.is_secured { " --source-config kafka.properties" } else { "" };
-    let mut steps = vec![
-        Step::run(new_cluster(source), format!("sapwood doctor -b {target}")),
-        Step::run(
-            "Start copying topics, settings, ACLs, quotas and group offsets.",
-            command("create", &format!(" --source {}{login}", endpoints.source)),
-        ),
-    ];
+    let mut steps = vec![Step::run(new_cluster(source), format!("sapwood doctor -b {target}"))];
+    if endpoints.is_secured {
+        steps.extend([
+            Step::manual("Set password.encoder.secret to the same long random text on all of its brokers, and restart them."),
+            Step::manual("Create a user for the link in Kafka, and write its client settings to kafka.properties."),
+        ]);
+    }
+    steps.push(Step::run(
+        "Start copying topics, settings, ACLs, quotas and group offsets.",
+        command("create", &format!(" --source {}{login}", endpoints.source)),
+    ));
     if source.users.is_some_and(|users| users > 0) && !source.uses_zookeeper() {
         steps.push(Step::run(
             "Import the users from a copy of the metadata directory of a Kafka controller.",

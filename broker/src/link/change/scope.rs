@@ -223,7 +223,12 @@ fn select(change: &LinkChange, image: &Image) -> Result<Vec<(Arc<Topic>, LinkedT
         return Err(invalid(format!("topic {name:?} does not belong to link {link:?}")));
     }
     if selected.is_empty() {
-        return Err(invalid(format!("link {link:?} has no topic in a state that allows {action}")));
+        let states: BTreeSet<_> = image.links().topics_of(link).map(|(_, it)| it.state).collect();
+        let states: Vec<String> = states.iter().map(ToString::to_string).collect();
+        return Err(invalid(match states.is_empty() {
+            true => "it has no topics yet".to_owned(),
+            false => format!("all of its topics are {}", states.join(" or ")),
+        }));
     }
     selected.sort_by(|a, b| a.0.name.cmp(&b.0.name));
     Ok(selected)

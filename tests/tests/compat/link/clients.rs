@@ -42,11 +42,11 @@ fn twelve_clients_move_in_random_order_and_the_cluster_switches_back_and_forth()
     }
     services.await_no_gap();
     services.assert_no_duplicate_read();
-    // At a switch, members rejoin their groups, so they may read the records since their last commit again.
     for verb in ["switch", "switch-back", "switch"] {
         migration.switch(verb);
         services.await_progress();
         services.await_no_gap();
+        services.assert_no_duplicate_read();
     }
     services.stop();
     services.assert_stored_once(&migration.target);

@@ -33,6 +33,7 @@ fn a_link_is_created_described_updated_and_finished() {
     let (_brokers, target) = linked();
     assert_fails(&target, "link create other", 2, "add --source");
     assert_fails(&target, "link switch kafak", 3, "did you mean \"kafka\"?");
+    assert_fails(&target, "link leave kafka", 1, "all of its topics are copying");
     assert_fails(&target, "link update kafka --rate 1MiB", 2, "ssl.key.password must be given");
     let update = "link update kafka --rate 1MiB --source-setting ssl.key.password=hunter3";
     run_sapwood(&target, update).expect("an update");
@@ -70,5 +71,6 @@ fn each_command_moves_the_topics_to_its_state() {
         run_sapwood(&target, &format!("link {command}")).expect(command);
         let link = json(&target, "link describe kafka").expect("the link");
         assert_eq!(link["states"][0], state, "{command}");
+        await_output(&target, "link list -o json", "\"lag\": 0");
     }
 }

@@ -42,7 +42,7 @@ impl Refused {
         let image = broker.image();
         let topic = topic.and_then(|topic| image.topics().by_id(topic.id));
         let copy = topic.filter(|topic| image.links().is_copy(topic.id));
-        match copy.map(|topic| check_unlinked(topic, "write records", &image)) {
+        match copy.map(|topic| check_unlinked(topic, "write records", "join", &image)) {
             Some(Err(refusal)) => Self { message: Some(refusal.message), ..self },
             // The topic has just been switched, and the partition is about to accept records.
             _ => ErrorCode::NotLeaderOrFollower.into(),

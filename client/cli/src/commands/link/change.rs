@@ -100,7 +100,11 @@ impl Change {
         if !is_table || !checks.is_empty() {
             self.output.print(out, &listing(&checks))?;
         }
-        verdict(&self.name, action, &checks)?;
+        if let Some(failed) = checks.iter().find(|check| !check.passed) {
+            return Err(Failure::failed(format!("cannot {action} link \"{}\"", self.name))
+                .because(reason(failed))
+                .advise("run it again when the checks can pass; `--wait 10m` waits for that"));
+        }
         if is_table {
             writeln!(out, "{}", self.outcome(action))?;
         }
@@ -114,6 +118,7 @@ impl Change {
             count => format!("{} of {link}", counted(count, "topic")),
         };
         match action {
+            LinkAction::SwitchBack if self.dry_run => format!("would switch {subject} back"),
             _ if self.dry_run => format!("would {action} {subject}"),
             LinkAction::Join => format!("joined {subject}: clients can use either cluster"),
             LinkAction::Leave => format!("left {subject}: producers must use the source"),
@@ -137,23 +142,17 @@ pub(super) async fn submit(admin: &Admin, change: LinkChange) -> Result<Vec<Link
     })
 }
 
-/// Fails if a check has failed.
-pub(super) fn verdict(link: &str, action: LinkAction, checks: &[LinkCheck]) -> Result<(), Failure> {
-    let Some(failed) = checks.iter().find(|check| !check.passed) else {
-        return Ok(());
-    };
-    let what = format!("cannot {action} link \"{link}\"");
-    let advice = format!("`sapwood link describe {link}` shows the state of its topics");
-    Err(Failure::failed(what).because(reason(failed)).advise(advice))
-}
-
 /// Repeats the checks until they pass or the time is up. The change itself then runs them once more.
 async fn await_checks(admin: &Admin, change: &LinkChange, limit: Duration) -> Result<(), Failure> {
-    let started = Instant::now();
+    let (started, mut reported) = (Instant::now(), String::new());
     while started.elapsed() < limit {
         let checks = admin.change_link(LinkChange { dry_run: true, ..change.clone() }).await?;
         let Some(failed) = checks.iter().find(|check| !check.passed) else { break };
-        note(format!("waiting: {}", reason(failed)));
+        let why = reason(failed);
+        if why != reported {
+            note(format!("waiting: {why}"));
+            reported = why;
+        }
         sleep(PAUSE).await;
     }
     Ok(())

@@ -119,8 +119,8 @@ fn partitions(link: &LinkDescription) -> Listing {
                 partition.index.into(),
                 topic.state.to_string().into(),
                 partition.high_watermark.into(),
-                partition.source_high_watermark.filter(|_| topic.state.is_copy()).into(),
-                partition.lag().filter(|_| topic.state.is_copy()).into(),
+                partition.source_high_watermark.into(),
+                summary::partition_lag(topic, partition).into(),
                 topic.stopped.as_deref().or(partition.problem.as_deref()).into(),
             ]);
         }

@@ -5,7 +5,7 @@ use std::io::Write;
 use clap::Args;
 use client::admin::{LinkAction, LinkChange};
 
-use super::change::{submit, verdict};
+use super::change::submit;
 use super::require_link;
 use crate::brokers::BrokerArgs;
 use crate::confirm::ConfirmArgs;
@@ -34,7 +34,7 @@ impl Finish {
         let finish = async |dry_run: bool| -> Result<(), Failure> {
             let (link, action, force) = (name.clone(), LinkAction::Finish, self.force);
             let change = LinkChange { link, action, dry_run, force, ..LinkChange::default() };
-            verdict(name, action, &submit(&admin, change).await?)
+            submit(&admin, change).await.map(drop)
         };
         // Do not ask the user to confirm a change that the broker would reject.
         finish(true).await?;

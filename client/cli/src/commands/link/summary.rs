@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use client::admin::{LinkDescription, LinkState, LinkedTopicDescription};
+use client::admin::{
+    LinkDescription, LinkState, LinkedPartitionDescription, LinkedTopicDescription,
+};
 
 use crate::output::shortened;
 
@@ -12,15 +14,33 @@ pub(super) fn states(link: &LinkDescription) -> Vec<String> {
     states.iter().map(ToString::to_string).collect()
 }
 
-/// Returns the total lag of the topics that are copies, or `None` if there are none or the lag of one is unknown.
+/// Returns the total lag of the topics, or `None` if there are none or the lag of one is unknown.
 pub(super) fn link_lag(link: &LinkDescription) -> Option<i64> {
-    total(link.topics.iter().filter(|topic| topic.state.is_copy()).map(topic_lag))
+    total(link.topics.iter().map(topic_lag))
 }
 
-/// Returns the number of offsets by which a copy is behind the source, or `None` unless that is known for every partition.
+/// Returns the total lag of the partitions, or `None` unless that is known for every partition.
 pub(super) fn topic_lag(topic: &LinkedTopicDescription) -> Option<i64> {
-    let is_current = topic.state.is_copy() && topic.stopped.is_none() && unreported(topic) == 0;
-    total(topic.partitions.iter().map(|partition| partition.lag().filter(|_| is_current)))
+    let is_current = topic.stopped.is_none() && unreported(topic) == 0;
+    total(
+        topic
+            .partitions
+            .iter()
+            .map(|partition| partition_lag(topic, partition).filter(|_| is_current)),
+    )
+}
+
+/// Returns the number of offsets that are left to copy: from the source, or back to it once the topic is switched.
+pub(super) fn partition_lag(
+    topic: &LinkedTopicDescription,
+    partition: &LinkedPartitionDescription,
+) -> Option<i64> {
+    match topic.state.is_copy() {
+        true => partition.lag(),
+        false => {
+            Some(partition.high_watermark.saturating_sub(partition.source_high_watermark?).max(0))
+        }
+    }
 }
 
 /// Returns the reason why a topic, or a part of it, is not being copied.
@@ -33,7 +53,7 @@ pub(super) fn topic_problem(topic: &LinkedTopicDescription) -> Option<String> {
         format!("partition {}: {problem}", shortened(indexes.collect()).join(", "))
     });
     let silent = Some(unreported(topic)).filter(|count| *count > 0).map(|count| {
-        format!("{count} of {} partitions have no leader that responds", topic.partition_count)
+        format!("waiting for the leaders of {count} of {} partitions", topic.partition_count)
     });
     topic.stopped.clone().or(of_partitions).or(silent)
 }
@@ -48,8 +68,6 @@ fn total(lags: impl Iterator<Item = Option<i64>>) -> Option<i64> {
 
 #[cfg(test)]
 mod tests {
-    use client::admin::LinkedPartitionDescription;
-
     use super::*;
 
     #[test]
@@ -69,5 +87,8 @@ mod tests {
         assert!(topic_problem(&topic).is_some());
         topic.partitions.push(partition(1));
         assert_eq!((topic_lag(&topic), topic_problem(&topic)), (Some(6), None));
+        topic.state = LinkState::Switched;
+        topic.partitions[0].high_watermark = 14;
+        assert_eq!(topic_lag(&topic), Some(4));
     }
 }
