@@ -229,18 +229,16 @@ impl FetchContext {
         });
         let Fetched { plan, offsets, diverging, is_sync_awaited, preferred_replica, aborted } =
             fetched?;
-        let (bytes, cold) = match plan {
+        let (bytes, cold) = match plan.map(|plan| (plan.try_resident(), plan)) {
             None => (Bytes::new(), None),
-            Some(plan) => match plan.try_resident() {
-                Some(pieces) => {
-                    self.broker.metrics.totals.resident_reads.increment();
-                    (joined(pieces), None)
-                }
-                None => {
-                    self.broker.metrics.totals.cold_reads.increment();
-                    (Bytes::new(), Some(Box::new(plan)))
-                }
-            },
+            Some((Some(pieces), _)) => {
+                self.broker.metrics.totals.resident_reads.increment();
+                (joined(pieces), None)
+            }
+            Some((None, plan)) => {
+                self.broker.metrics.totals.cold_reads.increment();
+                (Bytes::new(), Some(Box::new(plan)))
+            }
         };
         let hosted = Arc::clone(hosted?);
         Ok(Records {

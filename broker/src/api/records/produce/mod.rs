@@ -7,7 +7,7 @@
 //! runs on the blocking pool.
 
 pub(in crate::api) mod pending_acks;
-mod records;
+pub(in crate::api) mod records;
 mod response;
 mod transaction;
 

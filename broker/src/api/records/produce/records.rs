@@ -17,7 +17,7 @@ use crate::node::hosted::HostedTopic;
 pub(super) const INLINE_UNPACKED_MAX: usize = 16 << 20;
 
 /// The records that a client has sent to a partition.
-pub(super) enum Records {
+pub(in crate::api) enum Records {
     /// Valid records, which can be appended.
     Valid(RecordBatch),
     /// Records that are too large to decompress on the connection's own thread.
@@ -26,8 +26,8 @@ pub(super) enum Records {
 
 /// The reason why records are refused.
 #[derive(Debug)]
-pub(super) struct Refused {
-    pub(super) code: ErrorCode,
+pub(in crate::api) struct Refused {
+    pub(in crate::api) code: ErrorCode,
     pub(super) message: Option<String>,
     /// The individual records at fault.
     pub(super) records: Vec<RecordError>,
@@ -66,7 +66,7 @@ impl From<Rejected> for Refused {
 impl Records {
     /// Validates the records now if they decompress to at most `left` bytes, and otherwise defers the validation. `left` is the number of
     /// bytes that the request may still decompress on this thread.
-    pub(super) fn validate_inline(
+    pub(in crate::api) fn validate_inline(
         bytes: Bytes,
         rules: Rules,
         left: &mut usize,
@@ -101,12 +101,12 @@ impl Records {
     }
 
     /// Returns whether the records are validated, so that no expensive work remains.
-    pub(super) fn is_validated(&self) -> bool {
+    pub(in crate::api) fn is_validated(&self) -> bool {
         matches!(self, Self::Valid(_))
     }
 
     /// Returns the batch, and validates it now if that was deferred.
-    pub(super) fn into_batch(self) -> Result<RecordBatch, Refused> {
+    pub(in crate::api) fn into_batch(self) -> Result<RecordBatch, Refused> {
         match self {
             Self::Valid(batch) => Ok(batch),
             Self::Deferred(bytes, rules) => Ok(produced(bytes, &rules)?.batch),
