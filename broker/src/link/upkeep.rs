@@ -27,10 +27,11 @@ const HOLD_EXPIRY: Duration = HOLD_MAX.saturating_add(Duration::from_secs(5));
 pub(crate) async fn run(broker: Arc<Broker>) {
     let mut images = broker.controller.subscribe();
     while images.wait_for(|image| !image.links().is_empty()).await.is_ok() {
-        let ended = async { images.wait_for(|image| image.links().is_empty()).await.is_ok() };
+        let ended = async { images.wait_for(|image| image.links().is_empty()).await.is_err() };
         tokio::select! {
             biased;
-            _ = ended => {}
+            // The last image of a failed node still has the link, so the loop would spin.
+            has_failed = ended => if has_failed { return },
             () = expire_holds(&broker) => {}
             () = Box::pin(learn_versions(&broker)) => {}
             () = Box::pin(copy_back::run(&broker)) => {}
@@ -103,7 +104,9 @@ async fn learn_versions(broker: &Broker) {
         {
             *broker.switching.source_versions.lock() = Some(connection.versions().clone());
         }
-        let _ = tokio::time::timeout(OFFSETS_INTERVAL, images.changed()).await;
+        if let Ok(Err(_)) = tokio::time::timeout(OFFSETS_INTERVAL, images.changed()).await {
+            return;
+        }
     }
 }
 
