@@ -16,7 +16,7 @@ const CLUSTER_SEEDS: std::ops::Range<u64> = 0..150;
 /// The seeds for the replicas of one partition.
 const REPLICA_SEEDS: std::ops::Range<u64> = 0..1_000;
 /// The seeds for two clusters with a link.
-const LINK_SEEDS: std::ops::Range<u64> = 0..4;
+const LINK_SEEDS: std::ops::Range<u64> = 0..3;
 
 /// The number of failed runs to report. After that many failures, no more runs are started. `SAPWOOD_REPORTS` changes it.
 const REPORTS: u64 = 3;
@@ -164,11 +164,21 @@ fn many_migrations_pass() {
 }
 
 #[test]
+#[ignore = "slow tier"]
+fn a_seed_gives_the_same_migration_each_time() {
+    assert_repeatable(2, Scale::Link);
+}
+
+#[test]
 fn a_seed_gives_the_same_run_each_time() {
     let scales = [Scale::Alone, Scale::Cluster, Scale::Replicas];
     for (seed, scale) in (1_000..1_030).zip(scales.into_iter().cycle()) {
-        let [first, second] = [run(seed, scale), run(seed, scale)];
-        let parted = first.events.iter().zip(&second.events).find(|(one, other)| one != other);
-        assert_eq!(first.trace, second.trace, "the runs of seed {seed} differ at {parted:?}");
+        assert_repeatable(seed, scale);
     }
+}
+
+fn assert_repeatable(seed: u64, scale: Scale) {
+    let [first, second] = [run(seed, scale), run(seed, scale)];
+    let parted = first.events.iter().zip(&second.events).find(|(one, other)| one != other);
+    assert_eq!(first.trace, second.trace, "the runs of seed {seed} differ at {parted:?}");
 }

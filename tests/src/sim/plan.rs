@@ -144,17 +144,44 @@ impl Plan {
         plan
     }
 
-    /// Draws the plans of a link's source and of its new cluster. The second one also selects the clients.
+    /// Draws the plans of a link's source and of its new cluster. The second one also selects the clients. The two lowest bits of the seed
+    /// say which of them have several nodes.
     pub(super) fn of_link(seed: u64) -> [Self; 2] {
         let mut rng = SmallRng::seed_from_u64(seed);
         let length = Duration::from_secs(rng.random_range(20..36));
-        let mut plans = [(); 2].map(|()| {
-            let plan = Self::of(rng.random(), rng.random());
+        let [mut source, mut here] = [1, 2].map(|bit| {
+            let mut plan = Self::of(rng.random(), seed & bit != 0);
+            // After a switch, the sessions that are left behind must expire before the next one.
+            plan.settings.push("group.consumer.session.timeout.ms=6000".into());
             Self { faults: faults(&mut rng, &plan.shape, length), length, is_long: false, ..plan }
         });
         // The clusters share a network, and the settings of each allow for the latency that it has drawn.
-        plans[1].shape.latency_max = plans[0].shape.latency_max.min(plans[1].shape.latency_max);
-        plans
+        here.shape.latency_max = here.shape.latency_max.min(source.shape.latency_max);
+        // Transactions rule out switching back, so few runs have them.
+        here.copiers /= 2;
+        source.misbehave(&mut rng);
+        [source, here]
+    }
+
+    /// Adds the faults that make a source respond late, or lose records that consumers have read.
+    fn misbehave(&mut self, rng: &mut SmallRng) {
+        let (at, victim) = (rng.random_range(Duration::ZERO..self.length), rng.random_range(0..60));
+        let mut add = |after: Duration, kind, fault| {
+            self.faults.push(PlannedFault { at: at + after, kind, fault, victim })
+        };
+        let (gap, lasts) = (Duration::from_secs(2), Duration::from_secs(8));
+        if rng.random() {
+            let latency = rng.random_range(Duration::ZERO..lasts);
+            add(Duration::ZERO, "late source", NodeFault::SlowLinks { latency, lasts });
+        } else if self.shape.roles.len() == 1 {
+            add(Duration::ZERO, "slow disk", NodeFault::SlowDisk { latency: lasts, lasts: gap });
+            add(gap, "lossy source", NodeFault::Blackout { away: gap, victim_away: gap });
+        } else {
+            add(Duration::ZERO, "lossy source", NodeFault::LoseLastReplica { gap });
+            // Otherwise consumers would not see the records that only the last replica has.
+            self.shape.in_sync_min = 1;
+        }
+        self.faults.sort_by_key(|fault| fault.at);
     }
 }
 

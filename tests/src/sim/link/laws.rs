@@ -47,7 +47,7 @@ pub(super) async fn watch(pair: &Pair) {
 #[derive(Default)]
 struct Commits {
     logs: BTreeMap<TopicPartition, SavedLogs>,
-    /// The highest end that each partition has had. A power cut may shorten a log after a valid commit.
+    /// The highest known end of each partition. A power cut may shorten a log after a valid commit.
     ends: BTreeMap<TopicPartition, Offset>,
     /// The number of losses of unsynced data at the previous check.
     losses: usize,
@@ -58,10 +58,6 @@ impl Commits {
         let losses = world.history.count(&Event::UnsyncedLost);
         // The log may have grown and shrunk again since the previous check.
         let is_excused = std::mem::replace(&mut self.losses, losses) < losses;
-        for of in events(EVENTS) {
-            let end = self.ends.entry(of.clone()).or_default();
-            *end = longest(world, &of).max(*end);
-        }
         for log in partitions_of(TopicName::CONSUMER_OFFSETS, COORDINATORS) {
             let saved = self.logs.entry(log.clone()).or_default();
             for id in world.shape.brokers() {
@@ -69,16 +65,17 @@ impl Commits {
             }
             for (_, fact) in saved.ever() {
                 let Fact::Commit { group, of, offset } = fact else { continue };
-                let Some(end) = self.ends.get_mut(of).filter(|end| **end < *offset) else {
-                    continue;
-                };
-                if !is_excused {
+                let end = self.ends.entry(of.clone()).or_default();
+                if *end < *offset {
+                    *end = longest(world, of).max(*end);
+                }
+                if *end < *offset && !is_excused {
                     let side = world.name;
                     world.broken(format!(
                         "{side}: group {group} is at {of}@{offset}, but the log ends at {end}"
                     ));
                 }
-                *end = *offset;
+                *end = Offset::max(*end, *offset);
             }
         }
     }
@@ -101,15 +98,21 @@ pub(super) async fn converge(pair: &Pair, counts: &mut FaultCounts) -> Logs {
         let mut ours = logs(here, all).await;
         let differing =
             ours.iter().find_map(|(of, ours)| Some((of, difference(ours, theirs.get(of)?)?)));
+        let links =
+            Admin::new(here.cluster(INSPECTOR)).describe_links(None).await.unwrap_or_default();
         match differing {
             Some((of, offset)) if Instant::now() >= limit => {
-                let links = Admin::new(here.cluster(INSPECTOR)).describe_links(None).await;
                 here.broken(format!("the clusters differ at {of}@{offset}: {links:?}"));
                 return Logs::new();
             }
             Some(_) => sleep(Duration::from_secs(5)).await,
             None => {
                 counts.extend(stopped.map(|_| ("stopped copy", 1_u32)));
+                let is_truncated = links
+                    .iter()
+                    .flat_map(|link| &link.events)
+                    .any(|event| event.contains("truncated"));
+                counts.extend(is_truncated.then_some(("truncated copy", 1_u32)));
                 ours.retain(|of, _| &*of.topic == EVENTS);
                 return ours;
             }

@@ -7,16 +7,19 @@ use client::Error;
 use client::admin::{Admin, LinkAction, LinkChange, LinkSpec};
 use client::offsets::Isolation;
 use client::producer::Compression;
+use futures::future::join;
 use protocol::link::LinkState;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::{Pair, laws};
 use crate::sim::check::Group;
-use crate::sim::clients::{COPIERS, GROUP, Member, Reader, copy, elect_uncleanly, write};
+use crate::sim::clients::{
+    COPIERS, GROUP, Member, Reader, SUBSCRIBERS, copy, elect_uncleanly, subscribe, write,
+};
 use crate::sim::history::Event;
 use crate::sim::nemesis::FaultCounts;
 use crate::sim::plan::{COPIES, EVENTS, JOURNAL, Plan, Promise, WriterPlan};
@@ -40,6 +43,8 @@ const INTRUDER: (u32, Promise) = (4, Promise::Once);
 /// The ids of the other clients.
 const OLD_MEMBER: u32 = 10;
 const NEW_MEMBER: u32 = 11;
+const OLD_SUBSCRIBER: u32 = 20;
+const NEW_SUBSCRIBER: u32 = 21;
 const OPERATOR: u32 = 70;
 const COPIER: u32 = 80;
 
@@ -48,10 +53,13 @@ pub(super) fn promises() -> BTreeMap<u32, Promise> {
     NEW_WRITERS.into_iter().chain([OLD_WRITER]).collect()
 }
 
-/// Returns the group, which has a member in each cluster.
+/// Returns the groups. Each has a member in both clusters.
 pub(super) fn groups(plan: &Plan) -> Vec<Group> {
-    let group = Group { name: GROUP, members: vec![OLD_MEMBER, NEW_MEMBER], is_classic: true };
-    Vec::from_iter((plan.members > 0).then_some(group))
+    let classic = Group { name: GROUP, members: vec![OLD_MEMBER, NEW_MEMBER], is_classic: true };
+    let members = vec![OLD_SUBSCRIBER, NEW_SUBSCRIBER];
+    let subscribers = Group { name: SUBSCRIBERS, members, is_classic: false };
+    let all = [(classic, plan.members), (subscribers, plan.subscribers)];
+    all.into_iter().filter(|(_, count)| *count > 0).map(|(group, _)| group).collect()
 }
 
 /// A migration in progress.
@@ -107,7 +115,7 @@ impl Migration {
         Box::pin(self.move_clients(until, &mut writers, &mut members, &done)).await;
         let mut reader = Reader::new(&here, READER, events(EVENTS), Isolation::ReadUncommitted);
         let reading = reader.read_for(until.saturating_duration_since(Instant::now()));
-        Box::pin(futures::future::join(reading, self.switch_until(until))).await;
+        Box::pin(join(reading, self.switch_until(until))).await;
 
         calm.notified().await;
         finish(&here, "a writer", &mut writers).await;
@@ -117,9 +125,9 @@ impl Migration {
         if !reader.read_to(&last, PATIENCE).await {
             here.broken("a reader does not reach the ends of the logs");
         }
-        for (group, members) in [(GROUP, self.plan.members), (COPIERS, self.plan.copiers)] {
-            let draining = drained(&self.admin, group, &last);
-            if members > 0 && timeout(PATIENCE, draining).await.is_err() {
+        let copiers = (self.plan.copiers > 0).then_some(COPIERS);
+        for group in groups(&self.plan).into_iter().map(|group| group.name).chain(copiers) {
+            if timeout(PATIENCE, drained(&self.admin, group, &last)).await.is_err() {
                 here.broken(format!("group {group} does not commit the ends of the logs"));
             }
         }
@@ -146,38 +154,53 @@ impl Migration {
             [&self.pair.source, &self.pair.here].map(|it| self.pair.for_clients(it));
         let (mut old, is_moved) = (JoinSet::new(), watch::Sender::new(false));
         let moved_at = Instant::now() + self.plan.length / 3;
-        let (has_group, is_cooperative) = (self.plan.members > 0, self.plan.is_cooperative);
         old.spawn(write(source.clone(), writer(OLD_WRITER, EVENTS), moved_at));
-        if has_group {
-            old.spawn(Member::work(source, OLD_MEMBER, is_cooperative, is_moved.subscribe()));
-        }
+        self.begin_members(&source, [OLD_MEMBER, OLD_SUBSCRIBER], &mut old, &is_moved);
         sleep(self.rng.random_range(Duration::ZERO..self.plan.length / 4)).await;
         self.reach(LinkAction::Join, LinkState::Joined).await;
         let until = until.max(Instant::now() + self.plan.length / 3);
         for one in NEW_WRITERS {
             writers.spawn(write(here.clone(), writer(one, EVENTS), until));
         }
-        if has_group {
-            members.spawn(Member::work(here.clone(), NEW_MEMBER, is_cooperative, done.subscribe()));
-        }
+        self.begin_members(&here, [NEW_MEMBER, NEW_SUBSCRIBER], members, done);
         if self.plan.copiers > 0 {
             members.spawn(copy(here.clone(), COPIER, done.subscribe()));
         }
-        tokio::time::sleep_until(moved_at).await;
+        sleep_until(moved_at).await;
         is_moved.send_replace(true);
         finish(&here, "a client of the source", &mut old).await;
     }
 
-    /// Switches, and then back and forth until the deadline. Transactions rule out switching back.
+    fn begin_members(
+        &self,
+        side: &World,
+        [member, subscriber]: [u32; 2],
+        tasks: &mut JoinSet<()>,
+        done: &watch::Sender<bool>,
+    ) {
+        if self.plan.members > 0 {
+            tasks.spawn(Member::work(
+                side.clone(),
+                member,
+                self.plan.is_cooperative,
+                done.subscribe(),
+            ));
+        }
+        if self.plan.subscribers > 0 {
+            tasks.spawn(subscribe(side.clone(), subscriber, done.subscribe()));
+        }
+    }
+
+    /// Switches and switches back, and continues to do so until the deadline. Transactions rule out switching back.
     async fn switch_until(&mut self, until: Instant) {
         self.reach(LinkAction::Switch, LinkState::Switched).await;
         let steps = [
             (LinkAction::SwitchBack, LinkState::Joined),
             (LinkAction::Switch, LinkState::Switched),
         ];
-        for (action, state) in steps.into_iter().cycle() {
+        for (number, (action, state)) in steps.into_iter().cycle().enumerate() {
             sleep(self.rng.random_range(Duration::ZERO..Duration::from_secs(4))).await;
-            if self.plan.copiers > 0 || Instant::now() >= until {
+            if self.plan.copiers > 0 || (number > 0 && Instant::now() >= until) {
                 return;
             }
             self.reach(action, state).await;
