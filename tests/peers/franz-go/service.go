@@ -33,7 +33,7 @@ func serve(bootstrap, topic, groupID, directory string) {
 		}
 		fmt.Fprintf(acked, "%s\n", value)
 		consumeOnce(client, consumed)
-		time.Sleep(30 * time.Millisecond)
+		time.Sleep(130 * time.Millisecond)
 	}
 	client.Close()
 }

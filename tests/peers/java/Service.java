@@ -49,7 +49,7 @@ public final class Service {
                     else if (!failed.getAndSet(true)) error.printStackTrace();
                 });
                 for (ConsumerRecord<String, String> found : consumer.poll(Duration.ofMillis(25))) read.println(found.value());
-                Thread.sleep(25);
+                Thread.sleep(125);
             }
         }
         System.exit(failed.get() ? 1 : 0);

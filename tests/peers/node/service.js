@@ -25,7 +25,7 @@ async function main() {
     const value = `${path.basename(directory)}-${number}`;
     await producer.send({ topic, messages: [{ value }] });
     note("acked", [value]);
-    await pause(50);
+    await pause(150);
   }
   await producer.disconnect();
   await consumer.disconnect();

@@ -41,7 +41,7 @@ def serve(bootstrap, topic, group, directory):
             producer.poll(0)
             if number % BURST:
                 continue
-            time.sleep(0.05)
+            time.sleep(0.15)
             # A rebalance within consume() could commit too early or too late for the batch that it returns.
             while (message := consumer.poll(0)) is not None:
                 if message.error() is None:

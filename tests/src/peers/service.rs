@@ -19,7 +19,7 @@ pub enum Library {
     JavaConsumerProtocol,
     /// librdkafka's Python client.
     Python,
-    /// Like [`Library::Python`], but it writes up to 200 records per second instead of 20.
+    /// Like [`Library::Python`], but it writes 30 times as many records: up to 200 per second.
     BusyPython,
     /// franz-go.
     Go,
@@ -71,7 +71,7 @@ impl Service {
         let mut command = library.peer()?.into_command();
         command.args(["serve", bootstrap, topic, library.group()]).arg(dir);
         if library == Library::BusyPython {
-            command.env("SERVICE_BURST", "10");
+            command.env("SERVICE_BURST", "30");
         }
         let child = Child::start(library.group(), &mut command, &dir.join("service.log"))?;
         Ok(Self { library, child, dir: dir.to_owned() })
@@ -96,7 +96,7 @@ impl Service {
     pub fn await_progress(&mut self) -> Result<()> {
         let (acknowledged, read) = (self.acknowledged().len(), self.read().len());
         let progress = wait::until_slowly("a service to write and read", LIMIT, || {
-            let is_busy = self.acknowledged().len() > acknowledged + 10 && self.read().len() > read;
+            let is_busy = self.acknowledged().len() > acknowledged + 3 && self.read().len() > read;
             (is_busy || self.child.ended().is_some()).then_some(())
         });
         let is_running = self.child.ended().is_none();

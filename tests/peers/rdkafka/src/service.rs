@@ -30,7 +30,7 @@ pub async fn serve(bootstrap: &str, topic: &str, group: &str, dir: &Path) -> Res
         while let Some(message) = consumer.poll(Duration::from_millis(1)) {
             read.write_all(&[message?.payload().unwrap_or_default(), b"\n"].concat())?;
         }
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        tokio::time::sleep(Duration::from_millis(150)).await;
     }
     // Dropping the consumer commits its positions.
     Ok(())

@@ -55,7 +55,7 @@ fn move_in(release: &str, recommended: &str) {
     services.restart(1, &migration.target);
 
     migration.switch("switch");
-    services.await_progress();
+    kill_kafka_leader(&mut migration, &mut services);
     kill_sapwood_leader(&mut migration, &mut services);
     migration.switch("switch-back");
     services.await_progress();
