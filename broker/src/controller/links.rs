@@ -64,7 +64,7 @@ pub struct FinishLink {
     pub validate_only: bool,
 }
 
-/// A request to stop copying a topic permanently, because the source's topic no longer continues the copy.
+/// A request to stop copying a topic. The stop is permanent, unless its reason is [`NOT_SELECTED`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StopLinkedTopic {
     /// The topic.

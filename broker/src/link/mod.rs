@@ -88,7 +88,7 @@ async fn supervise(broker: Arc<Broker>, link: String) {
     }
 }
 
-/// Stops copying a topic permanently. If the controller does not respond, the caller finds the same reason again later.
+/// Stops copying a topic. If the controller does not respond, the caller finds the same reason again later.
 async fn stop_topic(broker: &Broker, source: &LinkSource, topic: TopicId, reason: &str) {
     let stopped = broker.controller.submit(StopLinkedTopic { topic, reason: reason.into() }).await;
     if stopped == Ok(true)

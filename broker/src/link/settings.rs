@@ -43,7 +43,7 @@ async fn round(
     let view = source.cluster.refresh(client::cluster::Wanted::All).await;
     let view = view.map_err(|error| format!("cannot read the source's metadata: {error}"))?;
     broker.check_source(source, &view)?;
-    // ACLs come first, so that a new topic is never less protected here than at the source.
+    // ACLs come first, so that a new topic is protected from the start.
     let mut problems = Box::pin(security.copy(broker, source)).await;
     problems.extend(Box::pin(topics.copy(broker, source, &view)).await?);
     Ok(problems)

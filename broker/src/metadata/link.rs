@@ -35,7 +35,7 @@ pub struct LinkedTopic {
     /// The amount that is added to the leader epoch of each copied batch. It is 0 until the topic is switched back: the log then ends
     /// with this cluster's epochs, which are above the source's, and the epochs in a log must not decrease.
     pub epoch_shift: i32,
-    /// The reason why copying has stopped permanently, if it has.
+    /// The reason why copying has stopped, if it has.
     pub stopped: Option<Arc<str>>,
 }
 
