@@ -11,7 +11,7 @@ use client::admin::{
 use client::cluster::Wanted;
 use client::offsets::Isolation;
 use client::producer::{ProducerOptions, Record};
-use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TopicName};
+use protocol::ids::{LeaderEpoch, Offset, PartitionIndex, TimestampMs, TopicName};
 use sapwood_tests::peers::earlier_release;
 use sapwood_tests::process::{Cluster, Sapwood, run_sapwood, wait};
 use sapwood_tests::test_client::{TestClient, partition};
@@ -62,9 +62,10 @@ async fn await_stop(client: &TestClient) {
     wait::until_async("the copy to stop", LIMIT, has_stopped).await.expect("the copy stops");
 }
 
-/// Returns the id of the broker that leads partition 0.
-async fn leader(client: &TestClient, topic: &TopicName) -> Option<usize> {
-    let view = client.cluster().refresh(Wanted::one(topic)).await.expect("metadata");
+/// Returns the id of the broker that leads partition 0, according to `asked`.
+async fn leader(asked: &Sapwood, topic: &TopicName) -> Option<usize> {
+    let cluster = TestClient::to(asked.address()).cluster();
+    let view = cluster.refresh(Wanted::one(topic)).await.expect("metadata");
     usize::try_from(view.partition(&partition(topic, 0))?.leader?.get()).ok()
 }
 
@@ -229,8 +230,7 @@ async fn a_copy_keeps_the_gaps_of_compaction_and_hides_aborted_records() {
     let old = Sapwood::start_with(|properties| {
         properties
             .set("log.cleaner.backoff.ms", "100")
-            .set("log.cleaner.min.cleanable.ratio", "0.01")
-            .set("log.retention.check.interval.ms", "200");
+            .set("log.cleaner.min.cleanable.ratio", "0.01");
     });
     let (old, mut new) = (old.expect("a source"), Sapwood::start().expect("a broker"));
     let (source, here) = (TestClient::to(old.address()), TestClient::to(new.address()));
@@ -238,27 +238,29 @@ async fn a_copy_keeps_the_gaps_of_compaction_and_hides_aborted_records() {
     let topic = source.create(compacted.config("segment.ms", "100")).await.expect("a topic");
     let record = |key: &'static str| Record::new(topic.clone(), "value").key(key);
     for keys in [["a", "b", "c"], ["b", "d", "d"], ["b", "b", "b"], ["e", "b", "f"]] {
-        source.write(keys.map(record)).await.expect("the records are written");
+        let ancient = keys.map(|key| record(key).timestamp(TimestampMs(1)));
+        source.write(ancient).await.expect("the records are written");
     }
-    let has_gaps = async || content(&source, &topic).await.len() == 6;
+    source.write([record("z")]).await.expect("a recent record begins a new segment");
+    let has_gaps = async || content(&source, &topic).await.len() == 7;
     wait::until_async("compaction", LIMIT, has_gaps).await.expect("one record per key is left");
     let pause = [("min.compaction.lag.ms".to_owned(), ConfigChange::Set("3600000".into()))];
     let resource = Resource::Topic(topic.to_string());
     source.admin().alter_configs(&resource, &pause, false).await.expect("compaction is paused");
     let aborted = source.leave_open("aborted", record("g")).await.expect("a transaction");
     aborted.abort_transaction().await.expect("the transaction is aborted");
-    await_extent(&source, &topic, (0, 14)).await;
+    await_extent(&source, &topic, (0, 15)).await;
 
     link(&here, &old).await;
-    await_extent(&here, &topic, (0, 14)).await;
+    await_extent(&here, &topic, (0, 15)).await;
     new.kill();
     new.restart().expect("the broker restarts");
     source.write([record("h")]).await.expect("a record is written");
-    await_extent(&here, &topic, (0, 15)).await;
+    await_extent(&here, &topic, (0, 16)).await;
     assert_eq!(content(&here, &topic).await, content(&source, &topic).await);
     let committed = here.read_as(&topic, 1, Isolation::ReadCommitted).await.expect("records");
     let offsets: Vec<i64> = committed.into_values().flatten().map(|one| one.offset.get()).collect();
-    assert_eq!(offsets, [0, 2, 5, 9, 10, 11, 14]);
+    assert_eq!(offsets, [0, 2, 5, 9, 10, 11, 12, 15]);
 }
 
 #[tokio::test]
@@ -279,7 +281,7 @@ async fn every_replica_of_a_copy_is_truncated_after_an_unclean_election_at_the_s
 
     old.brokers[0].kill();
     old.brokers[1].restart().expect("the broker restarts");
-    let has_no_leader = async || leader(&source, &topic).await.is_none();
+    let has_no_leader = async || leader(&old.brokers[2], &topic).await.is_none();
     wait::until_async("the loss of the leader", LIMIT, has_no_leader).await.expect("in time");
     succeeds_in_time(&old, &["topic", "elect", "orders", "--unclean", "--yes"]);
     write(&source, &topic, 8).await;
@@ -288,7 +290,7 @@ async fn every_replica_of_a_copy_is_truncated_after_an_unclean_election_at_the_s
     assert_eq!(content(&here, &topic).await, expected);
     assert!(has_event(&here, "truncated orders-0 from offset 15 to 10").await);
 
-    let first = leader(&here, &topic).await.expect("the copy has a leader");
+    let first = leader(&new.brokers[0], &topic).await.expect("the copy has a leader");
     new.brokers[first - 1].kill();
     let here = TestClient::to(new.brokers[first % 3].address());
     write(&source, &topic, 1).await;

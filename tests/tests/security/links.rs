@@ -160,7 +160,7 @@ fn a_link_with_secrets_needs_the_key_that_encrypted_them() {
 #[ignore = "slow: waits for rounds of copying settings"]
 fn an_imported_user_has_the_password_the_acls_and_the_quotas_of_the_source() {
     let (source, flags) = secured_source();
-    run(&source, "acl create --allow ada --topic orders --operation describe");
+    run(&source, "acl create --allow ada --topic orders --operation describe,describe-configs");
     run(&source, "quota set --user ada --produce 10MiB");
     let here = Sapwood::start_with(Properties::enable_scram_and_acls).expect("a broker");
     run(&here, "acl create --allow local --topic orders --operation read");
