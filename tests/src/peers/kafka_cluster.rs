@@ -16,9 +16,7 @@ const CONTROLLER_ID: &str = "100";
 pub struct KafkaCluster {
     /// The brokers, ordered by `node.id`, which starts at 1.
     brokers: Vec<(Properties, Child)>,
-    metadata: Child,
-    /// The settings of the KRaft controller.
-    controller: Option<Properties>,
+    _metadata: Child,
     kafka: KafkaRelease,
     dir: TempDir,
 }
@@ -50,10 +48,9 @@ impl KafkaCluster {
             }
             Ok(properties)
         };
-        let controller = is_kraft.then(|| node(CONTROLLER_ID)).transpose()?;
-        let metadata = match &controller {
-            Some(controller) => kafka.launch(controller)?,
-            None => launch_zookeeper(&kafka, dir.path(), port)?,
+        let metadata = match is_kraft {
+            true => kafka.launch(&node(CONTROLLER_ID)?)?,
+            false => launch_zookeeper(&kafka, dir.path(), port)?,
         };
         let mut brokers = Vec::new();
         for id in 1..=count {
@@ -61,7 +58,7 @@ impl KafkaCluster {
             let child = kafka.launch(&properties)?;
             brokers.push((properties, child));
         }
-        let mut cluster = Self { brokers, metadata, controller, kafka, dir };
+        let mut cluster = Self { brokers, _metadata: metadata, kafka, dir };
         (1..=count).try_for_each(|id| cluster.await_serving(id))?;
         Ok(cluster)
     }
@@ -77,16 +74,9 @@ impl KafkaCluster {
         self.dir.path().join(CONTROLLER_ID).join("data/__cluster_metadata-0")
     }
 
-    /// The settings of the KRaft controller, if there is one, and those of the brokers.
-    pub fn nodes(&self) -> (Option<Properties>, Vec<Properties>) {
-        let brokers = self.brokers.iter().map(|(properties, _)| properties.clone());
-        (self.controller.clone(), brokers.collect())
-    }
-
-    /// Shuts down the brokers one after another, and then the process with the metadata.
-    pub fn stop(&mut self) -> Result<()> {
-        let brokers = self.brokers.iter_mut().map(|(_, child)| child);
-        brokers.chain([&mut self.metadata]).try_for_each(|child| child.stop(LIMIT).map(drop))
+    /// The settings of the broker with this `node.id`.
+    pub fn properties(&self, id: usize) -> &Properties {
+        &self.brokers[id - 1].0
     }
 
     /// Kills the broker with this `node.id`.

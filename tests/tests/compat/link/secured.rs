@@ -19,7 +19,7 @@ fn users_acls_and_transactions_move_in_behind_a_fence() {
     let kafka = KafkaCluster::start_with(apache::VERSION, 1, Properties::enable_scram_and_acls);
     let sapwood = Cluster::start_with(1, |_, properties| properties.enable_scram_and_acls());
     let migration = Migration::between(kafka.expect("Apache Kafka"), sapwood.expect("Sapwood"));
-    let source = migration.kafka.nodes().1[0].scram_address().to_owned();
+    let source = migration.kafka.properties(1).scram_address().to_owned();
     let target = migration.sapwood.brokers[0].properties().scram_address();
     // Kafka rejects a request that changes both mechanisms of a user.
     for user in ["link", "alice", "bob"] {
