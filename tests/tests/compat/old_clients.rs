@@ -29,6 +29,7 @@ fn exchange(old: &Peer, format: Format, codecs: &[&str]) {
     let current = Peer::current_client().expect("the current client");
     let broker = Broker::start_with(|properties| {
         properties.set("log.cleaner.backoff.ms", "100");
+        properties.set("log.retention.check.interval.ms", "200");
     });
     let mut broker = broker.expect("a broker");
     let dir = tempfile::tempdir().expect("a directory");
@@ -70,7 +71,8 @@ fn write_sparse(current: &Peer, bootstrap: &str, lines: &Path, prefix: &str) {
     let kept = (0..200_u32).filter(|&n| !matches!(n % 10, 3 | 6) && !(20..45).contains(&(n % 100)));
     let rows = kept.map(|n| format!("{n}\tkey {n}\t{}\n", "a line of a log ".repeat(20)));
     fs::write(lines, rows.collect::<String>()).expect("write the lines");
-    let settings = "-c cleanup.policy=compact -c max.compaction.lag.ms=1000";
+    let settings =
+        "-c cleanup.policy=compact -c max.compaction.lag.ms=1000 -c min.cleanable.dirty.ratio=0";
     let create = format!("topic create {prefix}sparse -p 1 {settings}");
     run_sapwood(bootstrap, &create).expect("the topic");
     let run = |action| current.run_on(bootstrap, lines, prefix, &scenarios(&[action], &["sparse"]));
