@@ -33,6 +33,15 @@ fn broker() -> Sapwood {
 #[tokio::test]
 async fn acls_apply_to_zookeeper_clients_and_protect_the_log() {
     let broker = broker();
+    // The service denies access to its log, and does so again if that ACL is deleted.
+    let anonymous = TestClient::to(broker.address());
+    let (admin, log) = (anonymous.admin(), TopicName::new("__zookeeper").expect("a name"));
+    let on_log = [AclFilter { name: Some(log.to_string()), ..AclFilter::default() }];
+    let exists = async || admin.describe_acls(&on_log[0]).await.is_ok_and(|acls| acls.len() == 1);
+    wait::until_async("the ACL", LIMIT, &exists).await.expect("the service creates it");
+    assert_eq!(admin.delete_acls(&on_log).await.expect("the cluster has no ACLs").len(), 1);
+    wait::until_async("the ACL", LIMIT, &exists).await.expect("the service restores it");
+
     for words in [
         "topic create open --partitions 1",
         "topic create secret",
@@ -40,6 +49,8 @@ async fn acls_apply_to_zookeeper_clients_and_protect_the_log() {
         "acl create --allow ada --operation all --group private",
         "acl create --allow ada --operation all --group /storm",
         "acl create --allow ANONYMOUS --operation describe --topic open",
+        // Until now, this client was allowed to delete any topic, because the cluster had no ACL.
+        "acl create --allow ada --operation all --cluster",
     ] {
         run_sapwood(&broker.address().to_string(), words).expect(words);
     }
@@ -56,6 +67,9 @@ async fn acls_apply_to_zookeeper_clients_and_protect_the_log() {
     assert_eq!(client.set("/brokers/topics/open", grown, -1), Err(NO_AUTH));
     assert_eq!(client.set("/consumers/public/offsets/secret/9", "1", -1), Err(NO_AUTH));
     assert_eq!(client.set("/consumers/public/offsets/open/0", "1", -1), Err(NO_AUTH));
+    let plan = r#"{"partitions":[{"topic":"open","partition":0,"replicas":[1]}]}"#;
+    assert_eq!(client.create("/admin/reassign_partitions", plan, 0), Err(NO_AUTH));
+    assert_eq!(client.create("/admin/preferred_replica_election", plan, 0), Err(NO_AUTH));
     assert_eq!(client.create("/consumers/private", "", 0), Err(NO_AUTH));
     assert_eq!(client.create("/storm", "", 0), Err(NO_AUTH));
     assert_eq!(client.create("/consumers/public", "", 0), Ok("/consumers/public".into()));
@@ -65,17 +79,11 @@ async fn acls_apply_to_zookeeper_clients_and_protect_the_log() {
     client.create("/brokers/topics/new", r#"{"partitions":{"0":[1]}}"#, 0).expect("a topic");
     assert_eq!(client.set("/consumers/public/offsets/new/0", "1", -1), Ok(()));
 
-    // The service denies access to its log, and does so again if that ACL is deleted.
-    let anonymous = TestClient::to(broker.address());
-    let (admin, log) = (anonymous.admin(), TopicName::new("__zookeeper").expect("a name"));
-    let on_log = [AclFilter { name: Some(log.to_string()), ..AclFilter::default() }];
-    assert_eq!(admin.delete_acls(&on_log).await.expect("the cluster has no ACLs").len(), 1);
-    let is_back = async || admin.describe_acls(&on_log[0]).await.is_ok_and(|acls| acls.len() == 1);
-    wait::until_async("the ACL", LIMIT, is_back).await.expect("the service restores it");
+    // Without its own ACL, the log would be open to this client, like the new topic.
     let forged = anonymous.write([Record::new(log.clone(), "{}")]).await;
     let error = format!("{:#}", forged.expect_err("the record is refused"));
     assert!(error.contains("TOPIC_AUTHORIZATION_FAILED"), "{error}");
-    let (_, deleted) = admin.delete_topics(&[log]).await.expect("a response").remove(0);
+    let (_, deleted) = admin.delete_topics(std::slice::from_ref(&log)).await.expect("a response").remove(0);
     assert_eq!(deleted.expect_err("refused").code(), Some(ErrorCode::TopicAuthorizationFailed));
 }
 
