@@ -83,7 +83,8 @@ async fn acls_apply_to_zookeeper_clients_and_protect_the_log() {
     let forged = anonymous.write([Record::new(log.clone(), "{}")]).await;
     let error = format!("{:#}", forged.expect_err("the record is refused"));
     assert!(error.contains("TOPIC_AUTHORIZATION_FAILED"), "{error}");
-    let (_, deleted) = admin.delete_topics(std::slice::from_ref(&log)).await.expect("a response").remove(0);
+    let (_, deleted) =
+        admin.delete_topics(std::slice::from_ref(&log)).await.expect("a response").remove(0);
     assert_eq!(deleted.expect_err("refused").code(), Some(ErrorCode::TopicAuthorizationFailed));
 }
 
