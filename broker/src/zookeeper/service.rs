@@ -103,7 +103,7 @@ impl Service {
     }
 
     /// Denies all access to the log's topic, unless that ACL exists. Only super users, such as the brokers, can then read or forge
-    /// records, whatever other ACLs allow. Brokers without the service enforce it too.
+    /// records, because a denial overrides every other ACL. Brokers without the service enforce it too.
     pub(super) async fn protect_log(&self) -> Result<(), Failure> {
         let (resource, operation, permission) =
             (ResourceType::Topic, Operation::All, Permission::Deny);
