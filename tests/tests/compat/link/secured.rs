@@ -62,7 +62,7 @@ fn import_users(migration: &Migration) {
     assert!(migration.on_target(&format!("{import} --dry-run")).contains("alice"));
     assert!(!migration.on_target("user list").contains("alice"));
     migration.on_target(&import);
-    await_output(&migration.target, "user list", &migration.on_source("user list"));
+    await_output(&migration.target, "user list", "alice  SCRAM-SHA-256,SCRAM-SHA-512");
 }
 
 /// Returns the client settings of a user, each after `flag`.
