@@ -2,6 +2,7 @@
 
 mod failures;
 mod members;
+mod old_clients;
 mod rights;
 
 use std::cell::Cell;
