@@ -12,7 +12,7 @@ use sapwood_tests::raw_client::frame;
 
 use super::{Fixture, LIMIT, fetch, produce};
 
-/// Encodes a message of format 0 that has a valid checksum, whatever the fields after its attributes are.
+/// Encodes a message of format 0 with a valid checksum. `fields` follow the attributes, and may be malformed.
 fn sealed(attributes: u8, fields: &[u8]) -> Vec<u8> {
     let body = [&[0, attributes][..], fields].concat();
     let shift = |crc: u32, _| (crc >> 1) ^ if crc & 1 == 1 { 0xedb8_8320 } else { 0 };
