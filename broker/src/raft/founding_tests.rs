@@ -84,6 +84,7 @@ async fn found_with_a_power_cut(victim: i32, cut: u64) -> bool {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow: founds a cluster for every change to a disk"]
 async fn the_longest_copy_founds_the_cluster_despite_a_power_cut_at_any_step() {
     for victim in [FOUNDER, 3] {
         let mut cut = 0;

@@ -12,7 +12,8 @@ fn killed_at(calls: &str, nth: usize) -> Command {
     // With -D, `sapwood` is the direct child process.
     strace.args(["-D", "-f", "-qq", "-o", "/dev/null", "-e", &format!("trace={calls}")]);
     strace.args(["-e", &format!("inject={calls}:signal=KILL:when={nth}")]);
-    strace.arg(binary().expect("the binary"));
+    // The variable selects the binary under test, but the broker would take it for a setting.
+    strace.arg(binary().expect("the binary")).env_remove("SAPWOOD_BINARY");
     strace
 }
 
