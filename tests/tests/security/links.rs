@@ -126,7 +126,7 @@ fn the_secrets_of_a_link_appear_in_no_response_and_in_no_file() {
     let described = run(&here, "link describe old -o json");
     assert!(described.contains("sasl.password=[hidden]"), "{described}");
     assert!(!described.contains(PASSWORD), "{described}");
-    assert!(described.contains("this cluster does not enforce them"), "{described}");
+    await_text(&here, "link describe old -o json", "this cluster does not enforce them");
     here.stop().expect("a clean shutdown");
     assert_no_file_has(here.properties().dir(), PASSWORD);
 }
