@@ -25,7 +25,7 @@ const EPOCH_MAX: LeaderEpoch = LeaderEpoch(1 << 30);
 /// The only reason for a stop that an operator can undo, by selecting the topic again.
 pub const NOT_SELECTED: &str = "the link no longer selects the topic";
 
-/// The lowest producer id that a cluster assigns once it has a link. A copied log knows the source's producers, and would take a local
+/// The lowest producer id that a cluster assigns once it has a link. A copied log knows the source's producers, and would mistake a local
 /// producer with the same id for one of them. A switch raises the limit further, but a link may also end without one.
 pub(super) const LINKED_PRODUCER_IDS_FROM: ProducerId = ProducerId(1 << 39);
 

@@ -3,7 +3,7 @@
 //! The result has nothing that is specific to a node, because Kafka sends the snapshot of its leader to the others. It has no brokers and
 //! no leaders: all nodes register again, and Kafka elects the leaders from the ISR.
 //!
-//! Eligible leader replicas stay disabled. With them, Kafka would take each broker that it does not know yet for one that has crashed, and
+//! Eligible leader replicas stay disabled. With them, Kafka would treat each broker that it does not know yet as crashed, and
 //! remove it from every ISR.
 
 use std::collections::BTreeSet;

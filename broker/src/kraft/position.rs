@@ -25,7 +25,7 @@ impl Position {
     ///
     /// The offset ranks the voters as a Raft election would, so Kafka elects one that has every committed entry. The epoch is the same on
     /// all voters, and above every earlier epoch of the cluster. A voter that starts late can therefore never outrank records that Kafka
-    /// has committed meanwhile, or take them for a continuation of its own snapshot.
+    /// has committed meanwhile, or mistake them for a continuation of its own snapshot.
     pub fn of_voter(term: u64, index: u64) -> Option<Self> {
         let epoch = (term / TERMS_PER_EPOCH + 1).checked_mul(TERMS_PER_EPOCH)?;
         let offset = (term % TERMS_PER_EPOCH * OFFSETS_PER_TERM + 1).checked_add(index)?;

@@ -88,7 +88,7 @@ fn check_limits(spec: &LinkSpec) -> Result<(), String> {
     Ok(())
 }
 
-/// Checks that the source is reachable, recent enough and another cluster. Returns its cluster id.
+/// Checks that the source is reachable, recent enough, and not this cluster. Returns its cluster id.
 async fn probe(broker: &Broker, source: &LinkSource) -> Result<String, String> {
     let connection = source.cluster.any().await.map_err(|error| error.to_string())?;
     let fetch = connection.versions().of(ApiKey::Fetch as i16);

@@ -111,7 +111,7 @@ fn route(
     let missing = "the source does not list the partition, or the link's user may not describe it";
     let topic = view.topics.get(&hosted.id.topic).ok_or(missing)?;
     if linked.is_recreated_as(topic.id) {
-        return Err("the topic has another id at the source".into());
+        return Err("the topic has a different id at the source".into());
     }
     let partition = topic.partition(hosted.id.partition).ok_or(missing)?;
     let leader = partition.leader.ok_or("the partition has no leader at the source")?;

@@ -40,7 +40,7 @@ pub struct LinkedTopic {
 }
 
 impl LinkedTopic {
-    /// Returns whether the source's topic of this name, which now has the id `found`, is another topic than the one that was copied.
+    /// Returns whether the source's topic of this name, which now has the id `found`, is not the one that was copied.
     pub fn is_recreated_as(&self, found: TopicId) -> bool {
         found != self.source_id && ![found, self.source_id].contains(&TopicId::ZERO)
     }

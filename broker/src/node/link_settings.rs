@@ -78,7 +78,7 @@ fn encoder_secret<'a>(key: &str, config: &'a BrokerConfig) -> Result<&'a str, St
     let secret = config.links.password_encoder_secret.as_ref().map(Secret::reveal);
     secret.filter(|secret| !secret.is_empty()).ok_or_else(|| {
         format!(
-            "{key} is stored encrypted, but password.encoder.secret is not set. Set it to the same long random text on all brokers, and \
+            "{key} is stored encrypted, but password.encoder.secret is not set. Set it to the same long random string on all brokers, and \
              restart them"
         )
     })

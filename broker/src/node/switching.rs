@@ -14,7 +14,7 @@ use crate::machine::Instant;
 use crate::metadata::Image;
 use crate::switch::{Arrivals, Coordination, Ledger};
 
-/// The prefix of the client id under which a client's requests reach the source. It tells these clients from direct ones.
+/// The prefix of the client id under which a client's requests reach the source. It marks these clients as forwarded.
 pub(crate) const RELAY_PREFIX: &str = "sapwood-relay:";
 /// The client id of a broker that reads or writes this cluster's own group offsets for a switch. Its requests are never forwarded.
 pub(crate) const SWITCH_CLIENT_ID: &str = "sapwood-switch";
@@ -56,7 +56,7 @@ impl Default for Switching {
 }
 
 impl Switching {
-    /// Enters batches that were copied from the source in their partition's ledger.
+    /// Records batches that were copied from the source in their partition's ledger.
     pub(crate) fn copied(&self, key: Key, records: Bytes, now: Instant) {
         let mut ledgers = self.ledgers.lock();
         let ledger = ledgers.entry(key).or_default();

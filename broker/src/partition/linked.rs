@@ -5,7 +5,7 @@
 //!
 //! # Invariants
 //!
-//! - The leader epoch is above every epoch in the log. A client that has read a later epoch would take the metadata for stale.
+//! - The leader epoch is above every epoch in the log. A client that has read a later epoch would treat the metadata as stale.
 //! - Within one leader epoch, nothing is appended after a truncation. The next epoch resets the progress of the followers, and makes
 //!   consumers check their positions (KIP-320).
 

@@ -97,7 +97,7 @@ impl Adopted {
         Self::decode(&bytes).map(Some).map_err(invalid)
     }
 
-    /// Removes the file once the node has joined its cluster, so that the outdated image can never found another one.
+    /// Removes the file once the node has joined its cluster, so that the outdated image can never bootstrap another one.
     pub fn remove<D: Disk>(disk: &D, log_dir: &Path) -> io::Result<()> {
         disk.remove_file(&path(log_dir))?;
         disk.sync_dir(&log_dir.join(METADATA_DIR))
@@ -111,7 +111,7 @@ impl Adopted {
             return Ok(());
         }
         Err(format!(
-            "the cluster can only be founded by a majority of Kafka's voters; missing: {}. Run `sapwood server adopt` on them, and list \
+            "the cluster cannot form without a majority of Kafka's voters; missing: {}. Run `sapwood server adopt` on them, and list \
              all controllers in controller.quorum.voters or controller.quorum.bootstrap.servers",
             missing.join(", ")
         ))

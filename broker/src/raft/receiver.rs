@@ -174,7 +174,7 @@ impl<D: Disk> LocalMember for Receiver<D> {
         async move {
             // After startup, the image is empty until a leader reports the committed entries.
             let in_image = self.images.borrow().cluster_id().map(Arc::from);
-            // The image is read first. Otherwise, a founder could report neither a log nor its adopted one, and get a rival.
+            // The image is read first. Otherwise, a founder could report no log at all, and another node would create a cluster too.
             let has_log = self.raft.is_initialized().await.map_err(error_text)?;
             let adopted = self.adopted.as_ref().filter(|_| in_image.is_none());
             Ok(Introduction {

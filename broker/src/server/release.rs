@@ -273,7 +273,7 @@ fn voters(config: &BrokerConfig, log: &StoppedLog<OsDisk>) -> Result<Vec<Voter>,
     Ok(Vec::new())
 }
 
-/// Returns the position of the snapshot. Voters get the same one exactly if their logs end with the same entry.
+/// Returns the position of the snapshot. Voters get the same one if and only if their logs end with the same entry.
 fn position(node: NodeId, log: &StoppedLog<OsDisk>) -> Result<Position, Failure> {
     let (term, index) = log.end();
     let position = Position::of_voter(term, index).ok_or_else(|| {

@@ -21,7 +21,7 @@ pub enum Check {
     Producers,
     /// No group member is connected to the source.
     Members,
-    /// No transaction has been open for long.
+    /// No transaction has been open for too long.
     Transactions,
     /// Enough replicas are in sync, and their disks have space.
     Replicas,

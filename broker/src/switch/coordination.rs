@@ -14,11 +14,11 @@ use crate::metadata::{Image, LinkedTopic};
 pub struct Coordination {
     /// The name of the link.
     pub link: Arc<str>,
-    /// The place of its coordinators.
+    /// The location of its coordinators.
     pub place: Place,
 }
 
-/// The place of a link's coordinators. If topics are in different states, the greatest place applies.
+/// The location of a link's coordinators. If topics are in different states, the greatest variant applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Place {
     /// Here.

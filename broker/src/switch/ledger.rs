@@ -16,7 +16,7 @@ const GRACE: Duration = Duration::from_secs(1);
 const WRITER_RETENTION: Duration = Duration::from_secs(5);
 /// The time after which a forwarded batch is assumed to be lost at the source, which is possible with `acks=1`.
 const FORWARDED_RETENTION: Duration = Duration::from_secs(30);
-/// The maximum number of unmatched batches in each direction. Beyond it, the oldest are reported as direct, which is the safe error.
+/// The maximum number of unmatched batches in each direction. Beyond it, the oldest are reported as direct, which errs on the safe side.
 const UNMATCHED_MAX: usize = 4_096;
 /// The maximum number of direct writers that are remembered.
 const WRITERS_MAX: usize = 8;

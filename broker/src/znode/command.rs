@@ -1,4 +1,4 @@
-//! The commands in the log. Their JSON form is a durable format, which all brokers of a cluster must read alike.
+//! The commands in the log. Their JSON form is a durable format, which all brokers of a cluster must read in the same way.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;

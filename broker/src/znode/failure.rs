@@ -11,7 +11,7 @@ pub(crate) enum Failure {
     Refused(Code, String),
     /// The session has ended, or has moved to another connection. This connection is closed.
     SessionLost,
-    /// The outcome is unknown. The connection is closed, which is ZooKeeper's way to say so.
+    /// The outcome is unknown. The connection is closed, which is how ZooKeeper signals this.
     Unavailable(String),
 }
 

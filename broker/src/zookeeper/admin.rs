@@ -170,6 +170,8 @@ fn parse<T: DeserializeOwned>(data: &[u8]) -> Result<T, Failure> {
     // The parser's message is left out, because it may quote the whole document.
     serde_json::from_slice(data).map_err(|error| {
         let (line, column) = (error.line(), error.column());
-        Failure::invalid(format!("the data is not Kafka's JSON, at line {line}, column {column}"))
+        Failure::invalid(format!(
+            "the data is not in Kafka's JSON format, at line {line}, column {column}"
+        ))
     })
 }

@@ -1,7 +1,7 @@
 //! The tasks that work on the log: they apply it, protect it, end silent sessions, and shorten it with snapshots.
 //!
 //! A snapshot of the records before offset N is itself a record, somewhere after N. The log is only ever cut at the N of a committed
-//! snapshot. A broker that finds the log beginning at N therefore reads on to a snapshot, restores it, and continues from its N.
+//! snapshot. A broker that finds the log beginning at N therefore reads ahead to a snapshot, restores it, and continues from its N.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -66,7 +66,7 @@ async fn follow_topic(service: &Service, topic: TopicId) -> Result<(), Error> {
     Ok(())
 }
 
-/// Returns a store from which the records that still exist lead to the present.
+/// Returns the store on which the remaining records of the log can be replayed.
 async fn load(service: &Service, consumer: &mut Consumer) -> Result<Store, Error> {
     let (start, end) = Box::pin(extent(service)).await?;
     if start == Offset::ZERO {

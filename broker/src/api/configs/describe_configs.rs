@@ -34,7 +34,7 @@ impl Api for DescribeConfigsRequest {
         let mut results: Vec<_> =
             resources.map(|asked| result(call.broker, asked, details)).collect();
         if call.version() == 0 {
-            // Version 0 has the flag `is_default` in the place of the source.
+            // Version 0 has the flag `is_default` instead of the source.
             for entry in results.iter_mut().flat_map(|result| &mut result.configs) {
                 entry.config_source = (entry.config_source == ConfigSource::Default.code()).into();
             }

@@ -18,7 +18,7 @@ use crate::reconcile::CoordinatorKind;
 const COORDINATOR_WAIT: Duration = Duration::from_secs(20);
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Has the coordinator of `group` handle the request, in the next version that has the same meaning.
+/// Passes the request to the coordinator of `group`, in the next version that has the same meaning.
 pub(super) fn to_coordinator<A: Api + client::connection::Call>(
     call: &Call<'_>,
     group: String,

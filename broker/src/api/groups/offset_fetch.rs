@@ -28,7 +28,7 @@ impl Api for OffsetFetchRequest {
         groups.topics.partitions.error_code
     );
 
-    /// Each group takes a request to its coordinator, as in DescribeGroups. A partition takes only a lookup.
+    /// Each group costs a request to its coordinator, as in DescribeGroups. A partition costs only a lookup.
     fn descriptions(&self) -> usize {
         self.groups.len()
     }

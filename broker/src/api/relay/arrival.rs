@@ -17,14 +17,14 @@ use crate::switch::ArrivingGroup;
 
 /// The generation in which cooperative members release their partitions. A coordinator begins with generation 1.
 const RELEASE_GENERATION: i32 = 0;
-/// The only cooperative assignor whose assignments are known to need no user data. That of Kafka Streams would fail without it.
+/// The only cooperative assignor whose assignments are known to need no user data. The Kafka Streams assignor fails without it.
 const COOPERATIVE_ASSIGNOR: &str = "cooperative-sticky";
 /// The first version of JoinGroup whose response has the protocol type.
 const PROTOCOL_TYPE_SINCE: i16 = 7;
 /// The interval at which a member of the consumer protocol asks whether it may rejoin.
 const HEARTBEAT_INTERVAL_MS: i32 = 500;
 
-/// The treatment of a request for an arriving group.
+/// The decision on a request for an arriving group.
 pub(in crate::api) enum Arrival<R> {
     /// The new coordinator handles the request.
     Proceed,

@@ -203,7 +203,7 @@ impl Relay {
         Some(request.topic_data.iter().map(|data| failed(data, code, Some(&message))).collect())
     }
 
-    /// Enters the appended batches in the ledgers, and removes the source's leaders from the results.
+    /// Records the appended batches in the ledgers, and removes the source's leaders from the results.
     fn accept(&self, mut response: ProduceResponse, image: &Image) -> Vec<TopicProduceResponse> {
         let now = self.broker.platform.clock.instant();
         let mut ledgers = self.broker.switching.ledgers.lock();

@@ -19,7 +19,7 @@ use crate::node::links::LinkSource;
 use crate::node::switching::RELAY_PREFIX;
 use crate::telemetry::choices::LinkTask;
 
-/// The number of characters of a client id that the source gets to see.
+/// The maximum length of a client id that is passed to the source.
 const CLIENT_ID_LENGTH_MAX: usize = 200;
 
 /// The open connections, by link and broker. They close with the client's connection.

@@ -152,7 +152,7 @@ fn switch_back(source: &Source) -> Vec<Finding> {
     findings
 }
 
-/// Returns the broker settings that topics rely on. A link does not copy the settings of brokers, so the new cluster has other defaults.
+/// Returns the broker settings that topics rely on. A link does not copy the settings of brokers, so the new cluster's defaults differ.
 fn inherited_settings(source: &Source) -> Vec<Finding> {
     let findings = source.inherited.iter().filter_map(|((key, value), names)| {
         let (broker_key, _) = differing_default(key, value)?;

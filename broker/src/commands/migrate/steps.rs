@@ -76,7 +76,7 @@ fn link(source: &Source, endpoints: &Endpoints) -> Vec<Step> {
     let mut steps = vec![Step::run(new_cluster(source), format!("sapwood doctor -b {target}"))];
     if endpoints.is_secured {
         steps.extend([
-            Step::manual("Set password.encoder.secret to the same long random text on all of its brokers, and restart them."),
+            Step::manual("Set password.encoder.secret to the same long random string on all of its brokers, and restart them."),
             Step::manual("Create a user for the link in Kafka, and write its client settings to kafka.properties."),
         ]);
     }

@@ -1,7 +1,7 @@
 //! The fence: ACLs at the source that deny WRITE on switched topics to every user but the link's.
 //!
 //! A DENY entry overrides all others, so `User:*` would lock out the link too. The fence has one entry for each user that may write.
-//! Each has a marker: the same entry for a user name with a prefix. The markers tell the fence from the operator's own entries, so that
+//! Each has a marker: the same entry for a user name with a prefix. The markers distinguish the fence from the operator's entries, so that
 //! any broker can remove it later, and so that the link never copies it.
 
 use std::collections::BTreeSet;

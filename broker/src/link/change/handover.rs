@@ -21,7 +21,7 @@ use crate::switch::Direction;
 /// The maximum number of transactional ids in one request to another broker.
 const IMPORTS_MAX: usize = 1_000;
 
-/// Says whether a copied offset may replace a higher one.
+/// Determines whether a copied offset may replace a higher one.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::link) enum Rewind {
     /// The receiving cluster takes the group over.

@@ -73,7 +73,7 @@ impl Scope {
             if there.is_none_or(|it| it.partitions.len() != topic.partitions.len()) {
                 let name = &topic.name;
                 return Err(format!(
-                    "topic {name} has another id or other partitions at the source"
+                    "topic {name} has a different id or partition count at the source"
                 ));
             }
         }

@@ -109,7 +109,7 @@ fn check_copyable(header: &BatchHeader, next: Offset) -> Result<(), String> {
     }
 }
 
-/// Returns one response for each place in the windows.
+/// Returns one response for each position in the windows.
 async fn produce(
     copier: &Copier,
     leader: NodeId,
@@ -130,7 +130,7 @@ async fn produce(
     Ok(responses)
 }
 
-/// Returns the request with the batch at this place in each window.
+/// Returns the request with the batch at this position in each window.
 fn request(windows: &[Window<'_>], place: usize) -> ProduceRequest {
     let topics = windows.chunk_by(|one, other| one.hosted.topic_id == other.hosted.topic_id);
     let topics = topics.map(|windows| {

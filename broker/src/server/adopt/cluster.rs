@@ -55,7 +55,7 @@ pub(super) fn check(
                 "Kafka's quorum has {} voters, but the configuration has {configured}",
                 voters.len()
             ),
-            "the voters compare their metadata logs when they found the cluster",
+            "the voters compare their metadata logs when they form the cluster",
             "List all controllers in controller.quorum.voters or controller.quorum.bootstrap.servers, on every controller",
         ));
     }

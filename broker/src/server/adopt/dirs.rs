@@ -140,7 +140,7 @@ fn unusable(error: &OpenError) -> Problem {
 
 fn no_log(path: &Path) -> Problem {
     Problem::error(
-        format!("{} has no metadata log of Apache Kafka", path.display()),
+        format!("{} has no metadata log from Apache Kafka", path.display()),
         "Kafka has never run with this directory",
         "Set log.dirs and metadata.log.dir to Kafka's directories. A new node needs no adoption: start it with empty directories",
     )

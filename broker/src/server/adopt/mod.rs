@@ -36,7 +36,7 @@ use crate::raft::{Adopted, LogEnd};
 ///
 /// Nothing is changed until all checks have passed. If the command is interrupted, run it again.
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Exit codes: 0 adopted, or a real run would begin; 1 refused or failed.")]
+#[command(after_help = "Exit codes: 0 adopted, or a real run would proceed; 1 refused or failed.")]
 pub struct Adopt {
     #[command(flatten)]
     node: StartArguments,

@@ -133,7 +133,7 @@ impl Replicas {
             Problem::error(
                 format!("topics with records of message format 0 or 1: {topics}"),
                 "Sapwood stores only format 2, which Kafka has written since 0.11",
-                "Delete these records with kafka-delete-records.sh or let them expire, or copy the topics with `sapwood link`",
+                "Delete these records with kafka-delete-records.sh, or wait until they expire",
             )
         });
         let duplicates = named(&self.duplicates).map(|partitions| {
@@ -192,14 +192,14 @@ impl Replicas {
         }
         let lost = named(&lost).map(|partitions| {
             Problem::error(
-                format!("partitions whose only in-sync replica is in no log dir: {partitions}"),
+                format!("partitions whose only in-sync replica is not in any log dir: {partitions}"),
                 "their records would be lost",
                 "Add the missing directory to log.dirs, or delete the topics while Kafka is running",
             )
         });
         let missing = named(&missing).map(|partitions| {
             Problem::error(
-                format!("in-sync replicas that are in no log dir: {partitions}"),
+                format!("in-sync replicas that are not in any log dir: {partitions}"),
                 "they are copied from other brokers",
                 "Check that log.dirs lists all directories, and that they are mounted",
             )

@@ -82,7 +82,7 @@ impl Report<'_> {
                 "This node is adopted. When all nodes are adopted, run `sapwood server start`."
             }
             (false, true) => {
-                "A real run renames 1 directory and writes a few small files. Nothing is copied."
+                "A real run renames one directory and writes a few small files. Nothing is copied."
             }
             (false, false) => return writeln!(out, "Nothing was changed."),
         };

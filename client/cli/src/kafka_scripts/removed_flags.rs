@@ -1,7 +1,7 @@
 //! Options that Kafka 4 has removed but old guides still mention, with the command line to use instead.
 //!
 //! Kafka's own tools only print `zookeeper is not a recognized option` and a stack trace. Here `--zookeeper` still works if it
-//! leads to the brokers.
+//! can be used to find the brokers.
 
 use super::jopt::Parser;
 use super::zookeeper::{BROKER_PORT, find_brokers};

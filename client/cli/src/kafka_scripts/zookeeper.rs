@@ -43,7 +43,9 @@ pub(super) fn find_brokers(connect: &str) -> io::Result<String> {
     match found {
         Err(error) if error.kind() == ErrorKind::ConnectionRefused && is_loopback(host) => {
             let brokers = format!("{host}:{BROKER_PORT}");
-            note(format!("No ZooKeeper runs at {connect}; using --bootstrap-server {brokers}."));
+            note(format!(
+                "ZooKeeper is not running at {connect}; using --bootstrap-server {brokers}."
+            ));
             Ok(brokers)
         }
         found => found,

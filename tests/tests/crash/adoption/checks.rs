@@ -80,7 +80,7 @@ fn all_obstacles_are_listed_at_once_and_a_real_run_changes_nothing() {
     assert_finds(&report, "refused", "is nearly full");
     assert_finds(&report, "warning", "metric.reporters");
     assert_finds(&report, "warning", "not replicas of this node: numbers-1.0123-stray");
-    assert_finds(&report, "warning", "in no log dir: numbers-1");
+    assert_finds(&report, "warning", "not in any log dir: numbers-1");
     let before = contents(&data);
     assert_eq!(server("adopt", &node, &["--yes"]).code, Some(1));
     assert!(contents(&data) == before, "a refused run has changed the directory");
@@ -154,7 +154,7 @@ fn obstacles_in_the_metadata_and_unsupported_groups_are_found() {
 
     let report = dry_run(&node);
     assert_finds(&report, "refused", "the migration from ZooKeeper is not finished");
-    assert_finds(&report, "refused", "only in-sync replica is in no log dir: absent-0");
+    assert_finds(&report, "refused", "only in-sync replica is not in any log dir: absent-0");
     assert_finds(&report, "warning", "without an in-sync replica: absent-1");
     assert_finds(&report, "warning", "delegation.token.secret.key is not set");
     assert_finds(&report, "warning", "2 share or streams groups");

@@ -4,7 +4,7 @@
 //! that goes to `Partitions::decompressions`, where it does not delay them.
 //!
 //! A message set cannot represent a transaction marker or a batch that compaction has emptied, so the consumer cannot advance past them.
-//! If a read yields nothing else, the broker therefore reads on. Otherwise, the consumer would repeat the same fetch forever.
+//! If a read yields nothing else, the broker therefore reads further. Otherwise, the consumer would repeat the same fetch forever.
 
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ use crate::partition::{Fetch, Fetched, PartitionRequest};
 /// The first version whose consumers rotate their partitions, so that each one gets to be first in a response (KIP-74).
 const ROTATES_SINCE: i16 = 3;
 
-/// The maximum number of times that one fetch reads on.
+/// The maximum number of times that one fetch skips ahead.
 const SKIPS_MAX: usize = 1_000;
 
 /// The number of skips that a round counts as if other partitions have results, because the next round converts them again.
@@ -61,7 +61,7 @@ impl FetchContext {
         if topic.is_some_and(|topic| !topic.config.message_downconversion_enable) {
             return Err(ErrorCode::UnsupportedVersion);
         }
-        // Older consumers take an empty result for the end of the partition, even if the next batch is only too large for them.
+        // Older consumers treat an empty result as the end of the partition, even if the next batch is only too large for them.
         let is_forced = self.version < ROTATES_SINCE && fetch.wanted.bytes_max > 0;
         partition.fetch(&Fetch { at_least_one: fetch.at_least_one || is_forced, ..*fetch })
     }

@@ -30,7 +30,7 @@ pub struct Change {
     /// Only run the checks
     #[arg(long)]
     dry_run: bool,
-    /// First repeat the checks until they pass, for at most this long
+    /// Wait up to this long for the checks to pass
     #[arg(long, value_name = "TIME")]
     wait: Option<DurationArg>,
     #[command(flatten)]

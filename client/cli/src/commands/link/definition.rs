@@ -44,7 +44,7 @@ pub(super) struct Definition {
     /// Do not copy quotas
     #[arg(long)]
     skip_quotas: bool,
-    /// Replication factor of the copies [default: the source's, at most the number of brokers]
+    /// Replication factor of the copies [default: the source's, capped at the broker count]
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replicas: Option<i16>,
     /// Limit on the bytes that each broker copies per second, such as 50MiB

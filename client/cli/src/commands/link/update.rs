@@ -16,7 +16,7 @@ pub struct Update {
     /// Name of the link
     #[arg(value_name = "LINK")]
     name: String,
-    /// Reset the options that are not given to their defaults, instead of keeping them
+    /// Reset omitted options to their defaults, instead of keeping them
     #[arg(long)]
     replace: bool,
     #[command(flatten)]
