@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use protocol::ids::PartitionIndex;
 use protocol::link::{LinkDescription, LinkState};
 
 use super::describe;
@@ -19,7 +18,7 @@ pub(crate) fn observe(broker: &Broker, page: &mut Page) {
             source.metrics.report(&link.spec.name, page);
         }
         states(&link, page);
-        lags(broker, &link, page);
+        lags(&link, page);
     }
 }
 
@@ -40,18 +39,15 @@ fn states(link: &LinkDescription, page: &mut Page) {
     page.sample(&LINK_PROBLEMS, &[name], (link.problems.len() + paused) as f64);
 }
 
-fn lags(broker: &Broker, link: &LinkDescription, page: &mut Page) {
-    let (image, name) = (broker.image(), link.spec.name.as_str());
-    let Ok(source) = broker.link_source(name) else { return };
-    let copied_back = source.copied_back.lock().clone();
+fn lags(link: &LinkDescription, page: &mut Page) {
+    let name = link.spec.name.as_str();
     for topic in &link.topics {
-        let Some(id) = image.topic(&topic.name).map(|known| known.id) else { continue };
         for partition in &topic.partitions {
             let (row, lag) = if topic.state.is_copy() {
                 (&LINK_LAG, partition.lag())
             } else {
-                let end = copied_back.get(&(id, PartitionIndex(partition.index)));
-                let lag = end.map(|end| partition.high_watermark.saturating_sub(end.get()).max(0));
+                let end = partition.source_high_watermark;
+                let lag = end.map(|end| partition.high_watermark.saturating_sub(end).max(0));
                 (&LINK_COPY_BACK_LAG, lag)
             };
             if let Some(lag) = lag {
