@@ -14,4 +14,4 @@ pub(super) use operator::{ACTIONS, Action, elect_uncleanly, operate};
 pub(super) use reader::Reader;
 pub(super) use subscriber::{SUBSCRIBERS, subscribe};
 pub(super) use tenant::churn_topics;
-pub(super) use writer::write;
+pub(super) use writer::{write, write_while};

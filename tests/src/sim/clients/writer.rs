@@ -15,6 +15,15 @@ use crate::sim::world::World;
 
 /// Writes until the deadline, and waits until every record is acknowledged or has failed.
 pub(in crate::sim) async fn write(world: World, plan: WriterPlan, until: Instant) {
+    write_while(world, plan, move || Instant::now() < until).await;
+}
+
+/// Like [`write()`], for as long as a condition holds.
+pub(in crate::sim) async fn write_while(
+    world: World,
+    plan: WriterPlan,
+    continues: impl Fn() -> bool + Send,
+) {
     let mut rng = SmallRng::seed_from_u64(world.seed_of(u64::from(plan.id) + 2_000));
     let producer = match Producer::new(world.cluster(plan.id), options(&plan)) {
         Ok(producer) => producer,
@@ -24,7 +33,7 @@ pub(in crate::sim) async fn write(world: World, plan: WriterPlan, until: Instant
     let mut settling = JoinSet::new();
     let is_safe = plan.promise != Promise::UntilPowerCut;
     let mut number = 0;
-    while Instant::now() < until {
+    while continues() {
         for _ in 0..rng.random_range(1..=plan.burst) {
             let mark = Mark { writer: plan.id, number };
             number += 1;

@@ -11,6 +11,7 @@ use tokio::time::{Instant, sleep};
 
 use super::Pair;
 use super::migration::PATIENCE;
+use crate::sim::check::{Evidence, Violation};
 use crate::sim::history::Event;
 use crate::sim::nemesis::FaultCounts;
 use crate::sim::plan::{EVENTS, JOURNAL, JOURNAL_PARTITIONS};
@@ -79,6 +80,20 @@ impl Commits {
             }
         }
     }
+}
+
+/// Finds the records of moving clients that have failed. The faults are shorter than the delivery timeout, so none may fail.
+pub(super) fn failed_writes(evidence: &Evidence<'_>) -> Vec<Violation> {
+    let failed = evidence.events.iter().filter_map(|timed| match &timed.event {
+        Event::GivenUp { mark, why } if evidence.promises.contains_key(&mark.writer) => {
+            Some(Violation {
+                promise: "no write fails during a migration",
+                found: format!("{mark}: {why}"),
+            })
+        }
+        _ => None,
+    });
+    failed.collect()
 }
 
 /// Waits until consumers find the same records at the same offsets in both clusters, and returns those of `events`. Reports a violation on

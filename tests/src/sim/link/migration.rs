@@ -8,6 +8,7 @@ use client::admin::{Admin, LinkAction, LinkChange, LinkSpec};
 use client::offsets::Isolation;
 use client::producer::Compression;
 use futures::future::join;
+use protocol::ids::LeaderEpoch;
 use protocol::link::LinkState;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
@@ -19,6 +20,7 @@ use super::{Pair, laws};
 use crate::sim::check::Group;
 use crate::sim::clients::{
     COPIERS, GROUP, Member, Reader, SUBSCRIBERS, copy, elect_uncleanly, subscribe, write,
+    write_while,
 };
 use crate::sim::history::Event;
 use crate::sim::nemesis::FaultCounts;
@@ -68,6 +70,8 @@ pub(super) struct Migration {
     plan: Plan,
     admin: Admin,
     rng: SmallRng,
+    /// True once the writers here should stop.
+    stopped: watch::Sender<bool>,
     /// The number of changes and refusals of each kind.
     counts: FaultCounts,
 }
@@ -98,6 +102,7 @@ impl Migration {
             plan: plan.clone(),
             admin,
             rng,
+            stopped: watch::Sender::new(false),
             counts: FaultCounts::new(),
         })
     }
@@ -112,19 +117,23 @@ impl Migration {
         on_call.spawn(elect_uncleanly(here.clone()));
         writers.spawn(write(self.pair.source.clone(), writer(JOURNAL_WRITER, JOURNAL), until));
         let done = watch::Sender::new(false);
-        Box::pin(self.move_clients(until, &mut writers, &mut members, &done)).await;
+        Box::pin(self.move_clients(&mut writers, &mut members, &done)).await;
         let mut reader = Reader::new(&here, READER, events(EVENTS), Isolation::ReadUncommitted);
         let reading = reader.read_for(until.saturating_duration_since(Instant::now()));
         Box::pin(join(reading, self.switch_until(until))).await;
 
         calm.notified().await;
+        sleep(Duration::from_secs(1)).await;
+        self.stopped.send_replace(true);
         finish(&here, "a writer", &mut writers).await;
         let written = Box::pin(laws::converge(&self.pair, &mut self.counts)).await;
         let mut found = Found { written, ..Found::default() };
-        let last = last_records(&found.written);
+        let mut last = last_records(&found.written);
         if !reader.read_to(&last, PATIENCE).await {
             here.broken("a reader does not reach the ends of the logs");
         }
+        // Forwarded commits have no leader epoch.
+        last.iter_mut().for_each(|(_, place)| place.epoch = LeaderEpoch::NONE);
         let copiers = (self.plan.copiers > 0).then_some(COPIERS);
         for group in groups(&self.plan).into_iter().map(|group| group.name).chain(copiers) {
             if timeout(PATIENCE, drained(&self.admin, group, &last)).await.is_err() {
@@ -145,7 +154,6 @@ impl Migration {
     /// Starts clients at the source, joins the link, and starts clients here. Both kinds work together until the old ones stop.
     async fn move_clients(
         &mut self,
-        until: Instant,
         writers: &mut JoinSet<()>,
         members: &mut JoinSet<()>,
         done: &watch::Sender<bool>,
@@ -158,9 +166,10 @@ impl Migration {
         self.begin_members(&source, [OLD_MEMBER, OLD_SUBSCRIBER], &mut old, &is_moved);
         sleep(self.rng.random_range(Duration::ZERO..self.plan.length / 4)).await;
         self.reach(LinkAction::Join, LinkState::Joined).await;
-        let until = until.max(Instant::now() + self.plan.length / 3);
         for one in NEW_WRITERS {
-            writers.spawn(write(here.clone(), writer(one, EVENTS), until));
+            let stopped = self.stopped.subscribe();
+            writers
+                .spawn(write_while(here.clone(), writer(one, EVENTS), move || !*stopped.borrow()));
         }
         self.begin_members(&here, [NEW_MEMBER, NEW_SUBSCRIBER], members, done);
         if self.plan.copiers > 0 {

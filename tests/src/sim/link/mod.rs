@@ -86,6 +86,7 @@ pub(super) async fn simulate(seed: u64) -> Outcome {
     let mut violations = evidence.violations();
     // Owners are compared by generation, and the generations of a group start again whenever its coordinator changes clusters.
     violations.retain(|violation| violation.promise != ONE_OWNER);
+    violations.extend(laws::failed_writes(&evidence));
     Outcome { seed, trace: trace(&events), events, fault_counts, violations }
 }
 
