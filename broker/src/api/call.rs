@@ -53,6 +53,11 @@ pub(super) trait Api:
         unreachable!("{:?} has no result for each item", Self::KEY)
     }
 
+    /// Returns whether responses of this version have converted records, whose memory is limited.
+    fn has_converted_records(_version: i16) -> bool {
+        false
+    }
+
     /// Passes every error code of a response to `count`, including those that mean success.
     fn each_error(response: &Self::Response, count: &mut dyn FnMut(i16));
 

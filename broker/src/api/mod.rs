@@ -13,6 +13,7 @@ mod call;
 mod cluster;
 mod configs;
 mod convert;
+mod converted;
 mod forward;
 mod groups;
 mod meter;

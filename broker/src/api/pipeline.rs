@@ -13,6 +13,7 @@ use tracing::warn;
 use super::access::{Amendments, Gate};
 use super::call::{Api, Call, DESCRIPTIONS_MAX, RawResponse, Stage};
 use super::cluster::api_versions;
+use super::converted::counted;
 use super::meter::Meter;
 use super::peer::{EndpointType, Peer};
 use super::relay::Relayed;
@@ -184,7 +185,11 @@ fn process<A: Api>(
             }
             stopwatch.stop();
             A::each_error(&response, &mut |code| stopwatch.count_error(code));
-            encode::<A>(version, correlation_id, &response)
+            let chunks = encode::<A>(version, correlation_id, &response);
+            match A::has_converted_records(version) {
+                true => chunks.into_iter().map(|one| counted(one, &stopwatch.metrics)).collect(),
+                false => chunks,
+            }
         })
     }))
 }

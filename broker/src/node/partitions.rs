@@ -45,8 +45,10 @@ pub(crate) struct Partitions {
     pub(crate) fetch_sessions: Sessions,
     /// The requests whose records are slow to decompress.
     pub(crate) decompressions: WorkQueue,
-    /// The requests of clients before Kafka 0.11. Each job is short, because large records go to the other queue.
+    /// The requests of clients before Kafka 0.11. Each job is short.
     pub(crate) conversions: WorkQueue,
+    /// The conversions that would delay those in `conversions`.
+    pub(crate) large_conversions: WorkQueue,
     clock: Clock,
     settings: Arc<ArcSwap<Settings>>,
     metrics: Arc<Metrics>,
@@ -76,6 +78,7 @@ impl Partitions {
             fetch_sessions: Sessions::new(slots, platform.random.fork()),
             decompressions: WorkQueue::new(&platform.workers),
             conversions: WorkQueue::new(&platform.workers),
+            large_conversions: WorkQueue::new(&platform.workers),
             clock: platform.clock,
             settings: Arc::clone(settings),
             metrics: Arc::clone(metrics),

@@ -38,7 +38,7 @@ class Client:
         producer.stop()
 
     def read(self, count):
-        return drain(self.topic.get_simple_consumer(**CONSUMER), count)
+        return drain(self.topic.get_simple_consumer(compacted_topic=self.group.endswith(b"sparse"), **CONSUMER), count)
 
     def commit(self, offsets):
         consumer = self.topic.get_simple_consumer(self.group, **CONSUMER)

@@ -21,6 +21,8 @@ const LIMIT: Duration = Duration::from_secs(300);
 enum Format {
     V0,
     V1,
+    /// Format 1 in a client that assumes consecutive offsets inside a compressed message. It misreads compacted topics of any broker.
+    V1WithoutGaps,
 }
 
 /// The old and the current client take turns to write a topic with each codec and to commit offsets inside its first batches. Both must
@@ -39,7 +41,7 @@ fn exchange(old: &Peer, format: Format, codecs: &[&str]) {
     let unique = dir.path().file_name().expect("a name").to_string_lossy();
     let read = match format {
         Format::V0 => "read",
-        Format::V1 => "timestamps",
+        Format::V1 | Format::V1WithoutGaps => "timestamps",
     };
     for (writer, reader, origin) in [(old, &current, "old"), (&current, old, "current")] {
         let prefix = format!("{origin}{unique}-");
@@ -58,6 +60,9 @@ fn exchange(old: &Peer, format: Format, codecs: &[&str]) {
             stored.retain(|&found| found != 0 || number == 0);
             assert_eq!(Vec::from_iter(stored), [number], "the codec of {prefix}{codec}");
         }
+    }
+    if matches!(format, Format::V1WithoutGaps) {
+        return;
     }
     let (prefix, read) = (format!("gaps{unique}-"), scenarios(&[read], &["sparse"]));
     write_sparse(&current, &broker.bootstrap(), &lines, &prefix);
@@ -137,7 +142,7 @@ fn kafka_python_1_3_exchanges_records_with_a_current_client() {
 fn pykafka_exchanges_records_with_a_current_client() {
     let peer = || Peer::old_python("pykafka==2.8.0", "exchange_pykafka.py").expect("the peer");
     exchange(&peer(), Format::V0, CODECS);
-    exchange(&peer().assuming_kafka("0.10.0"), Format::V1, CODECS);
+    exchange(&peer().assuming_kafka("0.10.0"), Format::V1WithoutGaps, CODECS);
 }
 
 /// This release allows LZ4 only with message format 1.

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use protocol::header::RequestHead;
 use protocol::ids::TopicName;
+use protocol::message::encode_request;
 use protocol::versions::oldest_current;
 use tokio::time::{Instant, sleep};
 
@@ -16,7 +17,11 @@ use crate::reconcile::CoordinatorKind;
 
 /// The maximum time to wait for a coordinator that is being created, elected or loaded. These clients do not retry.
 const COORDINATOR_WAIT: Duration = Duration::from_secs(20);
-const RETRY_INTERVAL: Duration = Duration::from_millis(50);
+/// The first pause between two attempts. It doubles up to the maximum.
+const BACKOFF_MIN: Duration = Duration::from_millis(50);
+const BACKOFF_MAX: Duration = Duration::from_secs(2);
+/// The maximum size of a request, which suffices for 70,000 partitions. All clients share the connection to a coordinator.
+const REQUEST_LEN_MAX: usize = 1 << 20;
 
 /// Passes the request to the coordinator of `group`, in the next version that has the same meaning.
 pub(super) fn to_coordinator<A: Api + client::connection::Call>(
@@ -26,12 +31,17 @@ pub(super) fn to_coordinator<A: Api + client::connection::Call>(
 ) -> Stage<A::Response> {
     let (broker, identity) = (Arc::clone(call.broker), call.peer.identity());
     let head = RequestHead { version: oldest_current(A::KEY), ..call.head.clone() };
+    let encoded = encode_request(head.version, 0, None, &request);
+    if !encoded.is_ok_and(|frame| frame.len() <= REQUEST_LEN_MAX) {
+        let why = format!("A request of version 0 may have at most {REQUEST_LEN_MAX} bytes.");
+        return request.refuse(&Rejection::new(head.version, ErrorCode::InvalidRequest, &why));
+    }
     let rights = call.rights.clone();
     Stage::Running(Box::pin(async move {
         if broker.image().topic(TopicName::CONSUMER_OFFSETS).is_none() {
             broker.auto_create(vec![CoordinatorKind::Group.topic()]).await;
         }
-        let deadline = Instant::now() + COORDINATOR_WAIT;
+        let (deadline, mut backoff) = (Instant::now() + COORDINATOR_WAIT, BACKOFF_MIN);
         while Instant::now() < deadline {
             if broker.coordinators.groups.is_available(&group) {
                 let mut peer = identity.to_peer();
@@ -47,7 +57,8 @@ pub(super) fn to_coordinator<A: Api + client::connection::Call>(
             {
                 return Stage::Ready(response);
             }
-            sleep(RETRY_INTERVAL).await;
+            sleep(backoff).await;
+            backoff = (2 * backoff).min(BACKOFF_MAX);
         }
         let why = "The group has no coordinator.";
         request.refuse(&Rejection::new(head.version, ErrorCode::CoordinatorNotAvailable, &why))

@@ -28,7 +28,7 @@ pub(super) async fn convert(
     if parts.iter().all(|(_, records)| records.iter().all(Records::is_validated)) {
         return finish(parts);
     }
-    broker.partitions.decompressions.run(move || finish(parts)).await
+    broker.partitions.large_conversions.run(move || finish(parts)).await
 }
 
 fn convert_small(

@@ -1,4 +1,4 @@
-//! Malformed message sets and decompression bombs.
+//! Malformed message sets, decompression bombs, and consumers that never read.
 
 use std::io::{ErrorKind, Write};
 use std::net::TcpStream;
@@ -10,7 +10,7 @@ use protocol::batch::compression::compress;
 use sapwood_tests::process::{peak_bytes, wait};
 use sapwood_tests::raw_client::frame;
 
-use super::{Fixture, LIMIT, fetch, produce};
+use super::{Fixture, LIMIT, fetch, produce, zeros};
 
 /// Encodes a message of format 0 with a valid checksum. `fields` follow the attributes, and may be malformed.
 fn sealed(attributes: u8, fields: &[u8]) -> Vec<u8> {
@@ -105,4 +105,27 @@ fn bombs_do_not_delay_other_old_clients() {
     let peak = peak_bytes(it.broker.pid());
     assert!(peak < 1 << 30, "the broker has used {peak} bytes");
     it.broker.kill();
+}
+
+/// Regression: each of these connections kept 8 MiB, without a limit for all of them.
+#[test]
+fn consumers_that_never_read_hold_limited_memory() {
+    const HELD: &str = "sapwood_converted_response_bytes";
+    let mut it = Fixture::with_topic("unread -p 1");
+    it.write(9, &produce("unread", vec![(0, zeros(Compression::None, 200_000)); 40]));
+    let request = fetch("unread", 0, i32::MAX);
+    let stall = |_| {
+        let mut attacker = TcpStream::connect(it.broker.address()).expect("the broker accepts");
+        attacker.set_read_timeout(Some(LIMIT)).expect("a read timeout");
+        attacker.write_all(&frame(0, &request)).expect("the request is sent");
+        attacker.peek(&mut [0]).expect("the response begins");
+        attacker
+    };
+    let attackers: Vec<_> = (0..60).map(stall).collect();
+    let held = it.metric(HELD);
+    assert!(held > 0.0 && held < 256e6, "the responses hold {held} bytes");
+    assert!(!it.read(0, &request).expect("no error").is_empty(), "other consumers get no records");
+    drop(attackers);
+    let is_free = || (it.metric(HELD) < 1.0).then_some(());
+    wait::until("the memory to be freed", LIMIT, is_free).expect("no response is left");
 }

@@ -8,7 +8,6 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use protocol::ErrorCode;
 use protocol::batch::{BatchBuilder, BatchOptions, Compression};
 use protocol::ids::{Offset, TimestampMs};
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -21,6 +20,7 @@ use protocol::messages::{
     BrokerId, FetchRequest, GroupId, OffsetCommitRequest, OffsetFetchRequest, ProduceRequest,
     TopicName,
 };
+use protocol::{ErrorCode, StrBytes};
 use sapwood_tests::metrics::Samples;
 use sapwood_tests::peers::python_packages;
 use sapwood_tests::process::{Cluster, Sapwood, free_port, ran, run_sapwood, wait, workspace};
@@ -232,4 +232,11 @@ fn every_broker_serves_version_0_of_the_offset_apis() {
             assert_eq!(found, [(offset, 0), (-1, ErrorCode::UnknownTopicOrPartition.code())]);
         }
     }
+    let metadata = Some(StrBytes::from_string("x".repeat(4000)));
+    let partition = OffsetCommitRequestPartition::default().with_committed_metadata(metadata);
+    let topic = OffsetCommitRequestTopic::default().with_name(name);
+    let topics = vec![topic.with_partitions(vec![partition; 300])];
+    let huge = OffsetCommitRequest::default().with_group_id(group).with_topics(topics);
+    let code = clients[0].ask(0, &huge).topics[0].partitions[0].error_code;
+    assert_eq!(code, ErrorCode::InvalidRequest.code(), "it is too large to forward");
 }

@@ -1,7 +1,7 @@
 //! Fetches of consumers from before Kafka 0.11, which get message sets instead of batches.
 //!
 //! Each fetch converts a limited amount in the queue `Partitions::conversions`, so consumers take turns. A batch that is too large for
-//! that goes to `Partitions::decompressions`, where it does not delay them.
+//! that goes to `Partitions::large_conversions`, where it does not delay them.
 //!
 //! A message set cannot represent a transaction marker or a batch that compaction has emptied, so the consumer cannot advance past them.
 //! If a read yields nothing else, the broker therefore reads further. Otherwise, the consumer would repeat the same fetch forever.
@@ -17,11 +17,16 @@ use protocol::messages::FetchResponse;
 use storage::disk::AnyDisk;
 
 use super::{Attempt, FetchContext};
+use crate::api::converted::{counted, is_memory_scarce};
+use crate::node::Broker;
 use crate::node::hosted::{Hosted, Partition, Topics};
 use crate::partition::{Fetch, Fetched, PartitionRequest};
 
 /// The first version whose consumers rotate their partitions, so that each one gets to be first in a response (KIP-74).
 const ROTATES_SINCE: i16 = 3;
+
+/// Replaces [`SMALL_LEN_MAX`] while memory is scarce. A response is then about as large as any connection's outbox may be.
+const SCARCE_LEN_MAX: usize = 512 << 10;
 
 /// The maximum number of times that one fetch skips ahead.
 const SKIPS_MAX: usize = 1_000;
@@ -78,15 +83,20 @@ impl FetchContext {
             }
             let wanted = self.responder.wanted_mut().iter().map(|(_, wanted)| *wanted).collect();
             let left = self.limits.bytes_max;
-            let round = Round { format, attempt, wanted, left, skips: Vec::new(), large: None };
+            let (broker, skips) = (Arc::clone(&self.broker), Vec::new());
+            let round = Round { broker, format, attempt, wanted, left, skips, large: None };
             let partitions = &self.broker.partitions;
             let mut round = partitions.conversions.run(move || round.convert_small()).await;
             if round.large.is_some() {
-                round = partitions.decompressions.run(move || round.convert_large()).await;
+                round = partitions.large_conversions.run(move || round.convert_large()).await;
             }
             let Round { attempt, skips, .. } = round;
             let has_news =
                 attempt.has_records() || attempt.results.iter().any(|one| one.outcome.is_err());
+            if !has_news && skips.is_empty() {
+                // A large batch must wait for memory. Without a pause, the consumer would spin.
+                tokio::time::sleep_until(deadline).await;
+            }
             if skips_left == 0 || skips.iter().all(|skip| skip.is_at_end && has_news) {
                 return attempt;
             }
@@ -107,6 +117,7 @@ impl Attempt {
 
 /// The conversion of one attempt.
 struct Round {
+    broker: Arc<Broker>,
     format: Format,
     attempt: Attempt,
     /// The requests, in the order of the attempt's results.
@@ -131,7 +142,8 @@ struct Skip {
 impl Round {
     /// Replaces the batches of each partition with a message set.
     fn convert_small(mut self) -> Self {
-        let mut budget = Budget::for_batches_up_to(SMALL_LEN_MAX);
+        let len_max = if is_memory_scarce(&self.broker) { SCARCE_LEN_MAX } else { SMALL_LEN_MAX };
+        let mut budget = Budget::for_batches_up_to(len_max);
         for place in 0..self.wanted.len() {
             let Ok(records) = &mut self.attempt.results[place].outcome else { continue };
             let stored = std::mem::take(&mut records.bytes);
@@ -144,6 +156,7 @@ impl Round {
 
     fn convert_large(mut self) -> Self {
         if let Some((place, stored)) = self.large.take()
+            && !is_memory_scarce(&self.broker)
             && !self.convert(place, stored, &mut Budget::for_batches_up_to(UNPACKED_LEN_MAX))
         {
             self.attempt.results[place].outcome = Err(ErrorCode::UnsupportedForMessageFormat);
@@ -164,7 +177,7 @@ impl Round {
             Ok(set) => {
                 self.left = self.left.saturating_sub(set.messages.len());
                 records.hosted.metrics.fetch_conversions.add(set.count);
-                records.bytes = set.messages.into();
+                records.bytes = counted(set.messages.into(), &self.broker.metrics);
             }
             Err(BatchError::Compression(CompressionError::TooLarge { .. })) => return false,
             Err(_) => *outcome = Err(ErrorCode::CorruptMessage),

@@ -59,6 +59,10 @@ impl Api for FetchRequest {
         }
     }
 
+    fn has_converted_records(version: i16) -> bool {
+        Format::of_fetch(version).is_some()
+    }
+
     /// Authorizes followers only. A consumer's incremental fetch lists just the changes to its session, so [`Readable`] authorizes a
     /// consumer's topics as they are read.
     fn authorize(&mut self, gate: &mut Gate<'_, Self>) -> Result<(), Denial> {

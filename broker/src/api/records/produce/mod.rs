@@ -135,7 +135,11 @@ fn validate_and_append(
         if topics.iter().all(AcceptedTopic::is_validated) {
             return context.append(topics);
         }
-        broker.partitions.decompressions.run(move || context.append(topics)).await
+        let queue = match context.version < PRODUCE_BATCHES_SINCE {
+            true => &broker.partitions.large_conversions,
+            false => &broker.partitions.decompressions,
+        };
+        queue.run(move || context.append(topics)).await
     }))
 }
 
