@@ -33,7 +33,7 @@ pub(super) const LINKED_PRODUCER_IDS_FROM: ProducerId = ProducerId(1 << 39);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PutLink {
     /// The definition, which the broker has validated.
-    pub spec: LinkSpec,
+    pub spec: Arc<LinkSpec>,
     /// The id of the cluster that the broker has reached with this definition.
     pub source_cluster_id: Arc<str>,
     /// True if the link must not exist, false if it must.
@@ -108,7 +108,7 @@ pub(super) fn put(request: PutLink, draft: &mut Draft) -> Result<(), Refusal> {
         }
         held.producer_ids_from
     };
-    let link = Link { spec, source_cluster_id, producer_ids_from };
+    let link = Link { spec: Arc::unwrap_or_clone(spec), source_cluster_id, producer_ids_from };
     reserve_producer_ids(&link, producer_ids_from, draft);
     draft.add(LinkRecord { name, link: Some(Arc::new(link)) });
     Ok(())

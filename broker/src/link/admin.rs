@@ -50,7 +50,7 @@ async fn put(broker: &Broker, mut spec: LinkSpec, is_new: bool) -> Result<(), Re
         invalid(format!("broker {} cannot use the source: {why}", broker.node_id))
     })?;
     enable_links(broker).await?;
-    let (link, spec) = (source.spec.name.as_str(), source.spec.clone());
+    let (link, spec) = (source.spec.name.as_str(), source.spec.clone().into());
     let put = PutLink { spec, source_cluster_id: cluster_id.as_str().into(), is_new };
     broker.controller.submit(put).await??;
     info!(link, source = cluster_id.as_str(), is_new, "stored the definition of a link");

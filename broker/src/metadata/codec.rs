@@ -283,6 +283,15 @@ fn take_text<'a>(input: &mut Reader<'a>) -> Result<&'a str, CodecError> {
         .map_err(|_| CodecError::Invalid("string is not UTF-8"))
 }
 
+impl<T: Field> Field for Arc<T> {
+    fn put(&self, out: &mut Vec<u8>) {
+        T::put(self, out);
+    }
+    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
+        T::take(input).map(Self::new)
+    }
+}
+
 impl Field for Arc<str> {
     fn put(&self, out: &mut Vec<u8>) {
         put_text(self, out);

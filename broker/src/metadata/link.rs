@@ -6,7 +6,7 @@ use std::sync::Arc;
 use protocol::ids::{ProducerId, TimestampMs, TopicId};
 use protocol::link::{LinkSetting, LinkSpec, LinkState};
 
-use super::codec::{CodecError, Field, Reader, codes, enums, structs};
+use super::codec::{codes, enums, structs};
 use super::quota::{QuotaEntity, QuotaKey};
 use super::security::{AclEntry, ResourcePattern};
 
@@ -78,15 +78,6 @@ structs! {
         replication_factor, bytes_per_second_max, fetch_bytes_max
     }
     LinkedTopic { link, source_id, state, since, epoch_shift, stopped }
-}
-
-impl Field for Arc<Link> {
-    fn put(&self, out: &mut Vec<u8>) {
-        Link::put(self, out);
-    }
-    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-        Link::take(input).map(Self::new)
-    }
 }
 
 enums! {

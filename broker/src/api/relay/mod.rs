@@ -122,7 +122,10 @@ fn while_running<R: Send + 'static>(stage: Stage<R>, pass: OwnedRwLockReadGuard<
         Stage::Running(work) => {
             Stage::Running(Box::pin(async move { while_running(work.await, pass) }))
         }
-        done => done,
+        done => {
+            drop(pass);
+            done
+        }
     }
 }
 

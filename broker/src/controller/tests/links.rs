@@ -20,7 +20,7 @@ fn set_level(harness: &mut Harness, level: i16) -> Result<(), Refusal> {
 fn put(source: &str, is_new: bool) -> PutLink {
     let spec =
         LinkSpec { name: "old".into(), bootstrap: "kafka:9092".into(), ..LinkSpec::default() };
-    PutLink { spec, source_cluster_id: source.into(), is_new }
+    PutLink { spec: spec.into(), source_cluster_id: source.into(), is_new }
 }
 
 /// Returns a cluster of one broker with the link "old".

@@ -208,7 +208,8 @@ fn select(change: &LinkChange, image: &Image) -> Result<Vec<(Arc<Topic>, LinkedT
         if is_named && !applies(state) {
             return Err(invalid(format!("cannot {action} topic {name}, because it is {state}")));
         }
-        if !is_named && !(change.topics.is_empty() && applies(state)) {
+        let is_selected = is_named || (change.topics.is_empty() && applies(state));
+        if !is_selected {
             continue;
         }
         if let Some(reason) = linked.stopped.as_ref().filter(|_| *action != LinkAction::Leave) {

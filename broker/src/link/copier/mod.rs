@@ -183,11 +183,12 @@ impl Copier {
     fn fail(&mut self, key: Key, problem: String) {
         self.source.metrics.errors.of(LinkTask::Copy).increment();
         self.state(key).paused_until = Some(Instant::now() + PAUSE);
-        let before =
-            self.source.progress.lock().entry(key).or_default().problem.replace(problem.clone());
-        if before.as_ref() != Some(&problem) {
+        let mut progress = self.source.progress.lock();
+        let known = &mut progress.entry(key).or_default().problem;
+        if known.as_ref() != Some(&problem) {
             let (link, topic_id, partition) = (self.source.spec.name.as_str(), key.0, key.1);
             tracing::debug!(link, %topic_id, %partition, problem, "cannot copy a partition");
+            *known = Some(problem);
         }
     }
 

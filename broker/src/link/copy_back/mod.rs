@@ -224,6 +224,7 @@ impl Copier {
     }
 }
 
+#[expect(clippy::needless_pass_by_value, reason = "passed to map_err")]
 fn temporary(error: impl ToString) -> Failure {
     Failure::Temporary(error.to_string())
 }
