@@ -155,7 +155,7 @@ async fn records_and_offsets_follow_a_link_that_switches_back_and_forth() {
         assert_eq!(link.committed(&link.source).await, Some(2), "the offset is handed back");
         link.change(LinkAction::Switch).await;
     };
-    let count = link.write_during(ProducerOptions::default(), switching).await;
+    let count = link.write_during(ProducerOptions::default(), Box::pin(switching)).await;
     link.await_ends(3 + count).await;
     for client in [&link.source, &link.here] {
         assert_eq!(link.values(client).await[3..], (0..count).collect::<Vec<_>>());
