@@ -1,20 +1,27 @@
 //! Join and leave: start and stop forwarding clients to the source.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use client::Error;
 use client::admin::ListedTransaction;
 use protocol::ErrorCode;
 use protocol::ids::TopicPartition;
 use protocol::link::{LinkCheck, LinkState};
-use tracing::info;
+use tokio::time::{sleep, timeout};
+use tracing::{info, warn};
 
 use super::check;
 use super::groups::{active_groups, list_transactions};
 use super::scope::{Scope, linked_partitions};
 use crate::controller::{ChangeLinkState, Refusal};
+use crate::link::peer::{self, PeerRequest, Report};
 use crate::node::switching::RELAY_PREFIX;
 use crate::switch::list;
+
+/// The maximum time to wait until all brokers have seen a change. The controller normally fences a silent broker sooner.
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(20);
+const PROPAGATION_BACKOFF: Duration = Duration::from_millis(500);
 
 pub(super) async fn join(scope: Scope) -> Result<Vec<LinkCheck>, Refusal> {
     let producer_ids_from = scope.producer_ids_from().await.map_err(unavailable)?;
@@ -101,8 +108,29 @@ async fn apply(
         let (topics, state) = (request.topics.len(), request.to);
         scope.broker.controller.submit(request).await??;
         info!(link = scope.change.link.as_str(), topics, %state, "changed the state of linked topics");
+        Box::pin(await_brokers(scope)).await;
     }
     Ok(checks)
+}
+
+/// Waits until every active broker has seen the change. One that has not seen a join rejects records with an error that is not retried.
+async fn await_brokers(scope: &Scope) {
+    let (image, mut topics) = (scope.broker.image(), Vec::new());
+    for (topic, _) in &scope.topics {
+        topics.extend(image.links().topic(topic.id).map(|linked| (topic.id, linked.since)));
+    }
+    let request = PeerRequest::Report(Report { topics, drains: false });
+    let confirming = async {
+        while peer::ask_all(&scope.broker, &request).await.is_err() {
+            sleep(PROPAGATION_BACKOFF).await;
+        }
+    };
+    if timeout(PROPAGATION_TIMEOUT, confirming).await.is_err() {
+        warn!(
+            link = scope.change.link.as_str(),
+            "some brokers have not confirmed the new state of linked topics"
+        );
+    }
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
