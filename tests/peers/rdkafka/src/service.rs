@@ -17,6 +17,8 @@ pub async fn serve(bootstrap: &str, topic: &str, group: &str, dir: &Path) -> Res
     let consumer: BaseConsumer = config
         .set("group.id", group)
         .set("auto.offset.reset", "earliest")
+        // Dropping the consumer polls and discards records, whose offsets must not be committed.
+        .set("enable.auto.offset.store", "false")
         .set("heartbeat.interval.ms", "500")
         .create()?;
     consumer.subscribe(&[topic])?;
@@ -28,10 +30,12 @@ pub async fn serve(bootstrap: &str, topic: &str, group: &str, dir: &Path) -> Res
         producer.send(record, LIMIT).await.map_err(|(error, _)| error)?;
         acked.write_all(format!("{value}\n").as_bytes())?;
         while let Some(message) = consumer.poll(Duration::from_millis(1)) {
-            read.write_all(&[message?.payload().unwrap_or_default(), b"\n"].concat())?;
+            let message = message?;
+            read.write_all(&[message.payload().unwrap_or_default(), b"\n"].concat())?;
+            consumer.store_offset_from_message(&message)?;
         }
         tokio::time::sleep(Duration::from_millis(150)).await;
     }
-    // Dropping the consumer commits its positions.
+    // Dropping the consumer commits the stored offsets.
     Ok(())
 }
