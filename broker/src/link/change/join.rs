@@ -15,11 +15,11 @@ use super::check;
 use super::groups::{active_groups, list_transactions};
 use super::scope::{Scope, linked_partitions};
 use crate::controller::{ChangeLinkState, Refusal};
-use crate::link::peer::{self, PeerRequest, Report};
+use crate::link::peer::{PeerRequest, Report};
 use crate::node::switching::RELAY_PREFIX;
 use crate::switch::list;
 
-/// The maximum time to wait until all brokers have seen a change. The controller normally fences a silent broker sooner.
+/// The maximum time to wait until all brokers have seen a change.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(20);
 const PROPAGATION_BACKOFF: Duration = Duration::from_millis(500);
 
@@ -121,7 +121,7 @@ async fn await_brokers(scope: &Scope) {
     }
     let request = PeerRequest::Report(Report { topics, drains: false });
     let confirming = async {
-        while peer::ask_all(&scope.broker, &request).await.is_err() {
+        while scope.ask_all(&request).await.is_err() {
             sleep(PROPAGATION_BACKOFF).await;
         }
     };
