@@ -106,7 +106,7 @@ fn keep_a_recreated_topic(migration: &Migration) {
     let is_stopped = || {
         let link = json(target, "link describe kafka")?;
         let topic = link["topics"].as_array()?.iter().find(|one| one["topic"] == "payments")?;
-        topic["problem"].as_str()?.contains("at the source").then_some(())
+        topic["problem"].as_str()?.starts_with("the topic was").then_some(())
     };
     wait::until_slowly("a report of the recreated topic", LIMIT, is_stopped).expect("in time");
     assert_eq!(run_sapwood(target, read).expect("the copy"), "1000\n");
