@@ -140,7 +140,11 @@ fn a_switch_never_commits_while_the_sides_differ_and_releases_in_time() {
         ends(8, 9),
         ends(10, 9),
         equal_but(|it| it.partitions[0].0.awaits_copy = true),
-        equal_but(|it| it.partitions[0].0.high_watermark = Offset(8)),
+        equal_but(|it| it.partitions[0].0.durable = Offset(8)),
+        equal_but(|it| {
+            let here = &mut it.partitions[0].0;
+            (here.high_watermark, here.durable) = (Offset(8), Offset(8));
+        }),
         equal_but(|it| it.partitions[0].1.last_stable = Offset(8)),
         equal_but(|it| it.open_transactions.push(("t".into(), Duration::ZERO))),
     ];
