@@ -1,5 +1,6 @@
 //! Links: their definitions, and the states of their topics. [`LinkState`] lists the legal transitions.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use protocol::ErrorCode;
@@ -51,6 +52,9 @@ pub struct ChangeLinkState {
     pub to: LinkState,
     /// The lowest producer id that the cluster may assign from now on.
     pub producer_ids_from: Option<ProducerId>,
+    /// True if the request assumes that other topics of the link are joined, false if it assumes that none are. This determines
+    /// whether groups move with the topics. A request that only ends a hold assumes nothing.
+    pub others_are_joined: Option<bool>,
 }
 
 /// A request to end a link. Its topics, ACLs and quotas stay.
@@ -82,7 +86,7 @@ pub struct RaiseLeaderEpochs {
 
 structs! {
     PutLink { spec, source_cluster_id, is_new }
-    ChangeLinkState { link, topics, to, producer_ids_from }
+    ChangeLinkState { link, topics, to, producer_ids_from, others_are_joined }
     FinishLink { link, force, validate_only }
     StopLinkedTopic { topic, reason }
     RaiseLeaderEpochs { partitions }
@@ -132,6 +136,7 @@ pub(super) fn change_state(
     draft: &mut Draft,
 ) -> Result<(), Refusal> {
     let link = Arc::clone(find_link(&request.link, draft.image())?);
+    check_others(request, draft.image())?;
     draft.attempt(false, |draft| {
         if let Some(first) = request.producer_ids_from {
             reserve_producer_ids(&link, first, draft);
@@ -154,6 +159,21 @@ pub(super) fn change_state(
         reversed.iter().for_each(|topic| renew_leaders(topic, draft));
         Ok(())
     })
+}
+
+/// Rejects a request that another command has overtaken. Two partial switches could otherwise each leave the groups to the other.
+fn check_others(request: &ChangeLinkState, image: &Image) -> Result<(), Refusal> {
+    let Some(are_joined) = request.others_are_joined else { return Ok(()) };
+    let named: BTreeSet<TopicId> = request.topics.iter().map(|(id, _)| *id).collect();
+    let others = image.links().topics_of(&request.link).filter(|(id, _)| !named.contains(id));
+    let states: BTreeSet<LinkState> = others.map(|(_, linked)| linked.state).collect();
+    let is_held =
+        states.contains(&LinkState::Switching) || states.contains(&LinkState::SwitchingBack);
+    if is_held || states.contains(&LinkState::Joined) != are_joined {
+        let message = "another command is changing other topics of the link; try again";
+        return Err(Refusal::new(ErrorCode::InvalidUpdateVersion, message));
+    }
+    Ok(())
 }
 
 /// Returns the current state of a topic, if the request may change it.

@@ -85,8 +85,13 @@ fn expired_holds(
             expired.entry((Arc::clone(&linked.link), before)).or_default().push(hold);
         }
     }
-    let request =
-        |((link, to), topics)| ChangeLinkState { link, topics, to, producer_ids_from: None };
+    let request = |((link, to), topics)| ChangeLinkState {
+        link,
+        topics,
+        to,
+        producer_ids_from: None,
+        others_are_joined: None,
+    };
     expired.into_iter().map(request).collect()
 }
 
@@ -131,8 +136,8 @@ async fn copy_offsets_back(broker: &Broker) {
             if is_first && is_here && !partitions.is_empty() {
                 let here: &Admin = here.get_or_insert_with(|| own_client(broker));
                 let there = Admin::new(source.cluster.clone());
-                failures =
-                    Box::pin(copy_offsets(here, &there, &source, &partitions, Rewind::No)).await;
+                let copying = copy_offsets(here, &there, &source, &partitions, &there, Rewind::No);
+                failures = Box::pin(copying).await;
             }
             // The members from before the switch stay in the source's groups until their sessions expire.
             failures.retain(|error| !has_members(error));

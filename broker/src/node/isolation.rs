@@ -31,6 +31,8 @@ pub(crate) struct IsolationDetector(Mutex<LastContact>);
 struct LastContact {
     /// The time of the first heartbeat that no controller has answered; `None` if the last one was answered.
     unanswered_since: Option<Instant>,
+    /// The send time of the last heartbeat that found this broker unfenced; `None` if it sends no heartbeats.
+    confirmed_at: Option<Instant>,
     /// The time at which each replica last fetched from this broker.
     fetched_at: BTreeMap<NodeId, Instant>,
     /// The time at which all other brokers last refused connections.
@@ -42,6 +44,17 @@ impl IsolationDetector {
     pub(crate) fn tried(&self, sent: Instant, is_answered: bool) {
         let unanswered_since = &mut self.0.lock().unanswered_since;
         *unanswered_since = if is_answered { None } else { unanswered_since.or(Some(sent)) };
+    }
+
+    /// Records the send time of a heartbeat that found this broker unfenced, or `None` if no other node could fence it.
+    pub(crate) fn confirm(&self, sent: Option<Instant>) {
+        self.0.lock().confirmed_at = sent;
+    }
+
+    /// Returns whether the session may have expired. A process that was paused notices this before any heartbeat has failed.
+    pub(crate) fn may_be_fenced(&self, now: Instant, session: Duration) -> bool {
+        let heard = self.0.lock();
+        heard.confirmed_at.or(heard.unanswered_since).is_some_and(|at| now >= at.after(session))
     }
 
     /// Records that a replica has fetched.
@@ -119,6 +132,18 @@ mod tests {
         assert!(!is_lost(112) && is_lost(113), "a replica fetched at 104");
         detector.tried(at(113), true);
         assert!(!is_lost(200));
+    }
+
+    #[test]
+    fn a_paused_broker_may_be_fenced_although_no_heartbeat_has_failed() {
+        let detector = IsolationDetector::default();
+        detector.confirm(Some(at(10)));
+        assert!(!detector.may_be_fenced(at(18), SESSION));
+        assert!(
+            detector.may_be_fenced(at(19), SESSION) && !detector.is_unanswered(at(19), SESSION)
+        );
+        detector.confirm(None);
+        assert!(!detector.may_be_fenced(at(100), SESSION), "it is the only node");
     }
 
     #[test]

@@ -85,6 +85,11 @@ impl Peers {
         self.isolation.lost_for(self.clock.instant(), self.session()).is_some()
     }
 
+    /// Returns whether the controllers have not confirmed this broker's session for a session timeout.
+    pub(crate) fn may_be_fenced(&self) -> bool {
+        self.isolation.may_be_fenced(self.clock.instant(), self.session())
+    }
+
     /// Returns whether the controllers have been silent for a session timeout.
     pub(crate) fn is_unanswered(&self) -> bool {
         self.isolation.is_unanswered(self.clock.instant(), self.session())

@@ -56,6 +56,7 @@ async fn send_heartbeats(
         if broker.controller.is_alone() {
             // No later heartbeat would clear a failure of the last one.
             broker.peers.isolation.tried(broker.platform.clock.instant(), true);
+            broker.peers.isolation.confirm(None);
             if images.changed().await.is_err() {
                 return;
             }
@@ -67,6 +68,9 @@ async fn send_heartbeats(
         logged.disks(!broker.partitions.takes_records());
         let answer = beat(&broker, caught_up, false, interval).await;
         broker.peers.isolation.tried(sent, answer.is_ok());
+        if matches!(answer, Ok(Ok(HeartbeatReply { fenced: false, .. }))) {
+            broker.peers.isolation.confirm(Some(sent));
+        }
         if answer.is_err() && broker.peers.is_last_alive().await {
             broker.peers.isolation.note_alone(broker.platform.clock.instant());
         }

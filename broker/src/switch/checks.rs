@@ -112,6 +112,9 @@ pub(super) fn unsettled(earlier: Option<&Observation>, now: &Observation) -> Vec
     let differing = each(now, |here, source| {
         let (end, last_stable) = (source.high_watermark, source.last_stable);
         let is_equal = [here.end, here.durable, last_stable] == [end; 3];
+        if is_equal && !source.is_replicated {
+            return Some(" (the source has not replicated its last records)".to_owned());
+        }
         (!is_equal || here.awaits_copy).then(|| {
             let ours = here.durable;
             format!(" (offset {ours} here, {end} at the source, last stable offset {last_stable})")

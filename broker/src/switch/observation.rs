@@ -61,6 +61,8 @@ pub struct SourceEnd {
     pub high_watermark: Offset,
     /// The last stable offset, which is lower while a transaction is open.
     pub last_stable: Offset,
+    /// False if the leader may have records beyond the high watermark, which it may have acknowledged for `acks=1`.
+    pub is_replicated: bool,
 }
 
 /// A group member that has not moved to this cluster.

@@ -25,7 +25,8 @@ fn ends(here: i64, source: i64) -> Observation {
         coordinator_epoch: -1,
         copy_back_error: None,
     };
-    let source = SourceEnd { high_watermark: Offset(source), last_stable: Offset(source) };
+    let end = Offset(source);
+    let source = SourceEnd { high_watermark: end, last_stable: end, is_replicated: true };
     Observation { partitions: vec![(progress, source)], ..Observation::default() }
 }
 
@@ -146,6 +147,7 @@ fn a_switch_never_commits_while_the_sides_differ_and_releases_in_time() {
             (here.high_watermark, here.durable) = (Offset(8), Offset(8));
         }),
         equal_but(|it| it.partitions[0].1.last_stable = Offset(8)),
+        equal_but(|it| it.partitions[0].1.is_replicated = false),
         equal_but(|it| it.open_transactions.push(("t".into(), Duration::ZERO))),
     ];
     for seen in unsettled {

@@ -103,7 +103,7 @@ impl Relay {
 
     /// Fails if the controllers may have fenced this broker. A switch does not wait for it then, and would miss what it acknowledges.
     fn check_contact(&self) -> Result<(), Failure> {
-        match self.broker.peers.is_unanswered() {
+        match self.broker.peers.may_be_fenced() {
             true => Err(Failure::Unavailable("this broker cannot reach a controller".into())),
             false => Ok(()),
         }

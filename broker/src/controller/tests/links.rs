@@ -54,7 +54,13 @@ fn linked(harness: &Harness) -> LinkedTopic {
 
 fn change(harness: &Harness, to: LinkState) -> ChangeLinkState {
     let topics = vec![(ID, linked(harness).since)];
-    ChangeLinkState { link: "old".into(), topics, to, producer_ids_from: None }
+    ChangeLinkState {
+        link: "old".into(),
+        topics,
+        to,
+        producer_ids_from: None,
+        others_are_joined: None,
+    }
 }
 
 fn go(harness: &mut Harness, to: LinkState) -> Result<(), Refusal> {
@@ -154,6 +160,31 @@ fn a_switch_that_was_given_up_cannot_complete_a_later_one() {
     go(&mut harness, LinkState::Switching).expect("switching again");
     assert_eq!(code(harness.ask(late)), ErrorCode::InvalidUpdateVersion);
     assert_eq!(harness.controller.image().producer_ids().next, LINKED_PRODUCER_IDS_FROM);
+}
+
+#[test]
+fn a_partial_switch_fails_if_another_command_changes_the_other_topics() {
+    let mut harness = with_link();
+    let (name, id) = (TopicName::new("other").expect("a valid name"), TopicId(Uuid::from_u128(79)));
+    let topics = vec![orders(1, &[]), SourceTopic { name, source_id: id, ..orders(1, &[]) }];
+    harness.ask(CopyTopics { link: "old".into(), topics }).expect("the link exists");
+    let of_other = |harness: &Harness, to, are_joined| {
+        let since = harness.controller.image().links().topic(id).expect("it is linked").since;
+        let (topics, others_are_joined) = (vec![(id, since)], Some(are_joined));
+        ChangeLinkState { topics, others_are_joined, ..change(harness, to) }
+    };
+    let join = of_other(&harness, LinkState::Joined, false);
+    harness.ask(join).expect("joined");
+    for state in [LinkState::Joined, LinkState::Switching] {
+        go(&mut harness, state).expect("changed");
+        let stale = of_other(&harness, LinkState::Switching, false);
+        assert_eq!(code(harness.ask(stale)), ErrorCode::InvalidUpdateVersion, "{state}");
+    }
+    go(&mut harness, LinkState::Switched).expect("switched");
+    let stale = of_other(&harness, LinkState::Switching, true);
+    assert_eq!(code(harness.ask(stale)), ErrorCode::InvalidUpdateVersion);
+    let current = of_other(&harness, LinkState::Switching, false);
+    harness.ask(current).expect("it is the last joined topic");
 }
 
 #[test]

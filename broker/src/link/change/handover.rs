@@ -51,8 +51,9 @@ impl Scope {
             false => Vec::new(),
         };
         let partitions = [partitions, self.partitions()].concat();
-        let failures =
-            Box::pin(copy_offsets(from, to, &self.source, &partitions, Rewind::Yes)).await;
+        // A topic that stays switched may lag at the source, and its consumers keep reading here.
+        let copying = copy_offsets(from, to, &self.source, &partitions, &self.here, Rewind::Yes);
+        let failures = Box::pin(copying).await;
         // Unless the groups move now, one that has members there has moved already.
         if let Some(error) = failures.iter().find(|error| moves || !has_members(error)) {
             return Err(format!("cannot hand over the group offsets: {error}"));
@@ -106,15 +107,16 @@ impl Scope {
     }
 }
 
-/// Copies the offsets of the link's groups in these partitions, never beyond the end of the receiving log. Returns the failures.
+/// Copies the offsets of the link's groups in these partitions, never beyond the log ends in `read_at`. Returns the failures.
 pub(in crate::link) async fn copy_offsets(
     from: &Admin,
     to: &Admin,
     source: &LinkSource,
     partitions: &[TopicPartition],
+    read_at: &Admin,
     rewind: Rewind,
 ) -> Vec<Error> {
-    let ends = Box::pin(ends(to, partitions, Isolation::ReadUncommitted)).await;
+    let ends = Box::pin(ends(read_at, partitions, Isolation::ReadUncommitted)).await;
     let (ends, mut groups) = match (ends, from.list_groups().await) {
         (Ok(ends), Ok(groups)) => (ends, groups),
         (Err(error), _) | (_, Err(error)) => return vec![error],

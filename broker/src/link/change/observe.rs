@@ -6,7 +6,7 @@ use std::time::Duration;
 use client::Error;
 use client::admin::{Admin, GroupDescription, GroupMember};
 use client::cluster::Wanted;
-use client::offsets::OffsetAt;
+use client::offsets::{OffsetAt, ReadEpoch, epoch_ends};
 use protocol::Isolation;
 use protocol::ids::{Offset, TopicPartition};
 
@@ -77,13 +77,27 @@ impl Scope {
                 ));
             }
         }
+        let current = |of: &TopicPartition| {
+            let epoch = view.partition(of)?.leader_epoch;
+            Some((of.clone(), ReadEpoch { read: epoch, leader: epoch }))
+        };
+        let epochs: BTreeMap<_, _> = partitions.iter().filter_map(current).collect();
+        let appended: BTreeMap<_, _> =
+            epoch_ends(&self.source.cluster, &epochs).await.into_iter().collect();
         let stable = ends(&self.there, partitions, Isolation::ReadCommitted).await.map_err(text)?;
         let visible =
             ends(&self.there, partitions, Isolation::ReadUncommitted).await.map_err(text)?;
         let end = |of: &TopicPartition| {
             let both = visible.get(of).copied().zip(stable.get(of).copied());
-            let end =
-                both.map(|(high_watermark, last_stable)| SourceEnd { high_watermark, last_stable });
+            let end = both.map(|(high_watermark, last_stable)| {
+                let is_replicated = match appended.get(of) {
+                    Some(Ok(end)) => end.as_ref().is_none_or(|it| it.end <= high_watermark),
+                    // Before Kafka 2.3, only brokers may ask.
+                    Some(Err(Error::Unsupported { .. })) => true,
+                    Some(Err(_)) | None => false,
+                };
+                SourceEnd { high_watermark, last_stable, is_replicated }
+            });
             end.ok_or_else(|| format!("the source does not report the end of partition {of}"))
         };
         partitions.iter().map(end).collect()

@@ -132,6 +132,7 @@ impl Scope {
             topics,
             to,
             producer_ids_from: None,
+            others_are_joined: Some(self.others_are_joined),
         }
     }
 

@@ -158,7 +158,9 @@ impl Driver {
         let [before, held, after] = self.states;
         let topics = self.scope.versions(|state| state == held);
         let excludes_commit = !topics.is_empty();
-        let released = self.submit(self.scope.request(topics, before)).await.and_then(|it| it);
+        let request =
+            ChangeLinkState { others_are_joined: None, ..self.scope.request(topics, before) };
+        let released = self.submit(request).await.and_then(|it| it);
         let image = self.scope.broker.image();
         let has_moved =
             self.scope.topics.iter().all(|(topic, _)| {
