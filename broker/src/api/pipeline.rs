@@ -262,7 +262,7 @@ impl Stopwatch {
 }
 
 /// Handles a request with an unsupported version. ApiVersions gets a version 0 response with the supported version range (KIP-511),
-/// so that the client can retry. For any other API there is no format that the client is sure to understand, so the connection is closed.
+/// so that the client can retry. Other APIs have no version that every client can decode, so the broker closes the connection.
 fn unsupported(row: &Row, head: &RequestHead) -> RawResponse {
     if row.key == ApiKey::ApiVersions {
         let response = api_versions::unsupported_version();

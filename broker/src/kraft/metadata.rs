@@ -13,7 +13,7 @@ use crate::metadata::{Image, METADATA_VERSION};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct KafkaMetadata {
     /// The cluster in its stopped state: all brokers are fenced and no partition has a leader, so the first election raises each leader
-    /// epoch. The features are at Sapwood's highest levels, and the configuration is not validated. There is no cluster id, because Kafka
+    /// epoch. The features are at Sapwood's highest levels, and the configuration is not validated. The cluster id is unset, because Kafka
     /// stores it only in `meta.properties`.
     pub image: Image,
     /// The levels that Kafka had finalized. They include a supported level of `metadata.version`.

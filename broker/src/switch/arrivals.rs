@@ -2,7 +2,7 @@
 //!
 //! Membership does not move. A member that learned this from the new coordinator would give up its partitions without committing, and
 //! their records would be processed twice. So the group stays empty at first: its members are asked to release their partitions, their
-//! commits are accepted as commits from outside the group, and nobody joins until the last member has released.
+//! commits are accepted as commits from outside the group, and joins are delayed until all members have released their partitions.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

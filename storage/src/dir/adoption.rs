@@ -49,7 +49,7 @@ pub enum Stage {
     Finished,
     /// There are two metadata logs of Kafka, because Kafka was started after an adoption.
     Ambiguous,
-    /// There is no metadata log.
+    /// The metadata log is missing.
     NoLog,
 }
 
