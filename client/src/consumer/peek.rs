@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
-use protocol::Isolation;
+use protocol::batch::BatchHeader;
 use protocol::ids::{Offset, ProducerId, TopicPartition};
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+use protocol::messages::fetch_response::PartitionData;
 use protocol::messages::{ApiKey, BrokerId, FetchRequest};
+use protocol::{ErrorCode, Isolation};
 
 use super::completed_fetch::{Aborted, CompletedFetch};
 use super::fetch::BY_NAME_MAX;
@@ -35,27 +37,7 @@ impl Peek {
         from: Offset,
         bytes_max: i32,
     ) -> Result<Self, Error> {
-        let partition = FetchPartition::default()
-            .with_partition(of.partition.get())
-            .with_fetch_offset(from.get())
-            .with_partition_max_bytes(bytes_max);
-        let topics = by_topic([(of, partition)].into_iter(), |name, partitions| {
-            FetchTopic::default().with_topic(name).with_partitions(partitions)
-        });
-        let request = FetchRequest::default()
-            .with_replica_id(BrokerId(-1))
-            .with_max_bytes(bytes_max)
-            .with_isolation_level(Isolation::ReadCommitted.code())
-            .with_topics(topics);
-        let connection = cluster.node(cluster.leader_of(of).await?, Lane::Fetch).await?;
-        let version =
-            connection.versions().pick_up_to(ApiKey::Fetch, BY_NAME_MAX, connection.address())?;
-        let response = connection.send(&request, version, Duration::ZERO).await?.await?;
-        let doing = || format!("read records of {of}");
-        Error::check(response.error_code, None, doing)?;
-        let mut partitions = response.responses.into_iter().flat_map(|topic| topic.partitions);
-        let data = partitions.next().unwrap_or_default();
-        Error::check(data.error_code, None, doing)?;
+        let data = fetch(cluster, of, from, bytes_max, Isolation::ReadCommitted).await?;
         let aborted = data.aborted_transactions.iter().flatten().map(|aborted| Aborted {
             producer: ProducerId(aborted.producer_id.0),
             first: Offset(aborted.first_offset),
@@ -66,6 +48,20 @@ impl Peek {
         fetched.unpacked_bytes_max = Self::UNPACKED_BYTES_MAX;
         fetched.headers_max = Self::HEADERS_MAX;
         Ok(Self { fetched, bytes })
+    }
+
+    /// Returns the header of the batch that contains an offset, or else of the next one, even if its transaction is open or aborted.
+    /// Returns `None` if the offset is outside the log.
+    pub async fn batch_header(
+        cluster: &Cluster,
+        of: &TopicPartition,
+        at: Offset,
+    ) -> Result<Option<BatchHeader>, Error> {
+        match fetch(cluster, of, at, 1, Isolation::ReadUncommitted).await {
+            Ok(data) => Ok(data.records.and_then(|records| BatchHeader::read(&records).ok())),
+            Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     /// Returns the size of the fetched batches.
@@ -90,4 +86,35 @@ impl Iterator for Peek {
     fn next(&mut self) -> Option<Self::Item> {
         self.fetched.take().inspect_err(|_| self.fetched.skip_batch()).transpose()
     }
+}
+
+async fn fetch(
+    cluster: &Cluster,
+    of: &TopicPartition,
+    from: Offset,
+    bytes_max: i32,
+    isolation: Isolation,
+) -> Result<PartitionData, Error> {
+    let partition = FetchPartition::default()
+        .with_partition(of.partition.get())
+        .with_fetch_offset(from.get())
+        .with_partition_max_bytes(bytes_max);
+    let topics = by_topic([(of, partition)].into_iter(), |name, partitions| {
+        FetchTopic::default().with_topic(name).with_partitions(partitions)
+    });
+    let request = FetchRequest::default()
+        .with_replica_id(BrokerId(-1))
+        .with_max_bytes(bytes_max)
+        .with_isolation_level(isolation.code())
+        .with_topics(topics);
+    let connection = cluster.node(cluster.leader_of(of).await?, Lane::Fetch).await?;
+    let version =
+        connection.versions().pick_up_to(ApiKey::Fetch, BY_NAME_MAX, connection.address())?;
+    let response = connection.send(&request, version, Duration::ZERO).await?.await?;
+    let doing = || format!("read records of {of}");
+    Error::check(response.error_code, None, doing)?;
+    let mut partitions = response.responses.into_iter().flat_map(|topic| topic.partitions);
+    let data = partitions.next().unwrap_or_default();
+    Error::check(data.error_code, None, doing)?;
+    Ok(data)
 }

@@ -1,25 +1,19 @@
 //! Finds the offset at which copying back continues.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use client::admin::Admin;
-use client::cluster::{Lane, Wanted};
+use client::cluster::Wanted;
+use client::consumer::Peek;
 use client::offsets::{OffsetAt, ReadEpoch, epoch_ends};
 use client::{Cluster, Error};
+use protocol::Isolation;
 use protocol::batch::BatchHeader;
-use protocol::fields::text;
 use protocol::ids::{LeaderEpoch, Offset, TopicPartition};
-use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
-use protocol::messages::{BrokerId, FetchRequest};
-use protocol::{ApiKey, ErrorCode, Isolation};
 use storage::log::ReadLimits;
 
 use super::{Copier, Failure, Position, temporary};
 use crate::node::hosted::Hosted;
-
-/// The last version of Fetch that identifies topics by name.
-const BY_NAME_MAX: i16 = 12;
 
 /// Returns the end of the source's log, if that log is a prefix of the one here.
 pub(super) async fn locate(copier: &Copier, hosted: &Hosted) -> Result<Position, Failure> {
@@ -44,8 +38,11 @@ pub(super) async fn locate(copier: &Copier, hosted: &Hosted) -> Result<Position,
         return Err(diverged());
     }
     let last = Offset(end.get() - 1);
-    let theirs =
-        if last < Offset::ZERO { None } else { Box::pin(fetch(cluster, of, last)).await? };
+    let theirs = if last < Offset::ZERO {
+        None
+    } else {
+        Box::pin(Peek::batch_header(cluster, of, last)).await?
+    };
     let identity =
         |it: &BatchHeader| (it.base_offset, it.last_offset_delta, it.producer_id, it.max_timestamp);
     // Retention or compaction may have removed or rewritten the batch on either side. It cannot be compared then.
@@ -77,33 +74,4 @@ async fn log_end(
     let end = listed.transpose()?.and_then(|listed| listed.offset);
     let end = end.filter(|end| appended.is_none_or(|appended| appended == *end));
     end.ok_or_else(|| temporary("the source has not replicated its last records yet"))
-}
-
-/// Returns the header of the source's batch that contains an offset.
-async fn fetch(
-    cluster: &Cluster,
-    of: &TopicPartition,
-    from: Offset,
-) -> Result<Option<BatchHeader>, Error> {
-    let partition = FetchPartition::default()
-        .with_partition(of.partition.get())
-        .with_fetch_offset(from.get())
-        .with_partition_max_bytes(1);
-    let topic =
-        FetchTopic::default().with_topic(text(&of.topic).into()).with_partitions(vec![partition]);
-    let request = FetchRequest::default().with_replica_id(BrokerId(-1)).with_topics(vec![topic]);
-    let connection = cluster.node(cluster.leader_of(of).await?, Lane::Ordinary).await?;
-    let version =
-        connection.versions().pick_up_to(ApiKey::Fetch, BY_NAME_MAX, connection.address())?;
-    let response = connection.send(&request, version, Duration::ZERO).await?.await?;
-    let data = response
-        .responses
-        .into_iter()
-        .flat_map(|topic| topic.partitions)
-        .next()
-        .unwrap_or_default();
-    if data.error_code != ErrorCode::OffsetOutOfRange.code() {
-        Error::check(data.error_code, None, || format!("read {of}"))?;
-    }
-    Ok(data.records.and_then(|records| BatchHeader::read(&records).ok()))
 }
