@@ -6,13 +6,13 @@ use bytes::Bytes;
 use uuid::Uuid;
 
 use crate::StrBytes;
-use crate::fields::{Field, FieldError, Reader, Writer};
+use crate::fields::{Field, FieldError, Reader, ToJson, Writer};
 use crate::layout::layouts;
 
 /// The value of one kind of record.
-pub trait RecordValue: Field {
+pub trait RecordValue: Field + ToJson {
     /// The fields of the key.
-    type Key: Field;
+    type Key: Field + ToJson;
     /// The number of the kind, within its topic.
     const KIND: i16;
     /// The name of the kind, for messages.

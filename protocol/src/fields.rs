@@ -22,9 +22,6 @@ pub trait Field: Sized {
     /// Encodes the value.
     fn write(&self, out: &mut Writer);
 
-    /// Returns the value as Kafka's tools print it, with the fields of this version.
-    fn to_json(&self, version: i16) -> Value;
-
     /// Decodes a value that may be null. A nullable struct starts with a marker byte, which is negative for null.
     fn read_nullable(input: &mut Reader) -> Result<Option<Self>, FieldError> {
         (input.read::<i8>()? >= 0).then(|| input.read()).transpose()
@@ -35,6 +32,12 @@ pub trait Field: Sized {
         out.write(&value.map_or(-1_i8, |_| 1));
         value.into_iter().for_each(|value| out.write(value));
     }
+}
+
+/// A type that Kafka's tools print as JSON.
+pub trait ToJson {
+    /// Returns the value as Kafka's tools print it, with the fields of this version.
+    fn to_json(&self, version: i16) -> Value;
 }
 
 /// The tagged fields of a struct, by tag.
@@ -212,7 +215,7 @@ enum Width {
     Long,
 }
 
-/// Implements [`Field`] for types of a fixed size.
+/// Implements [`Field`] and [`ToJson`] for types of a fixed size.
 macro_rules! fixed {
     ($($type:ty: $from_bytes:expr, $to_bytes:expr, $to_json:expr;)*) => {$(
         impl Field for $type {
@@ -225,7 +228,9 @@ macro_rules! fixed {
             fn write(&self, out: &mut Writer) {
                 out.bytes.put_slice(&$to_bytes(*self));
             }
+        }
 
+        impl ToJson for $type {
             fn to_json(&self, _: i16) -> Value {
                 $to_json(*self)
             }
@@ -277,10 +282,6 @@ macro_rules! by_nullable {
 impl Field for StrBytes {
     by_nullable!();
 
-    fn to_json(&self, _: i16) -> Value {
-        self.as_str().into()
-    }
-
     fn read_nullable(input: &mut Reader) -> Result<Option<Self>, FieldError> {
         let Some(length) = input.length(Width::Short)? else { return Ok(None) };
         Self::from_utf8(input.take(length)?).map(Some).map_err(|_| FieldError::Text)
@@ -295,10 +296,6 @@ impl Field for StrBytes {
 impl Field for Bytes {
     by_nullable!();
 
-    fn to_json(&self, _: i16) -> Value {
-        STANDARD.encode(self).into()
-    }
-
     fn read_nullable(input: &mut Reader) -> Result<Option<Self>, FieldError> {
         let Some(length) = input.length(Width::Long)? else { return Ok(None) };
         Ok(Some(Self::copy_from_slice(&input.take(length)?)))
@@ -311,10 +308,6 @@ impl Field for Bytes {
 
 impl<T: Field> Field for Vec<T> {
     by_nullable!();
-
-    fn to_json(&self, version: i16) -> Value {
-        self.iter().map(|element| element.to_json(version)).collect()
-    }
 
     fn read_nullable(input: &mut Reader) -> Result<Option<Self>, FieldError> {
         let count = input.length(Width::Long)?;
@@ -334,7 +327,27 @@ impl<T: Field> Field for Option<T> {
     fn write(&self, out: &mut Writer) {
         T::write_nullable(self.as_ref(), out);
     }
+}
 
+impl ToJson for StrBytes {
+    fn to_json(&self, _: i16) -> Value {
+        self.as_str().into()
+    }
+}
+
+impl ToJson for Bytes {
+    fn to_json(&self, _: i16) -> Value {
+        STANDARD.encode(self).into()
+    }
+}
+
+impl<T: ToJson> ToJson for Vec<T> {
+    fn to_json(&self, version: i16) -> Value {
+        self.iter().map(|element| element.to_json(version)).collect()
+    }
+}
+
+impl<T: ToJson> ToJson for Option<T> {
     fn to_json(&self, version: i16) -> Value {
         self.as_ref().map_or(Value::Null, |value| value.to_json(version))
     }

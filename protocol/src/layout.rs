@@ -2,7 +2,8 @@
 
 use std::ops::RangeBounds;
 
-/// Declares structs that implement [`Field`](crate::fields::Field). The names are those of Kafka's schemas, in snake case.
+/// Declares structs that implement [`Field`](crate::fields::Field) and [`ToJson`](crate::fields::ToJson). The names are those of
+/// Kafka's schemas, in snake case.
 ///
 /// ```text
 /// name: Type,                 in all versions
@@ -23,7 +24,7 @@ macro_rules! layouts {
         }
 
         const _: () = {
-            use $crate::fields::{Field, FieldError, Reader, Tags, Writer};
+            use $crate::fields::{Field, FieldError, Reader, Tags, ToJson, Writer};
             use $crate::layout::{Place, camel_case, last};
 
             impl Default for $name {
@@ -57,7 +58,9 @@ macro_rules! layouts {
                     })*
                     out.tags(&tags);
                 }
+            }
 
+            impl ToJson for $name {
                 fn to_json(&self, version: i16) -> serde_json::Value {
                     let (default, mut fields) = (Self::default(), serde_json::Map::new());
                     $(

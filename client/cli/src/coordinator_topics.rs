@@ -10,7 +10,7 @@ use protocol::coordinator::{
     ClassicGroupValue, CurrentValue, GroupEpochValue, MemberValue, OLD_OFFSET_COMMIT,
     OffsetCommitValue, PatternValue, RecordValue, TargetEpochValue, TargetValue, TransactionValue,
 };
-use protocol::fields::{Field, FieldError, Reader};
+use protocol::fields::{Field, FieldError, Reader, ToJson};
 use protocol::ids::TopicName;
 use serde_json::{Value, json};
 
@@ -129,7 +129,7 @@ impl Decoded {
 }
 
 /// Replaces a Base64 string with the fields that it encodes. Invalid bytes and unknown versions stay unchanged.
-fn expand<T: Field>(field: &mut Value) {
+fn expand<T: Field + ToJson>(field: &mut Value) {
     let bytes = field.as_str().and_then(|text| STANDARD.decode(text).ok());
     let decoded = bytes.and_then(|bytes| consumer::decode::<T>(bytes.into()).ok());
     if let Some((version @ ..=consumer::VERSION, decoded)) = decoded {

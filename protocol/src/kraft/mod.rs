@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 pub use schemas::*;
 
 use crate::control::ControlKind;
-use crate::fields::{Field, FieldError, Reader, Writer};
+use crate::fields::{Field, FieldError, Reader, ToJson, Writer};
 use crate::varint;
 
 /// The only frame version since Kafka 3.0.

@@ -5,7 +5,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::StrBytes;
-use crate::fields::{Field, FieldError, Float64, Reader, Tags, Writer};
+use crate::fields::{Field, FieldError, Float64, Reader, Tags, ToJson, Writer};
 use crate::layout::layouts;
 
 /// The leader of a partition that has none.
@@ -299,7 +299,9 @@ impl Field for NoFields {
     fn write(&self, out: &mut Writer) {
         out.tags(&Tags::new());
     }
+}
 
+impl ToJson for NoFields {
     fn to_json(&self, _: i16) -> Value {
         serde_json::Map::new().into()
     }

@@ -1,9 +1,8 @@
 //! The encoding of link requests and responses.
 
 use bytes::Bytes;
-use serde_json::Value;
 
-use super::{LinkRequest, LinkResponse};
+use super::{LinkAction, LinkRequest, LinkResponse, LinkState};
 use crate::StrBytes;
 use crate::fields::{Field, FieldError, Reader, Tags, Writer, text};
 
@@ -45,9 +44,27 @@ impl Field for String {
     fn write(&self, out: &mut Writer) {
         out.write(&text(self));
     }
+}
 
-    fn to_json(&self, _: i16) -> Value {
-        self.as_str().into()
+impl Field for LinkAction {
+    fn read(input: &mut Reader) -> Result<Self, FieldError> {
+        let code = input.read()?;
+        Self::from_code(code).ok_or(FieldError::State(code))
+    }
+
+    fn write(&self, out: &mut Writer) {
+        out.write(&self.code());
+    }
+}
+
+impl Field for LinkState {
+    fn read(input: &mut Reader) -> Result<Self, FieldError> {
+        let code = input.read()?;
+        Self::from_code(code).ok_or(FieldError::State(code))
+    }
+
+    fn write(&self, out: &mut Writer) {
+        out.write(&self.code());
     }
 }
 
@@ -71,69 +88,10 @@ macro_rules! messages {
                 $(out.write(&self.$field);)+
                 out.tags(&$crate::fields::Tags::new());
             }
-
-            fn to_json(&self, version: i16) -> serde_json::Value {
-                let fields = [$((stringify!($field), $crate::fields::Field::to_json(&self.$field, version)),)+];
-                fields.into_iter().collect()
-            }
         }
     )+};
 }
 pub(super) use messages;
-
-/// Declares an enum whose variants have a code on the wire and a name for users. The first variant is the default.
-macro_rules! coded {
-    ($(#[$attribute:meta])* $name:ident { $($(#[$doc:meta])* $variant:ident = $code:literal $text:literal,)+ }) => {
-        $(#[$attribute])*
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        pub enum $name {
-            $($(#[$doc])* $variant,)+
-        }
-
-        impl $name {
-            /// Returns the code, which never changes.
-            pub const fn code(self) -> i8 {
-                match self { $(Self::$variant => $code,)+ }
-            }
-
-            /// Returns the value with this code.
-            pub const fn from_code(code: i8) -> Option<Self> {
-                match code {
-                    $($code => Some(Self::$variant),)+
-                    _ => None,
-                }
-            }
-        }
-
-        impl Default for $name {
-            fn default() -> Self {
-                [$(Self::$variant),+][0]
-            }
-        }
-
-        impl std::fmt::Display for $name {
-            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-                f.pad(match self { $(Self::$variant => $text,)+ })
-            }
-        }
-
-        impl $crate::fields::Field for $name {
-            fn read(input: &mut $crate::fields::Reader) -> Result<Self, $crate::fields::FieldError> {
-                let code = input.read::<i8>()?;
-                Self::from_code(code).ok_or($crate::fields::FieldError::State(code))
-            }
-
-            fn write(&self, out: &mut $crate::fields::Writer) {
-                out.write(&self.code());
-            }
-
-            fn to_json(&self, _: i16) -> serde_json::Value {
-                self.to_string().into()
-            }
-        }
-    };
-}
-pub(super) use coded;
 
 #[cfg(test)]
 mod tests {

@@ -3,9 +3,9 @@
 use std::fmt;
 
 use bytes::Bytes;
-use serde_json::Value;
 
-use super::codec::{coded, messages};
+use super::codec::messages;
+use crate::enums::wire_enum;
 use crate::fields::{Field, FieldError, Reader, Writer};
 
 /// A request about links.
@@ -95,19 +95,33 @@ messages! {
     }
 }
 
-coded! {
+wire_enum! {
     /// A step in the life of a link.
-    LinkAction {
+    #[derive(Default)]
+    LinkAction: i8 {
         /// Starts to forward producers and groups to the source.
-        Join = 0 "join",
+        #[default]
+        Join = 0,
         /// Stops forwarding.
-        Leave = 1 "leave",
+        Leave = 1,
         /// Makes this cluster the origin of new records.
-        Switch = 2 "switch",
+        Switch = 2,
         /// Makes the source the origin of new records again.
-        SwitchBack = 3 "switch-back",
+        SwitchBack = 3,
         /// Ends the link. Its topics become ordinary topics.
-        Finish = 4 "finish",
+        Finish = 4,
+    }
+}
+
+impl fmt::Display for LinkAction {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(match self {
+            Self::Join => "join",
+            Self::Leave => "leave",
+            Self::Switch => "switch",
+            Self::SwitchBack => "switch-back",
+            Self::Finish => "finish",
+        })
     }
 }
 
@@ -131,11 +145,6 @@ impl Field for LinkRequest {
             Self::Change(change) => write_variant(3, change, out),
             Self::ImportUsers(users) => write_variant(4, users, out),
         }
-    }
-
-    /// Returns the debug output, which has no secrets.
-    fn to_json(&self, _: i16) -> Value {
-        format!("{self:?}").into()
     }
 }
 

@@ -7,21 +7,37 @@
 //!                └───────────────────── SwitchingBack
 //! ```
 
-use super::codec::coded;
+use std::fmt;
 
-coded! {
+use crate::enums::wire_enum;
+
+wire_enum! {
     /// The state of a linked topic. "Here" is the cluster that has the link; "the source" is the other one.
-    LinkState {
+    #[derive(Default)]
+    LinkState: i8 {
         /// Records and group offsets are copied from the source. Producers are rejected here.
-        Copying = 0 "copying",
+        #[default]
+        Copying = 0,
         /// Records are copied from the source. Producers and groups are forwarded to it.
-        Joined = 1 "joined",
+        Joined = 1,
         /// Produce requests wait here until the copy has caught up.
-        Switching = 2 "switching",
+        Switching = 2,
         /// Records are appended here, and copied back to the source.
-        Switched = 3 "switched",
+        Switched = 3,
         /// Produce requests wait here until the source has caught up.
-        SwitchingBack = 4 "switching back",
+        SwitchingBack = 4,
+    }
+}
+
+impl fmt::Display for LinkState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(match self {
+            Self::Copying => "copying",
+            Self::Joined => "joined",
+            Self::Switching => "switching",
+            Self::Switched => "switched",
+            Self::SwitchingBack => "switching back",
+        })
     }
 }
 
