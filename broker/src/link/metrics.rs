@@ -24,7 +24,8 @@ pub(crate) fn observe(broker: &Broker, page: &mut Page) {
 
 fn states(link: &LinkDescription, page: &mut Page) {
     let name = link.spec.name.as_str();
-    let mut counts: BTreeMap<LinkState, u32> = LinkState::ALL.iter().map(|state| (*state, 0)).collect();
+    let mut counts: BTreeMap<LinkState, u32> =
+        LinkState::ALL.iter().map(|state| (*state, 0)).collect();
     for topic in &link.topics {
         *counts.entry(topic.state).or_default() += 1;
     }

@@ -1,5 +1,6 @@
 //! Message sets: the record formats 0 and 1, which clients before Kafka 0.11 use. Logs only contain batches, so a message set is
-//! converted when it is produced ([`to_batch`]), and created when it is fetched ([`from_batches`]).
+//! converted when it is produced ([`to_batch`]) or copied from another cluster ([`fetched_to_batches`]), and created when it is fetched
+//! ([`from_batches`]).
 //!
 //! A message set is a sequence of messages:
 //!
@@ -18,10 +19,12 @@
 
 mod down;
 mod message;
+mod stored;
 mod up;
 
 pub use down::{Budget, Converted, from_batches};
 pub use message::Format;
+pub use stored::fetched_to_batches;
 pub(super) use up::to_batch;
 
 /// The first version of Produce that requires batches.

@@ -153,3 +153,44 @@ proptest! {
         let _ = Format::V0.decompress(codec, &value, 1000);
     }
 }
+
+/// Returns the offset and the timestamp of each record that is copied from a fetched record set.
+fn copied(fetched: &[u8], from: i64) -> Vec<(i64, i64)> {
+    let converted = fetched_to_batches(&Bytes::copy_from_slice(fetched), Offset(from));
+    let batches = crate::batch::batches(converted.expect("valid messages"));
+    let records = batches.flat_map(|batch| batch.expect("a batch").records().expect("records"));
+    let records = records.map(|record| record.expect("a record"));
+    records.map(|record| (record.offset.get(), record.timestamp.get())).collect()
+}
+
+#[test]
+fn stored_messages_keep_their_offsets_and_timestamps() {
+    for (format, codec) in FORMATS.iter().flat_map(|one| Compression::ALL.map(|two| (*one, two))) {
+        let set = down(packed(codec), format, 0).messages;
+        let all = match format {
+            Format::V0 => [(10, -1), (11, -1), (15, -1)],
+            Format::V1 => [(10, 7), (11, 9), (15, 8)],
+        };
+        assert_eq!(copied(&set, 0), all, "{format:?} {codec:?}");
+        assert_eq!(copied(&set, 11), all[1..], "{format:?} {codec:?}");
+        for length in 0..set.len() {
+            assert!(all[..2].starts_with(&copied(&set[..length], 0)), "{length} bytes");
+        }
+    }
+}
+
+#[test]
+fn a_copy_ends_where_the_format_changes() {
+    let batch = packed(Compression::None);
+    let set = down(batch.clone(), Format::V0, 15).messages;
+    assert_eq!(copied(&[&set[..], &batch[..]].concat(), 0), [(15, -1)]);
+    assert_eq!(copied(&[&batch[..], &set[..]].concat(), 0), [(10, 7), (11, 9), (15, 8)]);
+}
+
+#[test]
+fn a_stored_wrapper_whose_offsets_do_not_ascend_is_rejected() {
+    let inner = wrapper(Compression::None, b"x").repeat(2);
+    let value = Format::V1.compress(Compression::Gzip, &inner).expect("compressed");
+    let error = fetched_to_batches(&wrapper(Compression::Gzip, &value), Offset::ZERO);
+    assert_eq!(error.expect_err("rejected").code, ErrorCode::InvalidRecord);
+}

@@ -53,9 +53,7 @@ struct Conversion {
 
 impl Conversion {
     fn take<'a>(&mut self, rest: &mut &'a [u8]) -> Result<Message<'a>, Rejected> {
-        let message = Message::take(rest).map_err(|damage| {
-            rejected(ErrorCode::CorruptMessage, format!("a message is damaged: {damage}"))
-        })?;
+        let message = take(rest)?;
         if message.timestamp_type == TimestampType::LogAppendTime {
             // Validation rejects this type.
             self.options.timestamp_type = message.timestamp_type;
@@ -73,28 +71,45 @@ impl Conversion {
     }
 
     fn append_inner(&mut self, wrapper: &Message<'_>) -> Result<(), Rejected> {
-        let Message { format, compression, value, .. } = *wrapper;
-        if compression == Compression::Zstd {
-            let why = "zstd requires record format 2";
-            return Err(rejected(ErrorCode::UnsupportedCompressionType, why));
-        }
-        let inner = format.decompress(compression, value.unwrap_or_default(), self.left);
-        let inner = inner.map_err(|error| match error {
-            CompressionError::TooLarge { .. } => unpacks_to_more(self.limit),
-            error => rejected(ErrorCode::CorruptMessage, error.to_string()),
-        })?;
+        let inner = unpack(wrapper, self.left)?.ok_or_else(|| unpacks_to_more(self.limit))?;
         self.spend(inner.len().max(PACKED_COST_MIN))?;
-        self.options.compression = compression;
+        self.options.compression = wrapper.compression;
         let mut rest: &[u8] = &inner;
         loop {
-            let message = self.take(&mut rest)?;
-            if message.compression != Compression::None {
-                return Err(invalid("a compressed message contains another compressed message"));
-            }
+            let message = unnested(self.take(&mut rest)?)?;
             self.append(&message);
             if rest.is_empty() {
                 return Ok(());
             }
         }
+    }
+}
+
+/// Takes a message from the front of `rest`.
+pub(super) fn take<'a>(rest: &mut &'a [u8]) -> Result<Message<'a>, Rejected> {
+    Message::take(rest).map_err(|damage| {
+        rejected(ErrorCode::CorruptMessage, format!("a message is damaged: {damage}"))
+    })
+}
+
+/// Returns the inner messages of a wrapper, or `None` if they have more than `limit` bytes.
+pub(super) fn unpack(wrapper: &Message<'_>, limit: usize) -> Result<Option<Bytes>, Rejected> {
+    let Message { format, compression, value, .. } = *wrapper;
+    if compression == Compression::Zstd {
+        let why = "zstd requires record format 2";
+        return Err(rejected(ErrorCode::UnsupportedCompressionType, why));
+    }
+    match format.decompress(compression, value.unwrap_or_default(), limit) {
+        Ok(inner) => Ok(Some(inner)),
+        Err(CompressionError::TooLarge { .. }) => Ok(None),
+        Err(error) => Err(rejected(ErrorCode::CorruptMessage, error.to_string())),
+    }
+}
+
+/// Rejects an inner message that is itself a wrapper.
+pub(super) fn unnested(inner: Message<'_>) -> Result<Message<'_>, Rejected> {
+    match inner.compression {
+        Compression::None => Ok(inner),
+        _ => Err(invalid("a compressed message contains another compressed message")),
     }
 }
