@@ -111,6 +111,8 @@ fn three_formatted_nodes_form_the_listed_quorum() {
     let mut files = Vec::new();
     for (id, node) in (1..).zip(&mut nodes) {
         node.set("node.id", &format!("{id}")).set("controller.quorum.bootstrap.servers", &first);
+        // Otherwise, the removed controller would become a voter again by itself.
+        node.set("controller.quorum.auto.join.enable", "false");
         files.push(node.write().expect("the settings").display().to_string());
     }
     let home = dirs[0].path();

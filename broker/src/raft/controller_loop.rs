@@ -233,7 +233,7 @@ impl<D: Disk> ControllerLoop<D> {
         let is_changing = leads && membership::is_changing(metrics);
         let was_changing = std::mem::replace(&mut self.is_changing, is_changing);
         if is_changing && !was_changing {
-            tokio::spawn(membership::complete_change(self.parts.raft.clone()));
+            tokio::spawn(Arc::clone(&self.parts.members).complete_change());
         }
         let term = leads.then_some(metrics.current_term);
         if self.role.term() != term {

@@ -158,11 +158,14 @@ impl RaftHost {
         message: &Message,
         at: Vec<Arc<[Endpoint]>>,
     ) -> Result<Answer, String> {
+        let (mut next, mut asked, mut refusals) = (VecDeque::from(at), Vec::new(), Vec::new());
         if self.is_leader() {
             let answer = self.local.receive(message.encode(None, self.node)).await;
-            return decode_answer(&answer);
+            match decode_answer(&answer)? {
+                Answer::Redirect(leader) => next.push_front(leader.into()),
+                answer => return Ok(answer),
+            }
         }
-        let (mut next, mut asked, mut refusals) = (VecDeque::from(at), Vec::new(), Vec::new());
         while let Some(at) = next.pop_front() {
             if asked.contains(&at) {
                 continue;

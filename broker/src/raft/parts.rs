@@ -14,6 +14,7 @@ use super::adopted::Adopted;
 use super::confirmed::Confirmations;
 use super::log_store::LogStore;
 use super::mailboxes::Mailboxes;
+use super::membership::Members;
 use super::stale_disk::StaleDiskCheck;
 use super::state_machine::{Raft, StateMachine};
 use super::types::{Member, error_text};
@@ -27,6 +28,7 @@ pub(super) struct Parts<D: Disk> {
     pub(super) log: LogStore,
     pub(super) writer: Writer,
     pub(super) addresses: Addresses,
+    pub(super) members: Arc<Members<D>>,
     pub(super) mailboxes: Mailboxes,
     pub(super) confirmations: Confirmations,
     pub(super) stale_disk: Arc<StaleDiskCheck>,

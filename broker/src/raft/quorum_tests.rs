@@ -393,6 +393,33 @@ async fn an_interrupted_change_of_voters_is_completed() {
     }
 }
 
+/// Regression: Raft refused a change while another was in progress, and each change started from an outdated set of voters.
+#[tokio::test(start_paused = true)]
+async fn concurrent_changes_all_take_effect_and_do_not_wait_for_a_dead_node() {
+    for seed in 0..5 {
+        let mut quorum = Quorum::begin(seed).await;
+        for id in [4, 5] {
+            quorum.open_with(id, &[], endpoints(id)).await;
+        }
+        let host = quorum.hosts().remove(0);
+        let add = |id: i32| {
+            let member =
+                Member { node_id: NodeId(id), endpoints: endpoints(id), features: Vec::new() };
+            host.add_voter(directory(id as u128), member)
+        };
+        let remove = |id: i32| host.remove_voter(NodeId(id), directory(id as u128));
+        // The first request is abandoned while its change may be in progress.
+        let _ = timeout(Duration::from_millis(3 * seed), add(6)).await;
+        let others = async { futures::join!(add(4), remove(2), add(5), remove(3)) };
+        let (dead, others) = futures::join!(add(6), timeout(Duration::from_secs(5), others));
+        assert_eq!(others, Ok((Ok(()), Ok(()), Ok(()), Ok(()))), "seed {seed}");
+        let refusal = dead.expect_err("node 6 is not running").to_string();
+        assert!(refusal.contains("has not copied the metadata log"), "seed {seed}: {refusal}");
+        let voters: BTreeSet<_> = host.quorum().voters.iter().map(|voter| voter.id).collect();
+        assert_eq!(voters, BTreeSet::from([1, 4, 5].map(NodeId)), "seed {seed}");
+    }
+}
+
 /// Regression: the node checked its membership in Raft's metrics, which lag behind, and so needed a second round of discovery.
 #[tokio::test(start_paused = true)]
 async fn the_only_controller_creates_its_cluster_in_one_round() {

@@ -12,13 +12,12 @@ use protocol::ids::NodeId;
 use storage::dir::DirectoryId;
 use storage::disk::Disk;
 
-use super::addresses::Addresses;
 use super::adopted::{Adopted, AdoptedEnd};
 use super::clocks::Clocks;
 use super::confirmed::Confirmations;
 use super::inbox::ControllerInbox;
 use super::mailboxes::Mailboxes;
-use super::membership::{self, HEARD_WITHIN, VoterCandidates};
+use super::membership::{HEARD_WITHIN, Members};
 use super::message::{
     Answer, Confirmation, Fetch, Introduction, Message, Remembered, SnapshotChunk, Submit,
     Submitted,
@@ -77,9 +76,8 @@ struct Receiver<D: Disk> {
     endpoints: Vec<Endpoint>,
     /// The features that this release supports.
     features: Vec<KnownFeature>,
-    addresses: Addresses,
     mailboxes: Mailboxes,
-    candidates: VoterCandidates,
+    members: Arc<Members<D>>,
     clock: Clock,
     clocks: Clocks,
     heard: Heard,
@@ -122,14 +120,13 @@ pub(super) fn new<D: Disk>(
         incoming: Mutex::default(),
         endpoints: options.endpoints.clone(),
         features: deps.controller.features.clone(),
-        addresses: parts.addresses.clone(),
         mailboxes: parts.mailboxes.clone(),
         confirmations: parts.confirmations.clone(),
         cluster_id: options.cluster_id.clone(),
         adopted: options.adopted.clone(),
         introduced: Mutex::default(),
         is_participating,
-        candidates: VoterCandidates { clock: deps.platform.clock, asked_at: Mutex::default() },
+        members: Arc::clone(&parts.members),
     })
 }
 
@@ -258,12 +255,8 @@ impl<D: Disk> Receiver<D> {
             Message::CompareClocks(reading) => {
                 Answer::ClocksHeard(self.clocks.hear(self.clock.now(), reading))
             }
-            Message::Join(joining) => {
-                membership::add_member(raft, &self.addresses, &self.candidates, joining).await?
-            }
-            Message::Leave(leaving) => {
-                membership::remove_member(raft, &self.addresses, leaving).await?
-            }
+            Message::Join(joining) => self.members.add(joining).await?,
+            Message::Leave(leaving) => self.members.remove(leaving).await?,
             Message::Fetch(Fetch { directory_id, answered }) => {
                 Answer::Fetched(self.mailboxes.fetch(directory_id, answered).await)
             }

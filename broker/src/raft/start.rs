@@ -17,6 +17,7 @@ use super::host::RaftHost;
 use super::journal::{self, JournalOptions};
 use super::log_store::LogStore;
 use super::mailboxes::Mailboxes;
+use super::membership::Members;
 use super::network::Network;
 use super::options::{Deps, METADATA_DIR_NAME, RaftOptions};
 use super::parts::Parts;
@@ -176,6 +177,7 @@ pub(super) async fn open<D: Disk>(
         }
     };
     let parts = Parts {
+        members: Arc::new(Members::new(raft.clone(), addresses.clone(), deps.platform.clock)),
         raft,
         state_machine,
         log,
