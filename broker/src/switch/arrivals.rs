@@ -7,11 +7,17 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use bytes::Bytes;
+
 use crate::machine::Instant;
 use crate::metadata::codec::structs;
 
 /// The maximum time for which a group waits for its members. It is twice the longest heartbeat interval that Kafka allows by default.
 const WAIT_MAX: Duration = Duration::from_secs(30);
+
+/// The time for which members keep their partitions after a switch is announced. The switch starts new leader epochs, and a Java
+/// consumer omits a partition from its commits while it validates its position in a new epoch.
+const VALIDATION_TIME: Duration = Duration::from_secs(5);
 
 /// The groups that are arriving, or will arrive if the switch in progress succeeds.
 #[derive(Debug, Default)]
@@ -35,19 +41,32 @@ structs! {
 pub struct ArrivingGroup {
     /// True if it moves to the source, false if it moves here, and `None` once it has left its old coordinator for good.
     to_source: Option<bool>,
+    /// The time from which members are asked to release their partitions.
+    revokes_from: Instant,
     deadline: Instant,
     /// The member ids, each with true until the member has released its partitions.
     members: BTreeMap<String, bool>,
+    /// The empty assignments of the cooperative members that have rejoined, in the format of their assignors.
+    pub assignments: BTreeMap<String, Bytes>,
 }
 
 impl Arrivals {
     /// Replaces the groups of an earlier switch. Those that are still arriving continue, on whichever side they end up.
     pub fn announce(&mut self, groups: Vec<MovingGroup>, to_source: bool, now: Instant) {
         self.0.retain(|_, group| group.is_arriving(!to_source, now));
-        self.0.values_mut().for_each(|group| group.to_source = None);
+        let revokes_from = now.after(VALIDATION_TIME);
+        for group in self.0.values_mut() {
+            (group.to_source, group.revokes_from) = (None, revokes_from);
+        }
         for MovingGroup { id, members } in groups {
-            let (deadline, members) = (now.after(WAIT_MAX), members.into_iter().collect());
-            self.0.insert(id, ArrivingGroup { to_source: Some(to_source), deadline, members });
+            let group = ArrivingGroup {
+                to_source: Some(to_source),
+                revokes_from,
+                deadline: now.after(WAIT_MAX),
+                members: members.into_iter().collect(),
+                assignments: BTreeMap::new(),
+            };
+            self.0.insert(id, group);
         }
     }
 
@@ -75,6 +94,11 @@ impl ArrivingGroup {
     /// Returns whether the old coordinator knew this member.
     pub fn has(&self, member: &str) -> bool {
         self.members.contains_key(member)
+    }
+
+    /// Returns whether it is time to ask the members to release their partitions.
+    pub fn revokes(&self, now: Instant) -> bool {
+        now >= self.revokes_from
     }
 
     /// Records that a member owns no partitions any more.
@@ -117,6 +141,15 @@ mod tests {
             arrivals.get("g", false, START).expect("a member owns partitions").release(member);
         }
         assert!(arrivals.get("g", false, START).is_none());
+    }
+
+    #[test]
+    fn members_keep_their_partitions_for_a_while_after_each_switch() {
+        let (mut arrivals, later) = (moving_here(), START.after(VALIDATION_TIME));
+        let group = arrivals.get("g", false, START).expect("the group is arriving");
+        assert_eq!([group.revokes(START), group.revokes(later)], [false, true]);
+        arrivals.announce(Vec::new(), true, later);
+        assert!(!arrivals.get("g", true, later).expect("it is still arriving").revokes(later));
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! A typical service, which writes to a topic and reads it in a group: `tests/peers/python/service.py`, or its equivalent in another
 //! language.
 
-use super::Peer;
+use super::{Peer, commands};
 use crate::process::{Child, wait};
 use anyhow::{Context, Result, ensure};
 use std::fs;
@@ -17,6 +17,8 @@ pub enum Library {
     Java(&'static str),
     /// The current Java client, with the consumer protocol (KIP-848).
     JavaConsumerProtocol,
+    /// This version of Kafka Streams, with a state store.
+    Streams(&'static str),
     /// librdkafka's Python client.
     Python,
     /// Like [`Library::Python`], but it writes 30 times as many records: up to 200 per second.
@@ -35,6 +37,7 @@ impl Library {
         match self {
             Self::Java(_) => "java-classic",
             Self::JavaConsumerProtocol => "java-consumer",
+            Self::Streams(version) => version,
             Self::Python | Self::BusyPython => "python",
             Self::Go => "go",
             Self::Node => "node",
@@ -46,6 +49,12 @@ impl Library {
         match self {
             Self::Java(version) => Peer::java(version, "Service"),
             Self::JavaConsumerProtocol => Peer::java(super::apache::VERSION, "Service"),
+            Self::Streams(version) => {
+                let name = &format!("streams-service-{version}");
+                let streams = format!("org.apache.kafka:kafka-streams:{version}");
+                let jars = commands::maven(name, &[&streams, commands::JAVA_LOGGER])?;
+                Peer::jvm(name, "streams", "StreamsService", &jars)
+            }
             Self::Python | Self::BusyPython => {
                 Peer::python("confluent-kafka", "service.py", &["confluent-kafka==2.16.1"])
             }

@@ -13,6 +13,7 @@ use protocol::messages::{
 
 use super::arrival::{self, Arrival};
 use crate::api::prelude::*;
+use crate::machine::Instant;
 use crate::switch::ArrivingGroup;
 
 /// The maximum time for which a forwarded request waits for the other members of its group.
@@ -62,7 +63,12 @@ pub(in crate::api) trait Coordinated:
     fn adapt_response(_: &mut Self::Response) {}
 
     /// Decides on a request for a group whose coordinator has just moved.
-    fn arrive(&mut self, _: &mut ArrivingGroup, _version: i16) -> Arrival<Self::Response> {
+    fn arrive(
+        &mut self,
+        _: &mut ArrivingGroup,
+        _version: i16,
+        _: Instant,
+    ) -> Arrival<Self::Response> {
         Arrival::Proceed
     }
 }
@@ -114,7 +120,12 @@ impl Coordinated for JoinGroupRequest {
         duration(self.rebalance_timeout_ms.max(self.session_timeout_ms)).min(REBALANCE_WAIT_MAX)
     }
 
-    fn arrive(&mut self, group: &mut ArrivingGroup, version: i16) -> Arrival<Self::Response> {
+    fn arrive(
+        &mut self,
+        group: &mut ArrivingGroup,
+        version: i16,
+        _: Instant,
+    ) -> Arrival<Self::Response> {
         arrival::join(self, group, version)
     }
 }
@@ -126,7 +137,7 @@ impl Coordinated for SyncGroupRequest {
         REBALANCE_WAIT_MAX
     }
 
-    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16) -> Arrival<Self::Response> {
+    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16, _: Instant) -> Arrival<Self::Response> {
         arrival::sync(self, group)
     }
 }
@@ -134,15 +145,20 @@ impl Coordinated for SyncGroupRequest {
 impl Coordinated for HeartbeatRequest {
     id!(group_id);
 
-    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16) -> Arrival<Self::Response> {
-        arrival::rebalance(&self.member_id, group)
+    fn arrive(
+        &mut self,
+        group: &mut ArrivingGroup,
+        _: i16,
+        now: Instant,
+    ) -> Arrival<Self::Response> {
+        arrival::heartbeat(self, group, now)
     }
 }
 
 impl Coordinated for LeaveGroupRequest {
     id!(group_id);
 
-    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16) -> Arrival<Self::Response> {
+    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16, _: Instant) -> Arrival<Self::Response> {
         group.release(&self.member_id);
         self.members.iter().for_each(|member| group.release(&member.member_id));
         Arrival::Proceed
@@ -165,8 +181,13 @@ impl Coordinated for ConsumerGroupHeartbeatRequest {
         }
     }
 
-    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16) -> Arrival<Self::Response> {
-        arrival::consumer_heartbeat(self, group)
+    fn arrive(
+        &mut self,
+        group: &mut ArrivingGroup,
+        _: i16,
+        now: Instant,
+    ) -> Arrival<Self::Response> {
+        arrival::consumer_heartbeat(self, group, now)
     }
 }
 
@@ -185,7 +206,7 @@ impl Coordinated for OffsetCommitRequest {
         }
     }
 
-    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16) -> Arrival<Self::Response> {
+    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16, _: Instant) -> Arrival<Self::Response> {
         if group.has(&self.member_id) {
             (self.member_id, self.group_instance_id) = (StrBytes::default(), None);
             self.generation_id_or_member_epoch = -1;
@@ -227,7 +248,7 @@ impl Coordinated for OffsetFetchRequest {
         }
     }
 
-    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16) -> Arrival<Self::Response> {
+    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16, _: Instant) -> Arrival<Self::Response> {
         for asked in &mut self.groups {
             if asked.member_id.take_if(|member| group.has(member)).is_some() {
                 asked.member_epoch = -1;
@@ -312,7 +333,7 @@ impl Coordinated for TxnOffsetCommitRequest {
         }
     }
 
-    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16) -> Arrival<Self::Response> {
+    fn arrive(&mut self, group: &mut ArrivingGroup, _: i16, _: Instant) -> Arrival<Self::Response> {
         if group.has(&self.member_id) {
             (self.member_id, self.group_instance_id) = (StrBytes::default(), None);
             self.generation_id = -1;

@@ -105,13 +105,13 @@ impl Relay {
         }
         let id = request.ids().first().copied().unwrap_or_default();
         let mut arrivals = self.broker.switching.arrivals.lock();
-        let Some(group) = arrivals.get(id, is_at_source, self.broker.platform.clock.instant())
-        else {
+        let now = self.broker.platform.clock.instant();
+        let Some(group) = arrivals.get(id, is_at_source, now) else {
             return Arrival::Proceed;
         };
         // One broker must see all members.
         match image.coordinator(TopicName::CONSUMER_OFFSETS, id).and_then(|it| it.1) {
-            Some(id) if id == self.broker.node_id => request.arrive(group, self.head.version),
+            Some(id) if id == self.broker.node_id => request.arrive(group, self.head.version, now),
             _ => Arrival::Refuse(ErrorCode::NotCoordinator),
         }
     }

@@ -2,10 +2,10 @@
 
 use rand::SeedableRng;
 use rand::seq::SliceRandom;
-use sapwood_tests::peers::{Library, apache};
-use sapwood_tests::process::wait;
+use sapwood_tests::peers::{Library, STREAMS, apache};
+use sapwood_tests::process::{Sapwood, run_sapwood, wait};
 
-use super::migration::{Migration, WITHOUT_EPOCH};
+use super::migration::{Migration, TOPIC, WITHOUT_EPOCH, await_output};
 use super::services::Services;
 
 /// Twelve services in five languages, two in each group.
@@ -44,6 +44,8 @@ fn twelve_clients_move_in_random_order_and_the_cluster_switches_back_and_forth()
     services.assert_no_duplicate_read();
     for verb in ["switch", "switch-back", "switch"] {
         migration.switch(verb);
+        let coordinator = if verb == "switch" { &migration.target } else { &migration.source };
+        services.await_members(coordinator);
         services.await_progress();
         services.await_no_gap();
         services.assert_no_duplicate_read();
@@ -55,4 +57,41 @@ fn twelve_clients_move_in_random_order_and_the_cluster_switches_back_and_forth()
     drop(migration.kafka);
     services.add(Library::Python, &migration.target);
     services.await_progress();
+}
+
+/// Every switch starts a new leader epoch. A Java consumer that is told to rebalance at that moment commits nothing for the partition.
+#[test]
+#[ignore = "slow: switches eight times"]
+fn java_consumers_read_each_record_once_through_many_switches() {
+    let [old, new] = [Library::Java("3.9.1"), Library::Java(apache::VERSION)];
+    read_through_switches(&[old, new, Library::JavaConsumerProtocol], 4);
+}
+
+#[test]
+#[ignore = "slow: starts three processes of Kafka Streams"]
+fn kafka_streams_reads_each_record_once_through_a_switch_and_back() {
+    let [old, new] = STREAMS.map(Library::Streams);
+    read_through_switches(&[old, new, new], 1);
+}
+
+/// Switches a link from another Sapwood broker back and forth, and checks what the services read.
+fn read_through_switches(libraries: &[Library], round_trips: usize) {
+    let brokers = [(); 2].map(|()| Sapwood::start().expect("a broker"));
+    let [source, target] = brokers.each_ref().map(|broker| broker.address().to_string());
+    let run = |at: &str, words: &str| run_sapwood(at, words).expect(words);
+    run(&source, &format!("topic create {TOPIC} -p 3"));
+    run(&target, &format!("link create old --source {source}"));
+    await_output(&target, "topic list", TOPIC);
+    run(&target, "link join old");
+    let mut services = Services::start(libraries, &target);
+    for verb in ["switch", "switch-back"].repeat(round_trips) {
+        run(&target, &format!("link {verb} old --wait 3m"));
+        let coordinator = if verb == "switch" { &target } else { &source };
+        services.await_members(coordinator);
+        services.await_progress();
+        services.await_no_gap();
+        services.assert_no_duplicate_read();
+    }
+    services.stop();
+    services.assert_stored_once(&target);
 }

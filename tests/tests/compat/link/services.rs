@@ -6,7 +6,7 @@ use sapwood_tests::peers::{Library, Service};
 use sapwood_tests::process::wait;
 use tempfile::TempDir;
 
-use super::migration::{LIMIT, TOPIC, records};
+use super::migration::{LIMIT, TOPIC, json, records};
 
 /// All runs of the services, including those that have stopped.
 pub(super) struct Services {
@@ -48,6 +48,19 @@ impl Services {
     pub(super) fn await_progress(&mut self) {
         for service in &mut self.running {
             service.await_progress().expect("progress");
+        }
+    }
+
+    /// Waits until the running services have joined their groups in the cluster at `bootstrap`, and every group is stable there.
+    pub(super) fn await_members(&self, bootstrap: &str) {
+        let groups: Vec<&str> = self.running.iter().map(|it| it.library().group()).collect();
+        for group in BTreeSet::from_iter(&groups) {
+            let count = groups.iter().filter(|other| *other == group).count();
+            let stable = wait::until_slowly(&format!("the members of {group}"), LIMIT, || {
+                let described = &json(bootstrap, &format!("group describe {group}"))?[0];
+                (described["member_count"] == count && described["state"] == "Stable").then_some(())
+            });
+            stable.expect("in time");
         }
     }
 
