@@ -40,6 +40,17 @@ pub enum OpenError {
         /// Its version.
         version: String,
     },
+    /// An adopted log has a message from before Kafka 0.11.
+    #[error(
+        "the log has records of message format {format} from offset {from} on, but Sapwood stores only format 2. Go back to Kafka with \
+         `sapwood server release`, and delete these records there"
+    )]
+    OldFormat {
+        /// The format: 0 or 1.
+        format: u8,
+        /// The offset after the batch that precedes the message.
+        from: Offset,
+    },
     /// A batch is damaged, in a place where the log cannot be truncated.
     #[error("the log is damaged: {0}")]
     Damaged(String),

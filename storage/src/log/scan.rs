@@ -64,14 +64,21 @@ impl<F: DiskFile> Scan<F> {
     /// Returns the next batch, or `None` at the end of the log.
     ///
     /// # Errors
-    /// Fails on an I/O error, or if a batch has the format of a later release. If it were cut off as damage, a downgrade to this release
-    /// would lose records.
+    /// Fails on an I/O error, or on data in an older or a later format. If that were cut off as damage, an adoption or a downgrade would
+    /// lose records.
     pub(super) fn next(&mut self) -> Result<Option<PositionedHeader>, OpenError> {
         let batch = match self.batches.next()? {
             Some(Piece::Batch { batch, .. }) if batch.verify_crc().is_ok() => Some(batch),
             Some(Piece::Damage { problem: BatchError::Magic(magic), .. }) if is_later(magic) => {
                 let what = "a record batch".to_owned();
                 return Err(OpenError::Newer { what, version: magic.to_string() });
+            }
+            // A torn write can also leave a magic of 0, so only the checksum identifies an old message.
+            Some(Piece::Damage { problem: BatchError::Magic(format @ (0 | 1)), position, .. }) => {
+                if self.batches.has_message_at(position)? {
+                    return Err(OpenError::OldFormat { format, from: self.rules.expected });
+                }
+                None
             }
             None | Some(Piece::Zeros { .. }) => return Ok(None),
             Some(_) => None,

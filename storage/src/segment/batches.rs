@@ -10,7 +10,8 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use protocol::batch::{BatchError, BatchHeader, HEADER_LEN, RecordBatch};
+use protocol::batch::message_set::begins_with_message;
+use protocol::batch::{BatchError, BatchHeader, HEADER_LEN, LOG_OVERHEAD, RecordBatch};
 
 use super::WalkError;
 use crate::disk::DiskFile;
@@ -114,6 +115,14 @@ impl<F: DiskFile> Batches<F> {
             Some(Piece::Zeros { .. }) => BatchError::Truncated { needed: HEADER_LEN, got: 0 },
         };
         Err(WalkError::Damaged { position, cause })
+    }
+
+    /// Returns whether an intact message of format 0 or 1 begins at a position. Only an adopted log can have one.
+    pub(crate) fn has_message_at(&mut self, position: u64) -> io::Result<bool> {
+        let head = self.bytes(position, LOG_OVERHEAD as u64)?;
+        let length = head.last_chunk::<4>().map_or(0, |length| u32::from_be_bytes(*length));
+        let size = LOG_OVERHEAD as u64 + u64::from(length);
+        Ok(size <= BATCH_LEN_MAX && begins_with_message(&self.bytes(position, size)?))
     }
 
     /// Goes back to a position, and drops the data that was read there.

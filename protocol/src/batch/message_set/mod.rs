@@ -39,5 +39,10 @@ pub const SMALL_LEN_MAX: usize = 8 << 20;
 /// The minimum number of bytes that a compressed batch or message counts as. Setting up a codec takes time, however little data follows.
 const PACKED_COST_MIN: usize = 16 << 10;
 
+/// Returns whether the data begins with an intact message.
+pub fn begins_with_message(mut data: &[u8]) -> bool {
+    message::Message::take(&mut data).is_ok()
+}
+
 #[cfg(test)]
 mod tests;

@@ -5,7 +5,7 @@ use super::{CLUSTER_ID, METADATA, adopt, contents, copy, node_with, server, thre
 use protocol::kraft::{
     DelegationTokenRecord, MetadataRecord, PartitionRecord, TopicRecord, ZkMigrationStateRecord,
 };
-use sapwood_tests::process::Properties;
+use sapwood_tests::process::{Properties, Sapwood, run_sapwood, write_numbers};
 use serde_json::{Value, json};
 use std::fs::{self, File};
 use std::io::Read;
@@ -35,10 +35,11 @@ fn assert_finds(report: &Value, severity: &str, text: &str) {
     assert!(problems.iter().any(is_it), "no {severity} with {text:?} in {report:#}");
 }
 
-/// Returns a message of format 1 without a key or a value. Its checksum is not read.
+/// Returns a message of format 1 without a key or a value.
 fn old_message() -> Vec<u8> {
     let mut message = vec![0; 34];
     (message[11], message[16]) = (22, 1);
+    message[12..16].copy_from_slice(&0xcc2f_79d9_u32.to_be_bytes());
     message[26..].fill(0xff);
     message
 }
@@ -84,6 +85,25 @@ fn all_obstacles_are_listed_at_once_and_a_real_run_changes_nothing() {
     let before = contents(&data);
     assert_eq!(server("adopt", &node, &["--yes"]).code, Some(1));
     assert!(contents(&data) == before, "a refused run has changed the directory");
+}
+
+/// Regression: the checks read only the first batch of a segment, and recovery cut off a later message as damage.
+#[test]
+fn an_old_message_in_the_middle_of_a_segment_is_not_cut_off() {
+    let mut broker = Sapwood::start().expect("a broker");
+    let address = broker.address().to_string();
+    run_sapwood(&address, "topic create numbers --partitions 3").expect("a topic");
+    write_numbers(&address, "numbers", 0..3).expect("a record in each partition");
+    broker.stop().expect("a clean shutdown");
+    let segment = broker.properties().log_dir().join("numbers-0/00000000000000000000.log");
+    let bytes = [fs::read(&segment).expect("the segment"), old_message()].concat();
+    fs::write(&segment, &bytes).expect("the segment");
+
+    broker.restart().expect("it starts");
+    broker.stop().expect("a clean shutdown");
+    assert_eq!(fs::read(&segment).expect("the segment"), bytes);
+    let output = broker.child().output();
+    assert!(output.contains("records of message format 1 from offset 1 on"), "{output}");
 }
 
 #[test]
