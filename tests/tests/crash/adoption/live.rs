@@ -182,6 +182,12 @@ fn one_node_of_kafka_4_3_moves_in_and_out_twice() {
 }
 
 #[test]
+#[ignore = "slow: starts Kafka three times"]
+fn one_node_of_kafka_4_4_moves_in_and_out_twice() {
+    there_and_back_twice("4.4.0", &[COMBINED], Quorum::Dynamic);
+}
+
+#[test]
 #[ignore = "slow: starts three nodes of Kafka three times"]
 fn three_nodes_of_kafka_3_3_move_in_and_out_twice() {
     there_and_back_twice("3.3.2", &["broker", "broker", "controller"], Quorum::Static);
