@@ -74,7 +74,9 @@ impl<F: DiskFile> Scan<F> {
                 return Err(OpenError::Newer { what, version: magic.to_string() });
             }
             // A torn write can also leave a magic of 0, so only the checksum identifies an old message.
-            Some(Piece::Damage { problem: BatchError::Magic(format @ (0 | 1)), position, .. }) => {
+            Some(Piece::Damage {
+                problem: BatchError::Magic(format @ (0 | 1)), position, ..
+            }) => {
                 if self.batches.has_message_at(position)? {
                     return Err(OpenError::OldFormat { format, from: self.rules.expected });
                 }

@@ -2,6 +2,8 @@
 
 use client::admin::{ConfigEntry, ConfigResourceKind, ConfigSource};
 use client::cluster::Wanted;
+use client::error::Error;
+use protocol::ErrorCode;
 
 use super::entity::{Entities, singular};
 use super::options::ALL;
@@ -58,7 +60,18 @@ async fn exists(
         validate_topic(name)?;
     }
     let there = every(of_type, link, screen).await?;
-    Ok(there.iter().any(|known| known == name))
+    // If the cluster does not list the groups with settings, any group may have some.
+    Ok(there.iter().any(|known| known == name)
+        || (of_type == "groups" && configured_groups(link).await?.is_none()))
+}
+
+/// Returns the groups that have settings, or `None` if the cluster cannot list them or does not allow it.
+async fn configured_groups(link: &Link) -> Result<Option<Vec<String>>, Error> {
+    match link.admin.config_resources(ConfigResourceKind::Group).await {
+        Err(Error::Unsupported { .. }) => Ok(None),
+        Err(error) if error.code() == Some(ErrorCode::ClusterAuthorizationFailed) => Ok(None),
+        listed => listed.map(Some),
+    }
 }
 
 /// Returns the names of all entities of a type.
@@ -75,7 +88,7 @@ async fn every(of_type: &str, link: &Link, screen: &mut Screen) -> Result<Vec<St
             let groups = link.groups(screen).await.map_err(Thrown::in_execution)?;
             let groups = hash_map_order(groups, |group| group.group.clone());
             let mut names: Vec<String> = groups.into_iter().map(|group| group.group).collect();
-            let configured = link.admin.config_resources(ConfigResourceKind::Group).await?;
+            let configured = configured_groups(link).await?.unwrap_or_default();
             names.extend(
                 configured.into_iter().filter(|name| !names.contains(name)).collect::<Vec<_>>(),
             );

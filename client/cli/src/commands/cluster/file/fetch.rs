@@ -8,7 +8,6 @@ use client::error::{Error, Kind};
 use client::sasl::scram::ScramHash;
 use protocol::ErrorCode;
 use protocol::ids::TopicName;
-use protocol::messages::ApiKey;
 
 use super::state::{Section, State, Topic, User, Values};
 use crate::commands::cluster::config::document::Scope;
@@ -111,16 +110,15 @@ async fn groups(
 ) -> Result<Option<BTreeMap<String, Values>>, Error> {
     let mut names: BTreeSet<String> =
         wanted.into_iter().flat_map(BTreeMap::keys).cloned().collect();
-    let connection = admin.cluster().any().await?;
-    let version = connection.versions().pick(ApiKey::ListConfigResources, connection.address());
-    // Version 0 lists only client metrics (KIP-1142).
-    if version.is_ok_and(|version| version >= 1) {
-        names.extend(admin.config_resources(ConfigResourceKind::Group).await?);
-    } else if wanted.is_none() {
-        note(
-            "warning: the settings of groups are not exported, because the cluster cannot list them",
-        );
-        return Ok(None);
+    match admin.config_resources(ConfigResourceKind::Group).await {
+        Err(Error::Unsupported { .. }) if wanted.is_some() => {}
+        Err(Error::Unsupported { .. }) => {
+            note(
+                "warning: the settings of groups are not exported, because the cluster cannot list them",
+            );
+            return Ok(None);
+        }
+        listed => names.extend(listed?),
     }
     settings(admin, names, |name| Resource::Group(name.clone())).await.map(Some)
 }
