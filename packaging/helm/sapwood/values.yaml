@@ -80,6 +80,9 @@ security:
   enabled: false
   # A Secret whose key `password` is the password of the user `admin`. The default is a generated one.
   adminSecret: ""
+  # A Secret whose key `secret` is password.encoder.secret, which encrypts the passwords of links. The default is a generated one.
+  # It is used even without `enabled`.
+  encoderSecret: ""
   # More principals that may do everything, such as User:ada.
   superUsers: []
   tls:

@@ -88,10 +88,21 @@ fn the_chart_explains_values_that_cannot_work() {
         ("security.tls.secretName=ours", "no effect without security.enabled"),
         ("security.enabled=true,apply.prune=true", "would delete all users"),
         (r"config.node\.id=7", "the chart sets config.node.id itself"),
+        (r"config.password\.encoder\.secret=x", "security.encoderSecret"),
     ] {
         let (is_ok, output) =
             helm_with("template sapwood", &format!("guard.enabled=false,{values}"));
         assert!(!is_ok && output.contains(reason), "{values}\n{output}");
+    }
+}
+
+#[test]
+fn the_brokers_get_a_generated_encoder_secret_unless_the_values_name_one() {
+    for (value, name) in [("", "sapwood-encoder"), ("ours", "ours")] {
+        let values = format!("guard.enabled=false,security.encoderSecret={value}");
+        let (_, output) = helm_with("template sapwood", &values);
+        assert!(output.contains(&format!("{{name: \"{name}\", key: secret}}")), "{output}");
+        assert_eq!(output.contains("  name: sapwood-encoder\n"), value.is_empty(), "{output}");
     }
 }
 

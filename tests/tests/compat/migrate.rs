@@ -41,7 +41,7 @@ fn the_plan_for_a_link_lists_the_differences_and_the_commands() {
     assert_commands_exist(&plan);
     let text = run_sapwood(&at, "migrate --to new:9092").expect("a plan");
     let create = format!(" sapwood link create kafka --source {at} -b new:9092\n");
-    assert!(text.contains(&create), "{text}");
+    assert!(text.contains(&create) && !text.contains("password.encoder.secret"), "{text}");
 
     let adopt = CmdOutput::by_sapwood(&["migrate", "--method", "adopt", "-b", &at]);
     let adopt = adopt.expect("sapwood runs");

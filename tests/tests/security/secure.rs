@@ -127,6 +127,12 @@ fn monitoring_is_set_up_for_all_hosts_and_a_later_host_gets_the_same_settings() 
     ] {
         assert!(added.lines().any(|one| one == line), "{line} is not in {added}");
     }
+    let [first, second, third] = ["one", "::1", "three"].map(|host| {
+        let file = read(&format!("{host}.properties"));
+        let key = file.lines().find_map(|line| line.strip_prefix("password.encoder.secret="));
+        key.expect("a key for the secrets of links").to_owned()
+    });
+    assert!(first.len() >= 20 && first == second && first == third, "{first} {second} {third}");
     for flag in ["--http-port=9093", "--broker-dir=etc"] {
         let refused = CmdOutput::by_sapwood(&["server", "secure", &text(dir.path()), flag]);
         assert_eq!(refused.expect("sapwood runs").code, Some(2), "{flag}");

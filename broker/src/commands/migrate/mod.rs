@@ -53,12 +53,15 @@ impl Migrate {
         let wanted = self.wanted()?;
         let cluster = self.brokers.cluster()?;
         let settings = self.brokers.settings()?;
+        let protocol = settings.get("security.protocol").unwrap_or("PLAINTEXT").to_ascii_uppercase();
+        let has_key = ["ssl.keystore.location", "ssl.keystore.key", "ssl.key.location"]
+            .iter()
+            .any(|key| settings.get(key).is_some());
         let endpoints = Endpoints {
             source: joined(&cluster.options().bootstrap),
             target: self.to.as_deref().map(Address::parse_list).transpose()?.map(|to| joined(&to)),
-            is_secured: settings
-                .get("security.protocol")
-                .is_some_and(|protocol| !protocol.eq_ignore_ascii_case("PLAINTEXT")),
+            is_secured: protocol != "PLAINTEXT",
+            needs_secret: protocol.starts_with("SASL_") || has_key,
         };
         let source = Box::pin(Source::inspect(&Admin::new(cluster))).await?;
         let report = Report::new(&source, wanted, &endpoints);

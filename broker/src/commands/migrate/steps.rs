@@ -17,6 +17,8 @@ pub(super) struct Endpoints {
     pub(super) target: Option<String>,
     /// True if the Kafka cluster requires TLS or authentication.
     pub(super) is_secured: bool,
+    /// True if clients authenticate with a password or a private key.
+    pub(super) needs_secret: bool,
 }
 
 /// One step of a migration.
@@ -74,11 +76,17 @@ fn link(source: &Source, endpoints: &Endpoints) -> Vec<Step> {
         |verb: &str, flags: &str| format!("sapwood link {verb} {LINK}{flags} -b {target}");
     let login = if endpoints.is_secured { " --source-config kafka.properties" } else { "" };
     let mut steps = vec![Step::run(new_cluster(source), format!("sapwood doctor -b {target}"))];
-    if endpoints.is_secured {
+    if endpoints.needs_secret {
         steps.extend([
-            Step::manual("Set password.encoder.secret to the same long random string on all of its brokers, and restart them."),
-            Step::manual("Create a user for the link in Kafka, and write its client settings to kafka.properties."),
+            Step::manual(
+                "The link needs password.encoder.secret to encrypt its credentials. `sapwood server secure` and the Helm chart set it. \
+                 Otherwise, set it to the same long random string on all Sapwood brokers, and restart them.",
+            ),
+            Step::manual("Create a user for the link in Kafka. docs/moving-in.md lists the permissions that it needs."),
         ]);
+    }
+    if endpoints.is_secured {
+        steps.push(Step::manual("Write the link's client settings for Kafka to kafka.properties."));
     }
     steps.push(Step::run(
         "Start copying topics, settings, ACLs, quotas and group offsets.",

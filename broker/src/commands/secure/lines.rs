@@ -20,6 +20,8 @@ pub(super) struct ClusterSettings<'a> {
     pub(super) admin: String,
     /// The password that brokers use among themselves.
     pub(super) broker: String,
+    /// The key that encrypts the secrets of links. The files of earlier releases have none, and all brokers must have the same.
+    pub(super) encoder_secret: Option<String>,
 }
 
 /// The default port of the console, the metrics and the health checks.
@@ -27,6 +29,7 @@ pub(super) const HTTP_PORT: u16 = 9644;
 
 const MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 const JAAS: &str = "listener.name.sasl_ssl.plain.sasl.jaas.config";
+const ENCODER_SECRET: &str = "password.encoder.secret";
 
 impl<'a> ClusterSettings<'a> {
     /// Recovers the parameters from the administrator's settings and those of the brokers.
@@ -47,6 +50,7 @@ impl<'a> ClusterSettings<'a> {
             hosts: addresses.into_iter().map(|address| address.host).collect(),
             admin: password("admin")?,
             broker: password("broker")?,
+            encoder_secret: brokers.iter().find_map(|file| file.get(ENCODER_SECRET)).map(Into::into),
         })
     }
 
@@ -59,6 +63,10 @@ impl<'a> ClusterSettings<'a> {
         let in_sync = if replicas == 3 { 2 } else { 1 };
         // Controllers authenticate the other nodes by their certificates.
         let nodes: String = hosts.iter().map(|host| format!(";User:CN={host}")).collect();
+        let encoder = self.encoder_secret.as_ref().map_or_else(String::new, |secret| {
+            let secret = secret.replace('\\', "\\\\");
+            format!("\n# This key encrypts the passwords of links. It must be the same on all brokers.\n{ENCODER_SECRET}={secret}\n")
+        });
         format!(
             "# A broker that requires TLS and a password, and enforces access control lists. Clients connect to port {port}.\n\
              node.id={node}\n\
@@ -82,7 +90,8 @@ impl<'a> ClusterSettings<'a> {
              {JAAS}={MODULE} username=\"broker\" password=\"{broker}\" user_broker=\"{broker}\" user_admin=\"{admin}\";\n\
              \n\
              authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
-             super.users=User:admin;User:broker{nodes}\n"
+             super.users=User:admin;User:broker{nodes}\n\
+             {encoder}"
         )
     }
 

@@ -96,6 +96,7 @@ impl Secure {
             http_port: self.http_port,
             admin: random.text(),
             broker: random.text(),
+            encoder_secret: Some(random.text()),
         };
         files.create("ca.pem", &authority.certificate(), Readers::Everyone)?;
         files.create("ca.key", &authority.key(), Readers::Owner)?;

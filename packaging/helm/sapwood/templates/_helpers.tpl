@@ -50,6 +50,10 @@ controllers={{ .Values.controllers }}, security.enabled={{ .Values.security.enab
 {{ .Values.security.adminSecret | default (printf "%s-admin" (include "sapwood.name" .)) }}
 {{- end }}
 
+{{- define "sapwood.encoderSecret" -}}
+{{ .Values.security.encoderSecret | default (printf "%s-encoder" (include "sapwood.name" .)) }}
+{{- end }}
+
 {{/* The hosts that the brokers' certificate must name, separated by spaces. */}}
 {{- define "sapwood.hosts" -}}
 {{- $name := include "sapwood.name" . -}}

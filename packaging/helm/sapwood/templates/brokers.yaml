@@ -79,7 +79,13 @@ spec:
         - name: broker
           {{- include "sapwood.container" . | nindent 10 }}
           args: [server, start, --config, /run/sapwood/server.properties]
-          env: {{ prepend .Values.extraEnv (dict "name" "XDG_CONFIG_HOME" "value" "/etc/xdg") | toJson }}
+          env:
+            - {name: XDG_CONFIG_HOME, value: /etc/xdg}
+            - name: SAPWOOD_PASSWORD_ENCODER_SECRET
+              valueFrom: {secretKeyRef: {name: {{ include "sapwood.encoderSecret" . | quote }}, key: secret}}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           ports:
             - {name: internal, containerPort: 9091}
             - {name: client, containerPort: 9092}

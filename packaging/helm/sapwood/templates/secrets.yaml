@@ -1,6 +1,18 @@
 {{- /* Generated Secrets outlast `helm uninstall`, like the volumes, so that clients can still connect after a new installation. */ -}}
-{{- if .Values.security.enabled }}
 {{- $name := include "sapwood.name" . }}
+{{- /* A link may need a password for its source even if this cluster has no security. */}}
+{{- if not .Values.security.encoderSecret }}
+{{- $existing := lookup "v1" "Secret" .Release.Namespace (include "sapwood.encoderSecret" .) }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "sapwood.metadata" (list . "-encoder") | nindent 2 }}
+  annotations: {helm.sh/resource-policy: keep}
+data:
+  secret: {{ dig "data" "secret" (randAlphaNum 32 | b64enc) $existing }}
+{{- end }}
+{{- if .Values.security.enabled }}
 {{- $tls := .Values.security.tls }}
 {{- $generated := dict "admin" (not .Values.security.adminSecret) "metrics" .Values.monitoring.podMonitor }}
 {{- range $user, $isGenerated := $generated }}
