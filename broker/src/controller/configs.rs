@@ -12,6 +12,7 @@ use protocol::{ConfigOperation, ErrorCode};
 
 use super::config_rules::ConfigChange;
 use super::draft::Draft;
+use super::link_copies::check_copied_configs;
 use super::{Controller, Duplicates, Refusal};
 use crate::metadata::codec::structs;
 use crate::metadata::{ConfigRecord, ConfigResource, ConfigValues, ResourceKind};
@@ -65,14 +66,16 @@ impl Controller {
         draft: &mut Draft,
     ) -> Result<(), Refusal> {
         check_exists(resource, draft)?;
+        let before = held(resource, draft);
         let wanted: BTreeSet<Arc<str>> = values.iter().map(|(key, _)| key.clone()).collect();
-        for key in held(resource, draft).keys().filter(|key| !wanted.contains(*key)) {
+        for key in before.keys().filter(|key| !wanted.contains(*key)) {
             set(resource, key, None, draft);
         }
         for (key, value) in values {
             let value = value.ok_or_else(|| no_value(&key))?;
             self.change_config(resource, &ConfigChange::set(key, value), draft)?;
         }
+        check_copied_configs(resource, &before, &held(resource, draft), draft.image())?;
         self.check_configs(resource, draft)
     }
 
@@ -97,6 +100,7 @@ impl Controller {
         draft: &mut Draft,
     ) -> Result<(), Refusal> {
         check_exists(resource, draft)?;
+        let before = held(resource, draft);
         let duplicates = Duplicates::among(changes.iter().map(|change| &change.key));
         for change in changes {
             duplicates.check(&change.key, || format!("configuration key {}", change.key))?;
@@ -105,6 +109,7 @@ impl Controller {
             }
             self.change_config(resource, change, draft)?;
         }
+        check_copied_configs(resource, &before, &held(resource, draft), draft.image())?;
         self.check_configs(resource, draft)
     }
 

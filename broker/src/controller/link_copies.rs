@@ -9,7 +9,7 @@ use protocol::ids::{TopicId, TopicName};
 use protocol::link::LinkState;
 
 use super::draft::Draft;
-use super::links::{NOT_SELECTED, find_link, stop_topic};
+use super::links::{NOT_SELECTED, check_unlinked, find_link, stop_topic};
 use super::request::reviewed;
 use super::{
     ConfigChange, Controller, MorePartitions, NewTopic, QuotaChange, Refusal, StopLinkedTopic,
@@ -18,8 +18,8 @@ use super::{
 use crate::machine::Now;
 use crate::metadata::codec::structs;
 use crate::metadata::{
-    AclRecord, ConfigRecord, ConfigResource, Image, LinkedItem, LinkedItemRecord, LinkedTopic,
-    LinkedTopicRecord, Quota, Topic,
+    AclRecord, ConfigRecord, ConfigResource, ConfigValues, Image, LinkedItem, LinkedItemRecord, LinkedTopic,
+    LinkedTopicRecord, Quota, ResourceKind, Topic,
 };
 
 /// A request to make topics here match those of a link's source.
@@ -245,6 +245,24 @@ fn first_state(link: &str, image: &Image) -> LinkState {
     match has(LinkState::Joined) && !has(LinkState::Copying) {
         true => LinkState::Joined,
         false => LinkState::Copying,
+    }
+}
+
+/// Rejects a change to the configuration of a topic if its link would revert it.
+pub(super) fn check_copied_configs(
+    resource: &ConfigResource,
+    before: &ConfigValues,
+    after: &ConfigValues,
+    image: &Image,
+) -> Result<(), Refusal> {
+    let topic = image.topic(&resource.name).filter(|_| resource.kind == ResourceKind::Topic);
+    let Some(topic) = topic else { return Ok(()) };
+    let linked = image.links().topic(topic.id);
+    let is_copied = linked.is_some_and(|linked| linked.state.is_copy() && linked.stopped.is_none());
+    let mut keys = before.keys().chain(after.keys());
+    match is_copied && keys.any(|key| !is_local(key) && before.get(key) != after.get(key)) {
+        true => check_unlinked(topic, "change settings", "switch", image),
+        false => Ok(()),
     }
 }
 

@@ -94,7 +94,7 @@ impl Controller {
         let mut grow = |topic: &MorePartitions| {
             duplicates.check(&topic.name, || format!("topic {:?}", topic.name))?;
             if let Some(known) = draft.image().topic(&topic.name) {
-                super::check_unlinked(known, "add partitions", "switch", draft.image())?;
+                super::check_unlinked(known, "add partitions", "finish", draft.image())?;
             }
             draft.attempt(validate_only, |draft| self.grow(topic, &mut total, draft))
         };

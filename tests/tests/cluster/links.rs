@@ -112,8 +112,8 @@ async fn a_copy_has_the_ids_and_offsets_of_its_source_and_accepts_records_once_t
 }
 
 #[tokio::test]
-#[ignore = "slow: waits for several rounds of copying offsets and settings"]
-async fn group_offsets_follow_the_source_and_local_changes_are_reverted() {
+#[ignore = "slow: waits for several rounds of copying offsets"]
+async fn group_offsets_follow_the_source() {
     let (old, new) = (Sapwood::start().expect("a source"), Sapwood::start().expect("a broker"));
     let (source, here) = (TestClient::to(old.address()), TestClient::to(new.address()));
     let topic = source.create(NewTopic::new("orders").partitions(1)).await.expect("a topic");
@@ -134,12 +134,6 @@ async fn group_offsets_follow_the_source_and_local_changes_are_reverted() {
     write(&source, &topic, 2).await;
     let is_copied = async || committed("ahead").await == Some(12);
     wait::until_async("the later offset", LIMIT, is_copied).await.expect("the offset is copied");
-
-    let change = [("retention.ms".to_owned(), ConfigChange::Set("1000000".into()))];
-    let resource = Resource::Topic(topic.to_string());
-    here.admin().alter_configs(&resource, &change, false).await.expect("the change is accepted");
-    let is_reverted = async || has_event(&here, "reverted a change to the configuration").await;
-    wait::until_async("the revert", LIMIT, is_reverted).await.expect("the change is reverted");
 }
 
 #[tokio::test]

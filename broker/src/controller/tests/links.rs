@@ -119,7 +119,7 @@ fn a_copy_accepts_no_local_changes_and_may_be_deleted_once_its_source_is_recreat
     let refused = harness.ask(CreatePartitions { topics, validate_only: false }).remove(0);
     assert_eq!(
         refused.expect_err("the topic is linked").message,
-        "topic orders belongs to link \"old\": add partitions at its source (kafka:9092), or switch the link first"
+        "topic orders belongs to link \"old\": add partitions at its source (kafka:9092), or finish the link first"
     );
     assert_eq!(code(delete(&mut harness)), ErrorCode::PolicyViolation);
     copy(&mut harness, SourceTopic { source_id: TopicId(Uuid::from_u128(99)), ..orders(1, &[]) });

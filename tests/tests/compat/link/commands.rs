@@ -16,7 +16,7 @@ fn linked() -> ([Sapwood; 2], String) {
     run_sapwood(&source, "topic create orders scratch").expect("topics");
     write_numbers(&source, "orders", 0..30).expect("records");
     let create = format!(
-        "link create kafka --source {source} --exclude-topic scr.* --source-setting ssl.key.password=hunter2"
+        "link create kafka --source {source} --exclude-topic scr.* --source-setting sasl.password=hunter2"
     );
     assert_eq!(run_sapwood(&target, &create).expect("a link"), "created link \"kafka\"\n");
     await_output(&target, "link list -o json", "\"lag\": 0");
@@ -34,13 +34,16 @@ fn a_link_is_created_described_updated_and_finished() {
     assert_fails(&target, "link create other", 2, "add --source");
     assert_fails(&target, "link switch kafak", 3, "did you mean \"kafka\"?");
     assert_fails(&target, "link leave kafka", 1, "all of its topics are copying");
-    assert_fails(&target, "link update kafka --rate 1MiB", 2, "ssl.key.password must be given");
-    let update = "link update kafka --rate 1MiB --source-setting ssl.key.password=hunter3";
+    assert_fails(&target, "topic alter orders -c retention.ms=1", 1, "belongs to link \"kafka\"");
+    run_sapwood(&target, "topic alter orders -c leader.replication.throttled.replicas=*")
+        .expect("the throttles of a reassignment are local");
+    assert_fails(&target, "link update kafka --rate 1MiB", 2, "sasl.password must be given");
+    let update = "link update kafka --rate 1MiB --source-setting sasl.password=hunter3";
     run_sapwood(&target, update).expect("an update");
     let link = json(&target, "link describe kafka").expect("the link");
     assert_eq!(link["rate_bytes"], 1 << 20);
     assert_eq!(link["excluded_topics"][0], "scr.*");
-    assert_eq!(link["source_settings"][0], "ssl.key.password=[hidden]");
+    assert_eq!(link["source_settings"][0], "sasl.password=[hidden]");
     assert_eq!(link["topics"].as_array().map(Vec::len), Some(1), "{link:#}");
     assert_eq!(link["topics"][0]["state"], "copying");
 
@@ -59,7 +62,7 @@ fn a_link_is_created_described_updated_and_finished() {
 #[ignore = "slow: each switch observes the traffic for a while"]
 fn each_command_moves_the_topics_to_its_state() {
     let (_brokers, target) = linked();
-    for (command, state) in [
+    let steps = [
         ("join kafka --dry-run", "copying"),
         ("join kafka", "joined"),
         ("leave kafka", "copying"),
@@ -67,10 +70,14 @@ fn each_command_moves_the_topics_to_its_state() {
         ("switch kafka --dry-run --wait 1m", "joined"),
         ("switch kafka --wait 1m", "switched"),
         ("switch-back kafka --wait 1m", "joined"),
-    ] {
+    ];
+    for (value, (command, state)) in (1_000_000..).zip(steps) {
         run_sapwood(&target, &format!("link {command}")).expect(command);
+        let altered = output(&target, &format!("topic alter orders -c segment.ms={value}"));
+        assert_eq!(altered.code == Some(0), state == "switched", "{command}: {altered:#?}");
         let link = json(&target, "link describe kafka").expect("the link");
         assert_eq!(link["states"][0], state, "{command}");
         await_output(&target, "link list -o json", "\"lag\": 0");
     }
+    await_output(&target, "link describe kafka", "reverted a change to the configuration");
 }
